@@ -20,7 +20,7 @@ pub struct Source<'a> {
     pub target: &'a str,
 }
 
-/// Which samples may share a request. Prometheus refuses a whole request for one sample, and a client may send anything.
+/// Which samples of a counter may share a request. Prometheus refuses a whole request for one sample, and a client may send anything.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Lane {
     Readings,

@@ -5,17 +5,39 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use rscaler_labels::STALE;
-use rscaler_model::Name;
+use rscaler_model::{Kind, Name};
+use rscaler_state::State;
 
-use crate::Batch;
+use crate::{Batch, LOOK_EVERY};
 
 /// Beyond this, further readings are not remembered. Their series then end without a marker.
 const BYTES_MAX: usize = 64 << 20;
 /// An entry without its labels.
 const ENTRY_BYTES: usize = 256;
 
-/// A counter and a place.
-type Key = (Name, String);
+/// What a reading is of. The node is empty if that is a whole cluster.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Key {
+    pub(crate) counter: Name,
+    pub(crate) node: String,
+    pub(crate) cluster: String,
+}
+
+impl Key {
+    /// Whether some peer still makes this reading.
+    pub(crate) fn is_read(&self, state: &State) -> bool {
+        let (Some(counter), Ok(cluster)) = (state.counter(&self.counter), Name::new(&self.cluster)) else {
+            return false;
+        };
+        let has_node = match Name::new(&self.node) {
+            Ok(node) => {
+                state.node(&node).is_some_and(|node| node.cluster == cluster && counter.is_read_on(node))
+            }
+            Err(_) => state.object(Kind::Cluster, &cluster).is_some(),
+        };
+        has_node && counter.covers(&cluster)
+    }
+}
 
 #[derive(Default)]
 pub(crate) struct Endings(Mutex<Remembered>);
@@ -29,13 +51,25 @@ struct Remembered {
 struct Reading {
     /// The labels of each series after their length, compressed.
     labels: Box<[u8]>,
-    /// If there is no reading until then, the node has gone, or has moved to a peer that goes on with its series.
+    /// When the next reading is due.
+    due: Instant,
+    /// If there is no reading until then, another peer goes on with its series.
     until: Instant,
 }
 
 impl Reading {
     fn bytes(&self) -> usize {
         ENTRY_BYTES + self.labels.len()
+    }
+
+    /// Adds a stale marker for each of its series that `batch` lacks.
+    fn end_missing(&self, batch: &mut Batch) {
+        let last = snap::raw::Decoder::new().decompress_vec(&self.labels).unwrap_or_default();
+        let present: HashSet<_> =
+            batch.series.iter().map(|series| &batch.bytes[series.labels.clone()]).collect();
+        for ended in split(&last).filter(|labels| !present.contains(labels)).collect::<Vec<_>>() {
+            batch.add_encoded(ended, [(batch.now_ms, STALE)]);
+        }
     }
 }
 
@@ -48,14 +82,31 @@ impl Endings {
             present.extend_from_slice(&batch.bytes[series.labels.clone()]);
         }
         let labels = snap::raw::Encoder::new().compress_vec(&present).unwrap_or_default();
-        let reading = Reading { labels: labels[..].into(), until: Instant::now() + interval * 3 };
-        let Some(last) = self.replace(key, reading).filter(|last| *last.labels != labels) else { return };
-        let last = snap::raw::Decoder::new().decompress_vec(&last.labels).unwrap_or_default();
-        let present: HashSet<_> =
-            batch.series.iter().map(|series| &batch.bytes[series.labels.clone()]).collect();
-        for ended in split(&last).filter(|labels| !present.contains(labels)).collect::<Vec<_>>() {
-            batch.add_encoded(ended, [(batch.now_ms, STALE)]);
+        let now = Instant::now();
+        let reading = Reading {
+            labels: labels[..].into(),
+            due: now + interval,
+            until: now + interval * 3 + LOOK_EVERY,
+        };
+        if let Some(last) = self.replace(key, reading).filter(|last| *last.labels != labels) {
+            last.end_missing(batch);
         }
+    }
+
+    /// The readings that should have been repeated by now.
+    pub(crate) fn overdue(&self) -> Vec<Key> {
+        let (all, now) = (self.0.lock(), Instant::now());
+        all.readings.iter().filter(|(_, it)| it.due <= now).map(|(key, _)| key.clone()).collect()
+    }
+
+    /// Forgets a reading, and returns stale markers for all of its series.
+    pub(crate) fn end(&self, key: &Key, now_ms: i64) -> Batch {
+        let (mut all, mut batch) = (self.0.lock(), Batch::new(now_ms, 0));
+        if let Some(last) = all.readings.remove(key) {
+            all.bytes -= last.bytes();
+            last.end_missing(&mut batch);
+        }
+        batch
     }
 
     fn replace(&self, key: Key, reading: Reading) -> Option<Reading> {
@@ -96,14 +147,19 @@ mod tests {
 
     #[test]
     fn a_series_that_a_reading_lacks_is_ended_once() {
-        let endings = Endings::default();
+        let (endings, (node, cluster)) = (Endings::default(), Default::default());
+        let key = Key { counter: Name::first(), node, cluster };
         for (at, present, ended) in
             [(1, &["a", "b"][..], None), (2, &["b", "c"], Some("a")), (3, &["c", "b"], None)]
         {
             let (mut batch, mut expected) = (Batch::of(present, at), Batch::of(present, at));
-            endings.mark((Name::first(), String::new()), Duration::from_secs(10), &mut batch);
+            endings.mark(key.clone(), Duration::ZERO, &mut batch);
             ended.into_iter().for_each(|metric| expected.add(Source::default(), metric, [(at, STALE)]));
             assert_eq!(batch.bytes, expected.bytes, "{at}");
         }
+        let mut expected = Batch::new(4, 0);
+        ["c", "b"].into_iter().for_each(|metric| expected.add(Source::default(), metric, [(4, STALE)]));
+        assert_eq!(endings.end(&endings.overdue()[0], 4).bytes, expected.bytes, "the node was removed");
+        assert_eq!(endings.bytes(), 0);
     }
 }

@@ -21,7 +21,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::future::join_all;
 use parking_lot::Mutex;
-use rscaler_handle::Handle;
+use rscaler_handle::{Handle, wall_clock};
 use rscaler_model::{Name, Value};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -29,7 +29,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
 pub use self::batch::{Batch, Source, has_valid_names};
-use self::endings::Endings;
+use self::endings::{Endings, Key};
 use self::queue::Queue;
 pub use self::routes::Route;
 use self::routes::{Configuration, Routes};
@@ -61,9 +61,21 @@ impl Forwarder {
         self.with_routes(|routes| routes.by_counter.get(counter).cloned())
     }
 
-    /// Adds stale markers to a whole reading, for the series that the last one of this counter and place had, and it has not.
-    pub fn end_missing(&self, counter: &Name, place: &str, interval: Duration, reading: &mut Batch) {
-        self.endings.mark((counter.clone(), place.to_string()), interval, reading);
+    /// Adds stale markers to a whole reading, for the series that the last one of this counter and source had, and it has not.
+    pub fn end_missing(&self, counter: &Name, source: Source<'_>, interval: Duration, reading: &mut Batch) {
+        let key = Key { counter: counter.clone(), node: source.node.into(), cluster: source.cluster.into() };
+        self.endings.mark(key, interval, reading);
+    }
+
+    /// Ends the series of nodes that were removed or have moved, and of counters that are no longer read there.
+    fn end_unread(&self) {
+        for key in self.endings.overdue() {
+            if !self.handle.read(|state| key.is_read(state)) {
+                let markers = self.endings.end(&key, wall_clock().0);
+                self.route(&key.counter).into_iter().for_each(|route| route.send(&markers));
+            }
+        }
+        self.endings.forget_old();
     }
 
     fn queues(&self) -> BTreeMap<Name, Arc<Queue>> {
@@ -97,7 +109,7 @@ impl Forwarder {
                         senders.push((queue, AbortOnDropHandle::new(tokio::spawn(sender.run(stop.clone())))));
                     }
                 }
-                self.endings.forget_old();
+                self.end_unread();
             }
             if timeout(FLUSH_TIMEOUT, join_all(senders.iter_mut().map(|(_, task)| task))).await.is_err() {
                 let samples: u64 = senders.iter().map(|(queue, _)| queue.status().waiting).sum();

@@ -32,8 +32,8 @@ struct Open {
 
 #[derive(Default)]
 struct Inner {
-    /// The requests that are being filled: for each lane the untimely samples, and the others.
-    open: BTreeMap<(Lane, bool), Open>,
+    /// The requests that are being filled: for each counter and lane the untimely samples, and the others.
+    open: BTreeMap<(Arc<str>, Lane, bool), Open>,
     requests: VecDeque<Request>,
     status: Status,
 }
@@ -65,21 +65,21 @@ impl Queue {
         Queue { store: Mutex::new(store), filled: Notify::new(), inner: Mutex::default() }
     }
 
-    pub(crate) fn push(&self, batch: &Batch) {
+    pub(crate) fn push(&self, counter: &Arc<str>, batch: &Batch) {
         let mut inner = self.inner.lock();
         if batch.invalid > 0 {
             inner.status.invalid += batch.invalid;
             inner.note_loss(
-                "samples were over 5 minutes ahead, or had names with other than letters, digits and `_`",
+                "samples were over 5 minutes ahead, or had labels with one name once they are escaped",
             );
         }
         for series in &batch.series {
             inner.status.waiting += series.samples;
-            let open = inner.open.entry((batch.lane, series.is_timely)).or_default();
+            let open = inner.open.entry((Arc::clone(counter), batch.lane, series.is_timely)).or_default();
             open.bytes.extend_from_slice(&batch.bytes[series.whole.clone()]);
             open.samples += series.samples;
             if open.bytes.len() >= REQUEST_BYTES {
-                inner.seal(|lane| lane == batch.lane);
+                inner.seal(|own, lane| own == &**counter && lane == batch.lane);
                 self.filled.notify_one();
             }
         }
@@ -87,7 +87,7 @@ impl Queue {
 
     /// Makes a request of the newest samples, however few they are.
     pub(crate) fn seal(&self) {
-        self.inner.lock().seal(|_| true);
+        self.inner.lock().seal(|_, _| true);
     }
 
     /// How many complete requests wait.
@@ -128,17 +128,12 @@ impl Queue {
 }
 
 impl Inner {
-    fn seal(&mut self, is_meant: impl Fn(Lane) -> bool) {
-        for (_, open) in self.open.iter_mut().filter(|((lane, _), open)| open.samples > 0 && is_meant(*lane))
-        {
+    fn seal(&mut self, is_meant: impl Fn(&str, Lane) -> bool) {
+        for (_, open) in self.open.extract_if(.., |(counter, lane, _), _| is_meant(counter, *lane)) {
             let body = snap::raw::Encoder::new().compress_vec(&open.bytes).expect("Snappy takes up to 4 GiB");
-            open.bytes.clear();
             self.status.bytes += body.len();
             // The vector has room for the worst case, which is many times its length.
-            self.requests.push_back(Request {
-                body: Bytes::copy_from_slice(&body),
-                samples: std::mem::take(&mut open.samples),
-            });
+            self.requests.push_back(Request { body: Bytes::copy_from_slice(&body), samples: open.samples });
         }
         while self.status.bytes > BYTES_MAX
             && let Some(oldest) = self.requests.pop_front()
@@ -179,7 +174,7 @@ pub(crate) mod tests {
         let (queue, mut batch) = (Queue::new(store("").into()), Batch::of(&["a", "b"], 3 * HOUR));
         batch.add(crate::Source::default(), "old", [(0, 1.0)]);
         batch.add(crate::Source::default(), "ahead", [(5 * HOUR, 1.0)]);
-        queue.push(&batch);
+        queue.push(&"linux".into(), &batch);
         queue.seal();
         let requests: Vec<_> = std::iter::from_fn(|| queue.pop()).map(|request| request.samples).collect();
         assert_eq!((requests, queue.status().invalid), (vec![1, 2], 1));
@@ -189,7 +184,7 @@ pub(crate) mod tests {
     fn clients_can_not_take_readings_or_each_other_with_them() {
         let (queue, of) = (Queue::new(store("").into()), |count| Batch::of(&["m"; 3][..count], 5));
         for batch in [of(1).sent_by("token/a"), of(2).sent_by("token/b"), of(3), of(3)] {
-            queue.push(&batch);
+            queue.push(&"linux".into(), &batch);
         }
         queue.seal();
         let mut requests: Vec<_> =
@@ -199,9 +194,22 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn no_counter_shares_a_request_with_another() {
+        let queue = Queue::new(store("").into());
+        ["linux", "shop", "linux"]
+            .into_iter()
+            .for_each(|counter| queue.push(&counter.into(), &Batch::of(&["m"], 5)));
+        queue.seal();
+        assert_eq!(
+            std::iter::from_fn(|| queue.pop()).map(|request| request.samples).collect::<Vec<_>>(),
+            [2, 1]
+        );
+    }
+
+    #[test]
     fn a_full_queue_drops_its_oldest_samples_and_counts_them() {
         let (queue, metric) = (Queue::new(store("").into()), "m".repeat(200));
-        (0..50_000).for_each(|at| queue.push(&Batch::of(&[&metric], at)));
+        (0..50_000).for_each(|at| queue.push(&"linux".into(), &Batch::of(&[&metric], at)));
         queue.seal();
         let status = queue.status();
         assert!(status.bytes <= BYTES_MAX && status.overflowed > 0 && status.loss.is_some());

@@ -16,6 +16,7 @@ use crate::queue::Queue;
 /// The way of one counter's series.
 #[derive(Default)]
 pub struct Route {
+    counter: Arc<str>,
     stores: Vec<(Arc<RemoteStore>, Arc<Queue>)>,
     /// The metrics that query counters name.
     named: HashSet<String>,
@@ -35,7 +36,7 @@ impl Route {
 
     /// Queues the samples for each store. It never waits for one.
     pub fn send(&self, batch: &Batch) {
-        self.stores.iter().for_each(|(_, queue)| queue.push(batch));
+        self.stores.iter().for_each(|(_, queue)| queue.push(&self.counter, batch));
     }
 
     fn keep_for(&mut self, selector: &[Matcher]) {
@@ -102,7 +103,7 @@ impl Routes {
             if stores.is_empty() {
                 continue;
             }
-            let mut route = Route { stores, ..Route::default() };
+            let mut route = Route { counter: Arc::clone(name.as_arc()), stores, ..Route::default() };
             for query in configuration.counters().filter_map(|(_, reader)| query_over(reader, counter)) {
                 let parse = || {
                     parsed

@@ -204,7 +204,7 @@ mod tests {
         let (queue, stop) = (Arc::new(Queue::new(store.into())), CancellationToken::new());
         for at in 1..=3 {
             queue.seal();
-            queue.push(&Batch::of(&["m"], at));
+            queue.push(&"linux".into(), &Batch::of(&["m"], at));
         }
         stop.cancel();
         let sender = Sender::new(Name::first(), Arc::clone(&queue), Arc::new(|_| Ok("s3cret\n".to_string())));
@@ -227,7 +227,7 @@ mod tests {
         let store = store(&format!("http://{}/write", listener.local_addr().unwrap()));
         let queue = Arc::new(Queue::new(store.into()));
         for at in 1..=2 {
-            queue.push(&Batch::of(&["m"], at));
+            queue.push(&"linux".into(), &Batch::of(&["m"], at));
             queue.seal();
         }
         let sender = Sender::new(Name::first(), Arc::clone(&queue), Arc::new(|_| Ok(String::new())));
@@ -235,7 +235,7 @@ mod tests {
             answer(&listener, 500, TOO_OLD).await;
             let second = answer(&listener, 500, "").await.1;
             assert_eq!(second, Batch::of(&["m"], 2).bytes);
-            (3..50_000).for_each(|at| queue.push(&Batch::of(&[&"m".repeat(200)], at)));
+            (3..50_000).for_each(|at| queue.push(&"linux".into(), &Batch::of(&[&"m".repeat(200)], at)));
             while answer(&listener, 500, "").await.1 == second {}
         };
         tokio::select! {

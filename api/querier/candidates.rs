@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use rscaler_labels::{Matcher, NAME};
 use rscaler_promql::StorageError;
+use rscaler_series::Owner;
 use rscaler_series::labelled::{PLACE, PostingList};
 
-use crate::select::node_of;
 use crate::{AT_ONCE, Querier};
 
 /// The series that are in one of the lists `any`, and in each of `all`.
@@ -91,7 +91,13 @@ impl Querier {
     ) -> Result<Vec<PostingList>, StorageError> {
         let mut lists = Vec::new();
         for label in labels {
-            let matches = |value: &str| matcher.matches(if label == PLACE { node_of(value) } else { value });
+            let matches = |value: &str| {
+                matcher.matches(if label == PLACE {
+                    Owner::of(value).node().unwrap_or_default()
+                } else {
+                    value
+                })
+            };
             lists.append(&mut self.lists_where(label, "", |value| ControlFlow::Continue(matches(value)))?);
         }
         Ok(lists)

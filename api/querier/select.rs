@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use foldhash::fast::RandomState;
-use rscaler_labels::{LabelsRef, Matcher, NAME};
-use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesId, SeriesKey, cluster_of_place};
+use rscaler_labels::Matcher;
+use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesId, SeriesKey};
 use rscaler_promql::StorageError;
-use rscaler_series::labelled::{PostingList, TARGET_LABELS, read_set, read_target};
-use rscaler_series::split_former;
+use rscaler_series::labelled::{PostingList, TARGET_LABELS};
+use rscaler_series::{KeyRef, Owner as Stored};
 use rscaler_state::State;
 
 use crate::candidates::Candidates;
@@ -23,30 +23,21 @@ pub(crate) struct Found<'a> {
     pub(crate) id: SeriesId,
     /// When it has ended, if no stale marker says so.
     pub(crate) ended_ms: Option<i64>,
-    /// Labels that may be empty.
-    fixed: [(&'a str, &'a str); 5],
-    packed: [LabelsRef<'a>; 2],
+    key: KeyRef<'a>,
+    /// The labels `node` and `cluster`, which may be empty.
+    of_owner: [(&'a str, &'a str); 2],
 }
 
 impl<'a> Found<'a> {
     fn of(Candidate { id, ended_ms, key, place }: &'a Candidate) -> Found<'a> {
-        let [jvm, instance] = [&key.jvm, &key.instance].map(|text| text.as_deref().unwrap_or_default());
-        let ([metric, jvm, instance], packed) = if key.is_labelled() {
-            let (metric, others) = read_set(instance);
-            ([metric, "", ""], [read_target(jvm), others])
-        } else {
-            ([&*key.counter, jvm, instance], [LabelsRef::of_packed(""); 2])
-        };
-        let (node, cluster) = (node_of(&key.node), place.cluster.as_ref().map_or("", Name::as_str));
-        let fixed =
-            [(NAME, metric), ("node", node), ("cluster", cluster), ("jvm", jvm), ("instance", instance)];
-        Found { id: *id, ended_ms: *ended_ms, fixed, packed }
+        let cluster = place.cluster.as_ref().map_or("", Name::as_str);
+        let of_owner = [("node", place.node.as_ref().map_or("", Name::as_str)), ("cluster", cluster)];
+        Found { id: *id, ended_ms: *ended_ms, key: key.parts(), of_owner }
     }
 
     /// In no order.
     pub(crate) fn labels(&self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
-        let fixed = self.fixed.into_iter().filter(|(_, value)| !value.is_empty());
-        fixed.chain(self.packed.into_iter().flat_map(LabelsRef::iter))
+        self.key.labels().chain(self.of_owner.into_iter().filter(|(_, value)| !value.is_empty()))
     }
 
     fn matches(&self, matchers: &[&Matcher]) -> bool {
@@ -58,6 +49,7 @@ impl<'a> Found<'a> {
 
 /// What the state says about a place.
 struct Place {
+    node: Option<Name>,
     cluster: Option<Name>,
     left_ms: Option<i64>,
     /// How long the last sample of a series counts, if the counter can't mark its end.
@@ -87,8 +79,7 @@ struct Candidate {
 type Home = [*const u8; 3];
 
 fn home(key: &SeriesKey) -> Home {
-    let target = key.jvm.as_deref().filter(|_| key.is_labelled());
-    [key.counter.as_ptr(), key.node.as_ptr(), target.map_or(std::ptr::null(), str::as_ptr)]
+    [key.counter.as_ptr(), key.node.as_ptr(), key.parts().target().map_or(std::ptr::null(), str::as_ptr)]
 }
 
 pub(crate) type Visitor<'v> = &'v mut dyn FnMut(Found<'_>) -> Result<ControlFlow<()>, StorageError>;
@@ -209,25 +200,26 @@ impl<'a> Selection<'a> {
 
     /// `None` if the place is hidden, is of another cluster, or has no owner any more.
     fn place(&self, state: &State, key: &SeriesKey) -> Option<Place> {
-        let (counter, place) = (&*key.counter, &*key.node);
-        if !key.is_labelled() && (place.is_empty() || self.hides_plain(state, counter)) {
+        let (counter, stored) = (&*key.counter, key.parts().owner());
+        if !key.is_labelled() && (stored == Stored::None || self.hides_plain(state, counter)) {
             return None;
         }
-        let name = Name::new(cluster_of_place(place).unwrap_or(place));
-        let owner = match &name {
-            Ok(cluster) if cluster_of_place(place).is_some() => {
-                state.object(Kind::Cluster, cluster).map(|_| Owner::Cluster(cluster))?
+        let (node, cluster) = (stored.node().and_then(|node| Name::new(node).ok()), OnceCell::new());
+        let owner = match stored {
+            Stored::Node(_) => Owner::Node(node.as_ref()?, &state.node(node.as_ref()?)?.cluster),
+            Stored::FormerNode(..) => Owner::Former(state.former_node(&key.node)?),
+            Stored::Cluster(name) => {
+                let name = cluster.get_or_init(|| Name::new(name).ok()).as_ref()?;
+                state.object(Kind::Cluster, name).map(|_| Owner::Cluster(name))?
             }
-            Ok(node) => Owner::Node(node, &state.node(node)?.cluster),
-            Err(_) if place.is_empty() => Owner::Nobody,
-            Err(_) => Owner::Former(state.former_node(place)?),
+            Stored::None => Owner::Nobody,
         };
         let is_other =
             owner.cluster().zip(self.exact("cluster")).is_some_and(|(its, asked)| its.as_str() != asked);
-        // The series of a query can't store a marker, and a counter that is no longer read here writes none.
+        // Queries of earlier releases wrote no marker, and a counter that is no longer read here writes none.
         let is_unmarked = |counter: &&Counter| {
             matches!(counter.source, CounterSource::Query(_))
-                || counter.is_labelled() && owner.cluster().is_some_and(|cluster| !counter.covers(cluster))
+                || owner.cluster().is_some_and(|cluster| !counter.covers(cluster))
         };
         let last_counts_ms = || match state.counter(&Name::new(counter).ok()?) {
             // The next result may take an interval to be due, and its timeout to come.
@@ -242,18 +234,11 @@ impl<'a> Selection<'a> {
             self.querier.lacks_rollups.store(true, Ordering::Relaxed);
         }
         Some(Place {
+            node: node.clone(),
             is_match: OnceCell::new(),
             last_counts_ms: last_counts_ms(),
             cluster: owner.cluster().cloned(),
             left_ms: if let Owner::Former(former) = owner { Some(former.left.0) } else { None },
         })
-    }
-}
-
-/// The name of the node at a place. It is empty if the place is no node.
-pub(crate) fn node_of(place: &str) -> &str {
-    match cluster_of_place(place) {
-        Some(_) => "",
-        None => split_former(place).map_or(place, |(node, _)| node),
     }
 }

@@ -14,7 +14,6 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 use rscaler_handle::Handle;
 use rscaler_model::Kind;
-use rscaler_series::{INDEX_MAX, MEMORY_MAX};
 
 /// Labels of an answered request. `route` is the template of the path, so there are few different values.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
@@ -266,7 +265,7 @@ impl Metrics {
         }
         inner.series.set(level(series.series));
         inner.series_memory.set(count(series.memory_bytes));
-        inner.series_memory_max.set(count(MEMORY_MAX));
+        inner.series_memory_max.set(count(handle.read(|state| state.series().memory_max())));
         inner.series_blocks.set(level(series.blocks));
         inner.series_block_bytes.set(count(series.block_bytes));
         inner.series_blocks_obsolete.set(level(series.deletions));
@@ -276,7 +275,7 @@ impl Metrics {
         let used = crate::sample_usage::measure(handle);
         inner.series_heads.set(level(series.head_bytes));
         inner.series_index.set(count(used.index_bytes()));
-        inner.series_index_max.set(count(INDEX_MAX));
+        inner.series_index_max.set(count(handle.read(|state| state.series().index_max())));
         let usage = crate::sample_usage::sample_usage(handle, &used);
         inner.series_former.set(level(usage.former_series));
         inner.series_given_way.set(count(usage.given_way));

@@ -42,7 +42,8 @@ pub use monitoring::mbean::{
 pub use monitoring::node_state::NodeState;
 pub use monitoring::promql::{PromqlAnswer, PromqlPoint, PromqlResult, PromqlSeries, PromqlValue};
 pub use monitoring::sample::{
-    Agg, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints,
+    Agg, LabelledSample, LabelledSamples, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer,
+    SamplesPushed, SeriesInfo, SeriesPoints,
 };
 pub use monitoring::stored_samples::{DeleteSamples, FormerNode, SampleUsage, SamplesDeleted};
 pub use monitoring::suggestion::Suggestion;

@@ -25,7 +25,7 @@ pub use self::outcome::{Changed, Effect, FieldError, Outcome, Rejection, Rejecti
 pub use self::packed::Packed;
 pub use self::packed::Readings;
 pub use self::projects::{NewVersion, ProjectChange};
-pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource};
+pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource, UNMEASURED};
 pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
 use rscaler_model::{

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::SampleRow;
-use rscaler_model::{CheckOutput, FailureKind, Name, SeriesKey, Timestamp, stored};
+use rscaler_model::{CheckOutput, FailureKind, Name, SeriesKey, Timestamp, level, stored};
 
 /// Samples from one source, at most [`SampleBatch::ROWS_MAX`].
 #[stored(fields = 3)]
@@ -38,7 +38,14 @@ pub enum SampleSource {
     },
     /// A client that pushes samples, or a peer that reads a counter for a whole cluster.
     Push,
+    /// An agent that sends what it has held back, in any order.
+    #[since(level::LIVE_SERIES)]
+    Backlog,
 }
+
+/// The value of a row for a series without labels that could not be read. It ends the series like a stale marker, but what was not
+/// measured has not recovered, so triggers are not told.
+pub const UNMEASURED: f64 = f64::from_bits(0x7ff0_0000_0000_0003);
 
 /// Results of one node's readings since the last batch.
 #[stored(fields = 3)]

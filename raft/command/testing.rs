@@ -51,6 +51,7 @@ variants!(changes: Change {
 variants!(sample_sources: SampleSource {
     SampleSource::Collector { .. } => SampleSource::Collector { node: name("web01"), epoch: 4 },
     SampleSource::Push => SampleSource::Push,
+    SampleSource::Backlog => SampleSource::Backlog,
 });
 variants!(row_series: RowSeries {
     RowSeries::Known(_) => RowSeries::Known(SeriesId(300)),

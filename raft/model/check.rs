@@ -80,6 +80,10 @@ pub enum FailureKind {
     Threw,
     /// A URL gave no answer, or not one of success. That does not tell whether the node is up.
     Http,
+    /// Samples were stored, but something that should be watched is not: a limit has cut the reading, a part of the host did not
+    /// answer, or a probe has failed.
+    #[since(crate::level::LIVE_SERIES)]
+    Incomplete,
 }
 
 /// The output of a script: the first [`CheckOutput::BYTES_MAX`] of each stream.
@@ -103,4 +107,12 @@ pub struct CheckOutput {
 impl CheckOutput {
     /// The most bytes that are kept of each stream.
     pub const BYTES_MAX: usize = 4096;
+}
+
+impl FailureKind {
+    /// Whether the reading has yielded samples all the same.
+    #[doc(hidden)]
+    pub fn has_samples(self) -> bool {
+        matches!(self, FailureKind::Partly | FailureKind::Incomplete)
+    }
 }

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::level::{ROLLUPS, STALL_SETTING, TAGS};
+use super::level::{LIVE_SERIES, ROLLUPS, STALL_SETTING, TAGS};
 use super::{DAY, Name, stored};
 
 /// All settings of the whole control plane. A new setting is a field of this struct.
@@ -21,6 +21,12 @@ pub struct PlaneSettings {
     /// The counters whose samples get no rollups.
     #[since(ROLLUPS)]
     pub raw_only: Vec<Name>,
+    /// The most series. `None` is [`rscaler_series::SERIES_MAX`].
+    #[since(LIVE_SERIES)]
+    pub series_max: Option<u32>,
+    /// The most live series of one counter or client on a node. `None` is [`rscaler_series::SERIES_PER_NODE`].
+    #[since(LIVE_SERIES)]
+    pub series_per_node: Option<u32>,
 }
 
 impl From<Settings> for PlaneSettings {

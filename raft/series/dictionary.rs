@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 
+use super::labelled::Postings;
 use super::labelled::index::LabelIndex;
-use super::labelled::{Postings, is_target};
 use super::{IdMap, KeyRef, SeriesId, SeriesKey, split_former};
 
 /// Allows lookups with a [`KeyRef`] in a map whose keys are shared [`SeriesKey`]s.
@@ -59,6 +59,8 @@ pub(super) struct Entry {
     pub(super) born_ms: i64,
     /// The client that pushed its first sample. `None` if peers collect it.
     pub(super) client: Option<Arc<str>>,
+    /// Whether it counts for quotas.
+    pub(super) is_counted: bool,
 }
 
 /// The series of a counter, by node.
@@ -67,8 +69,8 @@ struct OfCounter {
     /// Old series are removed first, which in a vector would move all others.
     nodes: BTreeMap<Arc<str>, VecDeque<SeriesId>>,
     count: usize,
-    /// How many of them were set aside, or are of former nodes. These do not count for quotas.
-    aside: usize,
+    /// How many of them count for quotas.
+    counted: usize,
 }
 
 /// The series of a target by their label sets. Equal exporters share these texts, so a lookup finds them in the processor's cache.
@@ -76,7 +78,7 @@ pub(super) type Sets = HashMap<Arc<str>, SeriesId, RandomState>;
 
 /// For a series with labels, the key of its target and its label set.
 fn split_set(key: KeyRef<'_>) -> Option<(KeyRef<'_>, &str)> {
-    Some((KeyRef { instance: None, ..key }, key.instance.filter(|_| key.jvm.is_some_and(is_target))?))
+    Some((KeyRef { instance: None, ..key }, key.target().and(key.instance)?))
 }
 
 /// The series of a node. Each node has its own map of keys, because a single map of all keys would take most of a second to
@@ -87,11 +89,10 @@ struct OfNode {
     keys: HashMap<Shared, SeriesId, RandomState>,
     /// Series with labels are here instead, by their key without its label set.
     targets: HashMap<Shared, Sets, RandomState>,
-    /// How many series count for each client that pushes them or, if peers collect them, for each counter. Without those
-    /// that were set aside.
+    /// How many series count for each client that pushes them or, if peers collect them, for each counter.
     shares: BTreeMap<Arc<str>, usize>,
-    /// How many of them were set aside, as in [`OfCounter`].
-    aside: usize,
+    /// The sum of the shares.
+    counted: usize,
 }
 
 impl OfNode {
@@ -148,8 +149,9 @@ pub(super) struct Dictionary {
     /// How many clients have each number of series.
     client_sizes: BTreeMap<usize, usize>,
     pushed: usize,
-    /// How many were set aside, or are of former nodes.
-    aside: usize,
+    /// How many count for quotas, and how many would if they had not ended.
+    counted: usize,
+    present: usize,
     /// The places of former nodes, by the numbers of their departures, and how many series they have together.
     former: BTreeMap<u64, Arc<str>>,
     former_count: usize,
@@ -170,9 +172,14 @@ impl Dictionary {
         self.entries.len()
     }
 
-    /// How many series count for quotas. See [`SeriesKey::is_counted`].
+    /// How many series count for quotas.
     pub(super) fn counted(&self) -> usize {
-        self.entries.len() - self.aside
+        self.counted
+    }
+
+    /// The same with those that have ended. See [`SeriesKey::is_counted`].
+    pub(super) fn present(&self) -> usize {
+        self.present
     }
 
     /// Digest of all series. Does not depend on the order in which they were added.
@@ -253,9 +260,6 @@ impl Dictionary {
 
     fn put(&mut self, id: SeriesId, key: KeyRef<'_>, born_ms: i64, client: Option<&str>) {
         let client = client.map(|client| shared(self.by_client.get_key_value(client), client));
-        if let Some(client) = &client {
-            self.count_for(client, 1);
-        }
         let counter = shared(self.by_counter.get_key_value(key.counter), key.counter);
         let node = shared(self.by_node.get_key_value(key.node), key.node);
         let mut key = key.to_key();
@@ -265,47 +269,65 @@ impl Dictionary {
         let key = Arc::new(key);
         self.text_bytes += own_text(&key);
         self.digest = self.digest.wrapping_add(entry_hash(id, &key, born_ms, client.as_deref()));
-        self.entries.insert(id, Entry { key: key.clone(), born_ms, client: client.clone() });
+        self.entries.insert(id, Entry { key: key.clone(), born_ms, client, is_counted: false });
         if let Some((_, number)) = split_former(&node) {
             self.former.insert(number, node.clone());
             self.former_count += 1;
         }
-        let aside = usize::from(!key.is_counted());
-        self.aside += aside;
-        let sharer = client.unwrap_or_else(|| counter.clone());
+        let is_counted = key.is_counted();
+        self.present += usize::from(is_counted);
         let of_counter = self.by_counter.entry(counter).or_default();
         of_counter.count += 1;
-        of_counter.aside += aside;
         let ids = of_counter.nodes.entry(node.clone()).or_default();
         // Keeps the ids in order. Stored rows may be loaded in any order.
         let position = ids.partition_point(|&other| other < id);
         ids.insert(position, id);
         let of_node = self.by_node.entry(node).or_default();
         of_node.ids.insert(id);
-        of_node.aside += aside;
-        if aside == 0 {
-            *of_node.shares.entry(sharer).or_default() += 1;
-        }
         of_node.add_key(key, id);
+        self.set_counted(id, is_counted);
+    }
+
+    /// Lets a series count for the quotas of its counter, its node and its client, or no longer.
+    pub(super) fn set_counted(&mut self, id: SeriesId, is_counted: bool) {
+        let Some(entry) = self.entries.get_mut(id).filter(|entry| entry.is_counted != is_counted) else {
+            return;
+        };
+        entry.is_counted = is_counted;
+        let (key, client, change) =
+            (Arc::clone(&entry.key), entry.client.clone(), if is_counted { 1 } else { -1 });
+        let count = |count: &mut usize| *count = count.saturating_add_signed(change);
+        count(&mut self.counted);
+        if let Some(of_counter) = self.by_counter.get_mut(&key.counter) {
+            count(&mut of_counter.counted);
+        }
+        if let Some(of_node) = self.by_node.get_mut(&key.node) {
+            count(&mut of_node.counted);
+            let sharer = client.as_ref().unwrap_or(&key.counter);
+            if is_counted {
+                *of_node.shares.entry(Arc::clone(sharer)).or_default() += 1;
+            } else {
+                count_down(&mut of_node.shares, sharer);
+            }
+        }
+        if let Some(client) = &client {
+            self.count_for(client, change);
+        }
     }
 
     pub(super) fn remove(&mut self, id: SeriesId) -> bool {
+        self.set_counted(id, false);
         let Some(entry) = self.entries.remove(id) else { return false };
         self.digest =
             self.digest.wrapping_sub(entry_hash(id, &entry.key, entry.born_ms, entry.client.as_deref()));
         self.text_bytes -= own_text(&entry.key);
         self.labelled.remove(&entry.key);
         self.postings.remove(id, &entry.key);
-        if let Some(client) = &entry.client {
-            self.count_for(client, -1);
-        }
         let departure = split_former(&entry.key.node).map(|(_, number)| number);
         self.former_count -= usize::from(departure.is_some());
-        let was_aside = usize::from(!entry.key.is_counted());
-        self.aside -= was_aside;
-        if let Some(OfCounter { nodes, count, aside }) = self.by_counter.get_mut(&entry.key.counter) {
+        self.present -= usize::from(entry.key.is_counted());
+        if let Some(OfCounter { nodes, count, .. }) = self.by_counter.get_mut(&entry.key.counter) {
             *count -= 1;
-            *aside -= was_aside;
             if let Some(ids) = nodes.get_mut(&entry.key.node) {
                 if let Ok(position) = ids.binary_search(&id) {
                     ids.remove(position);
@@ -320,10 +342,6 @@ impl Dictionary {
         }
         if let Some(of_node) = self.by_node.get_mut(&entry.key.node) {
             of_node.ids.remove(&id);
-            of_node.aside -= was_aside;
-            if was_aside == 0 {
-                count_down(&mut of_node.shares, entry.client.as_ref().unwrap_or(&entry.key.counter));
-            }
             of_node.remove_key(entry.key.parts());
             if of_node.ids.is_empty() {
                 self.by_node.remove(&entry.key.node);
@@ -376,12 +394,17 @@ impl Dictionary {
 
     /// How many series of a counter count for quotas.
     pub(super) fn counted_of_counter(&self, counter: &str) -> usize {
-        self.by_counter.get(counter).map_or(0, |of_counter| of_counter.count - of_counter.aside)
+        self.by_counter.get(counter).map_or(0, |of_counter| of_counter.counted)
     }
 
     /// How many series of a node count for quotas.
     pub(super) fn counted_of_node(&self, node: &str) -> usize {
-        self.by_node.get(node).map_or(0, |of_node| of_node.ids.len() - of_node.aside)
+        self.by_node.get(node).map_or(0, |of_node| of_node.counted)
+    }
+
+    /// How many series of a node do not.
+    pub(super) fn uncounted_of_node(&self, node: &str) -> usize {
+        self.by_node.get(node).map_or(0, |of_node| of_node.ids.len() - of_node.counted)
     }
 
     pub(super) fn count_of_counter(&self, counter: &str) -> usize {

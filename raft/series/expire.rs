@@ -7,16 +7,13 @@ use super::dictionary::Entry;
 use super::record::SEAL_SPAN_MS;
 use super::sample::At;
 use super::store::{FUTURE_MS, SEAL_SAMPLES, SeriesStore};
-use super::{MEMORY_MAX, Resolution, Retention, SILENT_MS, SeriesId, SeriesKey};
+use super::{Resolution, Retention, SeriesId, SeriesKey};
 use rscaler_util::work::rows_touched;
 
 /// The most series that one call of [`SeriesStore::expire`] looks at.
 pub const LOOKED_AT_MAX: usize = if cfg!(test) { 1_024 } else { 8_192 };
 /// The most series that one call seals or removes. It also stops deleting blocks after this many.
 pub const EXPIRE_MAX: usize = 1_024;
-
-/// Only for series without a sample for this long is the counter looked up, which would be too slow for all.
-const ABANDONED_MS: i64 = 120_000;
 
 /// The most series that one call of [`SeriesStore::set_future_aside`] sets aside.
 const SET_ASIDE_MAX: usize = 2_000;
@@ -37,8 +34,7 @@ pub struct SetAside {
 pub struct Expired {
     /// Heads that were sealed because their series had no new samples, or memory was short.
     pub sealed: usize,
-    /// Series that were removed because they had no sample for longer than anything is kept, or for a day when a quota was
-    /// nearly full.
+    /// Series that were removed because they had no sample for longer than anything is kept, or to make room.
     pub series: Vec<(SeriesId, Arc<SeriesKey>)>,
     /// Blocks that were removed; [`SeriesStore::drain`] returns them for deletion. Differs between peers.
     pub blocks: usize,
@@ -70,6 +66,7 @@ impl SeriesStore {
             self.floors = floors;
         }
         self.floors.raise(floors);
+        self.backlogs.forget_old(at);
         let mut expired = Expired::default();
         let mut ids: Vec<SeriesId> = self.dictionary.ids_from(from).take(LOOKED_AT_MAX + 1).collect();
         if ids.len() > LOOKED_AT_MAX {
@@ -83,40 +80,21 @@ impl SeriesStore {
                 break;
             }
             let Some(series) = self.series(id) else { continue };
-            // The dictionary is asked last, since most series have a recent sample.
-            let is_unheard_since = |time| {
-                series.last < time && self.dictionary.entry(id).is_some_and(|entry| entry.born_ms < time)
-            };
-            let makes_room = || {
-                let is_full = memory > MEMORY_MAX / 16 * 15;
-                is_full || self.is_crowded(id)
-            };
-            let is_of_deleted_counter = || {
-                let since = at.now_ms.saturating_sub(ABANDONED_MS);
-                let entry = || self.dictionary.entry(id).filter(|entry| entry.born_ms < since);
-                !deleted.is_empty()
-                    && series.last < since
-                    && entry().is_some_and(|entry| deleted.binary_search(&entry.key.counter).is_ok())
-            };
-            let is_abandoned =
-                || is_unheard_since(at.now_ms.saturating_sub(SILENT_MS)) || is_of_deleted_counter();
-            // Series with labels come and go. Their rollups must not take the room that live ones had before there were any.
-            let gives_way = || {
-                series.is_labelled
-                    && is_unheard_since(self.floors.of(Resolution::Raw))
-                    && !(self.rolls_up_all && self.has_room_to_spare())
-            };
-            let is_over = is_unheard_since(self.kept_since());
-            let gives_way = !is_over && gives_way();
-            if is_over || gives_way || is_abandoned() && makes_room() {
-                self.former_changes.given_way += u64::from(gives_way && self.rolls_up_all);
+            let kept_since = self.kept_since();
+            let is_over = series.last < kept_since
+                && self.dictionary.entry(id).is_some_and(|it| it.born_ms < kept_since);
+            let is_deleted = |counter: &str| deleted.binary_search_by(|it| (**it).cmp(counter)).is_ok();
+            if is_over || self.must_give_way(at, id, series, is_deleted) {
+                self.former_changes.given_way += u64::from(!is_over && self.settings.is_some());
                 expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));
                 self.remove(id);
                 continue;
             }
-            let silent = series.last.saturating_add(SEAL_SPAN_MS) < at.now_ms;
+            let silent = series.last.saturating_add(SEAL_SPAN_MS) < at.now_ms
+                && series.head.count() > 0
+                && !self.backlogs.holds(at, self.dictionary.entry(id));
             // Sealing frees memory, because the samples are then only in a block.
-            let is_due = silent || memory > MEMORY_MAX && series.head.count() >= SEAL_SAMPLES / 2;
+            let is_due = silent || memory > self.memory_max() && series.head.count() >= SEAL_SAMPLES / 2;
             if is_due && series.head.count() > 0 {
                 expired.sealed += 1;
                 self.seal(at.index, id);
@@ -156,7 +134,7 @@ impl SeriesStore {
             }
             self.keep_key_for_views(id);
             self.dictionary.set_aside(id);
-            self.release_index(id);
+            self.recount(id);
             self.renamed.insert(id);
             let successor = self.add_new(at, key.parts(), client.as_deref()).ok();
             renamed.push(SetAside { id, key, successor });

@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use super::store::SeriesStore;
-use super::{MEMORY_MAX, SeriesId, SeriesKey};
+use super::{SeriesId, SeriesKey};
 use rscaler_util::work::rows_touched;
 
 /// The most former series that make room for one new series. More than one, because names differ in length.
@@ -127,7 +127,7 @@ impl SeriesStore {
         self.dictionary.rename(id, key.parts());
         self.renamed.insert(id);
         let place = self.dictionary.entry(id).map(|entry| Arc::clone(&entry.key.node)).unwrap_or_default();
-        self.release_index(id);
+        self.recount(id);
         if let Some(series) = self.series_mut(id) {
             (series.node, series.is_former) = (place, true);
         }
@@ -167,7 +167,8 @@ impl SeriesStore {
     /// Removes former series if there is no room for a new one. They only use what present nodes leave free.
     pub(super) fn make_room(&mut self) {
         for _ in 0..GIVE_WAY_MAX {
-            let is_full = self.dictionary.len() >= self.quotas().all || self.memory_bytes() >= MEMORY_MAX;
+            let is_full =
+                self.dictionary.len() >= self.quotas().all || self.memory_bytes() >= self.memory_max();
             if !is_full || !self.give_way() {
                 break;
             }
@@ -177,7 +178,7 @@ impl SeriesStore {
     /// Whether former series should give way for the sake of memory. That begins before [`SeriesStore::expire`] removes
     /// silent series of present nodes.
     pub fn is_short_of_memory(&self) -> bool {
-        self.memory_bytes() > MEMORY_MAX / 8 * 7
+        self.memory_bytes() > self.memory_max() / 8 * 7
     }
 
     /// Must be called at the end of each entry, because the changes are not stored.

@@ -45,6 +45,11 @@ impl<T> IdMap<T> {
         values.get(position(*present, id).ok()?)
     }
 
+    pub(super) fn get_mut(&mut self, id: SeriesId) -> Option<&mut T> {
+        let (present, values) = self.pages.get_mut(&(id.0 / 64))?;
+        values.get_mut(position(*present, id).ok()?)
+    }
+
     /// Returns the value that the id had.
     pub fn insert(&mut self, id: SeriesId, value: T) -> Option<T> {
         let (present, values) = self.pages.entry(id.0 / 64).or_default();

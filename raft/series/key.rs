@@ -1,10 +1,24 @@
-//! Ids and names of series.
+//! Ids and keys of series.
+//!
+//! A series is the name of a metric, labels, and an [`Owner`]. Its key holds these in four texts, whose forms are stored:
+//!
+//! | Series of | `jvm` | `instance` |
+//! | --- | --- | --- |
+//! | exporters and agents | a target: see [`super::labelled`] | a label set |
+//! | scripts, JVMs, queries and pushes | the label `jvm` | the label `instance` |
+//! | pushes with further labels | the label `jvm` | the other labels: see [`write_instance`] |
+//!
+//! [`KeyRef::metric`], [`KeyRef::labels`] and [`KeyRef::owner`] read all of them alike.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use rscaler_labels::{Labels, LabelsRef, NAME};
 use serde::{Deserialize, Serialize};
+
+use super::labelled::{MARK, is_target, read_set, read_target};
 
 /// The id of a series. Ids are counted from 0 and never used again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -39,6 +53,44 @@ pub fn cluster_of_place(place: &str) -> Option<&str> {
     place.strip_prefix('~')
 }
 
+/// Where a series was measured.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Owner<'a> {
+    /// A node, by its name.
+    Node(&'a str),
+    /// A node that was removed or has moved, by its name and the number of its departure.
+    FormerNode(&'a str, u64),
+    /// A whole cluster, by its name.
+    Cluster(&'a str),
+    /// A sender that is no node, or the control plane itself.
+    None,
+}
+
+impl<'a> Owner<'a> {
+    /// The owner that [`SeriesKey::node`] stands for.
+    pub fn of(place: &'a str) -> Owner<'a> {
+        match (cluster_of_place(place), super::split_former(place)) {
+            (Some(cluster), _) => Owner::Cluster(cluster),
+            (None, Some((node, number))) => Owner::FormerNode(node, number),
+            (None, None) if place.is_empty() => Owner::None,
+            (None, None) => Owner::Node(place),
+        }
+    }
+
+    /// The name of the node, present or former.
+    pub fn node(self) -> Option<&'a str> {
+        match self {
+            Owner::Node(node) | Owner::FormerNode(node, _) => Some(node),
+            Owner::Cluster(_) | Owner::None => None,
+        }
+    }
+}
+
+/// The text for [`SeriesKey::instance`] of a pushed series that has other labels than `jvm` and `instance`.
+pub fn write_instance(labels: &Labels) -> String {
+    format!("{MARK}{}", labels.packed())
+}
+
 /// Prefix of the instance of series that were set aside.
 const SET_ASIDE: &str = "~before-clock-change-";
 
@@ -46,7 +98,7 @@ impl SeriesKey {
     /// The key that the series `id` gets when it is set aside, because its samples have times in the future. A new series
     /// then takes over its present key; see [`super::SeriesStore::set_future_aside`].
     pub(super) fn set_aside(&self, id: SeriesId) -> SeriesKey {
-        let instance = self.instance.as_deref().map_or_else(String::new, |instance| format!(" {instance}"));
+        let instance = self.parts().instance_text().map_or_else(String::new, |text| format!(" {text}"));
         SeriesKey { instance: Some(format!("{SET_ASIDE}{}{instance}", id.0).into()), ..self.clone() }
     }
 
@@ -57,12 +109,23 @@ impl SeriesKey {
 
     /// Whether its node is the [`super::former_place`] of a node that was removed or has moved. It then gets no more samples.
     pub fn is_former(&self) -> bool {
-        super::split_former(&self.node).is_some()
+        matches!(self.parts().owner(), Owner::FormerNode(..))
     }
 
     /// Whether the series has labels in the place of a JVM and an instance: see [`super::labelled`].
     pub fn is_labelled(&self) -> bool {
-        self.jvm.as_deref().is_some_and(super::labelled::is_target)
+        self.parts().target().is_some()
+    }
+
+    /// The key as triggers and the routes of counters show it, with its [`KeyRef::instance_text`].
+    #[doc(hidden)]
+    pub fn shown(self: &Arc<Self>) -> Arc<SeriesKey> {
+        match self.parts().instance_text() {
+            Some(Cow::Owned(text)) => {
+                Arc::new(SeriesKey { instance: Some(text.into()), ..Self::clone(self) })
+            }
+            _ => Arc::clone(self),
+        }
     }
 
     /// Whether it counts for quotas. A series that gets no more samples leaves its room to its successor.
@@ -101,7 +164,60 @@ pub struct KeyRef<'a> {
     pub instance: Option<&'a str>,
 }
 
-impl KeyRef<'_> {
+impl<'a> KeyRef<'a> {
+    /// Where the series was measured.
+    #[doc(hidden)]
+    pub fn owner(self) -> Owner<'a> {
+        Owner::of(self.node)
+    }
+
+    /// The name of the metric. Without a label set it is that of the counter.
+    #[doc(hidden)]
+    pub fn metric(self) -> &'a str {
+        self.target().and(self.instance).map_or(self.counter, |set| read_set(set).0)
+    }
+
+    /// The name of the metric and all labels but the `node` and `cluster` of the owner, in no order.
+    #[doc(hidden)]
+    #[inline]
+    pub fn labels(self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let (jvm, instance) = (self.jvm.unwrap_or_default(), self.instance.unwrap_or_default());
+        let none = LabelsRef::of_packed("");
+        let ([metric, jvm, instance], packed) = match (self.target(), self.pushed_labels()) {
+            (Some(target), _) => {
+                let (metric, others) = read_set(instance);
+                ([metric, "", ""], [read_target(target), others])
+            }
+            (None, Some(labels)) => ([self.counter, jvm, ""], [labels, none]),
+            (None, None) => ([self.counter, jvm, instance], [none, none]),
+        };
+        let single = [(NAME, metric), ("jvm", jvm), ("instance", instance)].into_iter();
+        single.filter(|(_, value)| !value.is_empty()).chain(packed.into_iter().flat_map(LabelsRef::iter))
+    }
+
+    /// What tells the series of a counter on one node apart: the instance, or pushed labels as a selector.
+    #[doc(hidden)]
+    pub fn instance_text(self) -> Option<Cow<'a, str>> {
+        let selector = self.pushed_labels().map(|labels| Labels::new(labels.iter()).to_string().into());
+        selector.or(self.instance.map(Cow::Borrowed))
+    }
+
+    /// The target, if the series is of an exporter or an agent.
+    #[doc(hidden)]
+    #[inline]
+    pub fn target(self) -> Option<&'a str> {
+        self.jvm.filter(|jvm| is_target(jvm))
+    }
+
+    #[inline]
+    fn pushed_labels(self) -> Option<LabelsRef<'a>> {
+        let labels = LabelsRef::of_packed(self.instance?.strip_prefix(MARK)?);
+        // A plain instance may be any text, and must not pass for labels that the key or the owner has.
+        let is_free = |(name, _)| ![NAME, "jvm", "node", "cluster"].contains(&name);
+        (!labels.packed().is_empty() && labels.is_well_formed() && labels.iter().all(is_free))
+            .then_some(labels)
+    }
+
     /// A key with its own copies of the names. [`super::SeriesStore::intern`] shares equal names instead.
     pub fn to_key(self) -> SeriesKey {
         SeriesKey {
@@ -110,5 +226,37 @@ impl KeyRef<'_> {
             jvm: self.jvm.map(Into::into),
             instance: self.instance.map(Into::into),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::labelled::{write_set, write_target};
+
+    #[test]
+    fn each_form_of_key_has_a_metric_and_labels() {
+        let (mut target, mut set) = (String::new(), String::new());
+        write_target(&mut [("job", "linux")], &mut target);
+        write_set("cpu", &mut [("mode", "idle")], &mut set);
+        let pushed = write_instance(&Labels::new([("shop", "a\"b"), ("instance", "x")]));
+        let forged = write_instance(&Labels::new([("node", "db")]));
+        for (jvm, instance, expected) in [
+            (None, None, "orders"),
+            (Some("app"), Some("/var"), r#"orders{instance="/var", jvm="app"}"#),
+            (Some(&target), Some(&set), r#"cpu{job="linux", mode="idle"}"#),
+            (Some("app"), Some(&pushed), r#"orders{instance="x", jvm="app", shop="a\"b"}"#),
+            (None, Some(&forged), r#"orders{instance="\u0000\u0004node\u0002db"}"#),
+        ] {
+            let key = KeyRef { counter: "orders", node: "web01", jvm, instance };
+            assert_eq!(Labels::new(key.labels()).to_string(), expected);
+            assert!(expected.starts_with(key.metric()));
+        }
+    }
+
+    #[test]
+    fn each_place_has_its_owner() {
+        let owners = [Owner::Node("a"), Owner::FormerNode("a", 17), Owner::Cluster("7"), Owner::None];
+        assert_eq!(["a", "a~17", "~7", ""].map(Owner::of), owners);
     }
 }

@@ -15,6 +15,7 @@
 pub mod encoding;
 mod error;
 
+mod backlog;
 mod block;
 mod block_index;
 mod dictionary;
@@ -57,16 +58,16 @@ pub use expire::{EXPIRE_MAX, Expired, LOOKED_AT_MAX, SetAside};
 pub use former::{former_place, split_former};
 pub use id_map::IdMap;
 pub use jobs::{Job, MergeJob, SealJob, encode, is_block};
-pub use key::{KeyRef, SeriesId, SeriesKey, cluster_of_place, cluster_place};
+pub use key::{KeyRef, Owner, SeriesId, SeriesKey, cluster_of_place, cluster_place, write_instance};
 pub use persist::{
     DELETIONS_MAX, DICTIONARY_PREFIX, Drain, HEAD_PREFIX, INFO_PREFIX, MakeValue, ROW_BYTES_MAX, RowChange,
 };
 pub use query::execute::execute;
 pub use query::plan::QueryPlan;
-pub use query::raw::RawPlan;
+pub use query::read::RawPlan;
 pub use query::{Agg, Limits, Query, QueryResult, Row, Selector};
 pub use quota::index::INDEX_MAX;
-pub use quota::{MEMORY_MAX, QuotaExceeded, Quotas, Rules, SERIES_MAX, SILENT_MS};
+pub use quota::{MEMORY_MAX, QuotaExceeded, Quotas, Rules, SERIES_MAX, SERIES_PER_NODE, SILENT_MS};
 pub use record::SEAL_SPAN_MS;
 pub use retention::Retention;
 pub use rollup::Rollup;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use super::backlog::Backlogs;
 use super::encoding::codec::{Bad, Reader, open_row};
 use super::head::{Head, Packed, Tail};
 use super::jobs::{Job, SealJob};
@@ -78,7 +79,7 @@ impl SeriesStore {
         self.accepted = reader.varint()?;
         self.sealed_hash = reader.u64()?;
         self.refused = refused(&mut reader)?;
-        reader.finish()?;
+        self.backlogs = Backlogs::read(&mut reader)?;
         self.persisted_global = payload.to_vec();
         Ok(())
     }
@@ -127,7 +128,7 @@ impl SeriesStore {
                 let entry = dictionary.entry(id).ok_or_else(|| corrupt("it is not in the dictionary"))?;
                 series.node = Arc::clone(&entry.key.node);
                 (series.is_former, series.is_labelled) = (entry.key.is_former(), entry.key.is_labelled());
-                series.is_counted = entry.key.is_counted();
+                series.is_counted = entry.is_counted;
                 series.finish_load().map_err(|bad| corrupt(bad.0))?;
                 self.reserved.add(series);
             }

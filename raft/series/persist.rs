@@ -30,8 +30,8 @@ pub const ROW_BYTES_MAX: usize = 48 * 1024;
 /// The most blocks that one checkpoint deletes. After a start it may delete as many more that were not made again.
 pub const DELETIONS_MAX: usize = 100_000;
 
-/// When a row has this length, the next one is started. A single addition is always smaller than the rest up to
-/// [`ROW_BYTES_MAX`].
+/// When a row has this length, the next one is started. So it is before an addition that is larger than the rest up to
+/// [`ROW_BYTES_MAX`], which only the head of a backlog is.
 const ROW_FULL: usize = 28 * 1024;
 const ROWS_MAX: usize = 24;
 
@@ -105,6 +105,7 @@ impl SeriesStore {
         put_varint(&mut out, self.accepted);
         out.extend_from_slice(&self.sealed_hash.to_le_bytes());
         self.refused.0.iter().for_each(|&count| put_varint(&mut out, count));
+        self.backlogs.put(&mut out);
         out
     }
 }
@@ -126,6 +127,9 @@ struct Log {
 
 impl Log {
     fn add(&mut self, part: &[u8]) {
+        if part.len() > (ROW_BYTES_MAX - ROW_FULL) / 4 * 3 && !self.row.is_empty() {
+            self.full.push(std::mem::take(&mut self.row));
+        }
         self.row.extend_from_slice(part);
         if self.row.len() >= ROW_FULL {
             self.full.push(std::mem::take(&mut self.row));

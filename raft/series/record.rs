@@ -4,7 +4,10 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use rscaler_labels::is_stale;
+
 use super::block_index::BlockIndex;
+use super::encoding::columns::Samples;
 use super::head::{Head, Inserted, Packed, Tail};
 use super::sample::{Refusal, Refused};
 use super::{BlockId, Resolution, Rules, SEAL_SAMPLES, SeriesId};
@@ -34,7 +37,7 @@ pub(super) struct Series {
     pub(super) changed: bool,
     /// Whether `node` is the place of a former node.
     pub(super) is_former: bool,
-    /// A copy of [`super::SeriesKey::is_counted`].
+    /// Whether it counts for quotas, as the dictionary says.
     pub(super) is_counted: bool,
     /// Whether it has labels: see [`super::labelled`].
     pub(super) is_labelled: bool,
@@ -88,6 +91,25 @@ impl Series {
         }
         let samples = SEAL_SAMPLES - id.0 % (SEAL_SAMPLES / 2);
         (samples, SEAL_SPAN_MS / i64::from(SEAL_SAMPLES) * i64::from(samples))
+    }
+
+    /// Whether a stale marker has ended it, or no sample has come since it was sealed, as after six silent hours.
+    #[inline]
+    pub(super) fn has_ended(&self) -> bool {
+        is_stale(self.last_value) || self.head.count() == 0 && self.last > i64::MIN
+    }
+
+    /// The samples of the tail and of the head, as far as these reach into `from..to`.
+    pub(super) fn recent(&self, from: i64, to: i64) -> Samples {
+        let mut samples = Samples::default();
+        if from <= self.sealed_to {
+            // Can't fail, since this process has packed the stream itself.
+            let _ = self.tail.packed().unpack(&mut Vec::new(), &mut samples);
+        }
+        if self.head.count() > 0 && to > self.head.first() {
+            self.head.unpack(&mut Vec::new(), &mut samples);
+        }
+        samples
     }
 
     /// Takes out the blocks that lie within another one, and returns them.
@@ -165,12 +187,12 @@ impl Group {
 }
 
 impl Series {
-    /// Adds a sample that is not newer than the newest one.
-    pub(super) fn take_late(&mut self, t_ms: i64, value: f64) -> Result<(), Refusal> {
+    /// Adds a sample that is not newer than the newest one, and less than `span_ms` older.
+    pub(super) fn take_late(&mut self, t_ms: i64, value: f64, span_ms: i64) -> Result<(), Refusal> {
         if t_ms == self.last {
             return Err(Refusal::Duplicate);
         }
-        if t_ms <= self.sealed_to || self.last - t_ms >= SEAL_SPAN_MS {
+        if t_ms <= self.sealed_to || self.last - t_ms >= span_ms {
             return Err(Refusal::Late);
         }
         match self.head.insert(t_ms, value) {

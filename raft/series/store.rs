@@ -4,19 +4,23 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hint::black_box;
 use std::sync::Arc;
 
+use rscaler_labels::{STALE, is_stale};
+
+use super::backlog::Backlogs;
 use super::block::{TIME_MAX, fold, sample_hash};
 use super::dictionary::Dictionary;
 use super::encoding::columns::Samples;
 use super::former::{FormerChanges, Leaving};
 use super::head::{Packed, Tail};
 use super::jobs::{Job, SealJob};
-use super::labelled::{UP, is_target};
+use super::labelled::UP;
+use super::quota::Settings;
 use super::quota::index::Reserved;
 use super::record::{GROUP, Group, Sealed, Series};
 use super::retention::Floors;
 use super::sample::{AppendOutcome, At, Refusal, Refused, Sample, SeriesStatus, StoreStatus};
 use super::views::Views;
-use super::{BlockId, KeyRef, MEMORY_MAX, QuotaExceeded, Quotas, Resolution, Rules, SeriesId, SeriesKey};
+use super::{BlockId, KeyRef, QuotaExceeded, Quotas, Resolution, Rules, SeriesId, SeriesKey};
 use rscaler_util::work::rows_touched;
 
 /// A head is sealed when it has this many samples. With a sample every 10 s that is after two hours. Blocks of this size
@@ -49,7 +53,8 @@ const STATUS_GROUPS: usize = 256;
 /// - Samples are refused if they are more than [`FUTURE_MS`] ahead of the replicated clock, older than the retention of raw
 ///   samples, NaN, or greater than [`VALUE_MAX`]. Refused samples are counted, for each series and in total.
 /// - Negative zero is stored as zero.
-/// - Series with labels keep every value as it is.
+/// - Series with labels keep every value as it is. Others get a stale marker only by [`SeriesStore::end`].
+/// - While a client sends a backlog, its samples may be later: see `backlog`.
 #[derive(Debug, Default)]
 pub struct SeriesStore {
     pub(super) dictionary: Dictionary,
@@ -89,6 +94,9 @@ pub struct SeriesStore {
     /// See [`SeriesStore::roll_up_all`].
     pub(super) rolls_up_all: bool,
     pub(super) raw_only: Vec<Box<str>>,
+    /// See [`SeriesStore::limit_live_series`].
+    pub(super) settings: Option<Settings>,
+    pub(super) backlogs: Backlogs,
     /// Replace those of the rules, in tests.
     pub(super) quotas: Option<Quotas>,
     pub(super) reserved: Reserved,
@@ -164,7 +172,7 @@ impl SeriesStore {
             }
             self.rename_former(id);
         }
-        let is_up = self.rolls_up_all && key.instance == Some(UP) && key.jvm.is_some_and(is_target);
+        let is_up = self.settings.is_some() && key.target().and(key.instance) == Some(UP);
         self.check_quotas(key.counter, key.node, client, is_up)?;
         self.add_new(at, key, client)
     }
@@ -177,7 +185,7 @@ impl SeriesStore {
         client: Option<&str>,
     ) -> Result<SeriesId, QuotaExceeded> {
         self.make_room();
-        if self.memory_bytes() >= MEMORY_MAX {
+        if self.memory_bytes() >= self.memory_max() {
             return Err(QuotaExceeded::Memory);
         }
         let id = self.dictionary.add(key, at.now_ms, client);
@@ -286,9 +294,36 @@ impl SeriesStore {
     /// Why it was refused. The refusal has been counted.
     #[inline]
     pub fn push(&mut self, at: At, id: SeriesId, t_ms: i64, value: f64) -> Result<(), Refusal> {
+        self.add(at, id, t_ms, value, false)
+    }
+
+    /// Whether all peers can read what [`SeriesStore::end`] stores.
+    #[doc(hidden)]
+    pub fn marks_ends(&self) -> bool {
+        self.rolls_up_all
+    }
+
+    /// Ends a series with a stale marker, unless it has one or a newer sample. Only PromQL sees the marker of a series without
+    /// labels.
+    #[doc(hidden)]
+    pub fn end(&mut self, at: At, id: SeriesId, t_ms: i64) {
+        if self.live_at(id).is_some_and(|last| last < t_ms) {
+            let _ = self.add(at, id, t_ms, STALE, true);
+        }
+    }
+
+    /// The time of the newest sample of a series, unless a stale marker has ended it.
+    #[doc(hidden)]
+    pub fn live_at(&self, id: SeriesId) -> Option<i64> {
+        self.series(id).filter(|it| it.last > i64::MIN && !is_stale(it.last_value)).map(|it| it.last)
+    }
+
+    #[inline]
+    fn add(&mut self, at: At, id: SeriesId, t_ms: i64, value: f64, is_marker: bool) -> Result<(), Refusal> {
         rows_touched(1);
         self.keep_for_views(id.0 as usize / GROUP);
-        let Self { groups, floors, .. } = self;
+        let has_room = self.backlogs.exist() && self.has_room_for_backlogs();
+        let Self { groups, floors, dictionary, backlogs, .. } = self;
         let group = groups.get_mut(id.0 as usize / GROUP).and_then(Option::as_mut);
         let Some((changed, Some(series))) = group.map(|group| {
             let Group { slots, changed, unhashed, .. } = &mut **group;
@@ -298,47 +333,41 @@ impl SeriesStore {
             return Err(Refusal::UnknownSeries);
         };
         (*changed.0, *changed.1, series.changed) = (true, true, true);
-        let refusal = if value.is_nan() && !series.is_labelled {
-            Refusal::NotANumber
-        } else if value.abs() > VALUE_MAX && !series.is_labelled {
-            Refusal::Infinite
+        let is_held = || has_room && backlogs.holds(at, dictionary.entry(id));
+        let (is_verbatim, usual) = (series.is_labelled || is_marker, series.seals_at(id, &self.rules));
+        // Turns negative zero into zero, because it can't be stored as an integer.
+        let value = if is_verbatim { value } else { value + 0.0 };
+        let added = if value.is_nan() && !is_verbatim {
+            Err(Refusal::NotANumber)
+        } else if value.abs() > VALUE_MAX && !is_verbatim {
+            Err(Refusal::Infinite)
         } else if t_ms > at.now_ms.saturating_add(FUTURE_MS) || t_ms >= TIME_MAX {
-            Refusal::Future
+            Err(Refusal::Future)
         } else if t_ms < floors.of(Resolution::Raw) || t_ms < 0 {
-            Refusal::Expired
+            Err(Refusal::Expired)
+        } else if t_ms <= series.last {
+            series.take_late(t_ms, value, Backlogs::late_span_ms(is_held()))
+        } else if series.head.is_too_old_for(t_ms, usual, self.rolls_up_all, is_held) {
+            self.seal(at.index, id);
+            return self.add(at, id, t_ms, value, is_marker);
         } else {
-            // Turns negative zero into zero, because it can't be stored as an integer.
-            let value = if series.is_labelled { value } else { value + 0.0 };
-            let (samples_max, span_max) = series.seals_at(id, &self.rules);
-            if t_ms > series.last {
-                if series.head.count() > 0 && t_ms - series.head.first() >= span_max {
-                    self.seal(at.index, id);
-                    return self.push(at, id, t_ms, value);
-                }
-                series.head.push(t_ms, value);
-                (series.last, series.last_value) = (t_ms, value);
-                self.accepted += 1;
-                self.open_samples += 1;
-                if series.head.count() >= samples_max {
-                    self.seal(at.index, id);
-                }
-                return Ok(());
-            }
-            match series.take_late(t_ms, value) {
-                Ok(()) => {
-                    self.accepted += 1;
-                    self.open_samples += 1;
-                    if series.head.count() >= samples_max {
-                        self.seal(at.index, id);
-                    }
-                    return Ok(());
-                }
-                Err(refusal) => refusal,
-            }
+            series.head.push(t_ms, value);
+            (series.last, series.last_value) = (t_ms, value);
+            Ok(())
         };
-        series.refused.get_or_insert_default().add(refusal);
-        self.refused.add(refusal);
-        Err(refusal)
+        if let Err(refusal) = added {
+            series.refused.get_or_insert_default().add(refusal);
+            self.refused.add(refusal);
+            return added;
+        }
+        self.accepted += 1;
+        self.open_samples += 1;
+        if series.head.is_full(id, usual, self.rolls_up_all, is_held) {
+            self.seal(at.index, id);
+        } else if series.is_counted == series.has_ended() {
+            self.recount(id);
+        }
+        Ok(())
     }
 
     /// Seals the head of a series, which must not be empty, and creates the job that makes its block.
@@ -347,7 +376,12 @@ impl SeriesStore {
         let Some(series) = self.series_mut(id) else { return };
         let kept = if series.is_labelled { LABELLED_TAIL_SAMPLES } else { TAIL_SAMPLES };
         reserved.remove(series);
-        series.tail = Tail::of(&Packed::of(&series.head.newest(kept)));
+        let mut newest = series.head.newest(kept);
+        // The last number must stay, for `latest`.
+        if !series.is_labelled && matches!(newest.values[..], [only] if is_stale(only)) {
+            newest = series.recent(i64::MIN, i64::MAX);
+        }
+        series.tail = Tail::of(&Packed::of(&newest));
         reserved.add(series);
         let hash = series.head.hash();
         let packed = series.head.take();
@@ -366,11 +400,18 @@ impl SeriesStore {
         self.sealing.entry(id).or_default().push((sealed.clone(), false));
         self.seal_jobs.push_back(Job::Seal(SealJob { sealed }));
         self.touch(id);
+        self.recount(id);
     }
 
-    /// The newest sample of a series.
+    /// The newest sample of a series. It is a stale marker only if the series has labels.
     pub fn latest(&self, id: SeriesId) -> Option<(i64, f64)> {
         let series = self.series(id)?;
+        if is_stale(series.last_value) && !series.is_labelled {
+            // No marker follows another. Mostly this needs only the samples that are not packed yet.
+            let Samples { times, values } = series.head.newest(2);
+            let before = (times.len() == 2).then(|| (times[0], values[0]));
+            return before.or_else(|| self.window(id, i64::MIN, i64::MAX).pop());
+        }
         (series.last > i64::MIN).then_some((series.last, series.last_value))
     }
 
@@ -384,18 +425,11 @@ impl SeriesStore {
     /// them when they are applied. Neither holds for the sealed samples of series with labels.
     pub fn window(&self, id: SeriesId, from: i64, to: i64) -> Vec<(i64, f64)> {
         let Some(series) = self.series(id) else { return Vec::new() };
-        let mut samples = Samples::default();
-        if from <= series.sealed_to {
-            // Can't fail, since this process has packed the stream itself.
-            let _ = series.tail.packed().unpack(&mut Vec::new(), &mut samples);
-        }
-        if series.head.count() > 0 && to > series.head.first() {
-            let head = series.head.samples();
-            samples.times.extend(head.times);
-            samples.values.extend(head.values);
-        }
-        let pairs = samples.times.into_iter().zip(samples.values);
-        pairs.filter(|&(time, _)| (from..to).contains(&time)).collect()
+        let Samples { times, values } = series.recent(from, to);
+        let is_shown = |&(time, value): &(i64, f64)| {
+            (from..to).contains(&time) && (series.is_labelled || !is_stale(value))
+        };
+        times.into_iter().zip(values).filter(is_shown).collect()
     }
 
     /// Removes a series and all its data. Returns whether it existed.

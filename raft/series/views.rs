@@ -192,6 +192,7 @@ impl SeriesStore {
         mix(i64::from(self.dictionary.next()), self.dictionary.digest());
         self.floors.0.iter().for_each(|&floor| mix(floor, 0));
         self.refused.0.iter().for_each(|&count| mix(1, count));
+        self.backlogs.ends().for_each(|until| mix(until, 2));
         digest
     }
 }

@@ -183,13 +183,14 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
         let trouble = read.trouble().map(String::from);
         (read.into_measured().map(|measured| (Arc::clone(&place), measured)).collect(), trouble)
     } else {
-        match evaluate(reader, job, cluster, tick).await {
+        let (results, trouble) = match evaluate(reader, job, cluster, tick).await {
             Ok(mut results) => {
                 let warning = results.warning.take();
-                (results.into_measured().collect(), warning)
+                (results, warning)
             }
-            Err(why) => (Vec::new(), Some(why)),
-        }
+            Err(why) => (query::Results::default(), Some(why)),
+        };
+        (results.with_endings(handle, job, cluster, tick), trouble)
     };
     // Triggers have forgotten what a changed counter measured before, and must not learn it again.
     if !handle.read(|state| job.is_current(state)) {

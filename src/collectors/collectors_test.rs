@@ -74,6 +74,39 @@ async fn samples_are_regular_and_a_bad_counter_costs_only_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn series_end_when_a_script_leaves_them_out_or_fails_and_a_cut_is_a_failure() {
+    let host = Sshd::start(Setup::default());
+    let world = World::start().await;
+    world.handle.submit(Actor::System, Command::UseLevel(rscaler_model::level::FEATURE_LEVEL)).await.unwrap();
+    world.add_host("web01", &host).await;
+    let file = host.dir().join("disks");
+    let print = |text: &str| {
+        std::fs::write(file.with_extension("new"), text).unwrap();
+        std::fs::rename(file.with_extension("new"), &file).unwrap();
+    };
+    print("a=1\nb=2\n");
+    world.add_counter("disk", &format!("cat {}", file.display()), Parse::Pairs).await;
+    let _stop = collect(&world);
+    let live = || {
+        let is_live = |state: &rscaler_state::State, id| state.series().live_at(id).is_some();
+        world.handle.read(|state| {
+            state.series().of_counter("disk").into_iter().map(|id| is_live(state, id)).collect::<Vec<_>>()
+        })
+    };
+    for (text, expected) in [
+        ("a=1\nb=2\n", [true, true]),
+        ("a=1\n", [true, false]),
+        ("", [false, false]),
+        ("b=3\n", [false, true]),
+    ] {
+        print(text);
+        until(text, || live() == expected, live).await;
+    }
+    print(&(0..1001).map(|number| format!("d{number}=1\n")).collect::<String>());
+    assert!(until_failed(&world, "disk", FailureKind::Incomplete).await.contains("1000"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn scripts_that_hang_do_not_hold_up_those_after_them_in_a_round() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;

@@ -1,5 +1,4 @@
-//! Reads counters whose series have labels, and gives those what Prometheus would: `job`, `instance`, `up`, and a stale marker
-//! when they end.
+//! Reads counters whose series have labels, and gives those what Prometheus would: `job`, `instance` and `up`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,28 +6,26 @@ use std::time::{Duration, Instant};
 
 use rscaler_command::Command;
 use rscaler_handle::Handle;
-use rscaler_labels::{Labels, NAME, STALE, is_stale};
+use rscaler_labels::{Labels, NAME};
 use rscaler_model::{
     Actor, Counter, FailureKind, LinuxCounter, MetricFilter, MetricMetadata, Name, ScrapeCounter, Timestamp,
-    Value, Via,
+    Value, Via, level,
 };
 use rscaler_scrape::{Credentials, Dial, Direct, Format, Probed, Scraped, Stream, Target, Trust};
 use rscaler_series::labelled::{
     SET_BYTES_MAX, TARGET_LABELS, read_set, write_packed_set, write_set, write_target,
 };
-use rscaler_series::{FUTURE_MS, KeyRef};
+use rscaler_series::{FUTURE_MS, SERIES_PER_NODE};
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{CheckEnd, Connection};
-use rscaler_state::State;
 use tokio::time::timeout;
 
+use super::endings::find_series;
 use super::forward::forward;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, Measured, ReadResult};
 use super::ssh::{LARGE_BYTES, Reader, Visit, misconfigured, quote};
 
-/// The most series of one reading.
-const SERIES_MAX: usize = 100_000;
 /// The metrics that tell of the reading itself. An exporter's own of these names are left out.
 const REPORT: [&str; 4] =
     ["up", "scrape_duration_seconds", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling"];
@@ -133,7 +130,7 @@ pub(super) async fn scrape_url(
 /// Reads what this peer shows at `/metrics`.
 pub(super) fn read_own(name: &Name, counter: &Counter, peer: &str, began: Instant, text: &str) -> ReadResult {
     let keep = |metric: &str| counter.filter().is_none_or(|filter| filter.accepts(metric));
-    let read = rscaler_scrape::parse(text.as_bytes(), Format::OpenMetrics, &keep, SERIES_MAX)
+    let read = rscaler_scrape::parse(text.as_bytes(), Format::OpenMetrics, &keep, SERIES_PER_NODE)
         .map(|scraped| Exposed { scraped, trouble: None })
         .map_err(|why| Failure::new(FailureKind::Parse, why.to_string()));
     result(name, peer, began, read, &mut Secrets::default())
@@ -198,7 +195,9 @@ async fn get(
         return Ok(Exposed::filtered(samples, trouble.map(told), &scrape.filter));
     }
     let counter = Arc::clone(scrape);
-    let scraped = target.scrape(dial, Arc::new(move |metric| counter.filter.accepts(metric)), SERIES_MAX);
+    // Beyond the quota, the series that fit are stored. Far beyond it, they are not worth reading.
+    let series_max = handle.read(|state| state.series().per_node_max()).max(SERIES_PER_NODE) * 2;
+    let scraped = target.scrape(dial, Arc::new(move |metric| counter.filter.accepts(metric)), series_max);
     let scraped =
         timeout(job.timeout, scraped).await.map_err(|_| Failure::new(FailureKind::TimedOut, late()))?;
     scraped.map(|scraped| Exposed { scraped, trouble: None }).map_err(|error| {
@@ -248,14 +247,11 @@ fn result(
     };
     let is_ours = |labels: &Labels| REPORT.contains(&labels.name()) && labels.iter().count() == 1;
     let theirs: Vec<_> = scraped.samples.iter().filter(|(labels, ..)| !is_ours(labels)).collect();
-    let kept: Vec<_> = theirs
-        .iter()
-        .take(SERIES_MAX)
-        .filter_map(|(labels, value, at)| measured(labels, *value, *at))
-        .collect();
+    let kept: Vec<_> =
+        theirs.iter().filter_map(|(labels, value, at)| measured(labels, *value, *at)).collect();
     let too_many = (kept.len() < theirs.len()).then(|| {
         format!(
-            "{} series are left out: a reading may have 100,000, with 4 KiB of labels each; see `drop`",
+            "{} series are left out, because they have more than 4 KiB of labels: see `drop`",
             theirs.len() - kept.len()
         )
     });
@@ -290,10 +286,30 @@ fn write_label_set(labels: &Labels, out: &mut String) {
 /// Forwards a reading at `place`, and prepares what is kept for the log: finds its series, ends those that it lacks, and has new
 /// metrics described.
 pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
-    forward(reader, place, job, tick, read);
-    let handle = &reader.handle;
-    let has_new = handle.read(|state| find_series(state, place, job, tick, read));
-    if !has_new && tick.0 / interval_ms(job) % DESCRIBE_EVERY != 0 {
+    let (handle, is_labelled) = (&reader.handle, job.definition.is_labelled());
+    if is_labelled {
+        forward(reader, place, job, tick, read);
+    }
+    let is_whole = read.trouble().is_none();
+    let (ended, raw_since, level) = handle.read(|state| {
+        let measured = read.result.iter_mut().flatten().chain(&mut read.report);
+        (
+            find_series(state, job, (place, tick), measured, is_whole),
+            state.series().raw_since(),
+            state.level_in_log(),
+        )
+    });
+    read.report.extend(ended);
+    let is_untimely = |at: i64| at < raw_since || at > tick.0.saturating_add(FUTURE_MS);
+    if read.result.iter().flatten().any(|measured| measured.at.is_some_and(is_untimely)) {
+        let why =
+            "samples are left out whose own time is older than `keep_raw`, or more than 5 minutes ahead";
+        read.warning.get_or_insert_with(|| why.to_string());
+    }
+    // Older peers can't read that kind of failure.
+    read.is_incomplete = (read.is_incomplete || is_labelled) && level >= level::LIVE_SERIES;
+    let has_new = read.result.iter().flatten().chain(&read.report).any(|measured| measured.id.is_none());
+    if !is_labelled || !has_new && tick.0 / job.interval_ms() % DESCRIBE_EVERY != 0 {
         return;
     }
     let mut described = std::mem::take(&mut read.metadata);
@@ -312,42 +328,6 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
         }
     };
     let _ = timeout(DESCRIBE_TIMEOUT, describe).await;
-}
-
-fn interval_ms(job: &Job) -> i64 {
-    i64::try_from(job.interval.as_millis()).unwrap_or(i64::MAX).max(1)
-}
-
-/// Returns whether some series are new. The state tells which have ended, so it does not matter who made the reading before.
-fn find_series(state: &State, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) -> bool {
-    let (store, counter) = (state.series(), job.counter.as_str());
-    let is_untimely = |at: i64| at < store.raw_since() || at > tick.0.saturating_add(FUTURE_MS);
-    if read.result.iter().flatten().any(|measured| measured.at.is_some_and(is_untimely)) {
-        let why =
-            "samples are left out whose own time is older than `keep_raw`, or more than 5 minutes ahead";
-        read.warning.get_or_insert_with(|| why.to_string());
-    }
-    // A reading has one target.
-    let jvm =
-        read.report.first().into_iter().chain(read.result.iter().flatten()).find_map(|it| it.jvm.as_deref());
-    let of_target = store.target_series(KeyRef { counter, node: place, jvm, instance: None });
-    let (mut present, mut has_new) = (Vec::new(), false);
-    for measured in read.result.iter_mut().flatten().chain(&mut read.report) {
-        measured.id = measured.instance.as_deref().and_then(|set| of_target.id(set));
-        present.extend(measured.id);
-        has_new |= measured.id.is_none();
-    }
-    present.sort_unstable();
-    let has_ended = |id: &rscaler_model::SeriesId| {
-        // Samples with their own times get no marker, because the next one may be older than it.
-        let is_of_reading = |at: i64| at < tick.0 && (tick.0 - at) % interval_ms(job) == 0;
-        present.binary_search(id).is_err()
-            && store.is_labelled(*id)
-            && store.latest(*id).is_some_and(|(at, value)| is_of_reading(at) && !is_stale(value))
-    };
-    let ended = store.of_counter_on(counter, place).into_iter().filter(has_ended);
-    read.report.extend(ended.map(|id| Measured { id: Some(id), value: STALE, ..Measured::default() }));
-    has_new
 }
 
 #[cfg(test)]

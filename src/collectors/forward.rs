@@ -1,7 +1,8 @@
 //! Gives readings to the remote stores of their counter, before they go to the log.
 
 use rscaler_forward::{Batch, Source};
-use rscaler_model::{Name, Timestamp, cluster_of_place};
+use rscaler_model::{Name, Timestamp};
+use rscaler_series::Owner;
 use rscaler_series::labelled::read_set;
 
 use super::plan::Job;
@@ -13,18 +14,18 @@ pub(super) fn forward(reader: &Reader, place: &str, job: &Job, tick: Timestamp, 
     let Some(forwarder) = &reader.forwarder else { return };
     let Some(route) = forwarder.route(&job.counter) else { return };
     let of_node = reader.handle.read(|state| Some(state.node(&Name::new(place).ok()?)?.cluster.clone()));
-    let (node, cluster) = match (&of_node, cluster_of_place(place)) {
-        (Some(cluster), _) => (place, cluster.as_str()),
-        (None, Some(cluster)) => ("", cluster),
+    let (node, cluster) = match (Owner::of(place), &of_node) {
+        (Owner::Node(node), Some(cluster)) => (node, cluster.as_str()),
+        (Owner::Cluster(cluster), _) => ("", cluster),
         // The node was removed meanwhile.
-        (None, None) => return,
+        _ => return,
     };
     let mut batch = Batch::new(tick.0, 0);
     for Measured { jvm, instance, value, at, .. } in read.result.iter().flatten().chain(&read.report) {
         let Some((target, set)) = jvm.as_deref().zip(instance.as_deref()) else { continue };
         batch.add(Source { node, cluster, target }, set, [(at.unwrap_or(tick.0), *value)]);
     }
-    forwarder.end_missing(&job.counter, place, job.interval, &mut batch);
+    forwarder.end_missing(&job.counter, Source { node, cluster, target: "" }, job.interval, &mut batch);
     route.send(&batch);
     for measured in read.result.iter_mut().chain([&mut read.report]) {
         measured.retain(|it| it.instance.as_deref().is_none_or(|set| route.keeps(read_set(set).0)));

@@ -128,7 +128,7 @@ impl JmxReader {
         let mut measured = Vec::new();
         let mut failed: Vec<(Name, Fault)> = Vec::new();
         let mut warnings = Vec::new();
-        let mut is_read = false;
+        let (mut is_read, mut is_incomplete) = (false, false);
         for (jvm, result) in read {
             let (readings, started) = match result {
                 Ok(read) => read,
@@ -142,6 +142,7 @@ impl JmxReader {
                 warnings.push(format!("jvm `{jvm}`: {count} MBeans could not be read, for example: {fault}"));
             }
             if readings.beyond > 0 {
+                is_incomplete = true;
                 warnings.push(format!("jvm `{jvm}`: {} more matching MBeans were not read", readings.beyond));
             }
             for reading in readings.values {
@@ -173,7 +174,7 @@ impl JmxReader {
             _ => {
                 warnings.extend(shown);
                 let warning = Some(warnings.join("; ")).filter(|warning| !warning.is_empty());
-                ReadResult::new(Ok(measured), warning)
+                ReadResult { is_incomplete, ..ReadResult::new(Ok(measured), warning) }
             }
         }
     }

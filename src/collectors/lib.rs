@@ -17,6 +17,7 @@
 
 mod clock;
 mod clusters;
+mod endings;
 mod exporters;
 mod fleet;
 mod forward;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use rscaler_command::{
     CheckBatch, CheckReport, Collected, Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
+    UNMEASURED,
 };
 use rscaler_handle::{EngineError, Handle, SubmitError};
 use rscaler_labels::is_stale;
@@ -381,7 +382,8 @@ pub(super) fn encode<'a>(
             })
         });
         // All other NaN values get the same bits, so that all peers store the same bytes.
-        let value = if row.value.is_nan() && !is_stale(row.value) { f64::NAN } else { row.value };
+        let is_marker = is_stale(row.value) || row.value.to_bits() == UNMEASURED.to_bits();
+        let value = if row.value.is_nan() && !is_marker { f64::NAN } else { row.value };
         SampleRow { series, at: row.at, value }
     };
     let rows = rows.map(encode).collect();

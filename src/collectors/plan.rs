@@ -78,6 +78,10 @@ impl Check {
 }
 
 impl Job {
+    pub(super) fn interval_ms(&self) -> i64 {
+        i64::try_from(self.interval.as_millis()).unwrap_or(i64::MAX).max(1)
+    }
+
     /// Whether a peer that takes a node over makes a reading that the log lacks. Not of series with labels: totals that are read
     /// late but get the due time give false rates, and a remote store refuses a second value for that time.
     pub(super) fn may_be_repeated(&self) -> bool {

@@ -1,6 +1,6 @@
 //! Evaluates a query counter for a cluster, and turns its results into ordinary samples.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,6 +12,7 @@ use rscaler_querier::Querier;
 use rscaler_querier::results::{Key, key, place};
 use rscaler_series::{KeyRef, VALUE_MAX};
 
+use super::endings::find_series;
 use super::parse::INSTANCES_MAX;
 use super::plan::Job;
 use super::read_result::Measured;
@@ -46,6 +47,32 @@ impl Results {
             (place, Measured { jvm, instance, value, ..Measured::default() })
         };
         self.values.into_iter().map(measured)
+    }
+
+    /// The same with a marker for each series that has left the results.
+    pub(super) fn with_endings(
+        self,
+        handle: &Handle,
+        job: &Job,
+        cluster: &Name,
+        tick: Timestamp,
+    ) -> Vec<(Arc<str>, Measured)> {
+        let mut all: Vec<_> = places(handle, cluster).into_iter().map(|place| (place, Vec::new())).collect();
+        for (place, measured) in self.into_measured() {
+            if let Ok(position) = all.binary_search_by(|(other, _)| other.cmp(&place)) {
+                all[position].1.push(measured);
+            }
+        }
+        for some in all.chunks_mut(AT_ONCE) {
+            handle.read(|state| {
+                for (place, measured) in some {
+                    let ended = find_series(state, job, (place, tick), measured.iter_mut(), false);
+                    measured.extend(ended);
+                }
+            });
+        }
+        let with_place = |(place, measured): (Arc<str>, Vec<_>)| std::iter::repeat(place).zip(measured);
+        all.into_iter().flat_map(with_place).collect()
     }
 }
 
@@ -106,6 +133,15 @@ pub(super) fn evaluate(
     Ok(results)
 }
 
+/// The nodes of a cluster and its own place, in ascending order.
+fn places(handle: &Handle, cluster: &Name) -> Vec<Arc<str>> {
+    let mut places: Vec<Arc<str>> =
+        handle.read(|state| state.nodes_of(cluster).map(|node| Arc::clone(node.as_arc())).collect());
+    places.push(cluster_place(cluster.as_str()).into());
+    places.sort_unstable();
+    places
+}
+
 /// Gives `default` once to each series that has left the result, and to the cluster whenever there is no result.
 fn fill_in(
     handle: &Handle,
@@ -126,10 +162,7 @@ fn fill_in(
         // It gets no more samples now, and must not keep a trigger firing.
         values.entry((Arc::clone(&own), None, None)).or_insert(STALE);
     }
-    let mut places: BTreeSet<Arc<str>> =
-        handle.read(|state| state.nodes_of(cluster).map(|node| Arc::clone(node.as_arc())).collect());
-    places.insert(own);
-    for some in places.into_iter().collect::<Vec<_>>().chunks(AT_ONCE) {
+    for some in places(handle, cluster).chunks(AT_ONCE) {
         handle.read(|state| {
             let store = state.series();
             let ids = some.iter().flat_map(|place| store.of_counter_on(job.counter.as_str(), place));

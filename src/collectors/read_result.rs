@@ -40,6 +40,8 @@ pub(super) struct ReadResult {
     pub(super) result: Result<Vec<Measured>, Failure>,
     /// What could not be read, if only a part could.
     pub(super) warning: Option<String>,
+    /// Whether the warning tells of something that is not watched, or of a probe that has failed.
+    pub(super) is_incomplete: bool,
     /// What the script printed, if it ran. Secrets are removed.
     pub(super) output: Option<CheckOutput>,
     /// Values that are stored also if the reading has failed: `up` and the like, and the ends of series.
@@ -50,7 +52,14 @@ pub(super) struct ReadResult {
 
 impl ReadResult {
     pub(super) fn new(result: Result<Vec<Measured>, Failure>, warning: Option<String>) -> ReadResult {
-        ReadResult { result, warning, output: None, report: Vec::new(), metadata: Vec::new() }
+        ReadResult {
+            result,
+            warning,
+            is_incomplete: false,
+            output: None,
+            report: Vec::new(),
+            metadata: Vec::new(),
+        }
     }
 
     pub(super) fn failed(failure: Failure) -> ReadResult {

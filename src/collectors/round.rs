@@ -91,7 +91,7 @@ impl Round {
             };
             let mut outcome = outcome.unwrap_or_else(|_| Some(ReadResult::failed(panicked())));
             let duration = begun.elapsed();
-            if let Some(outcome) = outcome.as_mut().filter(|outcome| !outcome.report.is_empty()) {
+            if let Some(outcome) = &mut outcome {
                 Box::pin(exporters::settle(reader, visit.node.as_str(), &due.job, due.tick, outcome)).await;
             }
             trace!(?duration, "the reading has ended");

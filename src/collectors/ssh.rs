@@ -216,8 +216,10 @@ async fn judge(
         CheckEnd::Exited(_) => read_output(check, output, exit_code, secrets).await,
     };
     let warning = result.as_ref().ok().and_then(|parsed| warning(&parsed.warnings));
+    let is_incomplete = warning.is_some()
+        && result.as_ref().is_ok_and(|parsed| parsed.readings.len() == parse::INSTANCES_MAX);
     let result = result.map(|parsed| parsed.readings.into_iter().map(Into::into).collect());
-    ReadResult { output: Some(shown), ..ReadResult::new(result, warning) }
+    ReadResult { is_incomplete, output: Some(shown), ..ReadResult::new(result, warning) }
 }
 
 async fn read_output(

@@ -75,6 +75,9 @@ impl CheckLog {
                 self.failures = self.failures.saturating_add(1);
                 Some((failure.kind, failure.reason.clone()))
             }
+            Ok(_) if outcome.is_incomplete => {
+                outcome.warning.clone().map(|why| (FailureKind::Incomplete, why))
+            }
             Ok(_) => outcome.warning.clone().map(|warning| (FailureKind::Partly, warning)),
         };
         self.has_samples = outcome.result.as_ref().is_ok_and(|values| !values.is_empty());
@@ -160,7 +163,7 @@ impl CheckLog {
             (None, Some((_, failure))) => failure.as_ref(),
             (None, None) => None,
         };
-        last.map(|(kind, _)| *kind).filter(|kind| *kind != FailureKind::Partly)
+        last.map(|(kind, _)| *kind).filter(|kind| !kind.has_samples())
     }
 }
 

@@ -7,9 +7,9 @@ use futures::future::BoxFuture;
 use rscaler_handle::{Handle, wall_clock};
 use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
-use rscaler_labels::{Labels, NAME, is_stale};
-use rscaler_model::{Counter, Name, cluster_of_place};
-use rscaler_series::labelled::{is_target, read_set, read_target};
+use rscaler_labels::{Labels, is_stale};
+use rscaler_model::{Counter, Name};
+use rscaler_series::KeyRef;
 use rscaler_ssh::Pool;
 use rscaler_types::{CounterQuestion, CounterTrial, TriedSample};
 use tokio::sync::Semaphore;
@@ -122,18 +122,10 @@ impl Trials {
 
 /// With the labels that PromQL would show.
 fn show(counter: &Name, cluster: &Name, place: &str, measured: &Measured) -> TriedSample {
-    let (jvm, instance) =
-        (measured.jvm.as_deref().unwrap_or_default(), measured.instance.as_deref().unwrap_or_default());
-    let mut labels = vec![
-        ("cluster", cluster.as_str()),
-        ("node", if cluster_of_place(place).is_some() { "" } else { place }),
-    ];
-    if is_target(jvm) {
-        let (metric, others) = read_set(instance);
-        labels.extend([(NAME, metric)].into_iter().chain(read_target(jvm).iter()).chain(others.iter()));
-    } else {
-        labels.extend([(NAME, counter.as_str()), ("jvm", jvm), ("instance", instance)]);
-    }
+    let (jvm, instance) = (measured.jvm.as_deref(), measured.instance.as_deref());
+    let key = KeyRef { counter: counter.as_str(), node: place, jvm, instance };
+    let labels =
+        key.labels().chain([("cluster", cluster.as_str()), ("node", key.owner().node().unwrap_or_default())]);
     let mut value = String::new();
     rscaler_promql::format_value(measured.value, &mut value);
     TriedSample { series: Labels::new(labels).to_string(), value }

@@ -8,10 +8,10 @@ use rscaler_labels::{Labels, NAME};
 use crate::Reading;
 
 /// The most samples of a reading, apart from one for the success of each group.
-pub(crate) const SAMPLES_MAX: usize = 20_000;
+pub(crate) const SAMPLES_MAX: usize = 90_000;
 const USUAL_SAMPLES: usize = 224;
 /// The most bytes in the labels of all samples.
-const BYTES_MAX: usize = 4 << 20;
+const BYTES_MAX: usize = 16 << 20;
 const NAME_BYTES_MAX: usize = 128;
 /// The most bytes in the value of a label, which is the length of the longest path.
 const VALUE_BYTES_MAX: usize = 4096;
@@ -84,6 +84,7 @@ impl Samples {
                 BYTES_MAX >> 20,
             ));
         }
-        Reading { samples: self.list, trouble: (!self.troubles.is_empty()).then(|| self.troubles.join("; ")) }
+        let trouble = (!self.troubles.is_empty()).then(|| self.troubles.join("; "));
+        Reading { samples: self.list, trouble }
     }
 }

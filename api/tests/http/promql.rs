@@ -296,7 +296,7 @@ async fn a_write_succeeds_only_if_no_wanted_sample_is_lost() {
         ("go_threads instance=web01 a=1 a=2", &first, 200),
         ("load instance=web01", &[(now - 2000, 2.0)], 400),
         ("load instance=web01", &[(now + 3_600_000, 2.0)], 400),
-        ("load instance=web01", &[(now - 86_400_000, 2.0), (now, 3.0)], 400),
+        ("load instance=web01", &[(now - 2 * 86_400_000, 2.0), (now, 3.0)], 400),
         ("instance=web01", &first, 400),
     ] {
         let answer = send(&fixture, OPERATOR, [series(text, samples)]).await;
@@ -376,4 +376,90 @@ async fn the_index_finds_what_a_look_at_every_series_finds() {
             );
         }
     }
+}
+
+#[tokio::test]
+async fn a_backlog_arrives_whole_in_any_order() {
+    let (fixture, now) = fleet().await;
+    let samples: Vec<_> = (1..=1440).rev().map(|back| (now - back * 15_000, 1.0)).collect();
+    // The counter `queue` is of type push.
+    for part in [&samples[900..], &samples[100..900], &samples[..100]] {
+        let answer =
+            send(&fixture, OPERATOR, ["depth", "queue node=web01"].map(|text| series(text, part))).await;
+        assert_eq!(answer.status, 200, "{}", answer.text());
+    }
+    assert_eq!(query(&fixture, VIEWER, "count_over_time(depth[1d])", now).await, [" 1440"]);
+    let stored = fixture.get("/api/v1/nodes/web01/counters/queue/samples?from=-1d").await.json();
+    assert_eq!(stored["series"][0]["points"].as_array().unwrap().len(), 1440);
+}
+
+#[tokio::test]
+async fn an_agent_ends_the_series_of_a_push_counter_only_for_promql() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let now = fixture.handle.read(|state| state.clock().wall.0) / 1000 * 1000;
+    let written = write(&fixture, OPERATOR, [series("queue node=web01", &[(now - 2000, 4.0)])]).await;
+    let ended = write(&fixture, OPERATOR, [series("queue node=web01", &[(now - 1000, STALE)])]).await;
+    assert_eq!([&written["accepted"], &ended["accepted"], &ended["dropped"]], [1, 0, 0]);
+    assert_eq!(query(&fixture, VIEWER, "queue", now - 1500).await, ["queue cluster=web node=web01 4"]);
+    assert_eq!(query(&fixture, VIEWER, "queue", now).await, [""; 0]);
+    let sample = json!([now - 2000, 4.0]);
+    assert_eq!(fixture.get("/api/v1/series?counter=queue").await.json()["items"][0]["last"], sample);
+    let stored = fixture.get("/api/v1/nodes/web01/counters/queue/samples").await.json();
+    assert_eq!(stored["series"][0]["points"], json!([sample]));
+}
+
+#[tokio::test]
+async fn pushed_labels_and_clusters_reach_promql_the_routes_of_counters_and_triggers() {
+    let (fixture, now) = fleet().await;
+    let trigger = r#"{kind: trigger, name: long, cluster: web, for: 0s, when: [{counter: queue, op: ">", threshold: 50}]}"#;
+    fixture.apply(trigger).await;
+    let samples = json!([
+        {"counter": "queue", "cluster": "web", "labels": {"shop": "eu"}, "t": now + 1000, "v": 70},
+        {"counter": "queue", "node": "web01", "instance": "a", "labels": {"jvm": "app", "shop": "us"}, "t": now, "v": 1},
+        {"counter": "queue", "node": "web02", "labels": {"instance": "b", "shop": ""}, "t": now, "v": 2},
+    ]);
+    assert_eq!(fixture.post("/api/v1/samples", json!({"samples": samples})).await.json()["accepted"], 3);
+    let expected = [
+        "queue cluster=web instance=a jvm=app node=web01 shop=us 1",
+        "queue cluster=web instance=b node=web02 2",
+        "queue cluster=web shop=eu 70",
+    ];
+    assert_eq!(query(&fixture, VIEWER, "queue", now + 1000).await, expected);
+    assert_eq!(query(&fixture, VIEWER, r#"{shop="eu"}"#, now + 1000).await, expected[2..]);
+    let stored =
+        fixture.get(&format!("/api/v1/clusters/web/counters/queue/samples?to={}", now + 2000)).await.json();
+    let instances: Vec<_> = stored["series"].as_array().unwrap().iter().map(|it| &it["instance"]).collect();
+    assert_eq!(instances, [r#"{shop="eu"}"#, r#"{instance="a", shop="us"}"#, "b"]);
+    let fired = fixture.get("/api/v1/events?type=trigger-fired&name=long").await.json();
+    assert_eq!(fired["items"][0]["evidence"][0]["instance"], r#"{shop="eu"}"#, "{fired}");
+}
+
+#[tokio::test]
+async fn a_pushed_sample_has_one_owner_that_the_caller_operates_and_no_reserved_label() {
+    let (fixture, _) = fleet().await;
+    let push = async |token: &str, mut sample: Value| {
+        (sample["counter"], sample["v"]) = (json!("queue"), json!(1));
+        fixture.send_as(token, Method::POST, "samples", json!({"samples": [sample]})).await
+    };
+    for (sample, field) in [
+        (json!({}), "node"),
+        (json!({"node": "web01", "cluster": "web"}), "node"),
+        (json!({"node": "~web"}), "node"),
+        (json!({"cluster": "none"}), "cluster"),
+        (json!({"cluster": "db"}), "counter"),
+        (json!({"cluster": "web", "labels": {"node": "web01"}}), "labels"),
+        (json!({"node": "web01", "labels": {"__name__": "up"}}), "labels"),
+        (json!({"node": "web01", "instance": "a", "labels": {"instance": "b"}}), "labels"),
+        (json!({"node": "web01", "labels": {"path": "/".repeat(200)}}), "labels"),
+    ] {
+        assert_eq!(
+            push(OPERATOR, sample.clone()).await.pointers(),
+            [format!("/samples/0/{field}")],
+            "{sample}"
+        );
+    }
+    let token = fixture.token("old", json!({"grants": [{"role": "operator", "labels": "old=yes"}]})).await;
+    assert_eq!(push(&token, json!({"node": "web02"})).await.status, 200);
+    assert_eq!(push(&token, json!({"cluster": "web"})).await.status, 403);
 }

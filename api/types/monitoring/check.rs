@@ -47,6 +47,7 @@ pub struct CheckFailure {
     /// that the counter refers to is missing. For JVMs also `jvm-unreachable`; `jvm-authentication`; `no-java`: no
     /// suitable peer has a Java runtime; `missing`: the JVM has no such MBean, attribute or key; `threw`: the MBean
     /// threw an exception. `http`: a URL gave no answer, or not one of success.
+    /// `incomplete`: samples were stored, but a limit has cut the reading, a part of the host did not answer, or a probe has failed.
     /// `too-many-series`: a quota is full, so some series of this counter were not created. Only in the
     /// state of a node, `plugin`: a Nagios plugin reports a problem.
     pub code: String,
@@ -126,7 +127,7 @@ impl Check {
         let failure = CheckFailure::of(status, state.clock().wall);
         let plugin = PluginAlert::of(state, &counter, status);
         let warning = match &status.failure {
-            Some((FailureKind::Partly, detail)) => Some(detail.clone()),
+            Some((kind, detail)) if kind.has_samples() => Some(detail.clone()),
             _ => None,
         };
         Check {
@@ -161,10 +162,9 @@ impl CheckFailure {
     /// The failure as of `now`, or `None` if the last reading succeeded.
     pub fn of(status: &rscaler_model::CheckStatus, now: rscaler_model::Timestamp) -> Option<CheckFailure> {
         match &status.failure {
-            None => status
+            None | Some((FailureKind::Partly, _)) => status
                 .full_at(now)
                 .map(|full| CheckFailure { code: "too-many-series".to_string(), detail: full.to_string() }),
-            Some((FailureKind::Partly, _)) => None,
             Some((kind, detail)) => {
                 Some(CheckFailure { code: failure_code(*kind).to_string(), detail: detail.clone() })
             }
@@ -180,7 +180,7 @@ impl CheckFailure {
 impl PluginAlert {
     /// The alert of the last reading of a counter, if the counter is a plugin, could be read, and is not OK.
     pub fn of(state: &State, counter: &Name, status: &rscaler_model::CheckStatus) -> Option<PluginAlert> {
-        let is_read = matches!(status.failure, None | Some((FailureKind::Partly, _)));
+        let is_read = status.failure.as_ref().is_none_or(|(kind, _)| kind.has_samples());
         let output = status.output.as_ref().filter(|_| is_read)?;
         let named = match output.exit_code? {
             1 => "warning",
@@ -226,5 +226,6 @@ fn failure_code(kind: FailureKind) -> &'static str {
         FailureKind::Missing => "missing",
         FailureKind::Threw => "threw",
         FailureKind::Http => "http",
+        FailureKind::Incomplete => "incomplete",
     }
 }

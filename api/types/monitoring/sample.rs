@@ -1,3 +1,5 @@
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -110,6 +112,46 @@ pub struct SeriesInfo {
 }
 
 /// A sample to store.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Sample)]
+#[non_exhaustive]
+pub struct LabelledSample {
+    /// The name of a counter of type `push`.
+    pub counter: String,
+    /// The node it was measured on. Either this or `cluster` is needed.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub node: String,
+    /// The cluster, if the value belongs to no single node, such as the length of a shared queue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<String>,
+    /// The JVM, if the value belongs to one: 1 to 200 bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub jvm: Option<String>,
+    /// Which of the counter's values on this node, if it has several, such as one per disk: 1 to 200 bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instance: Option<String>,
+    /// Further labels for PromQL. Elsewhere they are the instance, written like `{shop="eu"}`, which may take 200 bytes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
+    /// When it was measured, in ms since the Unix epoch. Default: now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub t: Option<i64>,
+    /// The measured value, in the unit of the counter.
+    pub v: f64,
+}
+
+/// A batch of samples for counters of type `push`.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Pushed)]
+#[non_exhaustive]
+pub struct LabelledSamples {
+    /// 1 to 2048 samples.
+    pub samples: Vec<LabelledSample>,
+}
+
+/// A sample of a node, without labels. Other programs build this struct, so it can't get another field.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Sample {

@@ -27,6 +27,12 @@ pub struct AllSettings {
     /// their time. Absent: no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_bytes: Option<Size>,
+    /// The most series, live and ended: 1000 to 16000000. Above 1572864, their limits of memory grow with it. Absent: 1572864.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub series_max: Option<u32>,
+    /// The most live series of one counter, or of one client that pushes, on one node: 10 to 1000000. Absent: 100000.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub series_per_node: Option<u32>,
     /// How long the audit trail is kept: 1d to 10 years. If it outgrows its space before, the oldest events of the user or token with
     /// the most are deleted.
     #[schema(default = "365d")]
@@ -65,6 +71,8 @@ impl AllSettings {
             public_url: settings.public_url.clone(),
             stall_grace: all.stall_grace.map(Span::from),
             raw_only: all.raw_only.clone(),
+            series_max: all.series_max,
+            series_per_node: all.series_per_node,
             version,
         }
     }
@@ -76,6 +84,7 @@ impl From<AllSettings> for PlaneSettings {
         all.keep_bytes = settings.keep_bytes.map(|size| size.0);
         all.stall_grace = settings.stall_grace.map(Into::into);
         all.raw_only.clone_from(&settings.raw_only);
+        (all.series_max, all.series_per_node) = (settings.series_max, settings.series_per_node);
         all.basic = Settings::from(settings).into();
         all
     }

@@ -19,7 +19,7 @@
 //! nodes report within a second. For each second and trigger, the cost is one walk over the subjects with new samples (if
 //! `aggregate` is over the cluster: over its series), however many nodes report. A sample by itself costs one lookup.
 //!
-//! A query counter may have series of the whole cluster. Each is a subject without a node. For missing data it counts as a
+//! A query or push counter may have series of the whole cluster. Each is a subject without a node. For missing data it counts as a
 //! series of every node, and so it does for `match: all` if it has no instance, or the condition names that.
 //!
 //! # Time
@@ -329,6 +329,7 @@ impl Watch {
         if key.is_set_aside() {
             return false;
         }
+        let key = &key.shown();
         let conditions = self.plan.conditions_on(key);
         let node = self.nodes.get_key_value(&*key.node).map(|(name, _)| name.clone());
         let is_of_cluster = cluster_of_place(&key.node) == Some(self.plan.trigger.cluster.as_str());

@@ -60,5 +60,9 @@ pub const SLIPS: u16 = 10;
 pub const FULL_DISKS: u16 = 10;
 /// Backup plans, what is known about the last backups, and a control plane that was restored paused.
 pub const BACKUPS: u16 = 10;
-/// All series get rollups, with their first and last samples. A node may exceed its quota of series while there is room.
+/// All series get rollups, with their first and last samples, and can end with a stale marker.
 pub const ROLLUPS: u16 = 10;
+/// Only live series count for quotas, which are settings. A client's backlog may come in any order.
+pub const LIVE_SERIES: u16 = 10;
+/// Pushed samples may have labels, or belong to a cluster.
+pub const PUSHED_LABELS: u16 = 10;

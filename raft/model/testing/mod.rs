@@ -895,6 +895,7 @@ variants!(pub failure_kinds: FailureKind {
     FailureKind::Missing => FailureKind::Missing,
     FailureKind::Threw => FailureKind::Threw,
     FailureKind::Http => FailureKind::Http,
+    FailureKind::Incomplete => FailureKind::Incomplete,
 });
 variants!(pub peer_roles: PeerRole {
     PeerRole::Learner => PeerRole::Learner,
@@ -1003,6 +1004,10 @@ pub fn family() -> Vec<Entry> {
         entries(
             "settings-with-raw-only",
             vec![PlaneSettings { raw_only: vec![name("linux")], ..settings().into() }],
+        ),
+        entries(
+            "settings-with-series-limits",
+            vec![PlaneSettings { series_max: Some(50_000), series_per_node: Some(700), ..settings().into() }],
         ),
         entries("backup-destination", backup_destinations()),
         entries("ec2-address", addresses()),

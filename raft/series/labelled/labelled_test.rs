@@ -8,7 +8,7 @@ use rscaler_labels::STALE;
 use super::*;
 use crate::{
     At, BlockId, BlockMeta, BlockSource, Error, QuotaExceeded, Quotas, Resolution, Retention, Rules,
-    SEAL_SAMPLES,
+    SEAL_SAMPLES, SERIES_MAX, SERIES_PER_NODE,
 };
 
 const DAY_MS: i64 = 24 * 3_600_000;
@@ -113,6 +113,7 @@ fn upgraded(raw_only: &[&str]) -> (SeriesStore, Blocks, SeriesId) {
     (0..3 * DAY_MS).step_by(10_000).for_each(|t| store.push(at(t), id, t, 1.0).unwrap());
     run_jobs(&mut store, &mut blocks);
     store.roll_up_all(raw_only.iter().copied());
+    store.limit_live_series(SERIES_MAX, SERIES_PER_NODE);
     for _ in 0..3 {
         store.expire(at(30 * DAY_MS), &Retention::default(), id);
         run_jobs(&mut store, &mut blocks);
@@ -141,8 +142,8 @@ fn samples_from_before_the_upgrade_get_rollups_unless_their_counter_opts_out() {
 fn the_rollups_of_ended_series_give_way_before_live_ones_are_refused() {
     let (mut store, _, id) = upgraded(&[]);
     store.set_quotas(Quotas { all: 64, ..Quotas::default() });
-    for cpu in 1..46 {
-        assert!(store.expire(at(30 * DAY_MS), &Retention::default(), id).series.is_empty() || cpu == 45);
+    for cpu in 1..53 {
+        assert!(store.expire(at(30 * DAY_MS), &Retention::default(), id).series.is_empty() || cpu == 52);
         store.intern(at(30 * DAY_MS), key("web01", "up", &cpu.to_string()).parts()).unwrap();
     }
     assert!(store.key(id).is_none());
@@ -153,7 +154,7 @@ fn the_rollups_of_ended_series_give_way_before_live_ones_are_refused() {
 fn a_node_may_have_many_series_while_there_is_room_and_always_its_up() {
     let mut store = SeriesStore::new();
     store.follow(Rules::Large(Retention::default()));
-    store.roll_up_all(std::iter::empty());
+    store.limit_live_series(SERIES_MAX, SERIES_PER_NODE);
     for cpu in 0..20_000 {
         store.make(at(0), key("web01", "cpu", &cpu.to_string()).parts(), Some("agent")).unwrap();
     }
@@ -161,6 +162,69 @@ fn a_node_may_have_many_series_while_there_is_room_and_always_its_up() {
     assert_eq!(store.intern(at(0), key("web01", "load", "").parts()), Err(QuotaExceeded::Node));
     assert_eq!(store.make(at(0), key("web01", "up", "").parts(), Some("agent")), Err(QuotaExceeded::Node));
     store.intern(at(0), key("web01", "up", "").parts()).unwrap();
+}
+
+fn limited(all: usize, per_node: usize) -> SeriesStore {
+    let mut store = SeriesStore::new();
+    store.follow(Rules::Large(Retention::default()));
+    store.limit_live_series(all, per_node);
+    store
+}
+
+/// Creates the series of a container that lives for a minute.
+fn come_and_go(store: &mut SeriesStore, now_ms: i64, container: usize) -> Result<SeriesId, QuotaExceeded> {
+    let id = store.intern(at(now_ms), key("web01", "cpu", &container.to_string()).parts())?;
+    store.push(at(now_ms), id, now_ms - 60_000, 1.0).unwrap();
+    store.push(at(now_ms), id, now_ms, STALE).unwrap();
+    Ok(id)
+}
+
+#[test]
+fn ended_series_leave_the_quota_of_their_node_and_keep_their_samples() {
+    let mut store = limited(SERIES_MAX, 100);
+    let ended: Vec<_> =
+        (0..1000).map(|container| come_and_go(&mut store, DAY_MS, container).unwrap()).collect();
+    let fill = |store: &mut SeriesStore| {
+        (0..)
+            .take_while(|disk| {
+                store.intern(at(DAY_MS), key("web01", "disk", &disk.to_string()).parts()).is_ok()
+            })
+            .count()
+    };
+    let rows = store.drain().rows.into_iter().filter_map(|row| Some((row.key, row.value?())));
+    let mut loaded = SeriesStore::load(rows, [], 1).unwrap();
+    loaded.follow(store.rules);
+    loaded.limit_live_series(SERIES_MAX, 100);
+    assert_eq!(loaded.index_reserved_bytes(), store.index_reserved_bytes());
+    assert_eq!([fill(&mut store), fill(&mut loaded)], [100; 2]);
+    assert_eq!(store.expire(at(10 * DAY_MS), &Retention::default(), ended[0]).series, []);
+}
+
+#[test]
+fn short_lived_series_give_way_before_those_of_a_host_that_is_down() {
+    let mut store = limited(20_000, SERIES_PER_NODE);
+    let down = store.intern(at(DAY_MS), key("db01", "load", "").parts()).unwrap();
+    store.push(at(DAY_MS), down, DAY_MS, STALE).unwrap();
+    for container in 0..30_000 {
+        let now_ms = DAY_MS + container as i64 * 1000;
+        if container % 300 == 0 {
+            store.expire(at(now_ms), &Retention::default(), down);
+        }
+        come_and_go(&mut store, now_ms, container).unwrap();
+    }
+    assert!(store.key(down).is_some() && store.take_former_changes().given_way > 10_000);
+}
+
+#[test]
+fn a_store_full_of_series_that_have_just_ended_takes_up_and_makes_room_at_once() {
+    let mut store = limited(2000, SERIES_PER_NODE);
+    assert_eq!(
+        (0..).take_while(|container| come_and_go(&mut store, DAY_MS, *container).is_ok()).count(),
+        2000
+    );
+    store.intern(at(DAY_MS), key("db01", "up", "").parts()).unwrap();
+    store.expire(at(DAY_MS), &Retention::default(), SeriesId(0));
+    come_and_go(&mut store, DAY_MS, 2000).unwrap();
 }
 
 #[test]

@@ -28,8 +28,8 @@ pub const TARGET_BYTES_MAX: usize = 2560;
 /// The longest text of a label set, in bytes.
 pub const SET_BYTES_MAX: usize = 4608;
 
-/// Begins a target, and ends the name of the metric in a label set.
-const MARK: char = '\0';
+/// Begins a target and pushed labels, and ends the name of the metric in a label set.
+pub(super) const MARK: char = '\0';
 /// The label set of the metric `up`.
 pub const UP: &str = "up\0";
 

@@ -1,15 +1,11 @@
 //! An inverted index: for each value of each label, the series that have it. It is derived from the keys, and never stored.
 //!
-//! A series without labels has its counter as the name of its metric, and its JVM and instance as labels. The labels `node` and
-//! `cluster` of a node's series are not in its key, so they are found by [`PLACE`].
+//! The labels `node` and `cluster` of a node's series are not in its key, so they are found by [`PLACE`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
-use rscaler_labels::{LabelsRef, NAME};
-
-use super::{read_set, read_target};
 use crate::{SeriesId, SeriesKey};
 
 /// Stands for [`SeriesKey::node`] among the labels. No label has this name.
@@ -40,17 +36,8 @@ pub struct Postings {
 
 /// The labels by which a series is found. One that was set aside has none.
 fn labels_of(key: &SeriesKey) -> impl Iterator<Item = (&str, &str)> {
-    let jvm = key.jvm.as_deref().unwrap_or_default();
-    let instance = key.instance.as_deref().unwrap_or_default();
-    let (own, packed) = if key.is_labelled() {
-        let (metric, others) = read_set(instance);
-        ([(NAME, metric), (PLACE, &*key.node), ("", ""), ("", "")], [read_target(jvm), others])
-    } else {
-        let own = [(NAME, &*key.counter), (PLACE, &*key.node), ("jvm", jvm), ("instance", instance)];
-        (own, [LabelsRef::of_packed(""); 2])
-    };
     let is_found = !key.is_set_aside();
-    let all = own.into_iter().chain(packed.into_iter().flat_map(LabelsRef::iter));
+    let all = key.parts().labels().chain([(PLACE, &*key.node)]);
     all.filter(move |(_, value)| is_found && !value.is_empty())
 }
 
@@ -146,6 +133,8 @@ impl Postings {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use rscaler_labels::NAME;
+
     use super::*;
 
     fn key(id: u32) -> SeriesKey {

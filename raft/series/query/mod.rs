@@ -3,7 +3,7 @@
 pub(super) mod execute;
 pub(super) mod plan;
 pub(super) mod rate;
-pub(super) mod raw;
+pub(super) mod read;
 
 use std::sync::Arc;
 
@@ -23,11 +23,11 @@ pub enum Agg {
     Sum,
     /// The number of samples.
     Count,
-    /// The newest value. If only rollups are left, the mean of the newest rollup.
+    /// The newest value. If only rollups of an earlier release are left, the mean of the newest one.
     Last,
     /// The growth of a counter per second, like Prometheus's `rate()` over the step. If the step has a single sample, it is
-    /// the growth since the sample before. A decrease counts as a restart from zero. If only rollups are left, their maximum
-    /// values are used; growth after a restart within a rollup may then be missing.
+    /// the growth since the sample before. A decrease counts as a restart from zero. If only rollups of an earlier release are
+    /// left, their maximum values are used; growth after a restart within a rollup may then be missing.
     Rate,
 }
 
@@ -46,10 +46,9 @@ pub struct Selector {
 
 impl Selector {
     pub(super) fn matches(&self, key: &SeriesKey) -> bool {
-        let fits = |wanted: &Option<String>, found: &Option<Arc<str>>| {
-            wanted.is_none() || wanted.as_deref() == found.as_deref()
-        };
-        fits(&self.jvm, &key.jvm) && fits(&self.instance, &key.instance)
+        let fits =
+            |wanted: &Option<String>, found: Option<&str>| wanted.is_none() || wanted.as_deref() == found;
+        fits(&self.jvm, key.jvm.as_deref()) && fits(&self.instance, key.parts().instance_text().as_deref())
     }
 }
 

@@ -128,7 +128,8 @@ impl SeriesStore {
             }
             if let Some(series) = self.series(id) {
                 let sources = self.sources(id, series, (from, to), plan.resolution, &mut plan.samples);
-                let key = if query.across.is_none() { self.final_key(id) } else { None };
+                let key =
+                    if query.across.is_none() { self.final_key(id).map(|key| key.shown()) } else { None };
                 plan.series.push(SeriesPlan { key, sources });
                 limit(
                     "the number of samples that a query reads",

@@ -7,8 +7,8 @@ pub(crate) struct Point {
     /// In ms.
     pub(crate) time: i64,
     pub(crate) value: f64,
-    /// Whether it comes from a rollup. The value is then the rollup's maximum, which is used as the value at the rollup's
-    /// end.
+    /// Whether it comes from a rollup without edges. The value is then the rollup's maximum, which is used as the value at the
+    /// rollup's end.
     pub(crate) rolled_up: bool,
 }
 
@@ -46,6 +46,13 @@ impl Growth {
             if self.more == 0 {
                 self.first = self.last;
             }
+        }
+    }
+
+    /// Adds the `samples` of a rollup that follow its first one.
+    pub(crate) fn skip_to(&mut self, last: Point, grown: f64, samples: u32) {
+        if last.time > self.last.time {
+            (self.last, self.grown, self.more) = (last, self.grown + grown, self.more + samples);
         }
     }
 

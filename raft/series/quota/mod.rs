@@ -1,8 +1,10 @@
 //! Quotas: how many series there may be, and how many of them a node, a counter or a client may have.
 //!
 //! The first sample of a series creates it, from any sender. The quotas make sure that one client or counter can't use up
-//! all series. A full quota only prevents new series; the existing ones still get samples.
+//! all series. A full quota only prevents new series; the existing ones still get samples. Series that have ended count for no
+//! quota: see `ended`.
 
+mod ended;
 pub(super) mod index;
 #[cfg(test)]
 mod quota_test;
@@ -13,13 +15,13 @@ use super::dictionary::Dictionary;
 use super::{Retention, SEAL_SAMPLES, SeriesId, SeriesStore};
 use index::INDEX_MAX;
 
-/// The most series at a time.
+/// The most series at a time, unless a setting says otherwise.
 pub const SERIES_MAX: usize = 3 << 19;
 /// The most memory that the names and heads of all series may take, in bytes. It is estimated by `memory_bytes`, so that it is the same on all
 /// peers.
 pub const MEMORY_MAX: u64 = 2 << 30;
-/// The quota of a node while the store has room to spare. A counter may have half of it, and a client a quarter.
-const NODE_LENT: usize = 400_000;
+/// The most live series of one counter or client on one node, unless a setting says otherwise.
+pub const SERIES_PER_NODE: usize = 100_000;
 /// When a quota is nearly full, series without a sample for this long are removed.
 pub const SILENT_MS: i64 = 24 * 3_600_000;
 
@@ -42,6 +44,13 @@ impl Rules {
             Rules::Large(_) => (640, 3),
         }
     }
+}
+
+/// The limits that people can change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Settings {
+    all: usize,
+    per_node: usize,
 }
 
 /// The most series, by what they belong to.
@@ -72,37 +81,38 @@ impl Default for Quotas {
 pub enum QuotaExceeded {
     /// [`Quotas::all`] is reached.
     #[error(
-        "the control plane has reached its limit of 1572864 series, or 1048576 until all peers are upgraded: delete counters or \
+        "the control plane has as many series as the setting `series_max` allows, by default 1572864: raise it, delete counters or \
          nodes, or read fewer instances"
     )]
     All,
     /// The series together have reached [`MEMORY_MAX`] or [`INDEX_MAX`].
     #[error(
-        "all series together have reached their memory limit of 2 GiB, or that of 3 GiB for the index of their blocks: delete counters \
-         or nodes, read fewer instances, or shorten `keep_raw`"
+        "all series together have reached their memory limit, by default 2 GiB and 3 GiB for the index of their blocks: raise the \
+         setting `series_max`, delete counters or nodes, read fewer instances, or shorten `keep_raw`"
     )]
     Memory,
     /// [`Quotas::node`], or the share of it that one client or counter may have.
     #[error(
-        "the node has reached a limit of its series, which are 400000 while the control plane has room to spare and else 16384, \
-         half of that for clients that push, and for one counter or client no more than are left for the others: read or push fewer instances on it"
+        "the node or cluster has too many live series. One counter or client may have `series_per_node`, and less if others have many \
+         there, or of 16384 if the control plane is three quarters full: raise the setting, or read or push fewer instances"
     )]
     Node,
     /// [`Quotas::counter`] is reached.
     #[error(
-        "the counter has reached its limit of 262144 series, and there is no room to spare: read fewer instances, or on fewer clusters"
+        "the counter has reached its share of the series, by default 262144, and there is no room to spare: raise the setting \
+         `series_max`, or read fewer instances"
     )]
     Counter,
     /// [`Quotas::pushed`] is reached.
     #[error(
-        "clients that push have reached their common limit of 524288 series, or the rest is kept for series that peers collect: \
-         delete unused counters"
+        "clients that push have reached their common share of the series, by default 524288, or the rest is kept for series that \
+         peers collect: raise the setting `series_max`, or delete unused counters"
     )]
     Pushed,
     /// [`Quotas::client`] is reached.
     #[error(
-        "this client has reached its limit of series, which is 131072 or as many as are left for other clients, and there is no room \
-         to spare: push fewer instances"
+        "this client has reached its share of the series, by default 131072 or as many as are left for other clients, and there is \
+         no room to spare: raise the setting `series_max`, or push fewer instances"
     )]
     Client,
 }
@@ -147,8 +157,43 @@ impl SeriesStore {
     pub fn quotas(&self) -> Quotas {
         self.quotas.unwrap_or_else(|| match self.rules {
             Rules::First => Quotas::default(),
-            Rules::Large(_) => Quotas { all: SERIES_MAX, ..Quotas::default() },
+            Rules::Large(_) => {
+                let all = self.settings.map_or(SERIES_MAX, |settings| settings.all);
+                Quotas { all, counter: all / 6, pushed: all / 3, client: all / 12, ..Quotas::default() }
+            }
         })
+    }
+
+    /// From now on only live series count for quotas: there may be `all`, and a counter or a client may have `per_node` on a
+    /// node. This is not stored, so it comes before each entry once all peers know it.
+    #[doc(hidden)]
+    pub fn limit_live_series(&mut self, all: usize, per_node: usize) {
+        if self.settings.replace(Settings { all, per_node }).is_none() {
+            self.dictionary.ids().collect::<Vec<_>>().into_iter().for_each(|id| self.recount(id));
+        }
+    }
+
+    /// The most live series of one counter or client on one node.
+    #[doc(hidden)]
+    pub fn per_node_max(&self) -> usize {
+        self.settings.map_or(SERIES_PER_NODE, |settings| settings.per_node)
+    }
+
+    /// [`MEMORY_MAX`], or more if there may be more series than [`SERIES_MAX`].
+    #[doc(hidden)]
+    pub fn memory_max(&self) -> u64 {
+        self.grown(MEMORY_MAX)
+    }
+
+    /// The same for [`INDEX_MAX`].
+    #[doc(hidden)]
+    pub fn index_max(&self) -> u64 {
+        self.grown(INDEX_MAX)
+    }
+
+    #[inline]
+    fn grown(&self, bytes: u64) -> u64 {
+        bytes * self.settings.map_or(SERIES_MAX, |it| it.all.max(SERIES_MAX)) as u64 / SERIES_MAX as u64
     }
 
     /// Estimated memory of all names and heads in bytes, for comparison with [`MEMORY_MAX`]. The same on all peers.
@@ -183,37 +228,23 @@ impl SeriesStore {
         }
     }
 
-    /// Gives back what a series has reserved, because it gets no more samples.
-    pub(super) fn release_index(&mut self, id: SeriesId) {
-        let mut reserved = self.reserved;
-        if let Some(series) = self.series_mut(id) {
-            reserved.remove(series);
-            series.is_counted = false;
-        }
-        self.reserved = reserved;
-    }
-
     /// Whether counters and clients may exceed their quotas, if that ends at so many 64ths of each limit. Heads count as three
     /// quarters full, the most for series that began together. So borrowed series never grow until others have to give way.
     fn lends(&self, sixty_fourths: u64) -> bool {
-        let open_samples = self.dictionary.counted() as u64 * u64::from(SEAL_SAMPLES / 4 * 3);
+        let (counted, all) = (self.dictionary.counted() as u64, self.dictionary.len() as u64);
+        let heads = self.memory_with(counted * u64::from(SEAL_SAMPLES / 4 * 3)) - self.memory_with(0);
+        // Series that do not count will give way.
+        let names = if self.settings.is_some() {
+            self.memory_with(0) * counted / all.max(1)
+        } else {
+            self.memory_with(0)
+        };
         let limits = [
-            (self.dictionary.counted() as u64, self.quotas().all as u64),
-            (self.memory_with(open_samples), MEMORY_MAX),
-            (self.index_reserved_bytes(), INDEX_MAX),
+            (counted, self.quotas().all as u64),
+            (names + heads, self.memory_max()),
+            (self.index_reserved_bytes(), self.index_max()),
         ];
         self.rules != Rules::First && limits.iter().all(|(used, max)| used * 64 < max * sixty_fourths)
-    }
-
-    /// Whether series that have ended may stay. This ends before lending does, so that they are gone by then.
-    pub(super) fn has_room_to_spare(&self) -> bool {
-        self.lends(45)
-    }
-
-    /// The quotas, with a larger one for nodes if the store is `lending`.
-    fn lent_quotas(&self, is_lending: bool) -> Quotas {
-        let is_lent = is_lending && self.rolls_up_all && self.quotas.is_none();
-        if is_lent { Quotas { node: NODE_LENT, ..self.quotas() } } else { self.quotas() }
     }
 
     /// What limits a series beside its node and its client: the quota, how many series count for it, and how many may.
@@ -237,19 +268,24 @@ impl SeriesStore {
         client: Option<&str>,
         is_up: bool,
     ) -> Result<(), QuotaExceeded> {
-        let is_lending = self.lends(48);
-        let (dictionary, quotas) = (&self.dictionary, self.lent_quotas(is_lending));
-        if dictionary.counted() >= quotas.all || dictionary.next() == u32::MAX {
+        let (is_lending, dictionary, mut quotas) = (self.lends(48), &self.dictionary, self.quotas());
+        // The shares of a node are halves of halves.
+        if is_lending && self.settings.is_some() && self.quotas.is_none() {
+            quotas.node = 4 * self.per_node_max();
+        }
+        // `up` is what tells that a target is in trouble.
+        let reserve = if is_up && client.is_none() { quotas.all / 64 } else { 0 };
+        if dictionary.present() >= quotas.all + reserve || dictionary.next() == u32::MAX {
             return Err(QuotaExceeded::All);
         }
-        if self.index_reserved_bytes() >= INDEX_MAX / 8 * if client.is_some() { 7 } else { 8 } {
+        if self.index_reserved_bytes() >= self.index_max() / 8 * if client.is_some() { 7 } else { 8 } {
             return Err(QuotaExceeded::Memory);
         }
         let (has, left) = quotas.share_of_node(dictionary, counter, node, client);
-        // `up` is what tells that a target is in trouble. But with it, clients must not take the room of what peers collect.
+        // With `up`, clients must not take the room of what peers collect.
         let is_exempt =
             is_up && (client.is_none() || dictionary.counted_of_node(node) < quotas.node / 16 * 9);
-        if has >= left && !is_exempt {
+        if has >= left.min(self.per_node_max()) && !is_exempt {
             return Err(QuotaExceeded::Node);
         }
         if is_lending {
@@ -268,9 +304,9 @@ impl SeriesStore {
         if has >= quotas.client || has >= left { Err(QuotaExceeded::Client) } else { Ok(()) }
     }
 
-    /// Whether one of the quotas that a series counts for is nearly full. Series without recent samples are removed then.
-    pub(super) fn is_crowded(&self, id: SeriesId) -> bool {
-        let (dictionary, quotas) = (&self.dictionary, self.lent_quotas(self.has_room_to_spare()));
+    /// Whether one of the quotas that a series counts for is nearly full.
+    fn is_crowded(&self, id: SeriesId) -> bool {
+        let (dictionary, quotas) = (&self.dictionary, self.quotas());
         let Some(entry) = dictionary.entry(id).filter(|entry| entry.key.is_counted()) else {
             return false;
         };
@@ -286,6 +322,7 @@ impl SeriesStore {
             let left = quotas.pushed.saturating_sub(pushed);
             crowded(pushed, quotas.pushed) || crowded(has, quotas.client.min(has + left))
         };
-        !self.has_room_to_spare() && (crowded(common, common_max) || client.is_some_and(is_client_crowded))
+        // This ends before lending does, so that silent series are gone by then.
+        !self.lends(45) && (crowded(common, common_max) || client.is_some_and(is_client_crowded))
     }
 }

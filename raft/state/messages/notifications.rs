@@ -211,7 +211,10 @@ impl State {
 
     /// The samples of a series from `from` up to now, for the graph in a message.
     pub fn samples_since(&self, series: &SeriesKey, from: Timestamp) -> Vec<(i64, f64)> {
-        let id = self.series.id(series.parts());
+        let is_shown = |id: &_| self.series.key(*id).is_some_and(|key| *key.shown() == *series);
+        let with_labels =
+            || self.series.of_counter_on(&series.counter, &series.node).into_iter().find(is_shown);
+        let id = self.series.id(series.parts()).or_else(with_labels);
         id.map_or_else(Vec::new, |id| self.series.window(id, from.0, i64::MAX))
     }
 

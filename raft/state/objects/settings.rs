@@ -6,7 +6,7 @@ use super::validate::receivers;
 use crate::{KeepLimits, STALL_GRACE, SampleRoom, State};
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
 use rscaler_model::{DAY, EventKind, Kind, Origin, PlaneSettings, ValidationErrors};
-use rscaler_series::{INDEX_MAX, Retention};
+use rscaler_series::{Retention, SERIES_MAX};
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
 const KEEP_MOST: Duration = Duration::from_secs(3660 * 24 * 3600);
@@ -45,10 +45,10 @@ impl State {
         }
         let index =
             self.series.index_bytes_under(&self.series_rules(KeepLimits::of(wanted).retention(), keep_bytes));
-        if index > INDEX_MAX.max(self.series.index_reserved_bytes()) {
+        if index > self.series.index_max().max(self.series.index_reserved_bytes()) {
             let Retention { raw, five_minutes, hour } = self.wanted_retention();
             let longer = kept.iter().zip([raw, five_minutes, hour]).find(|((_, new), old)| new > old);
-            let (needed, max) = (index >> 20, INDEX_MAX >> 20);
+            let (needed, max) = (index >> 20, self.series.index_max() >> 20);
             errors.fail(longer.map_or("/keep_raw", |((pointer, _), _)| pointer), format!("the index of the present series would take {needed} MiB of memory, and may take {max}: keep samples for a shorter time"));
         }
         errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
@@ -57,6 +57,7 @@ impl State {
         for name in added.take(100).filter(|name| self.counter(name).is_none()) {
             errors.fail("/raw_only", format!("there is no counter `{name}`"));
         }
+        self.check_series_limits(wanted, &mut errors);
         let stall_grace = wanted.stall_grace.unwrap_or(STALL_GRACE);
         errors.duration("/stall_grace", stall_grace, STALL_GRACE_MIN, STALL_GRACE_MAX);
         errors.require(
@@ -108,6 +109,22 @@ impl State {
             self.record_revision(origin, EventKind::SettingsChanged, message, || Some(revision));
         }
         Ok(Reply::Settings { version: self.globals.settings_version })
+    }
+
+    fn check_series_limits(&self, wanted: &PlaneSettings, errors: &mut ValidationErrors) {
+        let is_within = |count: Option<u32>, least, most| count.is_none_or(|it| (least..=most).contains(&it));
+        errors.require(is_within(wanted.series_max, 1000, 16_000_000), "/series_max", "1000 to 16000000");
+        errors.require(is_within(wanted.series_per_node, 10, 1_000_000), "/series_per_node", "10 to 1000000");
+        // Near the limit, series that have ended are deleted. A slip must not cause that.
+        let (max, needed) =
+            (wanted.series_max.map_or(SERIES_MAX, |it| it as usize), self.series.count() * 4 / 3);
+        if max < needed.min(self.series.quotas().all) {
+            let count = self.series.count();
+            errors.fail(
+                "/series_max",
+                format!("at least {needed}, because there are {count} series: delete samples first"),
+            );
+        }
     }
 
     /// The retention that the settings ask for. What is deleted goes by [`State::keep_limits`].

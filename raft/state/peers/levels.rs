@@ -40,8 +40,9 @@ impl State {
     /// Records the level of a command, even of one that is refused: the log contains it anyway.
     pub(crate) fn remember_level(&mut self, level: u16) {
         if level > self.globals.feature_level {
-            self.globals.feature_level = level;
+            let before = std::mem::replace(&mut self.globals.feature_level, level);
             self.globals_changed.set();
+            self.follow_level(before);
         }
     }
 }

@@ -22,15 +22,16 @@ pub(super) use tables::Tables;
 use super::tasks::shorten;
 use super::{Notice, SCALING_COUNTER, State};
 use rscaler_command::{
-    CheckBatch, CheckReport, Collected, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleSource,
+    CheckBatch, CheckReport, Collected, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleRow,
+    SampleSource, UNMEASURED,
 };
 use rscaler_decide::watch::Watch;
 use rscaler_labels::is_stale;
 use rscaler_model::{
     Actor, CheckOutput, CheckStatus, ClusterSelector, Counter, CounterSource, EventKind, FailureKind, Kind,
-    Name, cluster_of_place,
+    Name,
 };
-use rscaler_series::{At, PREFETCHED, QuotaExceeded, SeriesId, SeriesKey, SetAside, labelled};
+use rscaler_series::{At, Owner, PREFETCHED, QuotaExceeded, SeriesId, SeriesKey, SetAside, labelled};
 
 /// How many bytes are kept of a failure's reason.
 const REASON_BYTES_MAX: usize = 512;
@@ -74,11 +75,12 @@ impl State {
             self.check_assignment(node, *epoch)?;
         }
         let at = self.at(index);
-        let client = (batch.source == SampleSource::Push && actor.is_client()).then(|| actor.to_string());
+        let is_pushed = matches!(batch.source, SampleSource::Push | SampleSource::Backlog);
+        let client = (is_pushed && actor.is_client()).then(|| actor.to_string());
         let mut full = BTreeMap::new();
         let known: Vec<Option<SeriesId>> =
             batch.keys.iter().map(|key| self.known_series(at, key, client.as_deref(), &mut full)).collect();
-        let (mut accepted, mut ended) = (Vec::with_capacity(batch.rows.len()), Vec::new());
+        let (mut accepted, mut ends) = (Vec::with_capacity(batch.rows.len()), Vec::new());
         for (position, row) in batch.rows.iter().enumerate() {
             if position % PREFETCHED == 0 {
                 self.series.prefetch(batch.rows[position..].iter().take(PREFETCHED).filter_map(|row| {
@@ -97,26 +99,24 @@ impl State {
             };
             // No series has this id: the store refuses the sample and counts it as one of an unknown series.
             let id = id.unwrap_or(SeriesId(u32::MAX));
-            if is_stale(row.value)
-                && let Some(key) = self.series.key(id).filter(|key| self.is_of_query(key))
-            {
-                ended.push((id, Arc::clone(key)));
+            if batch.source == SampleSource::Backlog && position % PREFETCHED == 0 {
+                self.series.expect_backlog(at, id);
+            }
+            if row.value.is_nan() && self.take_end(at, id, row) {
+                ends.push((id, row.value));
             } else if self.series.push(at, id, row.at, row.value).is_ok() {
                 accepted.push((id, row.at, row.value));
             }
         }
         self.notice_samples(batch, &accepted);
-        let taken = u32::try_from(accepted.len() + ended.len()).unwrap_or(u32::MAX);
+        let taken = u32::try_from(accepted.len() + ends.len()).unwrap_or(u32::MAX);
         // Triggers and policies read series with labels only through query counters.
         accepted.retain(|(id, ..)| !self.series.is_labelled(*id));
         if self.scale_by_samples(&accepted) {
             self.dispatch();
         }
         self.observe(accepted);
-        if !ended.is_empty() {
-            self.tell_readers(&ended, Watch::end_series);
-            self.dispatch();
-        }
+        self.tell_ends(&ends);
         let dropped = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX) - taken;
         let reason = full.values().min().copied();
         self.note_full(full);
@@ -152,29 +152,53 @@ impl State {
         }
     }
 
-    /// The series of a query can't store a stale marker. It only ends what triggers have tracked of them.
-    fn is_of_query(&self, key: &SeriesKey) -> bool {
-        let counter = Name::new(&key.counter).ok().and_then(|name| self.counter(&name));
-        counter.is_some_and(|counter| matches!(counter.source, CounterSource::Query(_)))
+    /// Ends a series without labels if the row says so. Returns whether it does.
+    fn take_end(&mut self, at: At, id: SeriesId, row: &SampleRow) -> bool {
+        let Some(key) = self.series.key(id) else { return false };
+        if !self.series.marks_ends() {
+            let counter = Name::new(&key.counter).ok().and_then(|name| self.counter(&name));
+            return is_stale(row.value)
+                && counter.is_some_and(|it| matches!(it.source, CounterSource::Query(_)));
+        }
+        let is_end =
+            !key.is_labelled() && (is_stale(row.value) || row.value.to_bits() == UNMEASURED.to_bits());
+        if is_end {
+            self.series.end(at, id, row.at);
+        }
+        is_end
+    }
+
+    /// Ends what triggers have tracked of the series that are gone, and have not come back since.
+    fn tell_ends(&mut self, ends: &[(SeriesId, f64)]) {
+        let is_gone = |(id, marker): &&(SeriesId, f64)| {
+            is_stale(*marker) && !(self.series.marks_ends() && self.series.live_at(*id).is_some())
+        };
+        let with_key = |(id, _): &(SeriesId, f64)| Some((*id, Arc::clone(self.series.key(*id)?)));
+        let gone: Vec<_> = ends.iter().filter(is_gone).filter_map(with_key).collect();
+        if !gone.is_empty() {
+            self.tell_readers(&gone, Watch::end_series);
+            self.dispatch();
+        }
     }
 
     /// Whether a counter can have a series with this key.
     fn may_have(&self, counter: &Counter, key: &SeriesKey) -> bool {
-        let is_covered = match cluster_of_place(&key.node).map(Name::new) {
-            Some(Ok(cluster)) => {
-                counter.is_read_on_clusters()
-                    && counter.covers(&cluster)
-                    && self.object(Kind::Cluster, &cluster).is_some()
+        let is_covered = match key.parts().owner() {
+            Owner::Node(node) => {
+                let node = Name::new(node).ok().and_then(|name| self.node(&name));
+                node.is_some_and(|node| counter.covers(&node.cluster))
             }
-            None if key.node.is_empty() => match counter.source {
+            Owner::FormerNode(..) => false,
+            Owner::Cluster(cluster) => {
+                let exists =
+                    |name: Name| counter.covers(&name) && self.object(Kind::Cluster, &name).is_some();
+                counter.has_cluster_series(self.level_in_log()) && Name::new(cluster).is_ok_and(exists)
+            }
+            Owner::None => match counter.source {
                 CounterSource::RemoteWrite(_) => counter.clusters.contains(&ClusterSelector::All),
                 CounterSource::Peers(_) => true,
                 _ => false,
             },
-            _ => {
-                let node = Name::new(&key.node).ok().and_then(|name| self.node(&name));
-                node.is_some_and(|node| counter.covers(&node.cluster))
-            }
         };
         let fits = if counter.is_labelled() {
             labelled::is_well_formed(key)
@@ -299,7 +323,7 @@ impl State {
         let status = CheckStatus {
             last: report.at,
             failures_in_row: match (&failure, &old) {
-                (None | Some((FailureKind::Partly, _)), _) => 0,
+                (None | Some((FailureKind::Partly | FailureKind::Incomplete, _)), _) => 0,
                 (Some(_), Some(old)) => old.failures_in_row.saturating_add(report.failures),
                 (Some(_), None) => report.failures,
             },
@@ -409,7 +433,8 @@ mod tests {
     use super::super::testing::*;
     use super::*;
     use rscaler_command::{Command, Proposal};
-    use rscaler_model::{DAY, Settings, level};
+    use rscaler_labels::STALE;
+    use rscaler_model::{DAY, Phase, Settings, level};
     use rscaler_series::{KeyRef, Quotas};
 
     #[test]
@@ -489,6 +514,46 @@ mod tests {
         assert!(state.change_settings(&origin, &state.settings_with(&long, Some(1 << 30)), None).is_ok());
         state.follow_series_rules();
         assert!(state.change_settings(&origin, &state.settings_with(&long, Some(2 << 30)), None).is_err());
+    }
+
+    #[test]
+    fn a_series_that_is_gone_ends_its_alert_and_one_that_was_not_measured_does_not() {
+        for (marker, goes_on) in [(UNMEASURED, true), (STALE, false)] {
+            let mut driver = Driver::with_peers(1);
+            driver.fleet(&["web01"]);
+            driver.use_level();
+            driver.put("hot", trigger(|_| ()));
+            driver.push(&[("web01", 0, 9.0)]);
+            assert_eq!(driver.push(&[("web01", 1, marker)]), 1);
+            driver.restart();
+            let phase = driver.state.trigger_state(&name("hot")).unwrap().phase;
+            assert_eq!(matches!(phase, Phase::Firing { .. }), goes_on, "{phase:?}");
+            let (store, id) = (driver.state.series(), SeriesId(0));
+            assert_eq!(driver.state.latest_on(&name("load1"), &name("web01")), None, "for scaling");
+            assert_eq!((store.live_at(id), store.latest(id).map(|(_, value)| value)), (None, Some(9.0)));
+        }
+    }
+
+    #[test]
+    fn the_limits_of_series_are_settings_that_delete_nothing() {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01"]);
+        driver.use_level();
+        let (state, origin) = (&mut driver.state, Actor::System.into());
+        let mut fill = |series_max, series_per_node| {
+            let mut wanted = state.plane_settings();
+            (wanted.series_max, wanted.series_per_node) = (series_max, series_per_node);
+            state.change_settings(&origin, &wanted, None).map_err(|refused| refused.message)?;
+            state.follow_series_rules();
+            for instance in (0..5000).map(|number: u32| number.to_string()) {
+                let key = KeyRef { counter: "a", node: "web01", jvm: None, instance: Some(&instance) };
+                let _ = state.series.intern(state.at(1), key);
+            }
+            Ok::<_, String>(state.series.count())
+        };
+        assert_eq!(fill(None, Some(900)), Ok(900));
+        assert!(fill(Some(1000), None).unwrap_err().starts_with("/series_max: at least 1200,"));
+        assert_eq!(fill(Some(2000), None), Ok(1500), "three quarters, as for any single counter");
     }
 
     #[test]

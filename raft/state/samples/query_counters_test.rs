@@ -198,6 +198,18 @@ fn a_late_sample_of_a_former_query_fires_nothing() {
 }
 
 #[test]
+fn triggers_read_what_is_pushed_for_a_cluster_once_all_peers_know_that() {
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(&["web01"]);
+    driver.put("busy", alarm(|_| {}));
+    assert_eq!(driver.push(&[("~web", 0, 5.0)]), 0);
+    driver.use_level();
+    now(&mut driver, 10, "~web", 5.0);
+    assert_eq!(standing(&driver).0, "firing");
+    driver.restart();
+}
+
+#[test]
 fn a_node_with_only_a_hostname_is_assigned_while_it_is_scraped() {
     let mut driver = Driver::with_peers(1);
     driver.fleet(&[]);

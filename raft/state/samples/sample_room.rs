@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::State;
 use crate::clock::in_words;
 use rscaler_command::{Outcome, Rejection, Reply};
-use rscaler_model::{Actor, DAY, EventKind, Timestamp, level, stored};
-use rscaler_series::{Retention, Rules};
+use rscaler_model::{Actor, DAY, EventKind, PlaneSettings, Timestamp, level, stored};
+use rscaler_series::{Retention, Rules, SERIES_MAX, SERIES_PER_NODE};
 
 /// The limit never deletes samples that are younger than this.
 const ALWAYS_KEPT: Duration = Duration::from_secs(3600);
@@ -65,6 +65,11 @@ impl State {
         self.series.follow(self.series_rules(self.wanted_retention(), self.keep_bytes()));
         if self.level_in_log() >= level::ROLLUPS {
             self.series.roll_up_all(self.globals.settings.raw_only.iter().map(|counter| counter.as_str()));
+        }
+        if self.level_in_log() >= level::LIVE_SERIES {
+            let PlaneSettings { series_max, series_per_node, .. } = self.globals.settings;
+            let or = |setting: Option<u32>, default| setting.map_or(default, |count| count as usize);
+            self.series.limit_live_series(or(series_max, SERIES_MAX), or(series_per_node, SERIES_PER_NODE));
         }
     }
 

@@ -246,6 +246,9 @@ impl State {
 /// Whether this result of a check has come from the host. A refused login has: the profile is probably wrong, and a new machine
 /// would not help.
 fn is_answer(failure: Option<FailureKind>) -> bool {
-    use FailureKind::{Authentication, Exit, HostKey, Parse, Partly, TooMuchOutput};
-    matches!(failure, None | Some(Authentication | HostKey | Exit | Parse | Partly | TooMuchOutput))
+    use FailureKind::{Authentication, Exit, HostKey, Incomplete, Parse, Partly, TooMuchOutput};
+    matches!(
+        failure,
+        None | Some(Authentication | HostKey | Exit | Parse | Partly | Incomplete | TooMuchOutput)
+    )
 }

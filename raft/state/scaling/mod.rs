@@ -129,7 +129,7 @@ impl State {
         Some(if is_sum { value * nodes.len() as f64 / values.len() as f64 } else { value })
     }
 
-    /// The value of a counter on a node, over all its series there that have fresh samples.
+    /// The value of a counter on a node, over all its live series there that have fresh samples.
     pub(super) fn value_on(&self, measure: &ScalingMeasure, node: &Name) -> Option<f64> {
         self.value_at(measure, node.as_str())
     }
@@ -139,13 +139,14 @@ impl State {
         let interval = self.counter(&measure.counter)?.interval;
         let is_meant = |id: &SeriesId| match &measure.instance {
             None => true,
-            Some(instance) => {
-                self.series.key(*id).is_some_and(|key| key.instance.as_deref() == Some(instance.as_str()))
-            }
+            Some(instance) => self
+                .series
+                .key(*id)
+                .is_some_and(|key| key.parts().instance_text().is_some_and(|it| it == *instance)),
         };
         let series = self.series.of_counter_on(measure.counter.as_str(), place);
         let fresh = series.into_iter().filter(is_meant).filter_map(|id| {
-            let (at, value) = self.series.latest(id)?;
+            let (at, value) = self.series.live_at(id).and_then(|_| self.series.latest(id))?;
             hold::is_fresh(Timestamp(at), now, interval).then_some(value)
         });
         let values: Vec<f64> = fresh.collect();
@@ -153,7 +154,7 @@ impl State {
     }
 
     /// The last value of a counter on a node.
-    pub(super) fn latest_on(&self, counter: &Name, node: &Name) -> Option<f64> {
+    pub(crate) fn latest_on(&self, counter: &Name, node: &Name) -> Option<f64> {
         let measure = ScalingMeasure { counter: counter.clone(), instance: None, aggregate: Aggregate::Avg };
         self.value_on(&measure, node)
     }

@@ -13,9 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::Watching;
 use crate::State;
 use rscaler_decide::watch::{Plan, Sample, TriggerEvent, Watch};
-use rscaler_model::{
-    Counter, Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place, stored,
-};
+use rscaler_model::{Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place, stored};
 
 /// The most nodes, series and subjects that one entry adds to watches. Takes about 10 ms.
 const ROWS_MAX: usize = if cfg!(test) { 64 } else { 8_000 };
@@ -78,6 +76,22 @@ impl State {
         self.store_changes(found.changed);
         if std::mem::take(&mut self.triggers.watching.windows_changed) {
             self.triggers.watching.watches.values_mut().for_each(Watch::windows_changed);
+        }
+    }
+
+    /// Builds the watches again whose counters may have series of a cluster since the feature level was `before`.
+    pub(crate) fn follow_level(&mut self, before: u16) {
+        let level = self.level_in_log();
+        let has_changed = |(name, _): &(&Name, _)| {
+            self.counter(name).is_some_and(|it| it.has_cluster_series(before) != it.has_cluster_series(level))
+        };
+        let readers =
+            self.objects_of(Kind::Counter).filter(has_changed).flat_map(|(name, _)| self.triggers_on(name));
+        let readers: Vec<Name> = readers.cloned().collect();
+        if !readers.is_empty() {
+            self.triggers.watching.stale.extend(readers);
+            self.changes_made = 0;
+            self.settle_triggers();
         }
     }
 
@@ -331,7 +345,7 @@ impl State {
         let interval = |c: &Name| self.counter(c).map_or(INTERVAL_UNKNOWN, |counter| counter.interval);
         let mut counters =
             self.counters_read_by(name).into_iter().filter_map(|counter| self.counter(counter));
-        let may_read_cluster = counters.any(Counter::is_read_on_clusters);
+        let may_read_cluster = counters.any(|counter| counter.has_cluster_series(self.level_in_log()));
         Some(Plan::new(self.trigger(name)?, interval).named(name).reading_cluster(may_read_cluster))
     }
 

@@ -65,6 +65,9 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                 let value = match name {
                     "notify" | "raw_only" => value.split(',').filter(|name| !name.is_empty()).collect(),
                     _ if value.is_empty() => Value::Null,
+                    "series_max" | "series_per_node" => {
+                        value.parse::<u64>().map_or(value.into(), Value::from)
+                    }
                     _ => Value::from(value),
                 };
                 patch.insert(name.to_string(), value);

@@ -1,6 +1,5 @@
 //! The memory of a peer. Series grow for weeks after they are admitted, and all peers hold the same, so they would run out together.
 
-use rscaler_series::{INDEX_MAX, MEMORY_MAX};
 use rscaler_state::State;
 use rscaler_types::DiagnosisFinding as Finding;
 use rscaler_util::memory;
@@ -19,6 +18,8 @@ pub(crate) struct Demand {
     /// The part of the index that no quota counts.
     rollups: u64,
     triggers: u64,
+    /// The quotas for `heads` and for `index`.
+    quotas: (u64, u64),
 }
 
 impl Demand {
@@ -28,6 +29,7 @@ impl Demand {
             index: state.series().index_reserved_bytes(),
             rollups: state.series().index_unreserved_bytes(),
             triggers: state.watched_series() as u64 * WATCHED_BYTES,
+            quotas: (state.series().memory_max(), state.series().index_max()),
         }
     }
 
@@ -48,7 +50,7 @@ impl Demand {
         );
         let fewer =
             "drop metrics, lower `keep_raw` with `rscaler settings set`, or forward series to a remote store";
-        if self.index >= INDEX_MAX || self.heads >= MEMORY_MAX {
+        if self.heads >= self.quotas.0 || self.index >= self.quotas.1 {
             Finding::failed(
                 CHECK,
                 format!("{message}. That is their quota, so new series are refused"),
@@ -71,7 +73,13 @@ mod tests {
     #[test]
     fn memory_is_reported_before_the_history_has_filled_it() {
         let status = |index: u64, resident: u64, machine: u64| {
-            let demand = Demand { heads: 800 << 20, index: index << 20, rollups: 0, triggers: 0 };
+            let demand = Demand {
+                heads: 800 << 20,
+                index: index << 20,
+                rollups: 0,
+                triggers: 0,
+                quotas: (2 << 30, 3 << 30),
+            };
             demand.judge(resident << 20, machine << 20).status
         };
         assert_eq!(status(1000, 900, 4096), Ok);

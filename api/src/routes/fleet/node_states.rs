@@ -112,9 +112,11 @@ fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
 
 /// Whether the host answered, even if the reading failed.
 fn has_answered(status: &CheckStatus) -> bool {
-    use FailureKind::{Exit, Missing, Parse, Partly, Threw, TooMuchOutput};
+    use FailureKind::{Exit, Missing, Parse, Threw, TooMuchOutput};
     match &status.failure {
         None => true,
-        Some((kind, _)) => matches!(kind, Exit | Missing | Parse | Partly | Threw | TooMuchOutput),
+        Some((kind, _)) => {
+            kind.has_samples() || matches!(kind, Exit | Missing | Parse | Threw | TooMuchOutput)
+        }
     }
 }

@@ -1,16 +1,15 @@
-//! Lists series and reads their samples. [`push`] writes them.
+//! Lists series and reads their samples. [`push`] and [`remote_write`] take them from clients.
 
 pub(super) mod push;
 pub(super) mod remote_write;
 pub(super) mod stored_samples;
+mod write;
 
 use std::str::FromStr;
 use std::sync::Arc;
 
-use rscaler_model::{
-    FormerNode, Kind, Name, SeriesId, SeriesKey, Timestamp, cluster_of_place, cluster_place,
-};
-use rscaler_series::{Limits, Query as SeriesQuery, Selector, execute, split_former};
+use rscaler_model::{FormerNode, Kind, Name, SeriesId, SeriesKey, Timestamp, cluster_place};
+use rscaler_series::{Limits, Query as SeriesQuery, Selector, execute};
 use rscaler_state::{SCALING_COUNTER, State, scaling_place};
 
 use super::endpoint::{Answer, Endpoint};
@@ -22,7 +21,7 @@ use rscaler_access::{Access, On, VIEW};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 use rscaler_types::{
-    Agg, List, Pushed, RolledUp, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints, Span, Time,
+    Agg, LabelledSamples, List, RolledUp, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints, Span, Time,
 };
 
 /// The limits of one query.
@@ -68,7 +67,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .describe(
             "These include the nodes that it had in the time range, and that were removed or have moved since. Their series have \
-             `former`. That holds for a deleted cluster, too. A series that a query counter stores for the whole cluster has no `node`.",
+             `former`. That holds for a deleted cluster, too. A series of the whole cluster has no `node`.",
         ),
         samples(
             "/api/v1/clusters/{name}/scaling/samples", On::Object(Kind::Cluster),
@@ -100,13 +99,13 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             push::push,
         )
         .describe(
-            "Send 1 to 2048 samples. Their counters must have type `push` and cover the cluster of the node. Triggers use the \
+            "Send 1 to 2048 samples. Their counters must have type `push` and cover their cluster. Triggers use the \
              samples of a request in the order of their times, but only those that are newer than all earlier ones of their \
              series. Older samples are stored as well, if they are at most 6 hours late and their series has not been \
              compressed beyond that time, which happens after every 361 to 720 samples. Duplicates, and samples more than 10 s ahead of \
              the control plane's clock, are dropped. The answer says how many samples were dropped, and why.",
         )
-        .body::<Pushed>()
+        .body::<LabelledSamples>()
         .answers::<SamplesPushed>(200, "How many samples were stored."),
     ]
 }
@@ -185,7 +184,7 @@ fn info(state: &State, key: &SeriesKey, id: SeriesId) -> SeriesInfo {
         counter: key.counter.to_string(),
         node: key.node.to_string(),
         jvm: key.jvm.as_deref().map(str::to_string),
-        instance: key.instance.as_deref().map(str::to_string),
+        instance: key.parts().instance_text().map(Into::into),
         unit: unit(state, &key.counter),
         last: state.series().latest(id),
     }
@@ -354,10 +353,9 @@ fn points(state: &State, row: rscaler_series::Row, counter: &str, unit: &str) ->
         Some(key) => Some(state.former_node(&key.node)?.as_ref().into()),
         None => None,
     };
-    let place = key.map(|key| &*key.node).filter(|place| cluster_of_place(place).is_none());
     Some(SeriesPoints {
         counter: counter.to_string(),
-        node: place.map(|place| split_former(place).map_or(place, |(node, _)| node).to_string()),
+        node: key.and_then(|key| key.parts().owner().node()).map(str::to_string),
         jvm: key.and_then(|key| key.jvm.as_deref().map(str::to_string)),
         instance: key.and_then(|key| key.instance.as_deref().map(str::to_string)),
         unit: unit.to_string(),

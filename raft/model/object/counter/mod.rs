@@ -13,7 +13,7 @@ use self::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
 use self::filter::MetricFilter;
 use self::query::QueryCounter;
 use super::{Kind, KindInfo, Node, ObjectContent};
-use crate::level::{DASHBOARDS, FIRST, LABELS};
+use crate::level::{DASHBOARDS, FIRST, LABELS, PUSHED_LABELS};
 use crate::{DAY, KIB, Leveled, MIB, Name, References, ValidationErrors, Value, stored};
 
 /// Defines a value that is measured on nodes.
@@ -60,6 +60,12 @@ impl Counter {
             CounterSource::Scrape(scrape) => !scrape.depends_on_node(),
             _ => false,
         }
+    }
+
+    /// Whether it may have series of a whole cluster at this feature level.
+    #[doc(hidden)]
+    pub fn has_cluster_series(&self, level: u16) -> bool {
+        self.is_read_on_clusters() || self.source == CounterSource::Push && level >= PUSHED_LABELS
     }
 
     /// Whether peers read it also on nodes that have neither an SSH profile nor JVMs.

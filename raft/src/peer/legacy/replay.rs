@@ -249,7 +249,7 @@ impl Replay {
     fn take_samples(&mut self, index: u64, batch: SampleBatch) -> Result<(), Error> {
         let SampleBatch { source, keys, rows } = batch;
         let source = match source {
-            SampleSource::Push => SampleSource::Push,
+            SampleSource::Push | SampleSource::Backlog => source,
             SampleSource::Collector { node, epoch } => match self.epoch_today(&node, epoch) {
                 Some(epoch) => SampleSource::Collector { node, epoch },
                 None => return Ok(()),

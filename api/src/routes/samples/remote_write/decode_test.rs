@@ -4,16 +4,13 @@ use proptest::prelude::*;
 
 use prost::encoding;
 
-use super::pushed::Written;
+use super::decode::Sent;
+use super::pushed::{counter_name, host, write_instance};
 use super::wire::*;
-use super::{labelled, pushed};
 use rscaler_types::Problem;
 
-fn decode(body: &[u8]) -> Result<Written, Problem> {
-    let plain = decompress(body)?;
-    let (with_labels, written) = (labelled::decode(&plain, Vec::new()), pushed::decode(&plain));
-    assert_eq!(with_labels.is_ok(), written.is_ok());
-    written
+fn decode(body: &[u8]) -> Result<Sent, Problem> {
+    super::decode::decode(&decompress(body)?)
 }
 
 fn compressed(plain: &[u8]) -> Vec<u8> {
@@ -36,6 +33,7 @@ fn labels_name_the_counter_the_node_and_the_instance() {
         ),
         ("__name__=up port=80 instance=a:1", r#"up a {instance_port="1",port="80"}"#),
         ("__name__=up node=a a.b=1 x,\ny=1", r#"up a {a.b="1","x,\ny"="1"}"#),
+        ("__name__=up host=a:1 job=\"é\\ cluster=c", r#"up a {cluster="c",job="\"é\\",port="1"}"#),
         ("__name__=up instance=::1", "up ::1 -"),
         ("__name__=up node=db01 instance=a:1", r#"up db01 {instance="a:1"}"#),
     ] {
@@ -47,9 +45,14 @@ fn labels_name_the_counter_the_node_and_the_instance() {
             )
         };
         let body = field(SERIES_FIELD, &pairs.flat_map(label).collect::<Vec<_>>());
-        let Written { metrics, hosts, series, .. } = decode(&compressed(&body.repeat(2))).unwrap();
-        let instance = series[1].instance.as_deref().unwrap_or("-");
-        assert_eq!(format!("{} {} {instance}", metrics.join("+"), hosts.join("+")), expected);
+        let (sent, mut instance) = (decode(&compressed(&body.repeat(2))).unwrap(), String::new());
+        write_instance(&sent, &sent.series[1], &mut Vec::new(), &mut instance);
+        let instance = if instance.is_empty() { "-" } else { &instance };
+        let hosts: Vec<_> = sent.origins.iter().map(|origin| host(origin).0).collect();
+        assert_eq!(
+            format!("{} {} {instance}", counter_name(&sent.metrics.join("+")), hosts.join("+")),
+            expected
+        );
     }
 }
 
@@ -88,7 +91,7 @@ proptest! {
         let sample = field(SAMPLE_FIELD, &prost::Message::encode_to_vec(&Sample { value: f64::from_bits(bits), at }));
         let plain = field(SERIES_FIELD, &texts.iter().flat_map(label).chain(sample).collect::<Vec<_>>());
         let mut values = Vec::new();
-        let rest = read(&plain, |labels, _| values.extend(labels.iter().map(|label| Utf8::of(&plain, labels).text(label.1)))).unwrap();
+        let rest = read(&plain, |labels, _, _| values.extend(labels.iter().map(|label| Utf8::of(&plain, labels).text(label.1)))).unwrap();
         prop_assert!(values.into_iter().eq(texts.iter().map(|text| str::from_utf8(text).ok())));
         prop_assert_eq!((rest.samples[0].value.to_bits(), rest.samples[0].at), (bits, at));
     }

@@ -3,6 +3,7 @@
 //! Agents send all that they have, so series that no counter wants are left out without an error. If a wanted sample can't be stored,
 //! the others are, and the status is 400: the specification has senders count that as a failure, and not repeat the request.
 
+mod decode;
 mod labelled;
 mod pushed;
 mod wire;
@@ -10,16 +11,17 @@ mod wire;
 #[cfg(test)]
 mod decode_test;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
-use foldhash::fast::RandomState;
 use rscaler_handle::Handle;
 use rscaler_model::{Counter, CounterSource, Kind, Name, Spec};
-use rscaler_series::KeyRef;
 use rscaler_state::State;
 use warp::http::{StatusCode, header};
 
+use self::decode::Sent;
+use self::labelled::Takers;
+use self::pushed::Pushed;
+use super::write::{self, NOTHING, Row, Sender, add};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -29,22 +31,31 @@ use rscaler_types::{Problem, ResourceRef, SamplesPushed};
 
 /// How many names are looked up while the state is locked.
 const NAMES_AT_ONCE: usize = 1024;
-const NOTHING: SamplesPushed =
-    SamplesPushed { accepted: 0, dropped: 0, too_far_ahead: None, not_kept: None, no_new_series: None };
 
-/// What has become of a request for the counters of one type.
-struct Stored {
+/// What has become of a request.
+struct Tally {
     total: SamplesPushed,
-    /// How many of the dropped samples were stored before.
-    repeated: u32,
-    /// How many of the dropped samples no such counter wants, and the first of them. That is no mistake, and must not hide one.
-    unwanted_samples: u32,
+    /// How many of the dropped samples are no loss: no counter wants them, or they were stored before.
+    harmless: u32,
+    /// The first sample that no counter wants. That is no mistake, and must not hide one.
     unwanted: Option<String>,
+}
+
+impl Tally {
+    fn lose(&mut self, samples: u32, why: impl FnOnce() -> String) {
+        self.total.dropped += samples;
+        self.total.not_kept.get_or_insert_with(why);
+    }
+
+    fn skip(&mut self, samples: u32, why: impl FnOnce() -> String) {
+        (self.total.dropped, self.harmless) = (self.total.dropped + samples, self.harmless + samples);
+        self.unwanted.get_or_insert_with(why);
+    }
 }
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::post("/prometheus/api/v1/write", Access::OPERATOR.somewhere(), "Stores samples that Prometheus or an agent sends", write)
+        Endpoint::post("/prometheus/api/v1/write", Access::OPERATOR.somewhere(), "Stores samples that Prometheus or an agent sends", receive)
             .describe(
                 "Remote write 1.0: Protocol Buffers, compressed with Snappy; at most 8 MiB and 100,000 samples. The label `node`, or else \
                  `instance` without its port, or else `host`, is the name or the `hostname` of a node. A counter of type `remote-write` \
@@ -58,7 +69,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     ]
 }
 
-async fn write(mut request: Request) -> Answer {
+async fn receive(mut request: Request) -> Answer {
     request.query()?.finish()?;
     // With this status, agents keep their samples until the control plane is resumed.
     request.ctx.handle().read(State::check_not_paused).map_err(|it| Problem::unavailable(it.message))?;
@@ -71,33 +82,14 @@ async fn write(mut request: Request) -> Answer {
         return Err(Problem::media_type("this takes remote write 1.0, with `Content-Encoding: snappy`"));
     }
     let body = request.bytes(wire::BODY_BYTES_MAX).await?;
-    let (takers, has_push) = request.ctx.handle().read(takers);
-    let (wants_labels, wants_plain) = (!takers.is_empty(), has_push || takers.is_empty());
     let turn = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
-    let decode = move || {
-        let plain = wire::decompress(&body)?;
-        let sent = wants_labels.then(|| labelled::decode(&plain, takers)).transpose()?;
-        Ok::<_, Problem>((sent, wants_plain.then(|| pushed::decode(&plain)).transpose()?))
-    };
+    let decode = move || wire::decompress(&body).and_then(|plain| decode::decode(&plain));
     let decoded = tokio::task::spawn_blocking(move || (decode(), turn).0);
-    let (sent, written) = decoded.await.map_err(|error| Problem::internal(&error))??;
+    let sent = decoded.await.map_err(|error| Problem::internal(&error))??;
     // Snappy makes a body of equal samples a hundred times smaller than they are here.
-    request
-        .reserve(sent.as_ref().map_or(0, |it| it.bytes()) + written.as_ref().map_or(0, |it| it.bytes()))?;
-    let mut stored = match &written {
-        Some(written) => pushed::store(&request, written, sent.is_some()).await?,
-        None => Stored { total: NOTHING, repeated: 0, unwanted_samples: 0, unwanted: None },
-    };
-    if let Some(sent) = &sent {
-        // What push counters do not want is not dropped yet.
-        stored.total.dropped -= stored.unwanted_samples;
-        let with_labels = labelled::store(&request, sent).await?;
-        add(&mut stored.total, with_labels.total);
-        stored.repeated += with_labels.repeated;
-        (stored.unwanted_samples, stored.unwanted) = (with_labels.unwanted_samples, with_labels.unwanted);
-    }
-    let (Stored { total, repeated, unwanted_samples, unwanted }, caller) = (stored, request.caller()?);
-    let lost = total.dropped - unwanted_samples - repeated;
+    request.reserve(sent.bytes())?;
+    let (Tally { total, harmless, unwanted }, caller) = (store(&request, &sent).await?, request.caller()?);
+    let lost = total.dropped - harmless;
     request.ctx.metrics().left_out(lost);
     if let Some(why) =
         total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref())
@@ -107,74 +99,55 @@ async fn write(mut request: Request) -> Answer {
         tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
     }
     // After any error, Telegraf repeats its request for ever and sends nothing newer.
-    let is_telegraf =
-        request.headers.get(header::USER_AGENT).is_some_and(|it| it.as_bytes().starts_with(b"Telegraf"));
-    let status = if lost > 0 && !is_telegraf { StatusCode::BAD_REQUEST } else { StatusCode::OK };
+    let is_refused = lost > 0 && !is_sent_by(&request, "Telegraf");
+    let status = if is_refused { StatusCode::BAD_REQUEST } else { StatusCode::OK };
     reply::json(status, &SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
 }
 
-/// The counters of type `remote-write` by name, and whether there is one of type `push`.
-fn takers(state: &State) -> (Vec<(Name, Arc<Counter>)>, bool) {
-    let (mut takers, mut has_push) = (Vec::new(), false);
-    for (name, object) in state.objects_of(Kind::Counter) {
-        let Spec::Counter(counter) = &object.spec else { continue };
-        match counter.source {
-            CounterSource::RemoteWrite(_) => takers.push((name.clone(), Arc::clone(counter))),
-            CounterSource::Push => has_push = true,
-            _ => {}
+fn is_sent_by(request: &Request, program: &str) -> bool {
+    request.headers.get(header::USER_AGENT).is_some_and(|it| it.as_bytes().starts_with(program.as_bytes()))
+}
+
+async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
+    let (caller, now_ms) = (request.caller()?, request.ctx.now().0);
+    let mut tally = Tally { total: NOTHING, harmless: 0, unwanted: None };
+    let takers = Takers::of(request, caller, sent);
+    let pushed = Pushed::of(request, caller, sent, takers.is_some(), &mut tally);
+    for (metric, (samples, why)) in &sent.malformed {
+        let has_no_name = sent.metrics[*metric].is_empty();
+        if has_no_name || pushed.want(*metric) || takers.as_ref().is_some_and(|takers| takers.want(*metric)) {
+            tally.lose(*samples, || why.clone());
         }
     }
-    (takers, has_push)
+    let placed = takers.as_ref().map_or_else(Vec::new, |takers| takers.place(sent, now_ms, &mut tally));
+    let (mut keys, mut rows) =
+        (Vec::with_capacity(sent.series.len()), Vec::with_capacity(sent.rest.samples.len()));
+    pushed.add_rows(sent, &mut keys, &mut rows, &mut tally);
+    for place in placed.iter().filter(|place| place.is_kept) {
+        rows.extend(place.samples.iter().map(|it| Row { series: keys.len(), at: it.at, value: it.value }));
+        keys.push(place.key());
+    }
+    // Otherwise a later batch, or a later sample of a series, could come too late.
+    rows.sort_by_key(|row| row.at);
+    let sender = if is_sent_by(request, "Prometheus") { Sender::OrderedAgent } else { Sender::Agent };
+    let written = write::write(request, &keys, &rows, sender).await?;
+    add(&mut tally.total, written.total);
+    tally.harmless += written.repeated;
+    if let Some(takers) = &takers {
+        takers.describe(request, sent, written.commands).await?;
+        // This comes last: after an error the agent repeats its request, and the stores would get it twice.
+        takers.forward(&caller.actor.to_string(), now_ms, &placed).await;
+    }
+    Ok(tally)
 }
 
-/// The number of dropped samples if they are stored all the same, such as by an earlier try of this request; otherwise 0.
-fn count_repeated<'a>(
-    handle: &Handle,
-    result: &SamplesPushed,
-    mut sent: impl Iterator<Item = (KeyRef<'a>, i64, f64)>,
-) -> u32 {
-    if result.dropped == 0 {
-        return 0;
-    }
-    let is_lost = handle.read(|state| {
-        let store = state.series();
-        let is_stored = |(key, at, value): &(KeyRef<'_>, i64, f64)| {
-            let is_same =
-                |(time, own): (i64, f64)| time == *at && (own == *value || own.is_nan() && value.is_nan());
-            store.id(*key).is_some_and(|id| {
-                store.latest(id).is_some_and(is_same)
-                    || store.window(id, *at, at.saturating_add(1)).into_iter().any(is_same)
-            })
-        };
-        // Each may decode a head while the state is locked, and one lost sample decides the answer.
-        sent.any(|sample| !is_stored(&sample))
+/// The counters of one type, by name.
+fn counters(state: &State, is_meant: impl Fn(&CounterSource) -> bool) -> Vec<(Name, Arc<Counter>)> {
+    let all = state.objects_of(Kind::Counter).filter_map(|(name, object)| match &object.spec {
+        Spec::Counter(counter) if is_meant(&counter.source) => Some((name.clone(), Arc::clone(counter))),
+        _ => None,
     });
-    if is_lost { 0 } else { result.dropped }
-}
-
-/// Adds up two results, and keeps the first of each reason.
-fn add(total: &mut SamplesPushed, more: SamplesPushed) {
-    total.accepted += more.accepted;
-    total.dropped += more.dropped;
-    total.too_far_ahead = total.too_far_ahead.take().or(more.too_far_ahead);
-    total.not_kept = total.not_kept.take().or(more.not_kept);
-    total.no_new_series = total.no_new_series.take().or(more.no_new_series);
-}
-
-/// Numbers different texts in the order in which they appear.
-#[derive(Default)]
-struct Numbered<'a> {
-    numbers: HashMap<&'a [u8], usize, RandomState>,
-    all: Vec<&'a [u8]>,
-}
-
-impl<'a> Numbered<'a> {
-    fn number(&mut self, text: &'a [u8]) -> usize {
-        *self.numbers.entry(text).or_insert_with(|| {
-            self.all.push(text);
-            self.all.len() - 1
-        })
-    }
+    all.collect()
 }
 
 /// A name with more about its object, or why series with that name are left out.
@@ -210,10 +183,10 @@ fn own_node_exactly(state: &State, caller: &Caller, host: &str) -> Found<Name> {
 }
 
 /// The host of an address, and its port if it has one.
-fn split_port(address: &[u8]) -> (&[u8], Option<&[u8]>) {
-    match str::from_utf8(address).ok().and_then(|address| address.rsplit_once(':')) {
+fn split_port(address: &str) -> (&str, Option<&str>) {
+    match address.rsplit_once(':') {
         Some((host, port)) if port.parse::<u16>().is_ok() && (host.ends_with(']') || !host.contains(':')) => {
-            (host.trim_matches(['[', ']']).as_bytes(), Some(port.as_bytes()))
+            (host.trim_matches(['[', ']']), Some(port))
         }
         _ => (address, None),
     }

@@ -1,190 +1,188 @@
-//! Stores the metrics that have a counter of type `push`, under its name.
+//! Finds where counters of type `push` store the metrics of their names.
 
-use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::ops::Range;
+use std::sync::Arc;
 
-use rscaler_command::SampleBatch;
-use rscaler_model::{ClusterSelector, CounterSource, Name};
-use rscaler_state::State;
+use rscaler_command::UNMEASURED;
+use rscaler_labels::is_stale;
+use rscaler_model::{Counter, CounterSource, Name};
+use rscaler_series::KeyRef;
+use rscaler_series::labelled::read_set;
 
-use super::wire::{self, Label, Rest, Sample};
-use super::{Found, NOTHING, Numbered, Stored, add, count_repeated, look_up, own_node, split_port};
+use super::decode::{Origin, Sent, Series};
+use super::{Found, Tally, look_up, own_node, split_port};
 use crate::request::Request;
-use crate::routes::samples::push::{self, INSTANCE_BYTES_MAX, PushedSample, Sender};
-use rscaler_types::Problem;
+use crate::routes::samples::push::INSTANCE_BYTES_MAX;
+use crate::routes::samples::write::Row;
+use rscaler_access::caller::Caller;
 
 const UNCOVERED: &str = "the counter does not cover the cluster of this node";
 
-/// A request in our words. Most series have only one sample, so each metric and host is listed, and looked up, only once.
-#[derive(Debug)]
-pub(super) struct Written {
-    pub(super) metrics: Vec<String>,
-    /// Names or hostnames of nodes.
-    pub(super) hosts: Vec<String>,
-    pub(super) series: Vec<Series>,
-    samples: Vec<Sample>,
+/// The counters of type `push`, and what the state says about one request.
+pub(super) struct Pushed {
+    /// For each metric.
+    counters: Vec<Option<(Name, Arc<Counter>)>>,
+    /// For each origin, with its cluster.
+    nodes: Vec<Found<Name>>,
+    /// The series that are stored, by their indexes, each with its part of `instances`.
+    placed: Vec<(usize, Range<usize>)>,
+    instances: String,
 }
 
-impl Written {
-    /// About how much memory the request takes until its samples are stored.
-    pub(super) fn bytes(&self) -> usize {
-        let names = self.metrics.iter().chain(&self.hosts).map(|name| size_of::<String>() + name.len());
-        let series =
-            self.series.iter().map(|it| size_of::<Series>() + it.instance.as_ref().map_or(0, String::len));
-        names.chain(series).sum::<usize>()
-            + self.samples.len() * (size_of::<Sample>() + size_of::<PushedSample<'_>>())
-    }
-}
-
-/// Its numbers are indexes into the lists of [`Written`].
-#[derive(Debug)]
-pub(super) struct Series {
-    metric: usize,
-    host: usize,
-    pub(super) instance: Option<String>,
-    samples: Range<usize>,
-}
-
-/// With `has_others`, counters of type `remote-write` get the request too, which also take series of no node.
-pub(super) async fn store(request: &Request, written: &Written, has_others: bool) -> Result<Stored, Problem> {
-    let (caller, handle) = (request.caller()?, request.ctx.handle());
-    let counters = look_up(handle, &written.metrics, |state, metric| push_counter(state, metric));
-    let nodes = look_up(handle, &written.hosts, |state, host| own_node(state, caller, host));
-    let (mut total, mut repeated) = (NOTHING, 0);
-    let (mut samples, mut unwanted, mut unwanted_samples) =
-        (Vec::with_capacity(written.samples.len()), None, 0);
-    for series in &written.series {
-        match place(series, &counters[series.metric], &nodes[series.host]) {
-            Ok((counter, node)) => {
-                let own = &written.samples[series.samples.clone()];
-                // Prometheus marks the end of a series with a NaN, so that is no loss.
-                for _ in own.iter().filter(|it| it.value.is_infinite()) {
-                    total.dropped += 1;
-                    total
-                        .not_kept
-                        .get_or_insert_with(|| format!("`{counter}` of `{node}`: its value is infinite"));
-                }
-                let measured = own.iter().filter(|it| it.value.is_finite());
-                samples.extend(measured.map(|it| PushedSample {
-                    counter: counter.as_str().into(),
-                    node: node.as_str().into(),
-                    jvm: None,
-                    instance: series.instance.as_deref().map(Cow::Borrowed),
-                    t: Some(it.at),
-                    v: it.value,
-                }))
-            }
-            Err(why) => {
-                total.dropped += series.samples.len() as u32;
-                let (metric, host) = (&written.metrics[series.metric], &written.hosts[series.host]);
-                // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
-                let is_wanted = counters[series.metric].is_ok()
-                    && why != UNCOVERED
-                    && !(has_others && nodes[series.host].is_err());
-                unwanted_samples += if is_wanted { 0 } else { series.samples.len() as u32 };
-                let reason = if is_wanted { &mut total.not_kept } else { &mut unwanted };
-                reason.get_or_insert_with(|| format!("`{metric:.80}` of `{host:.80}`: {why}"));
-            }
-        }
-    }
-    // Otherwise a later batch, or a later sample of a series, could come too late.
-    if samples.len() > SampleBatch::ROWS_MAX || written.series.iter().any(|series| series.samples.len() > 1) {
-        samples.sort_by_key(|sample| sample.t);
-    }
-    for (part, batch) in (0..).zip(samples.chunks(SampleBatch::ROWS_MAX)) {
-        let stored = push::store(request, part, batch, Sender::Agent).await?;
-        let sent = batch.iter().map(|sample| (sample.key(), sample.t.unwrap_or_default(), sample.v));
-        repeated += count_repeated(handle, &stored, sent);
-        add(&mut total, stored);
-    }
-    Ok(Stored { total, repeated, unwanted_samples, unwanted })
-}
-
-pub(super) fn decode(plain: &[u8]) -> Result<Written, Problem> {
-    let (mut metrics, mut hosts, mut series) = (Numbered::default(), Numbered::default(), Vec::new());
-    let Rest { samples, .. } = wire::read(plain, |labels, samples| {
-        let (metric, host, instance) = named(labels);
-        series.push(Series { metric: metrics.number(metric), host: hosts.number(host), instance, samples });
-    })?;
-    Ok(Written {
-        metrics: metrics
-            .all
-            .into_iter()
-            .map(|metric| shortened(metric).to_ascii_lowercase().replace(':', "."))
-            .collect(),
-        hosts: hosts.all.into_iter().map(|host| shortened(host).into_owned()).collect(),
-        series,
-        samples,
-    })
-}
-
-/// The metric, the host and the instance of a series with these labels.
-fn named<'a>(labels: &mut Vec<Label<'a>>) -> (&'a [u8], &'a [u8], Option<String>) {
-    labels.retain(|(_, value)| !value.is_empty());
-    let metric = take(labels, b"__name__").unwrap_or_default();
-    let (host, port) = match take(labels, b"node") {
-        Some(node) => (node, None),
-        // Telegraf and Vector name the machine in `host`.
-        None => split_port(take(labels, b"instance").or_else(|| take(labels, b"host")).unwrap_or_default()),
-    };
-    // It tells several exporters of one job on a host apart.
-    let name: &[u8] =
-        if labels.iter().any(|(name, _)| *name == b"port") { b"instance_port" } else { b"port" };
-    labels.extend(port.map(|port| (name, port)));
-    labels.sort_unstable();
-    let mut instance = String::new();
-    for (name, value) in labels {
-        let before = if instance.is_empty() { '{' } else { ',' };
-        let is_plain = name.iter().all(|byte| byte.is_ascii_graphic() && !br#",="{}\"#.contains(byte));
-        let (name, value) = (shortened(name), shortened(value));
-        // Other names are quoted, so that none can pass for several labels.
-        let _ = if is_plain {
-            write!(instance, "{before}{name}={value:?}")
-        } else {
-            write!(instance, "{before}{name:?}={value:?}")
+impl Pushed {
+    /// Counts the samples that are left out. With `has_others`, counters of type `remote-write` get the request too, and say what
+    /// nobody wants. They also take series of no node.
+    pub(super) fn of(
+        request: &Request,
+        caller: &Caller,
+        sent: &Sent,
+        has_others: bool,
+        tally: &mut Tally,
+    ) -> Pushed {
+        let handle = request.ctx.handle();
+        let all = handle.read(|state| super::counters(state, |source| *source == CounterSource::Push));
+        let counter = |metric: &String| {
+            let name = all.first().map(|_| counter_name(metric))?;
+            Some(all[all.binary_search_by(|(other, _)| other.as_str().cmp(&name)).ok()?].clone())
         };
-        if instance.len() > INSTANCE_BYTES_MAX {
-            // It is refused anyway.
-            instance = "?".repeat(INSTANCE_BYTES_MAX);
-            break;
+        let counters: Vec<_> = sent.metrics.iter().map(counter).collect();
+        let mut pushed = Pushed { counters, nodes: Vec::new(), placed: Vec::new(), instances: String::new() };
+        if has_others && pushed.counters.iter().all(Option::is_none) {
+            return pushed;
+        }
+        pushed.nodes =
+            look_up(handle, &sent.origins, |state, origin| own_node(state, caller, host(origin).0));
+        let mut labels = Vec::new();
+        for (position, series) in sent.series.iter().enumerate() {
+            let Err(why) = pushed.place(sent, position, &mut labels) else { continue };
+            let (metric, host) = (&sent.metrics[series.metric], host(&sent.origins[series.origin]).0);
+            let told = || format!("`{:.80}` of `{host:.80}`: {why}", counter_name(metric));
+            // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
+            if pushed.want(series.metric)
+                && why != UNCOVERED
+                && !(has_others && pushed.nodes[series.origin].is_err())
+            {
+                tally.lose(sent.samples(series).len() as u32, told);
+            } else if !has_others {
+                tally.skip(sent.samples(series).len() as u32, told);
+            }
+        }
+        pushed
+    }
+
+    pub(super) fn want(&self, metric: usize) -> bool {
+        self.counters[metric].is_some()
+    }
+
+    /// `labels` is a buffer that can be used again.
+    fn place<'a>(
+        &mut self,
+        sent: &'a Sent,
+        position: usize,
+        labels: &mut Vec<(&'a str, &'a str)>,
+    ) -> Result<(), &'static str> {
+        let series = &sent.series[position];
+        let (_, counter) =
+            self.counters[series.metric].as_ref().ok_or("no counter of type push has this name")?;
+        let (_, cluster) = self.nodes[series.origin].as_ref().map_err(|why| *why)?;
+        if !counter.covers(cluster) {
+            return Err(UNCOVERED);
+        }
+        let from = self.instances.len();
+        write_instance(sent, series, labels, &mut self.instances);
+        if self.instances.len() - from > INSTANCE_BYTES_MAX {
+            self.instances.truncate(from);
+            return Err("its labels take more than 200 bytes");
+        }
+        self.placed.push((position, from..self.instances.len()));
+        Ok(())
+    }
+
+    /// Appends the keys and the samples of the series that are stored.
+    pub(super) fn add_rows<'a>(
+        &'a self,
+        sent: &Sent,
+        keys: &mut Vec<KeyRef<'a>>,
+        rows: &mut Vec<Row>,
+        tally: &mut Tally,
+    ) {
+        for (position, instance) in &self.placed {
+            let series = &sent.series[*position];
+            let (Some((counter, _)), Ok((node, _))) =
+                (&self.counters[series.metric], &self.nodes[series.origin])
+            else {
+                continue;
+            };
+            for sample in sent.samples(series) {
+                let row = |value| Row { series: keys.len(), at: sample.at, value };
+                match sample.value {
+                    value if value.is_finite() => rows.push(row(value)),
+                    // An agent also sends a stale marker when it can't reach its target.
+                    value if is_stale(value) => rows.push(row(UNMEASURED)),
+                    value if value.is_nan() => {}
+                    _ => tally.lose(1, || format!("`{counter}` of `{node}`: its value is infinite")),
+                }
+            }
+            let instance = Some(&self.instances[instance.clone()]).filter(|instance| !instance.is_empty());
+            keys.push(KeyRef { counter: counter.as_str(), node: node.as_str(), jvm: None, instance });
         }
     }
-    (metric, host, (!instance.is_empty()).then(|| instance + "}"))
 }
 
-/// Removes a label, and returns its value.
-fn take<'a, const N: usize>(labels: &mut Vec<Label<'a>>, wanted: &[u8; N]) -> Option<&'a [u8]> {
-    Some(labels.swap_remove(labels.iter().position(|(name, _)| *name == wanted)?).1)
+pub(super) fn counter_name(metric: &str) -> String {
+    metric.to_ascii_lowercase().replace(':', ".")
 }
 
-/// A longer text is no name, host or instance.
-fn shortened(text: &[u8]) -> Cow<'_, str> {
-    String::from_utf8_lossy(&text[..text.len().min(300)])
+/// The name or hostname of the node, and the port if that comes with it. Telegraf and Vector name the machine in `host`.
+pub(super) fn host([_, instance, _, node, host]: &Origin<String>) -> (&str, Option<&str>) {
+    if node.is_empty() { split_port(if instance.is_empty() { host } else { instance }) } else { (node, None) }
 }
 
-/// The counter of a metric, with the clusters that it covers.
-fn push_counter(state: &State, metric: &str) -> Found<Vec<ClusterSelector>> {
-    let counter = Name::new(metric).ok().and_then(|name| Some((state.counter(&name)?, name)));
-    let (definition, name) = counter
-        .filter(|(it, _)| it.source == CounterSource::Push)
-        .ok_or("no counter of type push has this name")?;
-    Ok((name, definition.clusters.clone()))
-}
-
-/// The counter and the node of a series, or why it is left out.
-fn place<'a>(
+/// Appends the labels of a series that don't name its metric or its node, such as `{job="node",port="9100"}`.
+pub(super) fn write_instance<'a>(
+    sent: &'a Sent,
     series: &Series,
-    counter: &'a Found<Vec<ClusterSelector>>,
-    node: &'a Found<Name>,
-) -> Result<(&'a Name, &'a Name), &'static str> {
-    let (counter, clusters) = counter.as_ref().map_err(|why| *why)?;
-    let (node, cluster) = node.as_ref().map_err(|why| *why)?;
-    if !clusters.iter().any(|selector| selector.covers(cluster)) {
-        return Err(UNCOVERED);
+    labels: &mut Vec<(&'a str, &'a str)>,
+    out: &mut String,
+) {
+    let origin @ [cluster, instance, job, node, _] = &sent.origins[series.origin];
+    let others = read_set(sent.set(series)).1;
+    let is_named_by_host = node.is_empty() && instance.is_empty();
+    labels.clear();
+    labels.extend(others.iter().filter(|(name, _)| !(is_named_by_host && *name == "host")));
+    labels.extend([
+        ("cluster", &**cluster),
+        ("job", job),
+        ("instance", if node.is_empty() { "" } else { instance }),
+    ]);
+    // It tells several exporters of one job on a host apart.
+    labels.extend(
+        host(origin)
+            .1
+            .map(|port| (if others.get("port").is_empty() { "port" } else { "instance_port" }, port)),
+    );
+    labels.retain(|(_, value)| !value.is_empty());
+    labels.sort_unstable();
+    for (position, (name, value)) in labels.iter().enumerate() {
+        out.push(if position == 0 { '{' } else { ',' });
+        // Other names are quoted, so that none can pass for several labels.
+        if name.bytes().all(|byte| byte.is_ascii_graphic() && !br#",="{}\"#.contains(&byte)) {
+            out.push_str(name);
+        } else {
+            push_quoted(name, out);
+        }
+        out.push('=');
+        push_quoted(value, out);
     }
-    if series.instance.as_ref().is_some_and(|instance| instance.len() > INSTANCE_BYTES_MAX) {
-        return Err("its labels take more than 200 bytes");
+    out.extend(labels.first().map(|_| '}'));
+}
+
+/// Formatting takes several times as long as copying, and few texts need it.
+fn push_quoted(text: &str, out: &mut String) {
+    if text.bytes().all(|byte| (b' '..=b'~').contains(&byte) && byte != b'"' && byte != b'\\') {
+        out.extend(["\"", text, "\""]);
+    } else {
+        let _ = write!(out, "{text:?}");
     }
-    Ok((counter, node))
 }

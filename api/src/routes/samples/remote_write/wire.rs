@@ -56,8 +56,6 @@ pub(super) struct Rest {
     /// Those of all series.
     pub(super) samples: Vec<Sample>,
     pub(super) metadata: Vec<MetricMetadata>,
-    /// The names of the series that have native histograms, and how many each has.
-    pub(super) histograms: Vec<(String, u32)>,
 }
 
 fn malformed(error: impl std::fmt::Display) -> Problem {
@@ -75,10 +73,11 @@ pub(super) fn decompress(body: &[u8]) -> Result<Vec<u8>, Problem> {
     snap::raw::Decoder::new().decompress_vec(body).map_err(malformed)
 }
 
-/// Calls `series` with the labels of each series, and the indexes of its samples in [`Rest::samples`].
+/// Calls `series` with the labels of each series, the indexes of its samples in [`Rest::samples`], and the number of its native
+/// histograms.
 pub(super) fn read<'a>(
     mut plain: &'a [u8],
-    mut series: impl FnMut(&mut Vec<Label<'a>>, std::ops::Range<usize>),
+    mut series: impl FnMut(&[Label<'a>], std::ops::Range<usize>, u32),
 ) -> Result<Rest, Problem> {
     let (mut rest, mut labels, mut count) = (Rest::default(), Vec::new(), 0);
     while let Some((field, mut fields)) = next_field(&mut plain)? {
@@ -109,11 +108,7 @@ pub(super) fn read<'a>(
         if count > SAMPLES_MAX {
             return Err(too_large());
         }
-        if histograms > 0 {
-            let name = labels.iter().find(|(name, _)| *name == b"__name__").map_or(&[][..], |(_, name)| name);
-            rest.histograms.push((String::from_utf8_lossy(name).into_owned(), histograms));
-        }
-        series(&mut labels, first..rest.samples.len());
+        series(&labels, first..rest.samples.len(), histograms);
     }
     Ok(rest)
 }

@@ -266,6 +266,7 @@ export function failureText(code: string): string {
     exit: "the script failed",
     parse: "the output is not what the counter expects",
     "too-much-output": "the output is too long",
+    incomplete: "a part of it fails",
     http: "the URL gives no answer, or an error",
     configuration: "the counter, or how its host is reached, is not configured right",
     "jvm-unreachable": "the JVM cannot be reached",

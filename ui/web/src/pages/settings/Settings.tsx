@@ -32,6 +32,14 @@ const WORDS: Record<string, { label: string; hint: string }> = {
     label: "Samples may take on each peer's disk",
     hint: "Such as 10GB or 500MiB. Above it, the oldest samples are deleted before their time. If empty, there is no limit.",
   },
+  series_max: {
+    label: "Series in all",
+    hint: "A million take about 2.5 GB of memory on each peer. If empty, 1572864.",
+  },
+  series_per_node: {
+    label: "Series of one counter or client on a host",
+    hint: "Series that have ended do not count. If empty, 100000.",
+  },
   keep_audit: {
     label: "The audit trail is kept for",
     hint: "What people and their programs did. From 1 day to 10 years. If its space runs out, old events are deleted earlier.",
@@ -47,6 +55,15 @@ const WORDS: Record<string, { label: string; hint: string }> = {
 };
 
 const SPANS = new Set(["keep_raw", "keep_five_minutes", "keep_hours", "keep_audit", "stall_grace"]);
+const COUNTS = new Set(["series_max", "series_per_node"]);
+
+/** A setting as the API takes it. What is no number stays text, so that the API names the mistake. */
+function typedSetting(key: string, text: string | string[]): string | string[] | number | null {
+  if (COUNTS.has(key) && /^\s*\d+\s*$/.test(String(text))) {
+    return Number(text);
+  }
+  return (SPANS.has(key) ? typedSpan(String(text)) : text) || null;
+}
 
 export function SettingsPage() {
   const query = useQuery(settings);
@@ -66,6 +83,8 @@ export function SettingsPage() {
           notify = [],
           raw_only = [],
           keep_bytes = null,
+          series_max = null,
+          series_per_node = null,
           keep_audit,
           stall_grace = null,
           public_url = null,
@@ -78,7 +97,15 @@ export function SettingsPage() {
               save.mutate();
             }}
           >
-            {Object.entries({ ...stored, keep_bytes, keep_audit, stall_grace, public_url }).map(([key, now]) => (
+            {Object.entries({
+              ...stored,
+              keep_bytes,
+              series_max,
+              series_per_node,
+              keep_audit,
+              stall_grace,
+              public_url,
+            }).map(([key, now]) => (
               <TextInput
                 key={key}
                 label={WORDS[key]?.label ?? key}
@@ -158,9 +185,7 @@ function useChanges() {
   const isMoved = (problem: unknown) => problem instanceof ApiError && problem.status === 412;
   const save = useMutation({
     mutationFn: () => {
-      const body = Object.fromEntries(
-        Object.entries(value).map(([key, text]) => [key, (SPANS.has(key) ? typedSpan(String(text)) : text) || null]),
-      );
+      const body = Object.fromEntries(Object.entries(value).map(([key, text]) => [key, typedSetting(key, text)]));
       return send("PATCH", "/api/v1/settings", body, { "if-match": `"${version}"` });
     },
     onSuccess: async () => {

@@ -1,9 +1,9 @@
-//! Reads the samples and rollups of single series, for queries that are evaluated elsewhere.
+//! Reads the samples and rollups of single series. PromQL and [`super::execute`] both get theirs from here.
 
-use super::execute::{Sink, read_into};
 use super::plan::{Source, What};
 use crate::block::open;
-use crate::encoding::columns::decode_with_edges;
+use crate::encoding::columns::{decode_rollups, decode_samples, decode_with_edges};
+use crate::encoding::unpack::{Take, Times};
 use crate::rollup::Rollup;
 use crate::store::SeriesStore;
 use crate::{BlockSource, Edges, Error, Resolution, SeriesId};
@@ -98,7 +98,8 @@ impl RawPlan {
         times: &mut Vec<i64>,
         values: &mut Vec<f64>,
     ) -> Result<(), Error> {
-        read_into(&self.0[self.rolled_up()..], blocks, scratch, &mut Columns { times, values })
+        let mut sources = self.0[self.rolled_up()..].iter();
+        sources.try_for_each(|source| source.read_samples(blocks, scratch, times, values).map(drop))
     }
 
     /// Passes on the rollups, which come before the raw samples, in their order. Each comes with its edges and its width in ms.
@@ -111,16 +112,9 @@ impl RawPlan {
         blocks: &dyn BlockSource,
         take: &mut dyn FnMut(Rollup, Option<Edges>, i64),
     ) -> Result<(), Error> {
-        for Source { what, from, to } in &self.0[..self.rolled_up()] {
-            let What::Block(id) = what else { continue };
-            let bytes = blocks.get(id)?.ok_or(Error::Gone(*id))?;
-            let (rollups, edges) =
-                decode_with_edges(&open(*id, &bytes)?).map_err(|bad| Error::corrupt(id, bad.0))?;
-            let within =
-                rollups.into_iter().zip(edges).filter(|(rollup, _)| (*from..*to).contains(&rollup.start));
-            within.for_each(|(rollup, edges)| take(rollup, edges, id.resolution.width_ms()));
-        }
-        Ok(())
+        self.0[..self.rolled_up()]
+            .iter()
+            .try_for_each(|source| source.read_rollups(blocks, true, take).map(drop))
     }
 
     /// How many of the sources are rollups.
@@ -129,22 +123,91 @@ impl RawPlan {
     }
 }
 
-struct Columns<'a> {
-    times: &'a mut Vec<i64>,
-    values: &'a mut Vec<f64>,
+impl Source {
+    /// Appends its raw samples. Returns how many were decoded.
+    pub(super) fn read_samples(
+        &self,
+        blocks: &dyn BlockSource,
+        scratch: &mut Vec<u8>,
+        times: &mut Vec<i64>,
+        values: &mut Vec<f64>,
+    ) -> Result<u64, Error> {
+        let mut within = Within { from: self.from, to: self.to, times, values, decoded: 0 };
+        match &self.what {
+            What::Block(id) => {
+                let bytes = blocks.get(id)?.ok_or(Error::Gone(*id))?;
+                let decoded = decode_samples(&open(*id, &bytes)?, scratch, &mut within);
+                decoded.map_err(|bad| Error::corrupt(id, bad.0))?;
+            }
+            What::Sealed(sealed) => {
+                let unpacked = sealed.packed.unpack(scratch, &mut within);
+                unpacked.map_err(|bad| Error::corrupt(sealed.id, bad.0))?;
+            }
+            What::Head(head) => head.unpack(scratch, &mut within),
+        }
+        Ok(within.decoded)
+    }
+
+    /// Passes on its rollups, each with its width in ms. Edges take as long again to decode. Returns how many were decoded.
+    pub(super) fn read_rollups(
+        &self,
+        blocks: &dyn BlockSource,
+        wants_edges: bool,
+        take: &mut dyn FnMut(Rollup, Option<Edges>, i64),
+    ) -> Result<u64, Error> {
+        let What::Block(id) = &self.what else { return Ok(0) };
+        let bytes = blocks.get(id)?.ok_or(Error::Gone(*id))?;
+        let (opened, mut rollups, mut edges) = (open(*id, &bytes)?, Vec::new(), Vec::new());
+        let decoded = if wants_edges {
+            decode_with_edges(&opened).map(|decoded| (rollups, edges) = decoded)
+        } else {
+            decode_rollups(&opened, &mut rollups)
+        };
+        decoded.map_err(|bad| Error::corrupt(id, bad.0))?;
+        for (position, rollup) in rollups.iter().enumerate() {
+            if (self.from..self.to).contains(&rollup.start) {
+                take(*rollup, edges.get(position).copied().flatten(), id.resolution.width_ms());
+            }
+        }
+        Ok(rollups.len() as u64)
+    }
 }
 
-impl Sink for Columns<'_> {
-    fn steady(&mut self, first: i64, step: i64, values: &[f64]) {
-        self.times.extend((0..values.len() as i64).map(|i| first + step * i));
-        self.values.extend_from_slice(values);
-    }
+/// Keeps the samples that are in `from..to`.
+struct Within<'a> {
+    from: i64,
+    to: i64,
+    times: &'a mut Vec<i64>,
+    values: &'a mut Vec<f64>,
+    decoded: u64,
+}
 
-    fn each(&mut self, times: &[i64], values: &[f64]) {
-        self.times.extend_from_slice(times);
-        self.values.extend_from_slice(values);
+impl Take for Within<'_> {
+    #[inline]
+    fn take(&mut self, times: Times<'_>, values: &[f64]) {
+        let kept = match times {
+            Times::Steady { first, step } if step > 0 => {
+                let count = values.len() as i64;
+                let last = first.saturating_add(step.saturating_mul(count - 1));
+                // The number of samples before a time.
+                let before = |time: i64| match time {
+                    time if time <= first => 0,
+                    time if time > last => count,
+                    time => (time - first - 1) / step + 1,
+                };
+                let kept = before(self.from)..before(self.to).max(before(self.from));
+                self.times.extend(kept.clone().map(|position| first + step * position));
+                kept.start as usize..kept.end as usize
+            }
+            Times::Steady { first, .. } => return self.take(Times::Each(&vec![first; values.len()]), values),
+            Times::Each(times) => {
+                let from = times.partition_point(|&time| time < self.from);
+                let to = times.partition_point(|&time| time < self.to).max(from);
+                self.times.extend_from_slice(&times[from..to]);
+                from..to
+            }
+        };
+        self.values.extend_from_slice(&values[kept]);
+        self.decoded += values.len() as u64;
     }
-
-    // It gets only raw blocks.
-    fn rollups(&mut self, _: &[Rollup], _: i64) {}
 }

@@ -1,0 +1,160 @@
+//! Turns a request into series with label sets. Most series have only one sample, so each metric and origin is listed, and later
+//! looked up, only once.
+
+use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
+
+use foldhash::fast::RandomState;
+use rscaler_command::SampleBatch;
+use rscaler_labels::NAME;
+use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_BYTES_MAX, write_set};
+
+use super::wire::{self, Label, Rest, Sample, Utf8};
+use rscaler_types::Problem;
+
+/// The labels that tell where a series comes from: `cluster`, `instance`, `job`, `node` and `host`.
+pub(super) type Origin<T> = [T; 5];
+
+/// A request in our words.
+#[derive(Debug)]
+pub(super) struct Sent {
+    pub(super) metrics: Vec<String>,
+    pub(super) origins: Vec<Origin<String>>,
+    pub(super) series: Vec<Series>,
+    /// The label sets of all series.
+    sets: String,
+    pub(super) rest: Rest,
+    /// For each metric: how many of its samples can't be stored whoever sends them, and why the first can't.
+    pub(super) malformed: BTreeMap<usize, (u32, String)>,
+}
+
+/// Its numbers are indexes into the lists of [`Sent`].
+#[derive(Debug)]
+pub(super) struct Series {
+    pub(super) metric: usize,
+    pub(super) origin: usize,
+    set: Range<usize>,
+    samples: Range<usize>,
+}
+
+impl Sent {
+    /// The metric and all labels but those of the origin, as `rscaler_series::labelled` writes them. It has `host`, though.
+    pub(super) fn set(&self, series: &Series) -> &str {
+        &self.sets[series.set.clone()]
+    }
+
+    pub(super) fn samples(&self, series: &Series) -> &[Sample] {
+        &self.rest.samples[series.samples.clone()]
+    }
+
+    /// About how much memory the request takes until its samples are stored.
+    pub(super) fn bytes(&self) -> usize {
+        let texts = self
+            .origins
+            .iter()
+            .flatten()
+            .chain(&self.metrics)
+            .map(|text| size_of::<String>() + 2 * text.len());
+        texts.sum::<usize>() + 2 * self.sets.len() + self.series.len() * 192 + self.rest.samples.len() * 64
+    }
+}
+
+pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
+    let (mut metrics, mut origins) = (Numbered::default(), Numbered::default());
+    let (mut series, mut sets) =
+        (Vec::with_capacity(SampleBatch::ROWS_MAX), String::with_capacity(plain.len() / 2));
+    let (mut others, mut malformed) = (Vec::new(), BTreeMap::new());
+    let rest = wire::read(plain, |labels, samples, histograms| {
+        let from = sets.len();
+        let written = split(labels, &Utf8::of(plain, labels), &mut others).and_then(|(metric, origin)| {
+            write_set(metric, &mut others, &mut sets);
+            let fits = sets.len() - from <= SET_BYTES_MAX
+                && origin.iter().map(|value| value.len() + 12).sum::<usize>() <= TARGET_BYTES_MAX;
+            if fits { Ok((metric, origin)) } else { Err(format!("`{metric:.80}`: its labels are too long")) }
+        });
+        let name =
+            || labels.iter().find(|(name, _)| *name == NAME.as_bytes()).map_or(&[][..], |(_, metric)| metric);
+        let (lost, why) = match written {
+            Ok((metric, origin)) => {
+                let (number, origin) = (metrics.number(metric.as_bytes()), origins.number(origin));
+                series.push(Series { metric: number, origin, set: from..sets.len(), samples });
+                if histograms == 0 {
+                    return;
+                }
+                (
+                    histograms,
+                    format!("`{metric:.80}`: native histograms are not supported: send classic ones"),
+                )
+            }
+            Err(why) => {
+                sets.truncate(from);
+                (samples.len() as u32 + histograms, why)
+            }
+        };
+        malformed.entry(metrics.number(name())).or_insert((0, why)).0 += lost;
+    })?;
+    let metrics =
+        metrics.all.into_iter().map(|metric| String::from_utf8_lossy(metric).into_owned()).collect();
+    let origins = origins.all.into_iter().map(|origin| origin.map(String::from)).collect();
+    Ok(Sent { metrics, origins, series, sets, rest, malformed })
+}
+
+/// Returns the metric and the origin of a series, and puts the labels of its label set into `others`.
+fn split<'a>(
+    labels: &[Label<'a>],
+    utf8: &Utf8<'a>,
+    others: &mut Vec<(&'a str, &'a str)>,
+) -> Result<(&'a str, Origin<&'a str>), String> {
+    let (mut metric, mut origin, mut is_sorted) = ("", Origin::default(), true);
+    others.clear();
+    for (position, (name, value)) in labels.iter().enumerate() {
+        let (Some(name), Some(value)) = (utf8.text(name), utf8.text(value)) else {
+            return Err(format!("a label of `{metric:.80}` is not UTF-8"));
+        };
+        // Senders sort the labels, so that the search is seldom needed.
+        is_sorted &= position == 0 || labels[position - 1].0 < name.as_bytes();
+        if name.is_empty()
+            || !is_sorted && labels[..position].iter().any(|(other, _)| *other == name.as_bytes())
+        {
+            return Err(format!("`{metric:.80}` has a label without a name, or two with the same"));
+        }
+        let [cluster, instance, job, node, host] = &mut origin;
+        match name {
+            NAME => metric = value,
+            "cluster" => *cluster = value,
+            "instance" => *instance = value,
+            "job" => *job = value,
+            "node" => *node = value,
+            "host" => {
+                *host = value;
+                others.push((name, value));
+            }
+            _ => others.push((name, value)),
+        }
+    }
+    if metric.is_empty() || metric.contains('\0') {
+        return Err("a series has no valid `__name__`".to_string());
+    }
+    Ok((metric, origin))
+}
+
+/// Numbers different values in the order in which they appear.
+#[derive(Default)]
+struct Numbered<T> {
+    numbers: HashMap<T, usize, RandomState>,
+    all: Vec<T>,
+    last: usize,
+}
+
+impl<T: Copy + Eq + std::hash::Hash> Numbered<T> {
+    fn number(&mut self, value: T) -> usize {
+        // The series of a scrape follow each other, and so do those of a metric.
+        if self.all.get(self.last) != Some(&value) {
+            self.last = *self.numbers.entry(value).or_insert_with(|| {
+                self.all.push(value);
+                self.all.len() - 1
+            });
+        }
+        self.last
+    }
+}

@@ -1,0 +1,262 @@
+//! The one way into the log for samples that clients send. It looks their series up, and says why samples were not stored.
+
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+use rscaler_command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
+use rscaler_model::level;
+use rscaler_series::labelled::TargetSeries;
+use rscaler_series::{FUTURE_MS, KeyRef, SEAL_SPAN_MS, SeriesId, SeriesStore};
+use rscaler_state::State;
+
+use crate::request::Request;
+use rscaler_types::{Problem, SamplesPushed};
+
+/// How far a sample without labels may be ahead of the control plane's clock. Triggers use the newest sample of a series, so one
+/// from the future would hide all others until that time.
+const AHEAD_MAX_MS: i64 = 10_000;
+/// An agent whose samples are older than this has held them back.
+const BACKLOG_MS: i64 = 45_000;
+/// For this many samples that are older than the newest one of their series, the reason why they cannot be stored is
+/// looked up. Each lookup takes a few µs.
+const LOOKED_UP_MAX: u32 = 100;
+/// The message if the store refused samples for which no reason was found.
+const NOT_KEPT: &str = "samples have the time of another one of their series, are too late, or are too large";
+
+pub(super) const NOTHING: SamplesPushed =
+    SamplesPushed { accepted: 0, dropped: 0, too_far_ahead: None, not_kept: None, no_new_series: None };
+
+/// A sample. `series` is an index into the keys that come with it.
+#[derive(Clone, Copy)]
+pub(super) struct Row {
+    pub(super) series: usize,
+    pub(super) at: i64,
+    pub(super) value: f64,
+}
+
+/// How samples came. Messages name them as their sender knows them.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Sender {
+    /// Each sample has its own key.
+    Json,
+    /// It keeps the samples of each series in order, as Prometheus does.
+    OrderedAgent,
+    Agent,
+}
+
+/// What has become of some samples.
+pub(super) struct Written {
+    pub(super) total: SamplesPushed,
+    /// How many of the dropped samples of an agent are stored all the same, such as by an earlier try of its request.
+    pub(super) repeated: u32,
+    /// How many commands it took. Each has its number within the request.
+    pub(super) commands: u32,
+}
+
+/// Stores the rows in their order. The caller has checked the rights.
+pub(super) async fn write(
+    request: &Request,
+    keys: &[KeyRef<'_>],
+    mut rows: &[Row],
+    sender: Sender,
+) -> Result<Written, Problem> {
+    let (now, latest) = (request.ctx.now_exactly().0, request.ctx.now_at_latest().0);
+    let (handle, writer) = (request.ctx.handle(), Writer { keys, sender, now, latest });
+    let mut written = Written { total: NOTHING, repeated: 0, commands: 0 };
+    while !rows.is_empty() {
+        let Prepared { batch, sent, ends, left_out, late } =
+            handle.read(|state| writer.prepare(state, &mut rows));
+        add(&mut written.total, left_out);
+        if sent.is_empty() {
+            continue;
+        }
+        let reply = request.submit(written.commands, Command::Samples(batch)).await?;
+        let Reply::Samples { accepted, dropped, full } = reply else {
+            return Err(Problem::internal(&format!("an unexpected reply: {reply:?}")));
+        };
+        written.commands += 1;
+        let mut not_kept = None;
+        if dropped > 0 && full.is_none() {
+            let lost = if sender != Sender::Json {
+                handle.read(|state| writer.first_lost(state.series(), &sent))
+            } else {
+                None
+            };
+            written.repeated += if sender != Sender::Json && lost.is_none() { dropped } else { 0 };
+            not_kept = Some(lost.or(late).unwrap_or_else(|| NOT_KEPT.to_string()));
+        }
+        let (accepted, no_new_series) = (accepted.saturating_sub(ends), full.map(|full| full.to_string()));
+        add(&mut written.total, SamplesPushed { accepted, dropped, not_kept, no_new_series, ..NOTHING });
+    }
+    Ok(written)
+}
+
+/// Adds up two results, and keeps the first of each reason.
+pub(super) fn add(total: &mut SamplesPushed, more: SamplesPushed) {
+    total.accepted += more.accepted;
+    total.dropped += more.dropped;
+    total.too_far_ahead = total.too_far_ahead.take().or(more.too_far_ahead);
+    total.not_kept = total.not_kept.take().or(more.not_kept);
+    total.no_new_series = total.no_new_series.take().or(more.no_new_series);
+}
+
+struct Writer<'a> {
+    keys: &'a [KeyRef<'a>],
+    sender: Sender,
+    /// The control plane's time, and the latest that it may be.
+    now: i64,
+    latest: i64,
+}
+
+/// One command.
+struct Prepared {
+    batch: SampleBatch,
+    /// The rows that it has.
+    sent: Vec<Row>,
+    /// How many of them end a series without labels. Those are no samples.
+    ends: u32,
+    /// The rows that were left out for their time.
+    left_out: SamplesPushed,
+    /// The first row that the store will refuse, and why.
+    late: Option<String>,
+}
+
+impl Writer<'_> {
+    /// Takes as many rows as fit into one command.
+    fn prepare(&self, state: &State, rows: &mut &[Row]) -> Prepared {
+        let (store, capacity) = (state.series(), rows.len().min(SampleBatch::ROWS_MAX));
+        let keep_ms = i64::try_from(state.settings().keep_raw.as_millis()).unwrap_or(i64::MAX);
+        let (oldest, kept_since) = (self.now.saturating_sub(keep_ms), store.kept_since());
+        let batch =
+            SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows: Vec::with_capacity(capacity) };
+        let mut out =
+            Prepared { batch, sent: Vec::with_capacity(capacity), ends: 0, left_out: NOTHING, late: None };
+        let (mut finder, mut looked_up) = (Finder { store, target: None }, 0);
+        let (mut new, mut key_bytes) = (HashMap::<KeyRef<'_>, u32, RandomState>::default(), 0);
+        for _ in 0..capacity {
+            let Some(row) = rows.split_off_first() else { break };
+            let key = self.keys[row.series];
+            let (id, is_end) = (finder.id(key), row.value.is_nan() && key.target().is_none());
+            if is_end && (id.is_none() || !store.marks_ends())
+                || self.leave_out(row, (oldest, kept_since), &mut out.left_out)
+            {
+                continue;
+            }
+            // Afterwards, a sample that is sent again can't be told from one that was stored.
+            if let Some(id) = id.filter(|_| self.sender == Sender::Json && out.late.is_none()) {
+                out.late = why_late(store, id, row.at, &mut looked_up)
+                    .map(|why| format!("{} {why}", self.name(row)));
+            }
+            let series = id.map(RowSeries::Known).unwrap_or_else(|| {
+                RowSeries::New(*new.entry(key).or_insert_with(|| {
+                    key_bytes += [key.jvm, key.instance].into_iter().flatten().map(str::len).sum::<usize>();
+                    out.batch.keys.push(key.to_key());
+                    out.batch.keys.len() as u32 - 1
+                }))
+            });
+            out.batch.rows.push(SampleRow { series, at: row.at, value: row.value });
+            out.sent.push(*row);
+            out.ends += u32::from(is_end);
+            if key_bytes >= SampleBatch::KEY_BYTES_MAX {
+                break;
+            }
+        }
+        let is_late = self.sender == Sender::Agent
+            && out.sent.first().is_some_and(|row| row.at < self.now - BACKLOG_MS);
+        if is_late && state.level_in_log() >= level::LIVE_SERIES {
+            out.batch.source = SampleSource::Backlog;
+        }
+        out
+    }
+
+    /// Counts a row whose time is not kept. Returns whether it is one.
+    fn leave_out(&self, row: &Row, (oldest, kept_since): (i64, i64), left_out: &mut SamplesPushed) -> bool {
+        let ahead_max = if self.keys[row.series].target().is_some() { FUTURE_MS } else { AHEAD_MAX_MS };
+        let hint = |hint| if self.sender == Sender::Json { hint } else { "" };
+        if row.at > self.latest.saturating_add(ahead_max) {
+            left_out.too_far_ahead.get_or_insert_with(|| {
+                let (name, seconds, most) =
+                    (self.name(row), row.at.saturating_sub(self.latest) / 1000, ahead_max / 1000);
+                let remedy =
+                    format!("set the clock of the machine that measures{}", hint(", or leave `t` out"));
+                format!(
+                    "{name} is {seconds} s ahead of the control plane's clock, and may be {most}: {remedy}"
+                )
+            });
+        } else if row.at < oldest {
+            let is_in_seconds = (oldest..=self.latest + ahead_max).contains(&row.at.saturating_mul(1000));
+            let why =
+                if is_in_seconds { "has its time in seconds" } else { "is older than samples are kept" };
+            let hint = hint(": `t` is in ms since the Unix epoch");
+            left_out.not_kept.get_or_insert_with(|| format!("{} {why}{hint}", self.name(row)));
+        } else if row.at < kept_since {
+            let why =
+                "is of a time whose samples were deleted, because of `keep_bytes` or an earlier retention";
+            left_out.not_kept.get_or_insert_with(|| format!("{} {why}", self.name(row)));
+        } else {
+            return false;
+        }
+        left_out.dropped += 1;
+        true
+    }
+
+    /// Names the first of these rows that the store does not have. Each may decode a head while the state is locked.
+    fn first_lost(&self, store: &SeriesStore, rows: &[Row]) -> Option<String> {
+        rows.iter().find_map(|row| {
+            let key = self.keys[row.series];
+            let Some(id) = store.id(key) else { return Some(NOT_KEPT.to_string()) };
+            let is_same = |(at, value): (i64, f64)| {
+                at == row.at && (value == row.value || value.is_nan() && row.value.is_nan())
+            };
+            let is_stored = row.value.is_nan() && key.target().is_none()
+                || store.latest(id).is_some_and(is_same)
+                || store.window(id, row.at, row.at.saturating_add(1)).into_iter().any(is_same);
+            let why = || why_late(store, id, row.at, &mut 0).unwrap_or("is too late or too large");
+            (!is_stored).then(|| format!("{} {}", self.name(row), why()))
+        })
+    }
+
+    fn name(&self, row: &Row) -> String {
+        let key = self.keys[row.series];
+        match (self.sender, key.owner().node()) {
+            (Sender::Json, _) => format!("samples/{}", row.series),
+            (_, Some(node)) => format!("a sample of `{:.80}` of `{node}`", key.metric()),
+            (_, None) => format!("a sample of `{:.80}`", key.metric()),
+        }
+    }
+}
+
+/// Looks series up. Those of one target follow each other and share its texts, so the target is found once.
+struct Finder<'a> {
+    store: &'a SeriesStore,
+    target: Option<([*const u8; 3], TargetSeries<'a>)>,
+}
+
+impl Finder<'_> {
+    fn id(&mut self, key: KeyRef<'_>) -> Option<SeriesId> {
+        let Some((target, set)) = key.target().zip(key.instance) else { return self.store.id(key) };
+        let addresses = [key.counter, key.node, target].map(str::as_ptr);
+        self.target.take_if(|(known, _)| *known != addresses);
+        self.target.get_or_insert_with(|| (addresses, self.store.target_series(key))).1.id(set)
+    }
+}
+
+/// Why the store refuses a sample with this time, if that can be determined here.
+fn why_late(store: &SeriesStore, series: SeriesId, t: i64, looked_up: &mut u32) -> Option<&'static str> {
+    let (newest, _) = store.latest(series)?;
+    if t > newest || *looked_up == LOOKED_UP_MAX {
+        return None;
+    }
+    *looked_up += 1;
+    if t == newest || !store.window(series, t, t + 1).is_empty() {
+        Some("has the time of a sample that its series has already")
+    } else if newest - t >= SEAL_SPAN_MS {
+        Some("is 6 hours or more older than the newest sample of its series")
+    } else if t < store.takes_from(series) {
+        Some(
+            "is too late: its series is already compressed beyond that time, as it is after every 361 to 720 samples",
+        )
+    } else {
+        None
+    }
+}
