@@ -219,6 +219,13 @@ impl<'a> Selection<'a> {
         // Queries of earlier releases wrote no marker, and a counter that is no longer read here writes none.
         let is_unmarked = |counter: &&Counter| {
             matches!(counter.source, CounterSource::Query(_))
+                || match owner {
+                    Owner::Node(node, _) => {
+                        state.node(node).is_some_and(|node| !counter.is_measured_on(node))
+                    }
+                    Owner::Cluster(_) => !counter.has_cluster_series(state.level_in_log()),
+                    Owner::Former(_) | Owner::Nobody => false,
+                }
                 || owner.cluster().is_some_and(|cluster| !counter.covers(cluster))
         };
         let last_counts_ms = || match state.counter(&Name::new(counter).ok()?) {

@@ -15,7 +15,7 @@ use rscaler_scrape::{Credentials, Dial, Direct, Format, Probed, Scraped, Stream,
 use rscaler_series::labelled::{
     SET_BYTES_MAX, TARGET_LABELS, read_set, write_packed_set, write_set, write_target,
 };
-use rscaler_series::{FUTURE_MS, SERIES_PER_NODE};
+use rscaler_series::{FUTURE_MS, KeyRef, SERIES_PER_NODE};
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{CheckEnd, Connection};
 use tokio::time::timeout;
@@ -24,6 +24,7 @@ use super::endings::find_series;
 use super::forward::forward;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, Measured, ReadResult};
+use super::round::Earlier;
 use super::ssh::{LARGE_BYTES, Reader, Visit, misconfigured, quote};
 
 /// The metrics that tell of the reading itself. An exporter's own of these names are left out.
@@ -66,7 +67,12 @@ impl Exposed {
 }
 
 /// `None` if the peer is shutting down.
-pub(super) async fn read_linux(visit: &Visit<'_>, job: &Job, linux: &Linux) -> Option<ReadResult> {
+pub(super) async fn read_linux(
+    visit: &Visit<'_>,
+    job: &Job,
+    linux: &Linux,
+    earlier: &Earlier,
+) -> Option<ReadResult> {
     let (began, mut secrets) = (Instant::now(), visit.secrets());
     let read = match visit.run_script(job, &linux.script, rscaler_linux::OUTPUT_BYTES_MAX + 1).await {
         Ok(output) if output.end == CheckEnd::TimedOut => Err(Failure::new(
@@ -75,19 +81,36 @@ pub(super) async fn read_linux(visit: &Visit<'_>, job: &Job, linux: &Linux) -> O
         )),
         Ok(output) => {
             let (counter, is_large) = (Arc::clone(&linux.counter), output.stdout.len() > LARGE_BYTES);
-            let parse = move || {
-                let reading = rscaler_linux::parse(&output.stdout, &groups(&counter))?;
-                Ok(Exposed::filtered(reading.samples, reading.trouble, &counter.filter))
-            };
-            let parsed: Result<_, rscaler_linux::Error> =
-                if is_large { tokio::task::spawn_blocking(parse).await.ok()? } else { parse() };
-            parsed.map_err(|why| {
-                Failure::new(FailureKind::Parse, format!("{why}{}", quote(&output.stderr, &mut secrets)))
-            })
+            let parse = move || rscaler_linux::parse(&output.stdout, &groups(&counter));
+            match if is_large { tokio::task::spawn_blocking(parse).await.ok()? } else { parse() } {
+                Ok(mut reading) => {
+                    let stored = |labels: &Labels| last_stored(visit, job, labels);
+                    earlier.cpu_times.lock().hide_steps_back(&mut reading.samples, stored);
+                    Ok(Exposed::filtered(reading.samples, reading.trouble, &linux.counter.filter))
+                }
+                Err(why) => Err(Failure::new(
+                    FailureKind::Parse,
+                    format!("{why}{}", quote(&output.stderr, &mut secrets)),
+                )),
+            }
         }
         Err(failure) => Err(failure?),
     };
     Some(result(&job.counter, visit.node.as_str(), began, read, &mut secrets))
+}
+
+/// The newest value that a counter of type `linux` has stored with these labels.
+fn last_stored(visit: &Visit<'_>, job: &Job, labels: &Labels) -> Option<f64> {
+    let (counter, node, mut set) = (job.counter.as_str(), visit.node.as_str(), String::new());
+    write_label_set(labels, &mut set);
+    let key = KeyRef { counter, node, jvm: Some(&target(&job.counter, node)), instance: Some(&set) };
+    visit.reader.handle.read(|state| Some(state.series().latest(state.series().id(key)?)?.1))
+}
+
+fn target(counter: &Name, instance: &str) -> String {
+    let mut text = String::new();
+    write_target(&mut [("instance", instance), ("job", counter.as_str())], &mut text);
+    text
 }
 
 /// `None` if the peer is shutting down, or the node is gone.
@@ -188,10 +211,7 @@ async fn get(
     let target = Target::new(url, credentials, &trust, job.timeout).map_err(misconfigured)?;
     let late = || format!("{url} did not answer within {:?}", job.timeout);
     if scrape.probe {
-        let failed =
-            || Probed { samples: vec![(Labels::new([(NAME, "probe_success")]), 0.0)], trouble: Some(late()) };
-        let Probed { samples, trouble } =
-            timeout(job.timeout, target.probe(dial)).await.unwrap_or_else(|_| failed());
+        let Probed { samples, trouble } = target.probe(dial).await;
         return Ok(Exposed::filtered(samples, trouble.map(told), &scrape.filter));
     }
     let counter = Arc::clone(scrape);
@@ -221,8 +241,7 @@ fn result(
     read: Result<Exposed, Failure>,
     secrets: &mut Secrets,
 ) -> ReadResult {
-    let mut text = String::new();
-    write_target(&mut [("instance", instance), ("job", counter.as_str())], &mut text);
+    let mut text = target(counter, instance);
     let target: Arc<str> = text.as_str().into();
     let mut measured = |labels: &Labels, value, at| {
         text.clear();

@@ -19,10 +19,9 @@ use tracing::{debug, error, info, warn};
 
 use super::Options;
 use super::clock::Clock;
-use super::jmx::Rates;
 use super::outbox::{Backlog, OutboxItem, Sample};
 use super::plan::{Job, NodePlan, Planner};
-use super::round::{Due, Ended, Results, Round, ScriptPriority};
+use super::round::{Due, Earlier, Ended, Results, Round, ScriptPriority};
 use super::schedule::{Cadence, TimerQueue};
 use super::ssh::Reader;
 use super::status::{CheckLog, Urgency, calm_pause};
@@ -90,7 +89,7 @@ struct Watched {
     in_flight: bool,
     priority: ScriptPriority,
     log: CheckLog,
-    rates: Arc<Rates>,
+    earlier: Arc<Earlier>,
 }
 
 impl Node {
@@ -266,7 +265,7 @@ impl Fleet {
                 in_flight: false,
                 priority: ScriptPriority::default(),
                 log: CheckLog::default(),
-                rates: Arc::default(),
+                earlier: Arc::default(),
             };
             node.counters.insert(counter, watched);
         }
@@ -341,8 +340,8 @@ impl Fleet {
                 } else {
                     self.metrics.lag_ms.inc_by(u64::try_from(late.as_millis()).unwrap_or(0));
                     watched.in_flight = true;
-                    let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
-                    readings.push(Due { id: watched.id, job, rates, tick, priority: watched.priority });
+                    let (job, earlier) = (Arc::clone(&watched.job), Arc::clone(&watched.earlier));
+                    readings.push(Due { id: watched.id, job, earlier, tick, priority: watched.priority });
                 }
             }
             node.schedule(&name, &mut self.timers);

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use parking_lot::Mutex;
+use rscaler_linux::CpuTimes;
 use rscaler_model::{FailureKind, Name, Timestamp};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
@@ -25,12 +27,19 @@ use rscaler_metrics::{GaugeGuard, Metrics};
 const SPREAD: u32 = 8;
 const SPREAD_MAX: Duration = Duration::from_millis(400);
 
+/// What a counter remembers of its earlier readings on a node.
+#[derive(Default)]
+pub(super) struct Earlier {
+    pub(super) rates: Rates,
+    pub(super) cpu_times: Mutex<CpuTimes>,
+}
+
 /// A reading that is due.
 pub(super) struct Due {
     /// Tells the counter from an earlier one with the same name.
     pub(super) id: u64,
     pub(super) job: Arc<Job>,
-    pub(super) rates: Arc<Rates>,
+    pub(super) earlier: Arc<Earlier>,
     /// The timestamp of its samples.
     pub(super) tick: Timestamp,
     pub(super) priority: ScriptPriority,
@@ -82,7 +91,7 @@ impl Round {
         let measure = |due: Due| async move {
             let (_level, begun) = (GaugeGuard::new(&metrics.checks_in_flight), Instant::now());
             // Otherwise the other readings of the round would never end.
-            let outcome = AssertUnwindSafe(visit.read(&due.job, due.tick, &due.rates)).catch_unwind().await;
+            let outcome = AssertUnwindSafe(visit.read(&due.job, due.tick, &due.earlier)).catch_unwind().await;
             let panicked = || {
                 Failure::new(
                     FailureKind::Configuration,

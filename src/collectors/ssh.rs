@@ -11,10 +11,11 @@ use tokio::time::timeout;
 
 use super::clusters::Turns;
 use super::exporters;
-use super::jmx::{JmxReader, Rates};
+use super::jmx::JmxReader;
 use super::parse::{self, ParseError, Parsed, Warnings};
 use super::plan::{Check, Job, Work};
 use super::read_result::{Failure, ReadResult};
+use super::round::Earlier;
 use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
 use rscaler_ssh::mask::Secrets;
@@ -70,18 +71,18 @@ impl<'a> Visit<'a> {
     /// Reads a counter; `tick` is when the reading was due. Returns `None` if the peer is shutting down. Takes at most three
     /// times the counter's timeout: to connect, to wait for its turn, and to run the script. Cancel safe: if the future is
     /// dropped, the script is killed.
-    pub(super) async fn read(&self, job: &Job, tick: Timestamp, rates: &Rates) -> Option<ReadResult> {
+    pub(super) async fn read(&self, job: &Job, tick: Timestamp, earlier: &Earlier) -> Option<ReadResult> {
         let read = async {
             match &job.work {
                 Work::Ssh(check) => self.read_script(job, check, tick).await,
-                Work::Linux(linux) => Box::pin(exporters::read_linux(self, job, linux)).await,
+                Work::Linux(linux) => Box::pin(exporters::read_linux(self, job, linux, earlier)).await,
                 Work::Scrape(scrape) => Box::pin(exporters::scrape_node(self, job, scrape)).await,
                 // No node has such a job.
                 Work::Query(_) => None,
                 // This needs no turn, because readings of the same JVM are combined into one request.
-                Work::Jmx(counter) => {
-                    Some(Box::pin(self.reader.jmx.read(self.node, counter, rates, job.timeout)).await)
-                }
+                Work::Jmx(counter) => Some(
+                    Box::pin(self.reader.jmx.read(self.node, counter, &earlier.rates, job.timeout)).await,
+                ),
             }
         };
         // In case a step ignores its own time limit.

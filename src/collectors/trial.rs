@@ -15,9 +15,9 @@ use rscaler_types::{CounterQuestion, CounterTrial, TriedSample};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use super::jmx::Rates;
 use super::plan::{Job, Work};
 use super::read_result::{Measured, ReadResult};
+use super::round::Earlier;
 use super::ssh::{Reader, Visit};
 use super::{clusters, exporters};
 
@@ -89,7 +89,7 @@ impl Trials {
         let (reader, now) = (&self.0, wall_clock());
         let read: ReadResult = match (&trial.node, &job.work) {
             (Some(node), _) => {
-                Visit::new(reader, node, &Semaphore::new(1)).read(job, now, &Rates::default()).await?
+                Visit::new(reader, node, &Semaphore::new(1)).read(job, now, &Earlier::default()).await?
             }
             (None, Work::Scrape(scrape)) => {
                 exporters::scrape_url(&reader.handle, job, scrape, &scrape.url).await

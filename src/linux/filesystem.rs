@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::output::{Output, number, quote};
 use crate::samples::Samples;
 
-/// How many hanging mounts a message names.
+/// How many mounts a message names.
 const NAMED_MAX: usize = 3;
 
 pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples) {
@@ -23,6 +23,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples) {
     hanging.retain(|point| !sizes.contains_key(point.as_str()));
 
     let mounts = output.text("mounts");
+    let (mut measured, mut unmeasured) = (BTreeSet::new(), Vec::new());
     for line in mounts.lines() {
         let [device, point, kind, mode] = line.splitn(4, ' ').collect::<Vec<_>>()[..] else { continue };
         let (device, point) = (unescape(device), unescape(point));
@@ -36,16 +37,35 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples) {
             samples.add("filesystem_avail_bytes", &labels, available * block);
             samples.add("filesystem_files", &labels, files);
             samples.add("filesystem_files_free", &labels, files_free);
+            measured.insert(device);
+        } else if mode == "rw" && device.starts_with("/dev/") && !hanging.contains(&point) {
+            unmeasured.push((device, point));
         }
     }
 
+    // A disk is often mounted several times, and one place is enough.
+    let closed: BTreeSet<_> = unmeasured
+        .into_iter()
+        .filter(|(device, _)| !measured.contains(device))
+        .map(|(_, point)| point)
+        .collect();
     if !hanging.is_empty() {
-        let named: Vec<_> = hanging.iter().take(NAMED_MAX).map(|point| quote(point)).collect();
-        let more = hanging.len() - named.len();
-        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        samples.trouble(format!("no answer from the file system at {}{more}", named.join(", ")));
+        samples.trouble(format!("no answer from the file system at {}", named(&hanging)));
     } else if sizes.is_empty() && !mounts.is_empty() {
-        samples.trouble("no file system has a size: the node needs a `stat` that knows -f and -c".into());
+        return samples
+            .trouble("no file system has a size: the node needs a `stat` that knows -f and -c".into());
+    }
+    if !closed.is_empty() {
+        let remedy = "let the login enter the folders above it, as with `setfacl -m u:USER:x`";
+        samples.trouble(format!("the disk at {} is not watched: {remedy}", named(&closed)));
+    }
+}
+
+fn named(points: &BTreeSet<String>) -> String {
+    let named: Vec<_> = points.iter().take(NAMED_MAX).map(|point| quote(point)).collect();
+    match points.len() - named.len() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
     }
 }
 

@@ -6,20 +6,26 @@ use crate::{DEFAULT_GROUPS, filesystem, hardware, hwmon, network, storage, syste
 
 pub(crate) struct Group {
     pub(crate) name: &'static str,
-    /// Shell patterns. One process prints the files of all groups.
+    /// Shell patterns. One process prints the files of all groups, unless they may block.
     pub(crate) files: &'static str,
+    /// Whether its files are answered by drivers, which ask their devices.
+    pub(crate) may_block: bool,
     /// Shell code that prints further sections.
     pub(crate) commands: &'static str,
     pub(crate) parse: fn(&Output<'_>, &mut Samples),
 }
 
 const fn group(name: &'static str, parse: fn(&Output<'_>, &mut Samples), files: &'static str) -> Group {
-    Group { name, files, commands: "", parse }
+    Group { name, files, may_block: false, commands: "", parse }
 }
 
 impl Group {
     const fn and(self, commands: &'static str) -> Group {
         Group { commands, ..self }
+    }
+
+    const fn of_devices(self) -> Group {
+        Group { may_block: true, ..self }
     }
 }
 
@@ -64,17 +70,18 @@ static GROUPS: &[Group] = &[
     ),
     group("mdadm", storage::mdadm, "proc/mdstat"),
     group("edac", hardware::edac, EDAC),
-    group("thermal_zone", hardware::thermal_zone, THERMAL),
+    group("thermal_zone", hardware::thermal_zone, THERMAL).of_devices(),
     group(
         "powersupplyclass",
         hardware::power_supplies,
         "sys/class/power_supply/*/uevent sys/class/power_supply/*/type",
-    ),
-    group("hwmon", hwmon::parse, HWMON).and(HWMON_DEVICES),
-    group("cpufreq", hardware::cpufreq, "sys/devices/system/cpu/cpu[0-9]*/cpufreq/*_freq"),
+    )
+    .of_devices(),
+    group("hwmon", hwmon::parse, HWMON).of_devices().and(HWMON_DEVICES),
+    group("cpufreq", hardware::cpufreq, "sys/devices/system/cpu/cpu[0-9]*/cpufreq/*_freq").of_devices(),
     group("schedstat", system::schedstat, "").and("section schedstat; grep ^cpu proc/schedstat"),
     group("softnet", network::softnet, "proc/net/softnet_stat"),
-    group("netclass", network::netclass, NETCLASS),
+    group("netclass", network::netclass, NETCLASS).of_devices(),
     group("interrupts", hardware::interrupts, "proc/interrupts"),
 ];
 

@@ -1,6 +1,7 @@
 //! Reads a Linux host's metrics without an agent: [`script`] prints files of `/proc` and `/sys` on the host, and [`parse`] turns
 //! them into samples with node_exporter's names, labels and units.
 
+mod cpu_times;
 mod filesystem;
 mod groups;
 mod hardware;
@@ -23,6 +24,7 @@ mod testing;
 
 use rscaler_labels::Labels;
 
+pub use cpu_times::CpuTimes;
 pub use metadata::metadata;
 use output::Output;
 use samples::Samples;
@@ -102,12 +104,20 @@ pub enum Error {
 ///
 /// It exits with 0 also on other systems, and leaves the message to [`parse`].
 pub fn script(collect: &[&str]) -> String {
-    let mut files: Vec<&str> =
-        groups::chosen(collect).flat_map(|group| group.files.split_whitespace()).collect();
+    let (slow, quick): (Vec<_>, Vec<_>) = groups::chosen(collect).partition(|group| group.may_block);
+    let mut files: Vec<&str> = quick.iter().flat_map(|group| group.files.split_whitespace()).collect();
     files.sort_unstable();
     files.dedup();
     let mut script = code(include_str!("begin.sh"));
     script += &format!("head -n 50000 {}\n", files.join(" "));
+    script.extend(slow.first().map(|_| code(include_str!("apart.sh"))));
+    for group in slow {
+        script += &format!(
+            "apart {} {}\n",
+            group.name,
+            group.files.split_whitespace().collect::<Vec<_>>().join(" ")
+        );
+    }
     script.extend(groups::chosen(collect).map(|group| code(group.commands)));
     script + &code(include_str!("filesystem.sh"))
 }
@@ -132,6 +142,9 @@ pub fn parse(output: &[u8], collect: &[&str]) -> Result<Reading, Error> {
     let mut samples = Samples::new();
     for group in groups::chosen(collect) {
         samples.group(group.name, |samples| (group.parse)(&output, samples));
+    }
+    for (group, _) in output.under("silent/").filter(|(name, _)| EXTRA_GROUPS.contains(name)) {
+        samples.trouble(format!("the files of the group `{group}` did not answer within 2 s"));
     }
     Ok(samples.finish())
 }

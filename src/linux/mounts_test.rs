@@ -60,6 +60,15 @@ fn mount_points_may_have_any_bytes_and_repeat() {
     }
 }
 
+#[test]
+fn a_disk_that_has_no_size_at_any_of_its_places_is_named() {
+    let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
+    let mounts = "/dev/a / ext4 rw 0 0\n/dev/a /closed/a ext4 rw 0 0\n/dev/b /closed/b xfs rw 0 0\nx /closed/c tmpfs rw 0 0\n";
+    write(root.path(), "proc/self/mounts", mounts);
+    let trouble = shell.read(root.path(), &[]).trouble.unwrap();
+    assert!(trouble.starts_with("the disk at /closed/b is not watched"), "{trouble}");
+}
+
 fn assert_only_hanging(reading: &Reading, point: &str, healthy: &str) {
     assert_eq!(reading.trouble, Some(format!("no answer from the file system at {point}")));
     assert_eq!(

@@ -72,6 +72,45 @@ fn missing_files_cost_only_their_groups() {
 }
 
 #[test]
+fn a_sensor_that_blocks_costs_only_its_group() {
+    let root = server();
+    let sensor = root.path().join("sys/class/hwmon/hwmon0/temp9_input");
+    assert!(std::process::Command::new("mkfifo").arg(sensor).status().unwrap().success());
+    for shell in Shell::all() {
+        let reading = shell.read(root.path(), &["all"]);
+        assert_eq!(
+            reading.trouble.as_deref(),
+            Some("the files of the group `hwmon` did not answer within 2 s")
+        );
+        let values = by_selector(&reading);
+        let success = |group| values[&format!("node_scrape_collector_success{{collector=\"{group}\"}}")];
+        assert_eq!(
+            ["loadavg", "thermal_zone", "netclass", "filesystem"].map(success),
+            [1.0; 4],
+            "{}",
+            shell.name
+        );
+    }
+}
+
+#[test]
+fn an_old_kernel_gets_an_estimate_of_its_available_memory() {
+    let meminfo =
+        "MemTotal: 100 kB\nMemFree: 10 kB\nBuffers: 1 kB\nCached: 20 kB\nSwapCached: 9 kB\nShmem: 5 kB";
+    let values = by_selector(&parse(&output("proc/meminfo", meminfo), &[]).unwrap());
+    assert_eq!(values["node_memory_MemAvailable_bytes"], 26.0 * 1024.0);
+}
+
+#[test]
+fn an_array_that_is_reshaped_is_not_in_sync_and_an_inactive_one_has_no_active_disks() {
+    let mdstat = "md0 : active raid5 a[0] b[1] c[2]\n 800 blocks [3/3] [UUU]\n [=>..]  reshape = 25.0% (100/400) finish=1min\n\n\
+                  md1 : inactive raid1 d[0] e[1]\n 700 blocks [2/2] [UU]";
+    let values = by_selector(&parse(&output("proc/mdstat", mdstat), &["mdadm"]).unwrap());
+    let names = [r#"node_md_blocks_synced{device="md0"}"#, r#"node_md_disks{device="md1", state="active"}"#];
+    assert_eq!(names.map(|name| values[name]), [100.0, 0.0]);
+}
+
+#[test]
 fn other_systems_and_broken_outputs_are_refused() {
     assert_eq!(
         parse(b"\n==> system <==\nFreeBSD\x1b\n", &[]),

@@ -68,11 +68,15 @@ fn array(device: &str, members: &str, details: &[&str], samples: &mut Samples) {
     };
     let mut state = members.split(' ').next().unwrap_or_default();
     // Arrays without redundancy give no numbers of disks.
-    let all = if state == "inactive" { 0.0 } else { count("[") };
-    let (required, active) = fraction(size, '[', ']').unwrap_or((all, all));
+    let (required, active) = match fraction(size, '[', ']') {
+        _ if state == "inactive" => (0.0, 0.0),
+        numbers => numbers.unwrap_or((count("["), count("["))),
+    };
     let blocks = size.split_ascii_whitespace().next().and_then(number);
     let mut synced = blocks;
-    for (word, activity) in [("recovery", "recovering"), ("resync", "resync"), ("check", "check")] {
+    for (word, activity) in
+        [("recovery", "recovering"), ("resync", "resync"), ("check", "check"), ("reshape", "reshaping")]
+    {
         if let Some(line) = progress.iter().find(|line| line.contains(word)) {
             state = activity;
             synced = Some(fraction(line, '(', ')').map_or(0.0, |(done, _)| done));

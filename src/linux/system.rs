@@ -96,6 +96,17 @@ const MAIN_MEMORY: &[&str] = &[
 
 pub(crate) fn memory(output: &Output<'_>, samples: &mut Samples) {
     memory_fields(output, samples, true);
+    let text = output.text("proc/meminfo");
+    if !text.contains("MemAvailable:") {
+        samples.add("memory_MemAvailable_bytes", &[], available_memory(text));
+    }
+}
+
+/// An estimate for kernels before 3.14, which make none: what is free, and the caches that can be dropped.
+fn available_memory(meminfo: &str) -> Option<f64> {
+    let field = |name| number(rows(meminfo).find(|(key, _)| key.strip_suffix(':') == Some(name))?.1.next()?);
+    let caches: f64 = ["Buffers", "Cached", "SReclaimable"].into_iter().filter_map(field).sum();
+    Some((field("MemFree")? + (caches - field("Shmem").unwrap_or(0.0)).max(0.0)) * 1024.0)
 }
 
 pub(crate) fn meminfo(output: &Output<'_>, samples: &mut Samples) {

@@ -1,6 +1,7 @@
 //! URLs, and where a redirect leads.
 
 use std::fmt;
+use std::net::IpAddr;
 
 use http::Uri;
 
@@ -22,6 +23,24 @@ pub(crate) struct Address {
 }
 
 impl Address {
+    fn ip(&self) -> Option<IpAddr> {
+        self.host.parse::<IpAddr>().ok().map(|ip| ip.to_canonical())
+    }
+
+    pub(crate) fn is_loopback(&self) -> bool {
+        self.host == "localhost" || self.ip().is_some_and(|ip| ip.is_loopback() || ip.is_unspecified())
+    }
+
+    /// Whether it names the machine that connects, or something on its link, such as a cloud's metadata service.
+    pub(crate) fn is_local(&self) -> bool {
+        self.is_loopback()
+            || match self.ip() {
+                Some(IpAddr::V4(ip)) => ip.is_link_local(),
+                Some(IpAddr::V6(ip)) => ip.is_unicast_link_local(),
+                None => false,
+            }
+    }
+
     /// Its errors don't quote the URL, which may hold a secret.
     pub(crate) fn parse(url: &str) -> Result<Address, Error> {
         let wrong = |why: &str| Error::Url(format!("the URL {why}"));

@@ -23,7 +23,7 @@ const BUFFER_BYTES_MAX: usize = 64 << 10;
 pub(crate) enum Purpose {
     /// Reads the body of an answer with the status 200.
     Scrape,
-    /// Reads no body.
+    /// Reads the body of an answer with a status of 2xx to its end, and keeps none of it.
     Probe,
 }
 
@@ -32,20 +32,25 @@ pub(crate) async fn exchange(
     stream: Box<dyn Stream>,
     request: Request<Empty<Bytes>>,
     purpose: Purpose,
+    status: &mut u16,
 ) -> Result<Response<Vec<u8>>, Error> {
     let mut builder = http1::Builder::new();
-    builder.max_buf_size(BUFFER_BYTES_MAX).title_case_headers(true);
+    builder
+        .max_buf_size(BUFFER_BYTES_MAX)
+        .title_case_headers(true)
+        .allow_obsolete_multiline_headers_in_responses(true);
     let (mut sender, connection) =
         builder.handshake(TokioIo::new(stream)).await.map_err(|error| failed(address, &error))?;
     let asking = async {
         let response = sender.send_request(request).await.map_err(|error| failed(address, &error))?;
         let (head, body) = response.into_parts();
-        if purpose == Purpose::Probe || head.status != StatusCode::OK {
+        *status = head.status.as_u16();
+        if head.status != StatusCode::OK && !(purpose == Purpose::Probe && head.status.is_success()) {
             return Ok(Response::from_parts(head, Vec::new()));
         }
         let is_framed =
             head.headers.contains_key(CONTENT_LENGTH) || head.headers.contains_key(TRANSFER_ENCODING);
-        Ok(Response::from_parts(head, read(address, body, is_framed).await?))
+        Ok(Response::from_parts(head, read(address, body, is_framed, purpose).await?))
     };
     // The connection runs in this future instead of a task, so that it ends with it. Its errors reach `asking` too.
     tokio::pin!(asking);
@@ -57,13 +62,19 @@ pub(crate) async fn exchange(
     asking.await
 }
 
-async fn read(address: &Address, mut body: Incoming, is_framed: bool) -> Result<Vec<u8>, Error> {
-    if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
+async fn read(
+    address: &Address,
+    mut body: Incoming,
+    is_framed: bool,
+    purpose: Purpose,
+) -> Result<Vec<u8>, Error> {
+    if purpose == Purpose::Scrape && body.size_hint().lower() > BODY_BYTES_MAX as u64 {
         return Err(body_too_large());
     }
     let mut bytes = Vec::new();
     while let Some(frame) = body.frame().await {
         let data = match frame {
+            Ok(_) if purpose == Purpose::Probe => continue,
             Ok(frame) => frame.into_data().unwrap_or_default(),
             // Small servers end a body by closing the connection, without the last message of TLS.
             Err(error) if !is_framed && is_unexpected_end(&error) => break,

@@ -3,11 +3,11 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use rscaler_labels::{Labels, NAME};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use crate::address::Address;
 use crate::exchange::Purpose;
-use crate::target::{Trail, location};
+use crate::target::Trail;
 use crate::tls::Tls;
 use crate::{Dial, Error, Target, Trust};
 
@@ -24,17 +24,19 @@ pub struct Probed {
 }
 
 impl Target {
-    /// Requests the URL, and reads no body. Success is a status of 2xx, or a redirect to another host.
+    /// Requests the URL, and follows redirects. Success is a status of 2xx with its whole body, in time.
     pub async fn probe(&self, dial: &impl Dial) -> Probed {
         let (start, mut trail) = (Instant::now(), Trail::default());
-        let trouble = match self.get(dial, Purpose::Probe, &mut trail).await {
-            Ok(answer) if answer.status().is_success() || location(&answer).is_some() => None,
-            Ok(answer) => Some(Error::Status(answer.status().as_u16()).to_string()),
-            Err(error) => Some(error.to_string()),
+        let deadline = start + self.timeout;
+        let trouble = match timeout_at(deadline, self.get(dial, Purpose::Probe, &mut trail)).await {
+            Ok(Ok(answer)) if answer.status().is_success() => None,
+            Ok(Ok(answer)) => Some(Error::Status(answer.status().as_u16()).to_string()),
+            Ok(Err(error)) => Some(error.to_string()),
+            Err(_) => Some(format!("there was no complete answer within {:?}", self.timeout)),
         };
         let duration = start.elapsed();
         if let Some(address) = trail.refused.take()
-            && let Some(expiry) = expiry_of_untrusted(dial, &address).await
+            && let Ok(Some(expiry)) = timeout_at(deadline, expiry_of_untrusted(dial, &address)).await
         {
             trail.note_tls(Some(expiry));
         }

@@ -15,6 +15,8 @@ use crate::tls::{Tls, server_name};
 use crate::{Dial, Error, Stream, Trust, excerpt};
 
 const REDIRECTS_MAX: usize = 5;
+/// As many as blackbox_exporter follows.
+const PROBE_REDIRECTS_MAX: usize = 10;
 const USER_AGENT: &str = concat!("rscaler/", env!("CARGO_PKG_VERSION"));
 
 /// The formats that Prometheus 3 asks for by default, in its order.
@@ -42,14 +44,14 @@ pub enum Credentials {
 
 /// A URL to scrape or to probe. It keeps no connection, and is cheap to make and to clone.
 ///
-/// Redirects are followed only on the same host, and credentials go only to the scheme, host and port of the URL: a
-/// target must not steer its reader elsewhere.
+/// A target must not steer its reader elsewhere. So a scrape follows redirects only on the same host, and credentials go only to
+/// the scheme, host and port of the URL. A probe keeps nothing of an answer, and follows them as a browser would.
 #[derive(Clone)]
 pub struct Target {
     address: Address,
     authorization: Option<HeaderValue>,
     tls: Arc<Tls>,
-    timeout: Duration,
+    pub(crate) timeout: Duration,
 }
 
 /// What the requests for a URL have met. It is of use also if they fail.
@@ -66,7 +68,7 @@ pub(crate) struct Trail {
 }
 
 impl Target {
-    /// A target at `url`. It is told the `timeout` with each scrape, but the caller enforces it.
+    /// A target at `url`. A probe ends after `timeout`. A scrape tells it to the target, but the caller enforces it.
     ///
     /// # Errors
     /// The URL is not one of HTTP or HTTPS, the credentials fit in no header, or HTTPS lacks a usable authority.
@@ -94,7 +96,7 @@ impl Target {
         self.address.port
     }
 
-    /// The last answer. For a probe, that may be a redirect to another host.
+    /// The last answer.
     pub(crate) async fn get(
         &self,
         dial: &impl Dial,
@@ -102,18 +104,21 @@ impl Target {
         trail: &mut Trail,
     ) -> Result<Response<Vec<u8>>, Error> {
         let mut address = self.address.clone();
-        for _ in 0..=REDIRECTS_MAX {
+        let redirects_max = if purpose == Purpose::Probe { PROBE_REDIRECTS_MAX } else { REDIRECTS_MAX };
+        for _ in 0..=redirects_max {
             let stream = self.connect(dial, &address, trail).await?;
-            let answer = exchange(&address, stream, self.request(&address, purpose)?, purpose).await?;
-            trail.status = answer.status().as_u16();
+            let answer =
+                exchange(&address, stream, self.request(&address, purpose)?, purpose, &mut trail.status)
+                    .await?;
             let Some(location) = location(&answer) else { return Ok(answer) };
             address = address
                 .join(&String::from_utf8_lossy(location.as_bytes()))
                 .map_err(|error| Error::Url(format!("a redirect can't be followed: {error}")))?;
             match purpose {
                 _ if address.host == self.address.host => {}
-                Purpose::Probe => return Ok(answer),
-                Purpose::Scrape => {
+                Purpose::Probe
+                    if !address.is_local() || self.address.is_loopback() && address.is_loopback() => {}
+                Purpose::Probe | Purpose::Scrape => {
                     let host = excerpt(&address.host);
                     return Err(Error::Url(format!(
                         "a redirect leads to another host, {host}, and is not followed: use the final URL"
@@ -121,7 +126,7 @@ impl Target {
                 }
             }
         }
-        Err(Error::Url(format!("there are more than {REDIRECTS_MAX} redirects: use the final URL")))
+        Err(Error::Url(format!("there are more than {redirects_max} redirects: use the final URL")))
     }
 
     async fn connect(
@@ -171,7 +176,7 @@ impl Trail {
 }
 
 /// Where an answer redirects to.
-pub(crate) fn location<T>(answer: &Response<T>) -> Option<&HeaderValue> {
+fn location<T>(answer: &Response<T>) -> Option<&HeaderValue> {
     answer
         .headers()
         .get(header::LOCATION)

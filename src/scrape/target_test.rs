@@ -190,12 +190,34 @@ async fn credentials_follow_a_redirect_only_to_the_same_port() {
 }
 
 #[tokio::test]
-async fn a_redirect_to_another_host_fails_a_scrape_and_ends_a_probe() {
-    let other = Server::plain(&[answer("200 OK", "a 1")]).await;
+async fn a_redirect_to_another_host_fails_a_scrape_and_a_probe_follows_it() {
+    let other = Server::plain(&[answer("503 Busy", ""), answer("200 OK", "a 1")]).await;
     let first = Server::plain(&[redirect(&other.url.replace("127.0.0.1", "localhost"))]).await;
     assert!(first.scrape().await.unwrap_err().to_string().contains("another host"));
-    assert_eq!(outcome(&first.probe().await), [1.0, 302.0, 0.0]);
     assert!(other.requests().is_empty());
+    assert_eq!(
+        [outcome(&first.probe().await), outcome(&first.probe().await)],
+        [[0.0, 503.0, 0.0], [1.0, 200.0, 0.0]]
+    );
+    assert!(!other.requests()[0].contains("Authorization"));
+}
+
+/// Connects to one server, whatever it is asked for.
+struct Only(String);
+
+impl Dial for Only {
+    async fn dial(&self, _host: &str, _port: u16) -> std::io::Result<Box<dyn Stream>> {
+        Ok(Box::new(tokio::net::TcpStream::connect(self.0.trim_start_matches("http://")).await?))
+    }
+}
+
+#[tokio::test]
+async fn a_site_can_not_send_a_probe_to_the_machine_that_makes_it() {
+    for local in ["localhost", "127.0.0.1", "[::ffff:127.0.0.1]", "169.254.0.1"] {
+        let server = Server::plain(&[redirect(&format!("http://{local}/")), answer("200 OK", "")]).await;
+        let target = Target::new("http://shop.test/", Credentials::None, &Trust::System, TIMEOUT).unwrap();
+        assert_eq!(outcome(&target.probe(&Only(server.url.clone())).await), [0.0, 302.0, 0.0], "{local}");
+    }
 }
 
 #[tokio::test]
@@ -207,13 +229,26 @@ async fn five_redirects_are_followed_and_no_more() {
 }
 
 #[tokio::test]
-async fn a_probe_reports_the_status_without_waiting_for_the_body() {
-    let server =
-        Server::plain(&[answer("201 Created\r\nContent-Length: 9", ""), answer("503 Busy", "")]).await;
-    let (good, bad) = (server.probe().await, server.probe().await);
+async fn a_probe_needs_a_status_of_success_and_the_whole_body() {
+    let answers = [
+        answer("201 Created\r\nX-Folded: a\r\n b\r\nContent-Length: 2", "ok"),
+        answer("503 Busy", ""),
+        answer("200 OK\r\nContent-Length: 9", "<html>"),
+    ];
+    let server = Server::plain(&answers).await;
+    let (good, bad, cut) = (server.probe().await, server.probe().await, server.probe().await);
     assert_eq!((outcome(&good), good.samples.len(), good.trouble), ([1.0, 201.0, 0.0], 4, None));
-    assert_eq!(outcome(&bad), [0.0, 503.0, 0.0]);
+    assert_eq!([outcome(&bad), outcome(&cut)], [[0.0, 503.0, 0.0], [0.0, 200.0, 0.0]]);
     assert!(bad.trouble.unwrap().contains("503"));
+}
+
+#[tokio::test]
+async fn a_probe_without_an_answer_has_a_status_and_a_duration() {
+    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", silent.local_addr().unwrap());
+    let target = Target::new(&url, Credentials::None, &Trust::System, Duration::from_millis(50)).unwrap();
+    let probed = target.probe(&Direct).await;
+    assert_eq!((outcome(&probed), probed.samples.len()), ([0.0; 3], 4));
 }
 
 #[tokio::test]

@@ -463,3 +463,16 @@ async fn a_pushed_sample_has_one_owner_that_the_caller_operates_and_no_reserved_
     assert_eq!(push(&token, json!({"node": "web02"})).await.status, 200);
     assert_eq!(push(&token, json!({"cluster": "web"})).await.status, 403);
 }
+
+#[tokio::test]
+async fn a_full_host_name_finds_the_node_unless_that_is_in_another_domain() {
+    let (fixture, now) = fleet().await;
+    fixture.apply("{kind: node, name: mail, cluster: db, hostname: mail.example.org}").await;
+    let sent =
+        ["up host=Web01.example.org", "up instance=mail.example.org.:9100", "up host=mail.example.net"];
+    write(&fixture, OPERATOR, sent.map(|text| series(text, &[(now, 1.0)]))).await;
+    assert_eq!(
+        query(&fixture, VIEWER, "count by (node) (up)", now).await,
+        [" 1", "node=mail 1", "node=web01 1"]
+    );
+}

@@ -11,6 +11,7 @@ mod wire;
 #[cfg(test)]
 mod decode_test;
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use rscaler_handle::Handle;
@@ -161,8 +162,21 @@ fn look_up<N, T>(handle: &Handle, names: &[N], find: impl Fn(&State, &N) -> T) -
 
 /// The caller's node with this name or hostname, with its cluster.
 fn own_node(state: &State, caller: &Caller, host: &str) -> Found<Name> {
-    let lower = || own_node_exactly(state, caller, &host.to_ascii_lowercase());
-    own_node_exactly(state, caller, host).or_else(|why| lower().or(Err(why)))
+    own_node_exactly(state, caller, host).or_else(|why| {
+        let host = host.trim_end_matches('.').to_ascii_lowercase();
+        own_node_exactly(state, caller, &host)
+            .or_else(|_| own_node_by_first_part(state, caller, &host).ok_or(why))
+    })
+}
+
+/// Agents often name their machine like `web01.example.org`. That is the node `web01`, unless this is in another domain.
+fn own_node_by_first_part(state: &State, caller: &Caller, host: &str) -> Option<(Name, Name)> {
+    let is_address = |host: &str| host.parse::<IpAddr>().is_ok();
+    let (first, _) =
+        host.split_once('.').filter(|_| !is_address(host) && state.nodes_at_host(host).next().is_none())?;
+    let (node, cluster) = own_node_exactly(state, caller, first).ok()?;
+    let hostname = state.node(&node)?.hostname.to_string();
+    (is_address(&hostname) || !hostname.contains('.')).then_some((node, cluster))
 }
 
 fn own_node_exactly(state: &State, caller: &Caller, host: &str) -> Found<Name> {

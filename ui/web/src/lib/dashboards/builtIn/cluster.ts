@@ -1,5 +1,5 @@
 import type { Dashboard } from "../types";
-import { diskUsed, memoryUsed, NETWORK_DEVICES } from "./linux";
+import { diskUsed, LOWEST_DISKS, LOWEST_NETWORK_DEVICES, memoryUsed } from "./linux";
 import { bars, graph, HOW_FULL, NONE_IS_GOOD, number, PERCENT, rate, row } from "./panels";
 
 const CLUSTER = 'cluster="$cluster"';
@@ -17,7 +17,8 @@ const spread = (each: string) => ({
 });
 const top = (each: string) => ({ "{{node}}": `sort_desc(topk(10, ${each}))` });
 const total = (name: string, more = "") => `sum by (cluster) (${rate(`node_${name}_bytes_total{${CLUSTER}${more}}`)})`;
-const NETWORK = `, ${NETWORK_DEVICES}`;
+const NETWORK = `, ${LOWEST_NETWORK_DEVICES}`;
+const DISKS = `, ${LOWEST_DISKS}`;
 
 /** No panel has a series for each host, so it stays readable with thousands of them. */
 export const cluster: Dashboard = {
@@ -58,7 +59,7 @@ export const cluster: Dashboard = {
       bars("By fullest disk", "%", top(diskUsed(CLUSTER)), HOW_FULL),
     ]),
     row({ title: "Disks and load", collapsed: true }, [
-      graph("Disk throughput", "bytes/s", { read: total("disk_read"), written: total("disk_written") }, { min: 0 }),
+      graph("Disk throughput", "bytes/s", { read: total("disk_read", DISKS), written: total("disk_written", DISKS) }, { min: 0 }),
       graph("Load", "", spread(`node_load1{${CLUSTER}}`), { min: 0 }),
     ]),
   ],

@@ -5,6 +5,13 @@ import { rate } from "./panels";
 /** Traffic over loopback and to containers does not leave the host. */
 export const NETWORK_DEVICES = 'device!~"lo|veth.*"';
 
+/** For totals. What passes through a bond, a bridge, a VLAN or a tunnel is counted again at the device below it. */
+export const LOWEST_NETWORK_DEVICES =
+  'device!~"lo|(veth|bond|team|br|virbr|vmbr|docker|cni|cali|flannel|lxc|vnet|vlan|vxlan|tun|tap|wg).*|.+[.][0-9]+"';
+
+/** The same for mapped disks, software RAID and caches. */
+export const LOWEST_DISKS = 'device!~"(dm-|md|drbd|bcache|zd)[0-9].*"';
+
 export const REAL_DISKS = 'fstype!~"tmpfs|ramfs|squashfs|iso9660|erofs"';
 
 /**
