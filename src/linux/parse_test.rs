@@ -85,7 +85,7 @@ fn a_sensor_that_blocks_costs_only_its_group() {
         let values = by_selector(&reading);
         let success = |group| values[&format!("node_scrape_collector_success{{collector=\"{group}\"}}")];
         assert_eq!(
-            ["loadavg", "thermal_zone", "netclass", "filesystem"].map(success),
+            ["loadavg", "thermal_zone", "netclass", "cpufreq"].map(success),
             [1.0; 4],
             "{}",
             shell.name
