@@ -8,13 +8,20 @@ use std::sync::Arc;
 
 use super::dictionary::Entry;
 use super::encoding::codec::{Bad, Reader, put_bytes, put_signed};
+use super::encoding::columns::Samples;
 use super::head::Head;
-use super::{At, SEAL_SAMPLES, SEAL_SPAN_MS, SeriesId, SeriesStore};
+use super::{At, SEAL_SAMPLES, SEAL_SPAN_MS, SeriesId, SeriesStore, VALUE_MAX};
 
 /// How long heads stay open after the last late sample. A queue of vmagent pauses for up to a minute before it tries again.
 const HOLD_MS: i64 = 3 * 60_000;
-/// How many more samples a head takes: those of six hours, with one every 7.5 s. Even random values then fit into a row.
-const SAMPLES_MAX: u32 = 2_880;
+/// How many more samples a head takes: those of six hours, with one every 5 s.
+const SAMPLES_MAX: u32 = 4_400;
+/// A head must fit into a row. Only values with random digits get that far.
+const BYTES_MAX: usize = 40_000;
+/// What a sample may add to that.
+const SAMPLE_BYTES: usize = 12;
+/// A gap among this many of the newest samples may be a request that is still on its way.
+const RECENT: usize = 16;
 /// The longest time that such a head spans.
 const SPAN_MAX_MS: i64 = 24 * 3_600_000;
 /// The most clients that send a backlog at one time. Further ones must send theirs in order.
@@ -78,6 +85,44 @@ impl SeriesStore {
         }
     }
 
+    /// Adds late samples of one series, which ascend. Each alone would have the head packed again. Returns how many it took from
+    /// the front: the others are for [`SeriesStore::push`], which knows why to refuse them.
+    #[doc(hidden)]
+    pub fn push_late(&mut self, at: At, id: SeriesId, late: impl Iterator<Item = (i64, f64)>) -> usize {
+        let is_held = self.has_room_for_backlogs() && self.backlogs.holds(at, self.dictionary.entry(id));
+        let Some(series) = self.series(id).filter(|_| is_held) else { return 0 };
+        let (head, usual) = (&series.head, series.seals_at(id, &self.rules).0);
+        let room = ((usual + SAMPLES_MAX - 1).saturating_sub(head.count()) as usize)
+            .min(BYTES_MAX.saturating_sub(head.stream().len()) / SAMPLE_BYTES);
+        let mut before =
+            series.sealed_to.max(series.last.saturating_sub(SPAN_MAX_MS)).max(self.raw_since().max(0) - 1);
+        let fits = |(t_ms, value): &(i64, f64)| {
+            (std::mem::replace(&mut before, *t_ms) + 1..series.last).contains(t_ms)
+                && value.abs() <= VALUE_MAX
+        };
+        let mut late: Vec<_> = late.take(room).take_while(fits).collect();
+        if late.len() < 2 {
+            return 0;
+        }
+        let Samples { times, values } = head.samples();
+        late.truncate(late.iter().take_while(|(t_ms, _)| times.binary_search(t_ms).is_err()).count());
+        if late.is_empty() {
+            return 0;
+        }
+        let is_labelled = series.is_labelled;
+        let stored = late.iter().map(|&(t_ms, value)| (t_ms, if is_labelled { value } else { value + 0.0 }));
+        let mut all: Vec<_> = times.into_iter().zip(values).chain(stored).collect();
+        all.sort_by_key(|(t_ms, _)| *t_ms);
+        let (times, values) = all.into_iter().unzip();
+        if let Some(series) = self.series_mut(id) {
+            (series.head, series.persisted) = (Head::of(&Samples { times, values }), None);
+        }
+        self.touch(id);
+        self.accepted += late.len() as u64;
+        self.open_samples += late.len() as u64;
+        late.len()
+    }
+
     /// A client whose clock is behind sends a backlog for ever. Its large heads must not take the room of series.
     pub(super) fn has_room_for_backlogs(&self) -> bool {
         self.memory_bytes() < self.memory_max() / 2
@@ -111,7 +156,17 @@ impl Head {
     ) -> bool {
         let Some(beyond) = self.count().checked_sub(usual.0) else { return false };
         let has_turn = beyond == 0 || beyond.wrapping_add(id.0).is_multiple_of(SEAL_SAMPLES / 2);
-        !may_grow || beyond >= SAMPLES_MAX || has_turn && !is_held()
+        !may_grow || beyond >= SAMPLES_MAX || self.stream().len() >= BYTES_MAX || has_turn && !is_held()
+    }
+
+    /// Whether a head that has just reached its usual size lacks a recent sample. After a short outage, an agent's next request may
+    /// overtake the one that it repeats, before anything tells of a backlog.
+    pub(super) fn awaits_sample(&self, usual: (u32, i64)) -> bool {
+        if self.count() != usual.0 {
+            return false;
+        }
+        let gaps: Vec<_> = self.newest(RECENT).times.windows(2).map(|pair| pair[1] - pair[0]).collect();
+        gaps.iter().max().zip(gaps.iter().min()).is_some_and(|(longest, shortest)| longest * 2 > shortest * 3)
     }
 }
 
@@ -119,7 +174,7 @@ impl Head {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::{KeyRef, ROW_BYTES_MAX, Refusal, Retention, Rules};
+    use crate::{KeyRef, ROW_BYTES_MAX, Retention, Rules};
 
     const NOW: At = At { index: 1, now_ms: 1_700_000_000_000 };
 
@@ -164,16 +219,45 @@ mod tests {
     }
 
     #[test]
+    fn late_samples_that_are_added_together_give_what_each_alone_would() {
+        let ((mut together, ids), (mut alone, _)) = (catching_up(1), catching_up(1));
+        let at = |back: i64| (NOW.now_ms - back * 1000, -0.0);
+        let late: Vec<_> = (95..200).rev().map(at).collect();
+        for (t_ms, value) in (0..100).rev().map(at) {
+            [&mut together, &mut alone]
+                .into_iter()
+                .for_each(|store| store.push(NOW, ids[0], t_ms, value).unwrap());
+        }
+        assert_eq!(together.push_late(NOW, ids[0], late.iter().copied()), 100, "the others are duplicates");
+        late[..100].iter().for_each(|(t_ms, value)| alone.push(NOW, ids[0], *t_ms, *value).unwrap());
+        assert_eq!(together.digest(), alone.digest());
+    }
+
+    #[test]
+    fn a_sample_that_the_next_one_has_overtaken_is_taken_whenever_that_happens() {
+        let (mut target, mut set) = (String::new(), String::new());
+        crate::labelled::write_target(&mut [], &mut target);
+        crate::labelled::write_set("queue", &mut [], &mut set);
+        let mut store = restarted(SeriesStore::new());
+        let id = store
+            .intern(NOW, KeyRef { counter: "a", node: "", jvm: Some(&target), instance: Some(&set) })
+            .unwrap();
+        let last = i64::from(SEAL_SAMPLES);
+        for position in (0..last - 1).chain([last, last - 1]) {
+            store.push(NOW, id, NOW.now_ms - (last - position) * 1000, 1.0).unwrap();
+        }
+    }
+
+    #[test]
     fn the_largest_heads_fit_into_rows_and_blocks() {
         let (mut store, ids) = catching_up(4);
         let (mut random, mut t_ms) = (1u64, NOW.now_ms - SPAN_MAX_MS);
-        for _ in 0..SEAL_SAMPLES + SAMPLES_MAX - 2 {
+        while store.takes_from(ids[0]) < 0 {
             random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             t_ms += 1 + (random >> 20) as i64 % 40_000;
             let value = f64::from_bits(random & !(1 << 62));
             ids.iter().for_each(|id| store.push(NOW, *id, t_ms, value).unwrap());
         }
-        assert_eq!(store.push(NOW, ids[2], t_ms - 1, 1.0), Err(Refusal::Late), "it has reached its limit");
         let jobs = store.take_jobs(4);
         assert!(
             !jobs.is_empty()

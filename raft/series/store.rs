@@ -362,6 +362,7 @@ impl SeriesStore {
         }
         self.accepted += 1;
         self.open_samples += 1;
+        let is_held = || is_held() || series.is_labelled && series.head.awaits_sample(usual);
         if series.head.is_full(id, usual, self.rolls_up_all, is_held) {
             self.seal(at.index, id);
         } else if series.is_counted == series.has_ended() {

@@ -81,7 +81,8 @@ impl State {
         let known: Vec<Option<SeriesId>> =
             batch.keys.iter().map(|key| self.known_series(at, key, client.as_deref(), &mut full)).collect();
         let (mut accepted, mut ends) = (Vec::with_capacity(batch.rows.len()), Vec::new());
-        for (position, row) in batch.rows.iter().enumerate() {
+        let mut rows = batch.rows.iter().enumerate();
+        while let Some((position, row)) = rows.next() {
             if position % PREFETCHED == 0 {
                 self.series.prefetch(batch.rows[position..].iter().take(PREFETCHED).filter_map(|row| {
                     match row.series {
@@ -99,8 +100,13 @@ impl State {
             };
             // No series has this id: the store refuses the sample and counts it as one of an unknown series.
             let id = id.unwrap_or(SeriesId(u32::MAX));
-            if batch.source == SampleSource::Backlog && position % PREFETCHED == 0 {
-                self.series.expect_backlog(at, id);
+            if batch.source == SampleSource::Backlog {
+                let late = self.take_late(at, id, &batch.rows[position..]);
+                accepted.extend(late.iter().map(|row| (id, row.at, row.value)));
+                if !late.is_empty() {
+                    rows.by_ref().take(late.len() - 1).for_each(drop);
+                    continue;
+                }
             }
             if row.value.is_nan() && self.take_end(at, id, row) {
                 ends.push((id, row.value));
@@ -150,6 +156,13 @@ impl State {
                 None
             }
         }
+    }
+
+    /// Adds the first rows of a backlog if they are late samples of the series `id`, and returns them.
+    fn take_late<'a>(&mut self, at: At, id: SeriesId, rows: &'a [SampleRow]) -> &'a [SampleRow] {
+        self.series.expect_backlog(at, id);
+        let same = rows.iter().take_while(|row| row.series == rows[0].series);
+        &rows[..self.series.push_late(at, id, same.map(|row| (row.at, row.value)))]
     }
 
     /// Ends a series without labels if the row says so. Returns whether it does.

@@ -55,7 +55,7 @@ async fn store(request: &Request, mut samples: Vec<PushedSample<'_>>) -> Answer 
     };
     let rows: Vec<_> = samples.iter().enumerate().map(row).collect();
     let keys: Vec<_> = samples.iter().map(PushedSample::key).collect();
-    reply::ok(&write(request, &keys, &rows, Sender::Json).await?.total)
+    reply::ok(&write(request, &keys, rows, Sender::Json).await?.total)
 }
 
 fn authorize(request: &Request, samples: &[PushedSample<'_>]) -> Result<(), Problem> {

@@ -53,15 +53,26 @@ pub(super) struct Written {
     pub(super) commands: u32,
 }
 
-/// Stores the rows in their order. The caller has checked the rights.
+/// Stores samples. The caller has checked the rights.
 pub(super) async fn write(
     request: &Request,
     keys: &[KeyRef<'_>],
-    mut rows: &[Row],
+    mut rows: Vec<Row>,
     sender: Sender,
 ) -> Result<Written, Problem> {
     let (now, latest) = (request.ctx.now_exactly().0, request.ctx.now_at_latest().0);
-    let (handle, writer) = (request.ctx.handle(), Writer { keys, sender, now, latest });
+    let handle = request.ctx.handle();
+    let is_backlog = sender == Sender::Agent
+        && rows.iter().any(|row| row.at < now - BACKLOG_MS)
+        && handle.read(State::level_in_log) >= level::LIVE_SERIES;
+    if is_backlog {
+        // Late samples are cheap only if those of a series come together.
+        rows.sort_by(|one, other| (&keys[one.series], one.at).cmp(&(&keys[other.series], other.at)));
+    } else if sender != Sender::Json {
+        // Otherwise a later command, or a later sample of a series, could come too late.
+        rows.sort_by_key(|row| row.at);
+    }
+    let (mut rows, writer) = (rows.as_slice(), Writer { keys, sender, is_backlog, now, latest });
     let mut written = Written { total: NOTHING, repeated: 0, commands: 0 };
     while !rows.is_empty() {
         let Prepared { batch, sent, ends, left_out, late } =
@@ -83,7 +94,8 @@ pub(super) async fn write(
                 None
             };
             written.repeated += if sender != Sender::Json && lost.is_none() { dropped } else { 0 };
-            not_kept = Some(lost.or(late).unwrap_or_else(|| NOT_KEPT.to_string()));
+            let usual = if sender == Sender::Json { NOT_KEPT } else { "samples were stored before" };
+            not_kept = Some(lost.or(late).unwrap_or_else(|| usual.to_string()));
         }
         let (accepted, no_new_series) = (accepted.saturating_sub(ends), full.map(|full| full.to_string()));
         add(&mut written.total, SamplesPushed { accepted, dropped, not_kept, no_new_series, ..NOTHING });
@@ -103,6 +115,7 @@ pub(super) fn add(total: &mut SamplesPushed, more: SamplesPushed) {
 struct Writer<'a> {
     keys: &'a [KeyRef<'a>],
     sender: Sender,
+    is_backlog: bool,
     /// The control plane's time, and the latest that it may be.
     now: i64,
     latest: i64,
@@ -125,10 +138,10 @@ impl Writer<'_> {
     /// Takes as many rows as fit into one command.
     fn prepare(&self, state: &State, rows: &mut &[Row]) -> Prepared {
         let (store, capacity) = (state.series(), rows.len().min(SampleBatch::ROWS_MAX));
+        let source = if self.is_backlog { SampleSource::Backlog } else { SampleSource::Push };
         let keep_ms = i64::try_from(state.settings().keep_raw.as_millis()).unwrap_or(i64::MAX);
         let (oldest, kept_since) = (self.now.saturating_sub(keep_ms), store.kept_since());
-        let batch =
-            SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows: Vec::with_capacity(capacity) };
+        let batch = SampleBatch { source, keys: Vec::new(), rows: Vec::with_capacity(capacity) };
         let mut out =
             Prepared { batch, sent: Vec::with_capacity(capacity), ends: 0, left_out: NOTHING, late: None };
         let (mut finder, mut looked_up) = (Finder { store, target: None }, 0);
@@ -137,7 +150,10 @@ impl Writer<'_> {
             let Some(row) = rows.split_off_first() else { break };
             let key = self.keys[row.series];
             let (id, is_end) = (finder.id(key), row.value.is_nan() && key.target().is_none());
-            if is_end && (id.is_none() || !store.marks_ends())
+            if is_end
+                && (id.is_none()
+                    || !store.marks_ends()
+                    || !(oldest.max(kept_since)..=self.latest).contains(&row.at))
                 || self.leave_out(row, (oldest, kept_since), &mut out.left_out)
             {
                 continue;
@@ -160,11 +176,6 @@ impl Writer<'_> {
             if key_bytes >= SampleBatch::KEY_BYTES_MAX {
                 break;
             }
-        }
-        let is_late = self.sender == Sender::Agent
-            && out.sent.first().is_some_and(|row| row.at < self.now - BACKLOG_MS);
-        if is_late && state.level_in_log() >= level::LIVE_SERIES {
-            out.batch.source = SampleSource::Backlog;
         }
         out
     }
@@ -211,7 +222,10 @@ impl Writer<'_> {
             let is_stored = row.value.is_nan() && key.target().is_none()
                 || store.latest(id).is_some_and(is_same)
                 || store.window(id, row.at, row.at.saturating_add(1)).into_iter().any(is_same);
-            let why = || why_late(store, id, row.at, &mut 0).unwrap_or("is too late or too large");
+            let why = || {
+                why_late(store, id, row.at, &mut 0)
+                    .unwrap_or("is too late, too large, or has the time of a stale marker")
+            };
             (!is_stored).then(|| format!("{} {}", self.name(row), why()))
         })
     }

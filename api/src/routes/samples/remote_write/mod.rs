@@ -128,10 +128,8 @@ async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
         rows.extend(place.samples.iter().map(|it| Row { series: keys.len(), at: it.at, value: it.value }));
         keys.push(place.key());
     }
-    // Otherwise a later batch, or a later sample of a series, could come too late.
-    rows.sort_by_key(|row| row.at);
     let sender = if is_sent_by(request, "Prometheus") { Sender::OrderedAgent } else { Sender::Agent };
-    let written = write::write(request, &keys, &rows, sender).await?;
+    let written = write::write(request, &keys, rows, sender).await?;
     add(&mut tally.total, written.total);
     tally.harmless += written.repeated;
     if let Some(takers) = &takers {

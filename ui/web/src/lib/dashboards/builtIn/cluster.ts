@@ -59,7 +59,12 @@ export const cluster: Dashboard = {
       bars("By fullest disk", "%", top(diskUsed(CLUSTER)), HOW_FULL),
     ]),
     row({ title: "Disks and load", collapsed: true }, [
-      graph("Disk throughput", "bytes/s", { read: total("disk_read", DISKS), written: total("disk_written", DISKS) }, { min: 0 }),
+      graph(
+        "Disk throughput",
+        "bytes/s",
+        { read: total("disk_read", DISKS), written: total("disk_written", DISKS) },
+        { min: 0 },
+      ),
       graph("Load", "", spread(`node_load1{${CLUSTER}}`), { min: 0 }),
     ]),
   ],
