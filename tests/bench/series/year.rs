@@ -15,6 +15,8 @@ use rscaler_test_support::wait::until;
 const ROW: &str = "year";
 const CORES: usize = 4;
 const DAY_MS: i64 = 24 * HOUR_MS;
+/// With longer gaps between samples, a selector would find nothing at some steps.
+const LOOKBACK_MS: i64 = 5 * 60_000;
 /// Both graphs have as many steps as Grafana chooses for a day on 1,000 pixels.
 const STEPS: i64 = 1440;
 
@@ -29,11 +31,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let (api, end) = (Api::of_peer(&plane, 0), jiff::Timestamp::now().as_second() / 60 * 60 - 60);
     let mut all = Series::of_host(0, CORES, &dashboard.metrics());
     for days_ago in (1..=366).rev() {
-        let interval = match days_ago {
-            ..=2 => SCRAPE_MS,
-            3..=90 => HOUR_MS / 12,
-            _ => HOUR_MS / 2,
-        };
+        let interval = if days_ago <= 2 { SCRAPE_MS } else { LOOKBACK_MS };
         let from = end * 1000 - days_ago * DAY_MS;
         let scrapes = (from..from + DAY_MS).step_by(interval as usize);
         api.write(&remote_write(&mut all, |series| scrapes.clone().map(|at| series.scrape(at)).collect()))
@@ -43,16 +41,11 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         }
     }
     plane.cli_ok(&["settings", "set", "--now", "keep_raw=15d", "keep_five_minutes=90d"]);
-    // Blocks are merged, rolled up and deleted in many steps, each of which waits for a checkpoint.
-    let blocks = std::cell::Cell::new(0.0);
-    until("the blocks to settle", Duration::from_secs(900), || async {
+    // As many steps as in row B.
+    for _ in 0..4 {
         checkpoint(&plane).await;
-        tokio::time::sleep(Duration::from_secs(12)).await;
         settle(&plane.pids()).await;
-        let now = metric(&plane, 0, "series_blocks").await;
-        if blocks.replace(now) == now { Ok(()) } else { Err(now) }
-    })
-    .await;
+    }
 
     let pass = async |days: i64| {
         let step = days * 86_400 / STEPS;
@@ -78,7 +71,17 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     table.note(ROW, "dashboard over a year: CPU", &year, "ms");
     let ratios: Vec<_> = year.iter().zip(&day).map(|(year, day)| year / day).collect();
     table.at_most(ROW, "a year to a day", &ratios, "×", 2.0);
-    let series = all.len() as f64;
+
+    // Queries no longer read the expired blocks, but it takes some minutes to delete them.
+    let (series, blocks) = (all.len() as f64, std::cell::Cell::new(0.0));
+    until("the expired blocks to be deleted", Duration::from_secs(3600), || async {
+        tokio::time::sleep(Duration::from_secs(30)).await;
+        checkpoint(&plane).await;
+        let now = metric(&plane, 0, "series_blocks").await;
+        println!("   {now} blocks");
+        if blocks.replace(now) == now { Ok(()) } else { Err(now) }
+    })
+    .await;
     table.note(ROW, "blocks of a series", &[blocks.get() / series], "");
     for name in ["series_index_bytes", "storage_catalog_bytes"] {
         table.note(

@@ -34,7 +34,7 @@ const WORDS: Record<string, { label: string; hint: string }> = {
   },
   series_max: {
     label: "Series in all",
-    hint: "A million take about 2.5 GB of memory on each peer. If empty, 1572864.",
+    hint: "A million take up to 4 GB of memory on each peer. If empty, 1572864.",
   },
   series_per_node: {
     label: "Series of one counter or client on a host",
