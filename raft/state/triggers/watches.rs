@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::Watching;
 use crate::State;
 use rscaler_decide::watch::{Plan, Sample, TriggerEvent, Watch};
+use rscaler_model::level::PUSHED_LABELS;
 use rscaler_model::{Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place, stored};
 
 /// The most nodes, series and subjects that one entry adds to watches. Takes about 10 ms.
@@ -82,6 +83,9 @@ impl State {
     /// Builds the watches again whose counters may have series of a cluster since the feature level was `before`.
     pub(crate) fn follow_level(&mut self, before: u16) {
         let level = self.level_in_log();
+        if before >= PUSHED_LABELS || level < PUSHED_LABELS {
+            return;
+        }
         let has_changed = |(name, _): &(&Name, _)| {
             self.counter(name).is_some_and(|it| it.has_cluster_series(before) != it.has_cluster_series(level))
         };
