@@ -54,6 +54,7 @@ pub fn cluster_of_place(place: &str) -> Option<&str> {
 }
 
 /// Where a series was measured.
+#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Owner<'a> {
     /// A node, by its name.
@@ -87,6 +88,7 @@ impl<'a> Owner<'a> {
 }
 
 /// The text for [`SeriesKey::instance`] of a pushed series that has other labels than `jvm` and `instance`.
+#[doc(hidden)]
 pub fn write_instance(labels: &Labels) -> String {
     format!("{MARK}{}", labels.packed())
 }
