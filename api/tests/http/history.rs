@@ -63,7 +63,9 @@ async fn a_prune_with_the_wrong_file_is_undone_with_the_samples_of_its_counters(
     let wall = fixture.handle.read(|state| state.clock().wall);
     let tick = Command::Tick { term: 1, first: false, delta_ms: 0, wall };
     fixture.handle.submit(Actor::System, tick).await.unwrap();
-    let count = "/prometheus/api/v1/query?query=count_over_time(queue[1h])";
+    // The sample is up to 2 s ahead of the replicated clock, which stands still here.
+    let later = wall.0 / 1000 + 10;
+    let count = &format!("/prometheus/api/v1/query?query=count_over_time(queue[1h])&time={later}");
     assert_eq!(fixture.get(count).await.json()["data"]["result"][0]["value"][1], "1");
     let change = last_change(&fixture).await;
     fixture.put("/api/v1/clusters/later", json!({})).await;
