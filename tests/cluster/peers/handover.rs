@@ -149,7 +149,8 @@ async fn a_peer_is_drained_before_it_is_removed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
-    let (mut plane, hosts) = start(&[("RSCALER_SERVER_GRACE", "6s")]).await;
+    // The peer has a quarter of this to end its tasks and report that. Ending a Fabric script may take 2 s.
+    let (mut plane, hosts) = start(&[("RSCALER_SERVER_GRACE", "16s")]).await;
     let stops = plane.leader().await;
     let (id, asked) = (plane.id(stops).await, (stops + 1) % 3);
     let command = run_there(&plane, "wait", id).await;
@@ -157,7 +158,7 @@ async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
         (run_until_there(&plane, "once", id).await, run_until_there(&plane, "again", id).await);
 
     assert_eq!(plane.peers[stops].stop(), Some(0), "{}", plane.peers[stops].log());
-    let log = plane.peers[stops].log();
+    let log = plane.peers[stops].whole_log();
     assert!(
         log.contains(&format!("{} (then ended)", once["id"])) && log.contains("(then handed over)"),
         "{log}"
@@ -165,7 +166,11 @@ async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
     let task = async |task: &Value| {
         plane.ask(asked, Method::GET, &format!("tasks/{}", task["id"]), None).await.map_err(|(_, body)| body)
     };
-    let lost = task(&once).await.unwrap();
+    let lost = until("the asked peer to know how it ended", STARTING, || async {
+        let now = task(&once).await?;
+        if now["state"] == "running" { Err(now) } else { Ok(now) }
+    })
+    .await;
     let reason = lost["reason"].as_str().unwrap_or_default();
     assert!(lost["state"] == "lost" && reason.contains("was stopped in the middle"), "{lost}");
     let taken = until("another peer to run it", STARTING, || async {
