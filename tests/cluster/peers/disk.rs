@@ -258,10 +258,14 @@ async fn a_disk_that_samples_have_filled_is_emptied_by_a_lower_limit() {
             plane.post("samples", json!({"samples": batch})).await.unwrap();
         }
     }
+    let stored = || async { plane.get("samples/usage").await.unwrap()["bytes"].as_u64().unwrap() };
+    until("the blocks to be stored", STARTING, || async {
+        let bytes = stored().await;
+        if bytes > 300_000 { Ok(()) } else { Err(bytes) }
+    })
+    .await;
     // The snapshot of a backup holds on to the blocks.
     plane.cli_ok(&["backup", plane.path("backup").to_str().unwrap()]);
-    let stored = || async { plane.get("samples/usage").await.unwrap()["bytes"].as_u64().unwrap() };
-    assert!(stored().await > 300_000);
     disk.fill_to(48 * MIB);
     let mut number = 0;
     until("a write to be refused", STARTING, || {
