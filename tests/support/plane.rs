@@ -2,7 +2,7 @@
 
 mod peer;
 
-use std::net::TcpListener;
+use std::net::{TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::LazyLock;
@@ -301,7 +301,11 @@ pub fn free_address() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     loop {
         let port = 10_000 + (std::process::id() * 61 + NEXT.fetch_add(1, Ordering::Relaxed)) % 20_000;
-        if let Ok(listener) = TcpListener::bind(("127.0.0.1", u16::try_from(port).unwrap())) {
+        let port = u16::try_from(port).unwrap();
+        // The port is unused until its server starts, and again while that restarts. This keeps other tests from taking it.
+        let Ok(claim) = UdpSocket::bind(("127.0.0.254", port)) else { continue };
+        if let Ok(listener) = TcpListener::bind(("127.0.0.1", port)) {
+            std::mem::forget(claim);
             return listener.local_addr().unwrap().to_string();
         }
     }
