@@ -40,9 +40,29 @@ export function onSessionEnd(ended: () => void): void {
   hooks.ended = ended;
 }
 
+const APPLIED = "x-rscaler-applied";
+/** A peer that lags longer than this is better asked for what it has. */
+const NEWS_MS = 3000;
+let news = { index: 0, until: 0 };
+
+/** Notes a log entry that some peer has applied. Behind a proxy, the next requests may reach another, which must catch up first. */
+export function noteApplied(index: string | null | undefined): void {
+  if (index) {
+    const known = Date.now() < news.until ? news.index : 0;
+    news = { index: Math.max(known, Number(index) || 0), until: Date.now() + NEWS_MS };
+  }
+}
+
 async function ask(input: Request | string, init?: RequestInit): Promise<Response> {
   try {
+    const isRequest = input instanceof Request;
+    if (isRequest && Date.now() < news.until) {
+      input.headers.set(APPLIED, String(news.index));
+    }
     const response = await fetch(input, init);
+    if (isRequest && input.method !== "GET") {
+      noteApplied(response.headers.get(APPLIED));
+    }
     if (response.status === 401 && !new URL(response.url).pathname.endsWith("/session")) {
       hooks.ended();
     }

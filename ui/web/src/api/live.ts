@@ -3,7 +3,7 @@ import { useEffect } from "react";
 import { BASE_PATH, currentPage } from "../lib/plane/basePath";
 import { SseParser } from "../lib/plane/sse";
 import { newStore, useStore } from "../lib/store";
-import { ApiError, type Schemas } from "./client";
+import { ApiError, noteApplied, type Schemas } from "./client";
 import { KINDS } from "./kinds";
 import { client, peers } from "./queries";
 import { currentSession, ended } from "./session";
@@ -248,6 +248,7 @@ async function follow(signal: AbortSignal): Promise<void> {
         return;
       }
       last = event.id ?? last;
+      noteApplied(event.id);
       read(event.name === "reset" ? [[]] : (JSON.parse(event.data) as Changes).changes.flatMap(keysOf));
     }
   }
