@@ -110,13 +110,14 @@ impl Windows<'_> {
     fn compute_from_rollups(&self, function: OverTime, out: &mut [f64]) -> Result<bool> {
         let Some(newest) = self.samples.rollups.last() else { return Ok(false) };
         let (reading, mut has_any) = (rollups::reading(function), false);
+        let mut cursor = rollups::Cursor::default();
         for (step, out) in out.iter_mut().enumerate() {
             let end_ms = self.ends.time(step);
             let window = (end_ms - self.length_ms, end_ms);
             if window.0 >= newest.last_ms {
                 break;
             }
-            let (summary, work) = rollups::summary(self.samples, window, reading.unwrap_or(Reading::Gauge));
+            let (summary, work) = cursor.summary(self.samples, window, reading.unwrap_or(Reading::Gauge));
             self.budget.work(work)?;
             has_any |= summary.is_some();
             // The others keep what they have made of the raw samples.

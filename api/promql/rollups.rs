@@ -3,9 +3,12 @@
 //! A window that is made of whole rollups gets the result of its samples. Of a rollup at its edge, it gets the part that it covers, as
 //! if the samples had been evenly spaced and had changed steadily. So a window that is shorter than a rollup gets a value, too.
 
+use std::ops::Range;
+
 use rscaler_labels::is_stale;
 
 use crate::expr::OverTime;
+use crate::select::first_after;
 use crate::{Rollup, Samples};
 
 /// Rollups are as good as samples if a window or a step has this many.
@@ -62,9 +65,55 @@ pub(crate) fn no_samples(what: &str) -> String {
     )
 }
 
-/// The time and the value of the latest sample that is known, if the series had a value at `time`.
-pub(crate) fn latest(rollups: &[Rollup], time: i64, lookback_ms: i64) -> Option<(i64, f64)> {
-    let rollup = rollups[..rollups.partition_point(|it| it.first_ms <= time)].last()?;
+/// A place in the rollups and samples of a series. The times that it is asked for must not move back.
+#[derive(Default)]
+pub(crate) struct Cursor {
+    rollups: Range<usize>,
+    raw: Range<usize>,
+}
+
+impl Cursor {
+    /// The rollups that begin at `time` or earlier.
+    #[inline]
+    fn begun<'a>(&mut self, rollups: &'a [Rollup], time: i64) -> &'a [Rollup] {
+        self.rollups.end += count_while(&rollups[self.rollups.end..], |it| it.first_ms <= time);
+        &rollups[..self.rollups.end]
+    }
+
+    /// The time and the value of the latest sample that is known, if the series had a value at `time`.
+    pub(crate) fn latest(&mut self, rollups: &[Rollup], time: i64, lookback_ms: i64) -> Option<(i64, f64)> {
+        latest(self.begun(rollups, time).last()?, time, lookback_ms)
+    }
+
+    /// The rollups and samples after `start_ms` and up to `end_ms` as one rollup, and how many there are.
+    pub(crate) fn summary(
+        &mut self,
+        samples: &Samples,
+        (start_ms, end_ms): (i64, i64),
+        reading: Reading,
+    ) -> (Option<Rollup>, usize) {
+        let Samples { times, values, rollups } = samples;
+        let rollups = self.begun(rollups, end_ms);
+        self.rollups.start += count_while(&rollups[self.rollups.start..], |it| it.last_ms <= start_ms);
+        self.raw = first_after(times, self.raw.start, start_ms)..first_after(times, self.raw.end, end_ms);
+        let mut whole = None;
+        let mut add = |part: Rollup| whole = Some(whole.map_or(part, |before| join(before, part)));
+        for rollup in &rollups[self.rollups.start..] {
+            clip(rollup, start_ms, end_ms, reading).into_iter().for_each(&mut add);
+        }
+        for at in self.raw.clone().filter(|at| !is_stale(values[*at])) {
+            add(Rollup::of_sample(times[at], values[at]));
+        }
+        (whole, self.rollups.len() + self.raw.len() + 8)
+    }
+}
+
+#[inline]
+fn count_while(rollups: &[Rollup], is_counted: impl Fn(&Rollup) -> bool) -> usize {
+    rollups.iter().take_while(|it| is_counted(it)).count()
+}
+
+fn latest(rollup: &Rollup, time: i64, lookback_ms: i64) -> Option<(i64, f64)> {
     if time < rollup.last_ms {
         return Some((rollup.first_ms, rollup.first));
     }
@@ -77,22 +126,7 @@ fn spacing_ms(rollup: &Rollup) -> i64 {
     (rollup.last_ms - rollup.first_ms) / i64::from(rollup.count - 1).max(1)
 }
 
-/// The rollups and samples after `start_ms` and up to `end_ms` as one rollup, and how many there are.
-pub(crate) fn summary(
-    samples: &Samples,
-    (start_ms, end_ms): (i64, i64),
-    reading: Reading,
-) -> (Option<Rollup>, usize) {
-    let Samples { times, values, rollups } = samples;
-    let rollups = &rollups[..rollups.partition_point(|it| it.first_ms <= end_ms)];
-    let rollups = &rollups[rollups.partition_point(|it| it.last_ms <= start_ms)..];
-    let raw = times.partition_point(|time| *time <= start_ms)..times.partition_point(|time| *time <= end_ms);
-    let work = rollups.len() + raw.len() + 8;
-    let parts = rollups.iter().filter_map(|rollup| clip(rollup, start_ms, end_ms, reading));
-    let singles = raw.filter(|at| !is_stale(values[*at])).map(|at| Rollup::of_sample(times[at], values[at]));
-    (parts.chain(singles).reduce(join), work)
-}
-
+#[inline]
 fn join(one: Rollup, next: Rollup) -> Rollup {
     let between = if next.first < one.last { next.first } else { next.first - one.last };
     Rollup {

@@ -44,14 +44,14 @@ impl Evaluator<'_> {
             grid.end_ms(),
             grid.step_ms / rollups::PER_WINDOW_MIN,
             &mut |labels, samples| {
-                let mut end = 0;
+                let (mut end, mut cursor) = (0, rollups::Cursor::default());
                 for (step, out) in column.iter_mut().enumerate() {
                     let time = grid.time(step);
                     end = first_after(&samples.times, end, time);
                     let latest = match end.checked_sub(1) {
                         Some(last) if samples.times[last] <= time - lookback_ms => None,
                         Some(last) => Some((samples.times[last], samples.values[last])),
-                        None => rollups::latest(&samples.rollups, time, lookback_ms),
+                        None => cursor.latest(&samples.rollups, time, lookback_ms),
                     };
                     *out = latest
                         .filter(|(_, value)| is_present(*value))

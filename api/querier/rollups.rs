@@ -29,19 +29,22 @@ pub(crate) fn read(
     Ok(())
 }
 
+#[inline]
 fn convert(stored: &rscaler_series::Rollup, edges: Option<Edges>, width_ms: i64) -> Rollup {
     let rscaler_series::Rollup { start, min, max, sum, count } = *stored;
-    let half_gap = width_ms / i64::from(count) / 2;
-    let mean = Rollup::of_sample(start + half_gap, sum / f64::from(count));
-    let last_ms = if count > 1 { start + width_ms - 1 - half_gap } else { mean.first_ms };
-    let estimated = Rollup { last_ms, min, max, sum, count, is_estimated: true, ..mean };
-    let Some(edges) = edges else { return estimated };
+    let Some(edges) = edges else {
+        let half_gap = width_ms / i64::from(count) / 2;
+        let mean = Rollup::of_sample(start + half_gap, sum / f64::from(count));
+        let last_ms = if count > 1 { start + width_ms - 1 - half_gap } else { mean.first_ms };
+        return Rollup { last_ms, min, max, sum, count, is_estimated: true, ..mean };
+    };
     let ((first_ms, first), (last_ms, last)) = (edges.first, edges.last);
     let (increase, has_ended) = (edges.increase(), edges.has_ended);
-    Rollup { first_ms, last_ms, first, last, increase, has_ended, is_estimated: false, ..estimated }
+    Rollup { first_ms, last_ms, first, last, min, max, sum, count, increase, has_ended, is_estimated: false }
 }
 
 /// A period may have several rollups. If their times are estimates, they overlap.
+#[inline]
 fn append(rollups: &mut Vec<Rollup>, mut next: Rollup) {
     if next.is_estimated
         && let Some(last) = rollups.last().filter(|last| last.last_ms >= next.first_ms)
@@ -54,6 +57,7 @@ fn append(rollups: &mut Vec<Rollup>, mut next: Rollup) {
 }
 
 /// Moves estimated times, so that all rollups end before `time`.
+#[inline]
 fn end_before(rollups: &mut [Rollup], mut time: i64) {
     for rollup in rollups.iter_mut().rev() {
         if rollup.last_ms < time {

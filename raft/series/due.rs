@@ -25,18 +25,20 @@ struct Fan {
     span_ms: i64,
 }
 
-/// Merged raw blocks have up to 8,640 samples, which is a day with a sample every 10 s. Merged blocks of rollups have about
-/// 2,000, which is a week of 5-minute rollups. The time spans are limited because a block is only deleted when all of its
-/// data has expired.
-fn fan(resolution: Resolution) -> Fan {
-    match resolution {
-        Resolution::Raw => Fan { blocks: 12, entries: 8_640, span_ms: 4 * DAY_MS },
-        Resolution::FiveMinutes => Fan { blocks: 8, entries: 2_016, span_ms: 30 * DAY_MS },
-        Resolution::Hour => Fan { blocks: 8, entries: 2_016, span_ms: 180 * DAY_MS },
-    }
-}
-
 impl SeriesStore {
+    /// Merged raw blocks have up to 8,640 samples, which is a day with a sample every 10 s. Merged blocks of rollups have a
+    /// week of 5 minutes, or half a year of hours. The time spans are limited because a block is only deleted when all of its
+    /// data has expired.
+    fn fan(&self, resolution: Resolution) -> Fan {
+        // Older peers would not merge the same blocks.
+        let hours = if self.rolls_up_all { 4_320 } else { 2_016 };
+        match resolution {
+            Resolution::Raw => Fan { blocks: 12, entries: 8_640, span_ms: 4 * DAY_MS },
+            Resolution::FiveMinutes => Fan { blocks: 8, entries: 2_016, span_ms: 30 * DAY_MS },
+            Resolution::Hour => Fan { blocks: 8, entries: hours, span_ms: 180 * DAY_MS },
+        }
+    }
+
     /// From now on series with labels get rollups, too, and rollups get edges. The series of the counters in `raw_only` get no
     /// more. This is not stored, so it comes before each entry once all peers know it.
     #[doc(hidden)]
@@ -236,11 +238,11 @@ impl SeriesStore {
                 rolls_up,
                 has_edges: self.rolls_up_all,
             };
-            let blocks = &blocks[..ready];
+            let (blocks, fan) = (&blocks[..ready], &self.fan(resolution));
             if resolution == Resolution::Raw && !self.rolls_up(id) {
                 // Without rollups, only the tier tells which blocks were merged.
                 let fresh = &blocks[blocks.iter().rposition(|block| block.tier > 0).map_or(0, |at| at + 1)..];
-                full_run(fresh, resolution).map(|run| job(&fresh[..run], Some(1), false))
+                full_run(fresh, fan).map(|run| job(&fresh[..run], Some(1), false))
             } else if let Some(coarser) = resolution.coarser() {
                 let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
                 let fresh = &blocks[rolled..];
@@ -255,12 +257,13 @@ impl SeriesStore {
                 if fresh.first().is_some_and(|block| block.tier > 0) {
                     return Some(job(&fresh[..1], None, true));
                 }
-                if let Some(run) = full_run(fresh, resolution) {
+                if let Some(run) = full_run(fresh, fan) {
                     return Some(job(&fresh[..run], Some(1), true));
                 }
-                mergeable(&blocks[..rolled], resolution).map(|run| job(run, Some(run[0].tier + 1), false))
+                mergeable(&blocks[..rolled], resolution, fan)
+                    .map(|run| job(run, Some(run[0].tier + 1), false))
             } else {
-                mergeable(blocks, resolution).map(|run| job(run, Some(run[0].tier + 1), false))
+                mergeable(blocks, resolution, fan).map(|run| job(run, Some(run[0].tier + 1), false))
             }
         })
     }
@@ -277,8 +280,7 @@ fn within_entries(blocks: &[Stored]) -> usize {
 }
 
 /// How many of the oldest `blocks` are to be merged into one. `None` if one more block could still be added.
-fn full_run(blocks: &[Stored], resolution: Resolution) -> Option<usize> {
-    let fan = fan(resolution);
+fn full_run(blocks: &[Stored], fan: &Fan) -> Option<usize> {
     let first = blocks.first()?;
     let (mut entries, mut bytes) = (0, 0);
     for (at, block) in blocks.iter().enumerate() {
@@ -300,7 +302,7 @@ fn full_run(blocks: &[Stored], resolution: Resolution) -> Option<usize> {
 
 /// The oldest blocks that are due to be merged with each other. `blocks` must already be rolled up, if there is a coarser
 /// resolution.
-fn mergeable(blocks: &[Stored], resolution: Resolution) -> Option<&[Stored]> {
+fn mergeable<'a>(blocks: &'a [Stored], resolution: Resolution, fan: &Fan) -> Option<&'a [Stored]> {
     // Raw blocks are merged only once, in the job that rolls them up. Those that were rolled up without a merge are about to
     // expire.
     if resolution == Resolution::Raw {
@@ -312,10 +314,10 @@ fn mergeable(blocks: &[Stored], resolution: Resolution) -> Option<&[Stored]> {
         if at > 0 && blocks[at - 1].tier == rest[0].tier || !(lowest..TIER_MAX).contains(&rest[0].tier) {
             return None;
         }
-        let run = full_run(rest, resolution)?;
+        let run = full_run(rest, fan)?;
         // Merging is not due yet if only the beginning of the next tier ends the run, and merging a single block gains
         // nothing.
-        let cut = rest.get(run).is_some_and(|next| next.tier != rest[0].tier) && run < fan(resolution).blocks;
+        let cut = rest.get(run).is_some_and(|next| next.tier != rest[0].tier) && run < fan.blocks;
         (run > 1 && !cut).then(|| &rest[..run])
     })
 }

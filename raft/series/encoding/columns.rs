@@ -306,14 +306,25 @@ pub(crate) fn decode_rollups(block: &Opened<'_>, out: &mut Vec<Rollup>) -> Resul
 
 /// Decodes a block, and returns its rollups with the edges of each.
 pub(crate) fn decode_with_edges(block: &Opened<'_>) -> Result<(Vec<Rollup>, Vec<Option<Edges>>), Bad> {
-    let (mut rollups, mut edges) = (Vec::new(), Vec::new());
+    let mut all = (Vec::new(), Vec::new());
+    visit_with_edges(block, |rollup, edges| all.extend([(*rollup, edges)]))?;
+    Ok(all)
+}
+
+/// Decodes a block, and passes on each rollup with its edges. On an error, some may have been passed on.
+#[inline]
+pub(crate) fn visit_with_edges(
+    block: &Opened<'_>,
+    mut take: impl FnMut(&Rollup, Option<Edges>),
+) -> Result<(), Bad> {
+    let mut rollups = Vec::new();
     let mut reader = take_rollups(block, &mut rollups)?;
     if block.codec == Codec::RollupsWithEdges {
-        decode_edges(&mut reader, block.meta.id.resolution.width_ms(), &rollups, &mut edges)?;
+        decode_edges(&mut reader, block.meta.id.resolution.width_ms(), &rollups, take)?;
+    } else {
+        rollups.iter().for_each(|rollup| take(rollup, None));
     }
-    reader.finish()?;
-    edges.resize(rollups.len(), None);
-    Ok((rollups, edges))
+    reader.finish()
 }
 
 /// Appends the rollups of a block to `out`, and returns what follows them.
@@ -334,32 +345,29 @@ fn take_rollups<'a>(block: &Opened<'a>, out: &mut Vec<Rollup>) -> Result<Reader<
     }
     let counts: Vec<u32> = column(&mut reader, count)?;
     let form = Form { decimals: reader.u8()?, shift: reader.u8()? }.check()?;
-    let mut values: [Vec<f64>; 3] = Default::default();
-    if form.is_decimal() {
-        let min: Vec<i64> = column(&mut reader, count)?;
-        let mut max: Vec<i64> = column(&mut reader, count)?;
-        let mut sum: Vec<i64> = column(&mut reader, count)?;
-        for i in 0..count {
-            let middle = min[i].wrapping_add(max[i] / 2);
-            max[i] = max[i].wrapping_add(min[i]);
-            sum[i] = sum[i].wrapping_add(middle.wrapping_mul(i64::from(counts[i])));
-        }
-        for (ints, values) in [min, max, sum].iter().zip(&mut values) {
-            values.resize(count, 0.0);
-            form.values(ints, values);
-        }
-    } else {
-        for values in &mut values {
-            *values = column(&mut reader, count)?;
-        }
-    }
-    let [min, max, sum] = &values;
-    out.extend((0..count).map(|i| Rollup {
+    let rollup = |i: usize, [min, max, sum]: [f64; 3]| Rollup {
         start: starts[i].wrapping_mul(width),
-        min: min[i],
-        max: max[i],
-        sum: sum[i],
+        min,
+        max,
+        sum,
         count: counts[i],
-    }));
+    };
+    if form.is_decimal() {
+        let least: Vec<i64> = column(&mut reader, count)?;
+        let spread: Vec<i64> = column(&mut reader, count)?;
+        let rest: Vec<i64> = column(&mut reader, count)?;
+        out.extend((0..count).map(|i| {
+            let middle = least[i].wrapping_add(spread[i] / 2);
+            let sum = rest[i].wrapping_add(middle.wrapping_mul(i64::from(counts[i])));
+            let mut values = [0.0; 3];
+            form.values(&[least[i], least[i].wrapping_add(spread[i]), sum], &mut values);
+            rollup(i, values)
+        }));
+    } else {
+        let min: Vec<f64> = column(&mut reader, count)?;
+        let max: Vec<f64> = column(&mut reader, count)?;
+        let sum: Vec<f64> = column(&mut reader, count)?;
+        out.extend((0..count).map(|i| rollup(i, [min[i], max[i], sum[i]])));
+    }
     Ok(reader)
 }

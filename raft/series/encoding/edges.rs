@@ -71,12 +71,13 @@ fn values(reader: &mut Reader<'_>, count: usize) -> Result<Vec<f64>, Bad> {
     Ok(values)
 }
 
-/// Appends the edges of each of the rollups to `out`.
+/// Passes on each of the rollups with its edges.
+#[inline]
 pub(crate) fn decode_edges(
     reader: &mut Reader<'_>,
     width: i64,
     rollups: &[Rollup],
-    out: &mut Vec<Option<Edges>>,
+    mut take: impl FnMut(&Rollup, Option<Edges>),
 ) -> Result<(), Bad> {
     let flags: Vec<u32> = column(reader, rollups.len())?;
     let count = |is: fn(u32) -> bool| flags.iter().filter(|it| *it & HAS_EDGES != 0 && is(**it)).count();
@@ -90,7 +91,7 @@ pub(crate) fn decode_edges(
     let mut increases = values(reader, count(|it| it & HAS_RESETS != 0))?.into_iter();
     for (rollup, flags) in rollups.iter().zip(&flags) {
         if flags & HAS_EDGES == 0 {
-            out.push(None);
+            take(rollup, None);
             continue;
         }
         let mut value = |shift: u32| match flags >> shift & 3 {
@@ -104,7 +105,7 @@ pub(crate) fn decode_edges(
             return Err(Bad("a rollup ends before it begins"));
         }
         let with_resets = if flags & HAS_RESETS != 0 { increases.next() } else { None };
-        out.push(Some(Edges { first, last, with_resets, has_ended: flags & HAS_ENDED != 0 }));
+        take(rollup, Some(Edges { first, last, with_resets, has_ended: flags & HAS_ENDED != 0 }));
     }
     Ok(())
 }

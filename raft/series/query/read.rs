@@ -2,7 +2,7 @@
 
 use super::plan::{Source, What};
 use crate::block::open;
-use crate::encoding::columns::{decode_rollups, decode_samples, decode_with_edges};
+use crate::encoding::columns::{decode_rollups, decode_samples, visit_with_edges};
 use crate::encoding::unpack::{Take, Times};
 use crate::rollup::Rollup;
 use crate::store::SeriesStore;
@@ -110,7 +110,7 @@ impl RawPlan {
     pub fn read_rollups(
         &self,
         blocks: &dyn BlockSource,
-        take: &mut dyn FnMut(Rollup, Option<Edges>, i64),
+        take: &mut impl FnMut(Rollup, Option<Edges>, i64),
     ) -> Result<(), Error> {
         self.0[..self.rolled_up()]
             .iter()
@@ -153,23 +153,24 @@ impl Source {
         &self,
         blocks: &dyn BlockSource,
         wants_edges: bool,
-        take: &mut dyn FnMut(Rollup, Option<Edges>, i64),
+        take: &mut impl FnMut(Rollup, Option<Edges>, i64),
     ) -> Result<u64, Error> {
         let What::Block(id) = &self.what else { return Ok(0) };
         let bytes = blocks.get(id)?.ok_or(Error::Gone(*id))?;
-        let (opened, mut rollups, mut edges) = (open(*id, &bytes)?, Vec::new(), Vec::new());
+        let (opened, width_ms) = (open(*id, &bytes)?, id.resolution.width_ms());
+        let mut within = |rollup: &Rollup, edges| {
+            if (self.from..self.to).contains(&rollup.start) {
+                take(*rollup, edges, width_ms);
+            }
+        };
         let decoded = if wants_edges {
-            decode_with_edges(&opened).map(|decoded| (rollups, edges) = decoded)
+            visit_with_edges(&opened, within)
         } else {
-            decode_rollups(&opened, &mut rollups)
+            let mut rollups = Vec::new();
+            decode_rollups(&opened, &mut rollups).map(|()| rollups.iter().for_each(|it| within(it, None)))
         };
         decoded.map_err(|bad| Error::corrupt(id, bad.0))?;
-        for (position, rollup) in rollups.iter().enumerate() {
-            if (self.from..self.to).contains(&rollup.start) {
-                take(*rollup, edges.get(position).copied().flatten(), id.resolution.width_ms());
-            }
-        }
-        Ok(rollups.len() as u64)
+        Ok(opened.meta.count.into())
     }
 }
 

@@ -67,7 +67,9 @@ pub(super) async fn write(
         && handle.read(State::level_in_log) >= level::LIVE_SERIES;
     if is_backlog {
         // Late samples are cheap only if those of a series come together.
-        rows.sort_by(|one, other| (&keys[one.series], one.at).cmp(&(&keys[other.series], other.at)));
+        let mut seen = HashMap::with_capacity_and_hasher(keys.len(), RandomState::default());
+        let first: Vec<_> = keys.iter().enumerate().map(|(at, key)| *seen.entry(key).or_insert(at)).collect();
+        rows.sort_by_key(|row| (first[row.series], row.at));
     } else if sender != Sender::Json {
         // Otherwise a later command, or a later sample of a series, could come too late.
         rows.sort_by_key(|row| row.at);

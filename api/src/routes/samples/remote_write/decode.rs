@@ -68,9 +68,11 @@ pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
         let from = sets.len();
         let written = split(labels, &Utf8::of(plain, labels), &mut others).and_then(|(metric, origin)| {
             write_set(metric, &mut others, &mut sets);
-            let fits = sets.len() - from <= SET_BYTES_MAX
-                && origin.iter().map(|value| value.len() + 12).sum::<usize>() <= TARGET_BYTES_MAX;
-            if fits { Ok((metric, origin)) } else { Err(format!("`{metric:.80}`: its labels are too long")) }
+            if fits(&sets[from..], &origin) {
+                Ok((metric, origin))
+            } else {
+                Err(format!("`{metric:.80}`: its labels are too long"))
+            }
         });
         let name =
             || labels.iter().find(|(name, _)| *name == NAME.as_bytes()).map_or(&[][..], |(_, metric)| metric);
@@ -99,13 +101,21 @@ pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
     Ok(Sent { metrics, origins, series, sets, rest, malformed })
 }
 
+/// Whether a series can have this label set and this origin.
+pub(super) fn fits(set: &str, origin: &Origin<&str>) -> bool {
+    set.len() <= SET_BYTES_MAX
+        && origin.iter().map(|value| value.len() + 12).sum::<usize>() <= TARGET_BYTES_MAX
+}
+
 /// Returns the metric and the origin of a series, and puts the labels of its label set into `others`.
 fn split<'a>(
     labels: &[Label<'a>],
     utf8: &Utf8<'a>,
     others: &mut Vec<(&'a str, &'a str)>,
 ) -> Result<(&'a str, Origin<&'a str>), String> {
-    let (mut metric, mut origin, mut is_sorted) = ("", Origin::default(), true);
+    // `""` points to no memory, and with AVX-512 comparing it takes a hundred times as long as comparing a short text.
+    let absent = &NAME[..0];
+    let (mut metric, mut origin, mut is_sorted) = (absent, [absent; 5], true);
     others.clear();
     for (position, (name, value)) in labels.iter().enumerate() {
         let (Some(name), Some(value)) = (utf8.text(name), utf8.text(value)) else {

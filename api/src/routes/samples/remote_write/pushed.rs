@@ -5,7 +5,6 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rscaler_command::UNMEASURED;
-use rscaler_labels::is_stale;
 use rscaler_model::{Counter, CounterSource, Name};
 use rscaler_series::KeyRef;
 use rscaler_series::labelled::read_set;
@@ -118,9 +117,8 @@ impl Pushed {
                 let row = |value| Row { series: keys.len(), at: sample.at, value };
                 match sample.value {
                     value if value.is_finite() => rows.push(row(value)),
-                    // An agent also sends a stale marker when it can't reach its target.
-                    value if is_stale(value) => rows.push(row(UNMEASURED)),
-                    value if value.is_nan() => {}
+                    // That is a stale marker, which also comes if a target can't be reached, or a quantile of nothing.
+                    value if value.is_nan() => rows.push(row(UNMEASURED)),
                     _ => tally.lose(1, || format!("`{counter}` of `{node}`: its value is infinite")),
                 }
             }
