@@ -9,6 +9,7 @@
 mod candidates;
 mod instance;
 mod lists;
+mod node_labels;
 mod read;
 pub mod results;
 mod rollups;
@@ -151,6 +152,13 @@ impl Storage for Querier {
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
         /// The labels of the selected series may take this much memory.
         const BYTES_MAX: usize = 128 << 20;
+        if node_labels::is_selected(matchers) {
+            return Ok(Box::new(node_labels::Constant {
+                labels: self.node_labels(matchers)?,
+                from_ms,
+                to_ms,
+            }));
+        }
         self.earliest_ms.fetch_min(from_ms, Ordering::Relaxed);
         let (mut found, mut bytes) = (Vec::new(), 0);
         Selection::new(self, matchers, from_ms, to_ms).visit_all(&mut |series| {

@@ -10,7 +10,7 @@ use rscaler_promql::StorageError;
 use rscaler_series::labelled::PLACE;
 
 use crate::select::{Found, Selection};
-use crate::{AT_ONCE, Querier};
+use crate::{AT_ONCE, Querier, node_labels};
 
 /// Looking for the first series with a value takes about as long as visiting this many.
 const LOOKUP_COST: usize = 4;
@@ -23,8 +23,8 @@ struct List<'a> {
 }
 
 impl List<'_> {
-    fn add(&mut self, series: &Found<'_>) -> Result<(), StorageError> {
-        for (name, value) in series.labels().filter(|(name, _)| self.label.is_none_or(|it| it == *name)) {
+    fn add<'a>(&mut self, labels: impl Iterator<Item = (&'a str, &'a str)>) -> Result<(), StorageError> {
+        for (name, value) in labels.filter(|(name, _)| self.label.is_none_or(|it| it == *name)) {
             let text = if self.label.is_some() { value } else { name };
             if !self.texts.contains(text) {
                 self.texts.insert(text.to_string());
@@ -54,6 +54,9 @@ impl Querier {
     ) -> Result<(), StorageError> {
         let (mut selection, mut list) =
             (Selection::new(self, matchers, from_ms, to_ms), List { label, max, texts });
+        if node_labels::is_selected(matchers) {
+            return self.node_labels(matchers)?.iter().try_for_each(|labels| list.add(labels.iter()));
+        }
         let candidates = self.candidates(matchers)?;
         let labels = match label {
             Some(label) => vec![label.into()],
@@ -66,7 +69,8 @@ impl Querier {
         // A choice of lists can't be intersected, so the search for a series might go through all that have a value.
         let is_direct = candidates.any.is_none() && !labels.is_empty();
         if !is_direct || values(&labels[0])?.saturating_mul(LOOKUP_COST) > candidates.count() {
-            return selection.visit(candidates, &mut |series| list.add(&series).map(ControlFlow::Continue));
+            return selection
+                .visit(candidates, &mut |series| list.add(series.labels()).map(ControlFlow::Continue));
         }
         for name in &labels {
             for indexed in indexed_as(name) {
@@ -74,7 +78,7 @@ impl Querier {
                     if label.is_none() && list.texts.contains(&**name) {
                         return Ok(ControlFlow::Break(()));
                     }
-                    let mut first = |series: Found<'_>| list.add(&series).map(ControlFlow::Break);
+                    let mut first = |series: Found<'_>| list.add(series.labels()).map(ControlFlow::Break);
                     selection
                         .visit_list(with_value, &candidates.all, &mut first)
                         .map(|_| ControlFlow::Continue(()))

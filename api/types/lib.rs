@@ -54,13 +54,10 @@ pub use monitoring::trigger_state::{
 pub use objects::action::*;
 pub use objects::backup_plan::BackupPlan;
 pub use objects::cluster::Cluster;
-pub use objects::counter::exporters::{
-    LINUX_GROUPS, LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter, Via,
-};
+pub use objects::counter::exporters::{LINUX_GROUPS, PeersCounter, Via};
+pub use objects::counter::first_forms::{CounterSource, LinuxCounter, RemoteWriteCounter, ScrapeCounter};
 pub use objects::counter::query::{QueryCounter, QueryScope};
-pub use objects::counter::{
-    Counter, CounterOptions, CounterSource, JmxCounter, Parse, PushCounter, SshCounter,
-};
+pub use objects::counter::{Counter, CounterOptions, JmxCounter, Parse, PushCounter, SshCounter};
 pub use objects::dashboard::*;
 pub use objects::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile, OneOrMore};
 pub use objects::file::sha256_hex;

@@ -92,6 +92,14 @@ pub fn anchored(pattern: &str) -> Result<Regex, BadPattern> {
     })
 }
 
+/// Like [`anchored`], for a text that matches one of several patterns.
+///
+/// # Errors
+/// If one of them is invalid.
+pub fn any_of(patterns: &[impl AsRef<str>]) -> Result<Regex, BadPattern> {
+    anchored(&patterns.iter().map(|it| format!("(?:{})", it.as_ref())).collect::<Vec<_>>().join("|"))
+}
+
 /// Rewrites what Go and the crate `regex` read differently.
 fn translate(pattern: &str) -> Result<String, &'static str> {
     let (mut rest, mut out, mut depth) = (pattern, String::new(), 0_usize);

@@ -95,6 +95,7 @@ fn globals() -> Globals {
         backup_downloaded: None,
         saved_key: None,
         is_paused: false,
+        services_since: None,
     }
 }
 
@@ -431,6 +432,8 @@ pub(crate) fn family() -> Vec<Entry> {
     let (backup_downloaded, saved_key) = (Some(Timestamp(7)), Some(2));
     let of_backups = Globals { backup_downloaded, saved_key, is_paused: true, ..globals() };
     all.push(entry("globals-with-backups", &of_backups));
+    let services_since = Some(Timestamp(8));
+    all.push(entry("globals-with-services", &Globals { services_since, ..globals() }));
     all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));
     all
 }

@@ -173,6 +173,9 @@ struct Globals {
     saved_key: Option<u32>,
     #[since(level::BACKUPS)]
     is_paused: bool,
+    /// When the log reached [`level::SERVICES`]. Counters that are older keep the defaults that they had.
+    #[since(level::SERVICES)]
+    services_since: Option<Timestamp>,
 }
 
 /// Stored rows can't be loaded.

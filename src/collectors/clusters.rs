@@ -178,7 +178,7 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
     let handle = &reader.handle;
     let (measured, trouble): (Vec<(Arc<str>, Measured)>, _) = if let Work::Scrape(scrape) = &job.work {
         let place: Arc<str> = cluster_place(cluster.as_str()).into();
-        let mut read = exporters::scrape_url(handle, job, scrape, &scrape.url).await;
+        let mut read = exporters::scrape::of_cluster(handle, job, scrape, cluster).await;
         exporters::settle(reader, &place, job, tick, &mut read).await;
         let trouble = read.trouble().map(String::from);
         (read.into_measured().map(|measured| (Arc::clone(&place), measured)).collect(), trouble)

@@ -4,6 +4,7 @@ use rscaler_command::UNMEASURED;
 use rscaler_labels::{STALE, is_stale};
 use rscaler_model::{CounterSource, Parse, SeriesId, Timestamp};
 use rscaler_series::KeyRef;
+use rscaler_series::labelled::TargetSeries;
 use rscaler_state::State;
 
 use super::plan::Job;
@@ -19,12 +20,15 @@ pub(super) fn find_series<'a>(
     is_whole: bool,
 ) -> Vec<Measured> {
     let (store, counter, is_labelled) = (state.series(), job.counter.as_str(), job.definition.is_labelled());
-    let (mut present, mut of_target) = (Vec::new(), None);
+    let (mut present, mut of_target) = (Vec::new(), None::<(*const u8, TargetSeries<'_>)>);
     for one in measured {
         let key = KeyRef { counter, node: place, jvm: one.jvm.as_deref(), instance: one.instance.as_deref() };
-        one.id = match key.target().and(key.instance) {
-            // A reading has one target.
-            Some(set) => of_target.get_or_insert_with(|| store.target_series(key)).id(set),
+        one.id = match key.target().zip(key.instance) {
+            Some((target, set)) => {
+                // The series of a target follow each other, and share its text.
+                of_target.take_if(|(known, _)| *known != target.as_ptr());
+                of_target.get_or_insert_with(|| (target.as_ptr(), store.target_series(key))).1.id(set)
+            }
             None => store.id(key),
         };
         present.extend(one.id);

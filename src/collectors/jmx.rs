@@ -161,8 +161,7 @@ impl JmxReader {
                 });
             }
         }
-        let shown =
-            failed.iter().take(NAMED_MAX).map(|(jvm, fault)| format!("jvm `{jvm}`: {}", self.reason(fault)));
+        let shown = failed.iter().take(NAMED_MAX).map(|(jvm, fault)| self.failure(jvm, fault).reason);
         let mut shown: Vec<String> = shown.collect();
         if failed.len() > NAMED_MAX {
             shown.push(format!("and {} more", failed.len() - NAMED_MAX));
@@ -177,6 +176,10 @@ impl JmxReader {
                 ReadResult { is_incomplete, ..ReadResult::new(Ok(measured), warning) }
             }
         }
+    }
+
+    pub(super) fn failure(&self, jvm: &Name, fault: &Fault) -> Failure {
+        Failure::new(failure_kind(fault.kind), format!("jvm `{jvm}`: {}", self.reason(fault)))
     }
 
     fn reason(&self, fault: &Fault) -> String {

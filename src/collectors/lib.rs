@@ -8,7 +8,7 @@
 //!
 //! A slow or broken node affects only itself: each reading is limited in time and output, each node has one connection and a
 //! limited number of readings at once, and the reason of a failure is recorded for each counter. Counters of a JVM that are due
-//! at the same time are read with one request ([jmx]).
+//! at the same time are read with one request ([jmx]). Counters whose series have labels are in [exporters].
 //!
 //! A peer reads a node only while it holds a lease and the node is assigned to it. If the assignment changes during a reading,
 //! the control plane refuses the samples because of their old epoch.

@@ -9,7 +9,8 @@ use rscaler_model::{
 };
 use rscaler_state::State;
 
-use super::exporters::Linux;
+use super::exporters::jvm::Jvm;
+use super::exporters::linux::Linux;
 use super::parse;
 
 /// What to read on one node.
@@ -41,7 +42,11 @@ pub(super) enum Work {
     /// From an attribute of each JVM of the node.
     Jmx(JmxCounter),
     /// By our own script.
-    Linux(Linux),
+    Linux(Box<Linux>),
+    /// From many MBeans of each JVM of the node.
+    Jvm(Box<Jvm>),
+    /// By a script that prints what an exporter would.
+    Metrics(Check),
     /// From a URL.
     Scrape(Arc<ScrapeCounter>),
     /// From other series.
@@ -69,7 +74,7 @@ impl Check {
                 Parse::Pairs => parse::Parse::Pairs,
                 Parse::Json => parse::Parse::Json,
                 Parse::Nagios => parse::Parse::Nagios,
-                Parse::Prometheus => parse::Parse::Prometheus,
+                Parse::Prometheus | Parse::Metrics => parse::Parse::Prometheus,
                 Parse::Regex(pattern) => parse::Parse::pattern(pattern).map_err(|error| error.to_string())?,
             })
         };
@@ -85,19 +90,22 @@ impl Job {
     /// Whether a peer that takes a node over makes a reading that the log lacks. Not of series with labels: totals that are read
     /// late but get the due time give false rates, and a remote store refuses a second value for that time.
     pub(super) fn may_be_repeated(&self) -> bool {
-        !matches!(self.work, Work::Linux(_) | Work::Scrape(_))
+        !self.definition.is_labelled()
     }
 
     /// `None` if peers do not read the counter.
-    pub(super) fn new(name: &Name, counter: &Counter) -> Option<Job> {
+    pub(super) fn new(state: &State, name: &Name, counter: &Counter) -> Option<Job> {
         let work = match &counter.source {
-            CounterSource::Ssh(ssh) => Work::Ssh(Check {
-                script: ssh.script.clone(),
-                parse: ssh.parse.clone(),
-                form: OnceLock::new(),
-            }),
+            CounterSource::Ssh(ssh) => {
+                let check =
+                    Check { script: ssh.script.clone(), parse: ssh.parse.clone(), form: OnceLock::new() };
+                if counter.is_labelled() { Work::Metrics(check) } else { Work::Ssh(check) }
+            }
+            CounterSource::Jvm(jvm) => Work::Jvm(Box::new(Jvm::new(jvm))),
             CounterSource::Jmx(jmx) => Work::Jmx(jmx.clone()),
-            CounterSource::Linux(linux) => Work::Linux(Linux::new(linux)),
+            CounterSource::Linux(linux) => {
+                Work::Linux(Box::new(Linux::new(linux, state.is_early_counter(name))))
+            }
             CounterSource::Scrape(scrape) => Work::Scrape(Arc::new((**scrape).clone())),
             CounterSource::Query(query) => Work::Query(query.clone()),
             CounterSource::Push | CounterSource::RemoteWrite(_) | CounterSource::Peers(_) => return None,
@@ -170,7 +178,7 @@ impl Planner {
         for (name, object) in state.objects_of(Kind::Counter) {
             if let Some(counter) =
                 object.spec.get::<Counter>().filter(|counter| counter.is_read_on_clusters())
-                && let Some(job) = self.job(name, counter, (object.meta.uid, object.meta.version))
+                && let Some(job) = self.job(state, name, counter, (object.meta.uid, object.meta.version))
             {
                 let clusters = state.objects_of(Kind::Cluster).filter(|(cluster, _)| counter.covers(cluster));
                 all.extend(clusters.map(|(cluster, _)| (Arc::clone(&job), cluster.clone())));
@@ -184,19 +192,21 @@ impl Planner {
         for (name, counter) in state.counters_of(cluster) {
             let origin =
                 state.object(Kind::Counter, name).map(|object| (object.meta.uid, object.meta.version));
-            let Some(job) = origin.and_then(|origin| self.job(name, counter, origin)) else { continue };
+            let Some(job) = origin.and_then(|origin| self.job(state, name, counter, origin)) else {
+                continue;
+            };
             jobs.insert(name.clone(), job);
         }
         jobs
     }
 
-    fn job(&mut self, name: &Name, counter: &Counter, origin: (u64, u64)) -> Option<Arc<Job>> {
+    fn job(&mut self, state: &State, name: &Name, counter: &Counter, origin: (u64, u64)) -> Option<Arc<Job>> {
         if let Some(job) = self.jobs.get(name)
             && job.origin == origin
         {
             return Some(Arc::clone(job));
         }
-        let job = Arc::new(Job { origin, ..Job::new(name, counter)? });
+        let job = Arc::new(Job { origin, ..Job::new(state, name, counter)? });
         self.jobs.insert(name.clone(), Arc::clone(&job));
         Some(job)
     }

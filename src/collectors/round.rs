@@ -10,13 +10,14 @@ use std::time::Duration;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
-use rscaler_linux::CpuTimes;
+use rscaler_linux::{CpuTimes, ProcessTimes};
 use rscaler_model::{FailureKind, Name, Timestamp};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 use tracing::{Instrument, debug_span, trace};
 
 use super::exporters;
+use super::exporters::jvm::Runtimes;
 use super::jmx::Rates;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, ReadResult};
@@ -32,6 +33,8 @@ const SPREAD_MAX: Duration = Duration::from_millis(400);
 pub(super) struct Earlier {
     pub(super) rates: Rates,
     pub(super) cpu_times: Mutex<CpuTimes>,
+    pub(super) process_times: Mutex<ProcessTimes>,
+    pub(super) runtimes: Runtimes,
 }
 
 /// A reading that is due.
@@ -110,7 +113,7 @@ impl Round {
             let span = debug_span!("reading", node = %visit.node, counter = %due.job.counter);
             measure(due).instrument(span)
         };
-        let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_) | Work::Linux(_));
+        let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_) | Work::Metrics(_) | Work::Linux(_));
         let (mut scripts, others): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
         scripts.sort_by_key(|due| due.priority);
         // These begin together, so that one request to a JVM reads them all.

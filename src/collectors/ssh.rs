@@ -75,8 +75,12 @@ impl<'a> Visit<'a> {
         let read = async {
             match &job.work {
                 Work::Ssh(check) => self.read_script(job, check, tick).await,
-                Work::Linux(linux) => Box::pin(exporters::read_linux(self, job, linux, earlier)).await,
-                Work::Scrape(scrape) => Box::pin(exporters::scrape_node(self, job, scrape)).await,
+                Work::Linux(linux) => Box::pin(linux.read(self, job, earlier)).await,
+                Work::Metrics(check) => Box::pin(exporters::script::read(self, job, check, tick)).await,
+                Work::Jvm(jvm) => {
+                    Some(Box::pin(jvm.read(&self.reader.jmx, self.node, job, &earlier.runtimes)).await)
+                }
+                Work::Scrape(scrape) => Box::pin(exporters::scrape::of_node(self, job, scrape)).await,
                 // No node has such a job.
                 Work::Query(_) => None,
                 // This needs no turn, because readings of the same JVM are combined into one request.
@@ -133,7 +137,11 @@ impl<'a> Visit<'a> {
         }
     }
 
-    async fn run(&self, job: &Job, check: &Check) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
+    pub(super) async fn run(
+        &self,
+        job: &Job,
+        check: &Check,
+    ) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
         check.form().map_err(misconfigured)?;
         // Nothing to hide: validation refuses a secret as a script.
         let script =
@@ -179,25 +187,28 @@ fn unreachable(error: &Error) -> Option<Failure> {
     Some(Failure::new(kind, error.to_string()))
 }
 
-async fn judge(
-    job: &Job,
-    check: &Check,
+/// What people see of a script's output.
+pub(super) fn shown(
+    output: &rscaler_ssh::CheckOutput,
     tick: Timestamp,
-    output: rscaler_ssh::CheckOutput,
     secrets: &mut Secrets,
-) -> ReadResult {
-    let exit_code = match output.end {
-        CheckEnd::Exited(code) => Some(code),
-        CheckEnd::TimedOut | CheckEnd::TooMuchOutput => None,
-    };
-    let shown = CheckOutput {
+) -> CheckOutput {
+    CheckOutput {
         at: tick,
         stdout: secrets.beginning(&output.stdout, CheckOutput::BYTES_MAX),
         stderr: secrets.beginning(&output.stderr, CheckOutput::BYTES_MAX),
-        exit_code,
+        exit_code: if let CheckEnd::Exited(code) = output.end { Some(code) } else { None },
         duration_ms: u32::try_from(output.duration.as_millis()).unwrap_or(u32::MAX),
-    };
-    let result = match output.end {
+    }
+}
+
+/// The exit code of a script that has kept to its limits of time and output.
+pub(super) fn ended_in_time(
+    job: &Job,
+    output: &rscaler_ssh::CheckOutput,
+    secrets: &mut Secrets,
+) -> Result<i32, Failure> {
+    match output.end {
         CheckEnd::TimedOut => Err(Failure::new(
             FailureKind::TimedOut,
             format!(
@@ -214,7 +225,21 @@ async fn judge(
             FailureKind::TooMuchOutput,
             format!("the script printed more than {} KiB", OUTPUT_BYTES_MAX >> 10),
         )),
-        CheckEnd::Exited(_) => read_output(check, output, exit_code, secrets).await,
+        CheckEnd::Exited(code) => Ok(code),
+    }
+}
+
+async fn judge(
+    job: &Job,
+    check: &Check,
+    tick: Timestamp,
+    output: rscaler_ssh::CheckOutput,
+    secrets: &mut Secrets,
+) -> ReadResult {
+    let shown = shown(&output, tick, secrets);
+    let result = match ended_in_time(job, &output, secrets) {
+        Ok(code) => read_output(check, output, Some(code), secrets).await,
+        Err(failure) => Err(failure),
     };
     let warning = result.as_ref().ok().and_then(|parsed| warning(&parsed.warnings));
     let is_incomplete = warning.is_some()

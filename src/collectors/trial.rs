@@ -49,7 +49,8 @@ impl Trials {
             let CounterQuestion { name, document, cluster, node } = question;
             let document: rscaler_types::Counter =
                 serde_json::from_value(document).map_err(|error| error.to_string())?;
-            let job = Counter::try_from(document).ok().and_then(|counter| Job::new(&name, &counter));
+            let job = Counter::try_from(document).ok();
+            let job = job.and_then(|counter| self.0.handle.read(|state| Job::new(state, &name, &counter)));
             let job = Arc::new(job.ok_or("this peer can't read such a counter")?);
             let (began, samples) = (Instant::now(), Vec::new());
             let mut trial = CounterTrial {
@@ -92,7 +93,7 @@ impl Trials {
                 Visit::new(reader, node, &Semaphore::new(1)).read(job, now, &Earlier::default()).await?
             }
             (None, Work::Scrape(scrape)) => {
-                exporters::scrape_url(&reader.handle, job, scrape, &scrape.url).await
+                exporters::scrape::of_cluster(&reader.handle, job, scrape, &trial.cluster).await
             }
             (None, _) => return Some(self.query(job, trial).await),
         };

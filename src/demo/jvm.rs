@@ -70,6 +70,7 @@ impl DemoJvm {
                 "kind": "jvm-profile", "name": PROFILE, "port": self.port,
                 "description": "A JVM that the demo runs, without a password: its agent listens on loopback only",
             }),
+            json!({"kind": "counter", "name": "jvm", "type": "jvm", "interval": "5s", "clusters": [CLUSTER]}),
             counter("heap", memory, "HeapMemoryUsage", json!({"key": "used", "unit": "bytes"})),
             counter(
                 "gc",

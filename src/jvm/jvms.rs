@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use rscaler_mbeans::{Answer, Request};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -78,6 +79,8 @@ enum Line {
         target: Arc<Target>,
         /// For requests of users, which may take long. It has its own connection.
         aside: Arc<Target>,
+        /// For counters that read many MBeans, which must neither delay the others nor wait for users.
+        bulk: Arc<Target>,
         _way: Option<Arc<Way>>,
     },
     Jolokia(Box<Jolokia>),
@@ -179,8 +182,8 @@ impl Jvms {
             connect_ms: u32::try_from(CONNECT_TIMEOUT.as_millis()).unwrap_or(u32::MAX),
         };
         let target = || Arc::new(Target::new(spec.encode()));
-        let (target, aside) = (target(), target());
-        Line::Java { java: self.java.clone(), target, aside, _way: way.map(|(_, way)| way) }
+        let (target, aside, bulk) = (target(), target(), target());
+        Line::Java { java: self.java.clone(), target, aside, bulk, _way: way.map(|(_, way)| way) }
     }
 
     /// Reads an attribute, or a part of it, from one MBean or from all that match a pattern. Takes at most
@@ -216,6 +219,34 @@ impl Jvms {
                 Ok(Err(_)) => Err(Fault::unavailable("the question was dropped")),
                 Err(_) => Err(Fault::new(FaultKind::TimedOut, format!("no answer within {limit:?}"))),
             }
+        })
+    }
+
+    /// Reads the values of many MBeans. Takes at most `limit`. Cancel safe.
+    ///
+    /// # Errors
+    /// [`Fault`], if the JVM has told nothing.
+    pub fn scrape<'a>(
+        &'a self,
+        (node, jvm): (&'a str, &'a str),
+        address: &'a Arc<Address>,
+        request: &'a Request,
+        limit: Duration,
+    ) -> BoxFuture<'a, Result<Answer, Fault>> {
+        Box::pin(async move {
+            let jvm = self.jvm(node, jvm, address);
+            let answer = match &jvm.line {
+                Line::None(fault) => Err(fault.clone()),
+                Line::Jolokia(agent) => agent.scrape(request, limit).await,
+                Line::Java { java, bulk, .. } => {
+                    let answer = ask_twice(java, bulk, |limit| wire::scrape(request, limit), limit).await;
+                    answer.and_then(|answer| wire::scraped(&answer))
+                }
+            };
+            let mut secrets = jvm.secrets.lock();
+            answer
+                .map(|answer| clean_answer(&mut secrets, answer))
+                .map_err(|fault| fault.cleaned(&mut secrets))
         })
     }
 
@@ -321,20 +352,43 @@ impl Jvm {
             Line::None(fault) => Err(fault.clone()),
             Line::Jolokia(agent) => Ok(agent.read(groups, limit).await),
             Line::Java { java, target, .. } => {
-                let began = Instant::now();
-                let answer = java.ask(target, wire::read(groups, limit), limit).await;
-                let left = limit.saturating_sub(began.elapsed());
-                let answer = match answer {
-                    // The child ended. Readings are harmless, so send them to the next child if there is time.
-                    Err(fault) if fault.kind == FaultKind::Unavailable && left > limit / 2 => {
-                        java.ask(target, wire::read(groups, left), left).await
-                    }
-                    answer => answer,
-                };
+                let answer = ask_twice(java, target, |limit| wire::read(groups, limit), limit).await;
                 wire::values(&answer?, groups)
             }
         }
     }
+}
+
+/// Readings are harmless. So if the child ends, they are sent to the next one if there is time.
+async fn ask_twice(
+    java: &Java,
+    target: &Arc<Target>,
+    question: impl Fn(Duration) -> Vec<u8>,
+    limit: Duration,
+) -> Result<Vec<u8>, Fault> {
+    let began = Instant::now();
+    let answer = java.ask(target, question(limit), limit).await;
+    let left = limit.saturating_sub(began.elapsed());
+    match answer {
+        Err(fault) if fault.kind == FaultKind::Unavailable && left > limit / 2 => {
+            java.ask(target, question(left), left).await
+        }
+        answer => answer,
+    }
+}
+
+/// Masks secrets in all that may become a label. Numbers are kept.
+fn clean_answer(secrets: &mut Secrets, mut answer: Answer) -> Answer {
+    for mbean in &mut answer.mbeans {
+        mbean.name = secrets.clean_text(&mbean.name);
+        for value in &mut mbean.values {
+            let text = (value.kind == rscaler_mbeans::ValueKind::Text).then_some(&mut value.text);
+            let row = value.row.iter_mut().map(|(_, index)| index);
+            text.into_iter().chain(row).for_each(|text| *text = secrets.clean_text(text));
+        }
+    }
+    answer.trouble = answer.trouble.map(|text| Fault::unavailable(text).cleaned(secrets).text);
+    answer
 }
 
 /// Masks secrets in errors and in the names of instances.

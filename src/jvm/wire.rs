@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use rscaler_mbeans::{Answer, Mbean, Request, Value, ValueKind};
 use serde::{Deserialize, Serialize};
 
 use super::error::{Fault, FaultKind};
@@ -12,6 +13,7 @@ use rscaler_ssh::Secret;
 const READ: u8 = 1;
 const BROWSE: u8 = 2;
 const INVOKE: u8 = 3;
+const SCRAPE: u8 = 4;
 
 /// How Java reaches a JVM.
 pub(super) struct Spec<'a> {
@@ -92,6 +94,11 @@ impl Writer {
         self.bytes(text.as_bytes());
     }
 
+    fn texts(&mut self, texts: &[String]) {
+        self.number(texts.len());
+        texts.iter().for_each(|text| self.text(text));
+    }
+
     fn limit(&mut self, limit: Duration) {
         self.number(usize::try_from(limit.as_millis()).unwrap_or(usize::MAX).clamp(1, 1 << 30));
     }
@@ -153,12 +160,22 @@ pub(super) fn invoke(invocation: &Invocation) -> Vec<u8> {
     out.number(0);
     out.text(&invocation.mbean);
     out.text(&invocation.operation);
-    for texts in [&invocation.args, &invocation.signature] {
-        out.number(texts.len());
-        for text in texts {
-            out.text(text);
-        }
+    out.texts(&invocation.args);
+    out.texts(&invocation.signature);
+    out.0
+}
+
+pub(super) fn scrape(request: &Request, limit: Duration) -> Vec<u8> {
+    let mut out = Writer(vec![SCRAPE]);
+    out.limit(limit);
+    out.texts(&request.excluded);
+    out.number(request.selections.len());
+    for selection in &request.selections {
+        out.text(&selection.pattern);
+        out.texts(&selection.attributes);
     }
+    out.flag(request.finds_deadlocks);
+    out.flag(request.counts_states);
     out.0
 }
 
@@ -186,6 +203,39 @@ impl<'a> Reader<'a> {
     fn text(&mut self) -> Option<String> {
         let length = usize::try_from(self.number()?).ok()?;
         self.take(length).map(|bytes| String::from_utf8_lossy(bytes).into_owned())
+    }
+
+    fn texts(&mut self) -> Option<Vec<String>> {
+        (0..self.number()?).map(|_| self.text()).collect()
+    }
+
+    fn mbean(&mut self) -> Option<Mbean> {
+        let mut mbean = Mbean { selection: self.number()? as usize, name: self.text()?, values: Vec::new() };
+        loop {
+            let kind = match self.byte()? {
+                0 => return Some(mbean),
+                1 => ValueKind::Number,
+                2 => ValueKind::Flag,
+                _ => ValueKind::Text,
+            };
+            let (mut row, mut path) = (self.texts()?.into_iter(), self.texts()?);
+            let row = std::iter::from_fn(|| row.next().zip(row.next())).collect();
+            let (text, name) = (path.pop()?, path.pop()?);
+            mbean.values.push(Value { row, path, name, text, kind });
+        }
+    }
+
+    fn scraped(&mut self) -> Option<Answer> {
+        let mut answer = Answer::default();
+        while self.byte()? != 0 {
+            answer.mbeans.push(self.mbean()?);
+        }
+        if self.byte()? != 0 {
+            answer.deadlocked = Some([self.number()?, self.number()?]);
+        }
+        answer.states = (0..self.number()?).map(|_| self.text().zip(self.number())).collect::<Option<_>>()?;
+        answer.trouble = Some(self.text()?).filter(|trouble| !trouble.is_empty());
+        Some(answer)
     }
 
     /// Reads an error whose kind was already read.
@@ -223,6 +273,11 @@ pub(super) fn judge(mut answer: Vec<u8>) -> Result<Vec<u8>, Fault> {
 
 pub(super) fn text(answer: &[u8]) -> Result<String, Fault> {
     Reader(answer).text().ok_or_else(damaged)
+}
+
+/// What [`scrape`] asked for.
+pub(super) fn scraped(answer: &[u8]) -> Result<Answer, Fault> {
+    Reader(answer).scraped().ok_or_else(damaged)
 }
 
 /// The values that `groups` asked for.
@@ -310,7 +365,7 @@ mod tests {
         fn any_answer_is_read_or_refused(bytes: Vec<u8>) {
             let _ = values(&bytes, &[group(), group()]);
             let _ = judge(bytes.clone());
-            let _ = text(&bytes);
+            let _ = (text(&bytes), scraped(&bytes));
         }
     }
 }

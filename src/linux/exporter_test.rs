@@ -29,7 +29,17 @@ const NOT_COMPARED: &[&str] = &[
     "node_nf_conntrack_stat_",
     "node_scrape_",
     "node_time_clocksource_",
+    "node_timex_estimated_",
+    "node_timex_frequency_",
+    "node_timex_loop_",
+    "node_timex_pps_",
+    "node_timex_status",
+    "node_timex_tai_",
+    "node_timex_tick_",
     "node_time_zone_",
+    // These depend on the machine, and have tests of their own.
+    "node_systemd_",
+    "node_textfile_",
     // Older versions of the exporter don't have these.
     "node_netstat_TcpExt_TCPOFOQueue",
     "node_netstat_TcpExt_TCPRcvQDrop",
@@ -89,7 +99,7 @@ impl Exporter {
 }
 
 fn is_compared(name: &str) -> bool {
-    !NOT_COMPARED.iter().any(|prefix| name.starts_with(prefix))
+    name.starts_with("node_") && !NOT_COMPARED.iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// Without the labels that only newer versions of the exporter have.
@@ -101,7 +111,7 @@ fn compared(samples: impl Iterator<Item = (Labels, f64)>) -> Series {
 }
 
 fn ours(reading: Reading) -> Series {
-    for (labels, _) in &reading.samples {
+    for (labels, _) in reading.samples.iter().filter(|(labels, _)| labels.name().starts_with("node_")) {
         assert!(metadata(labels.name()).is_some(), "{labels} has no help");
     }
     compared(reading.samples.into_iter())
@@ -119,7 +129,8 @@ fn assert_same_series(shell: &Shell, ours: &Series, theirs: &Series) {
 }
 
 fn groups_but(others: &[&str]) -> Vec<&'static str> {
-    DEFAULT_GROUPS.iter().chain(EXTRA_GROUPS).copied().filter(|group| !others.contains(group)).collect()
+    let is_compared = |group: &&str| !others.contains(group) && !["systemd", "textfile"].contains(group);
+    DEFAULT_GROUPS.iter().chain(EXTRA_GROUPS).copied().filter(is_compared).collect()
 }
 
 #[test]
@@ -134,10 +145,18 @@ fn this_host_has_the_exporters_series_and_values() {
         assert_same_series(&shell, &ours, &after);
         for (labels, value) in ours {
             let (name, before, after) = (labels.name(), before[&labels], after[&labels]);
-            let is_constant =
-                ["_info", "Total_bytes", "size_bytes", "mtu_bytes", "_readonly", "_error", "_maximum"]
-                    .iter()
-                    .any(|end| name.ends_with(end));
+            let is_constant = [
+                "_info",
+                "Total_bytes",
+                "size_bytes",
+                "mtu_bytes",
+                "_readonly",
+                "_error",
+                "_maximum",
+                "sync_status",
+            ]
+            .iter()
+            .any(|end| name.ends_with(end));
             let range = match name {
                 "node_time_seconds" => before.floor()..=after,
                 "node_boot_time_seconds" => before - 1.0..=after + 1.0,
@@ -159,14 +178,16 @@ fn this_host_has_the_exporters_series_and_values() {
 fn an_invented_server_has_the_exporters_series_and_values() {
     let root = server();
     // For these the exporter asks the kernel, not files.
-    let groups = groups_but(&["filesystem", "processes", "tcpstat", "time", "uname"]);
+    let groups = groups_but(&["filesystem", "processes", "tcpstat", "time", "timex", "uname"]);
     let Some(exporter) = Exporter::start(root.path(), &groups, &["--no-collector.netdev.netlink"]) else {
         return;
     };
     let theirs = exporter.scrape();
     for shell in Shell::all() {
         let mut ours = ours(shell.read(root.path(), &groups));
-        ours.retain(|labels, _| !matches!(labels.name(), "node_time_seconds" | "node_uname_info"));
+        ours.retain(|labels, _| {
+            !["node_time", "node_uname_info"].iter().any(|it| labels.name().starts_with(it))
+        });
         assert_same_series(&shell, &ours, &theirs);
         for (labels, value) in ours {
             assert!(

@@ -8,7 +8,7 @@ use crate::samples::Samples;
 /// How many mounts a message names.
 const NAMED_MAX: usize = 3;
 
-pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     let mut sizes = HashMap::new();
     let mut hanging = BTreeSet::new();
     let records = output.statfs.strip_prefix("//").unwrap_or_default();
@@ -20,13 +20,16 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples) {
         }
     }
     // An answer may have come at the last moment.
-    hanging.retain(|point| !sizes.contains_key(point.as_str()));
+    hanging.retain(|point| !sizes.contains_key(point.as_str()) && !samples.exclusions.has_mount(point));
 
     let mounts = output.text("mounts");
     let (mut measured, mut unmeasured) = (BTreeSet::new(), Vec::new());
     for line in mounts.lines() {
         let [device, point, kind, mode] = line.splitn(4, ' ').collect::<Vec<_>>()[..] else { continue };
         let (device, point) = (unescape(device), unescape(point));
+        if samples.exclusions.has_mount(&point) {
+            continue;
+        }
         let labels = [("device", device.as_str()), ("fstype", kind), ("mountpoint", point.as_str())];
         let size = sizes.get(point.as_str());
         samples.add("filesystem_device_error", &labels, f64::from(size.is_none()));

@@ -89,7 +89,7 @@ ask_each() {
     done
 }
 
-# What node_exporter leaves out by default.
+# What node_exporter leaves out by default. `excluded` has what the counter adds.
 points='/(dev|proc|sys|run/credentials/[^ ]+|var/lib/docker/[^ ]+|var/lib/containers/storage/[^ ]+)[/ ]'
 types='autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|erofs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay'
 types="$types|proc|procfs|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tracefs"
@@ -100,7 +100,7 @@ mounts=
 may_hang=
 IFS=$newline
 # shellcheck disable=SC2013 # It splits at lines, and `read` would take a system call for each byte.
-for line in $(exec grep -vE "^[^ ]* ($points|[^ ]+ ($types) )" proc/self/mounts); do
+for line in $(exec grep -vE "^[^ ]* ($points${excluded-}|[^ ]+ ($types) )" proc/self/mounts); do
     IFS=' '
     # shellcheck disable=SC2086 # The device may be empty; the other fields are split.
     set -- "${line%% *}" ${line#* }

@@ -2,7 +2,9 @@
 
 use crate::output::Output;
 use crate::samples::Samples;
-use crate::{DEFAULT_GROUPS, filesystem, hardware, hwmon, network, storage, system};
+use crate::{
+    DEFAULT_GROUPS, clock, filesystem, hardware, hwmon, network, storage, system, systemd, text_files,
+};
 
 pub(crate) struct Group {
     pub(crate) name: &'static str,
@@ -12,10 +14,10 @@ pub(crate) struct Group {
     pub(crate) may_block: bool,
     /// Shell code that prints further sections.
     pub(crate) commands: &'static str,
-    pub(crate) parse: fn(&Output<'_>, &mut Samples),
+    pub(crate) parse: fn(&Output<'_>, &mut Samples<'_>),
 }
 
-const fn group(name: &'static str, parse: fn(&Output<'_>, &mut Samples), files: &'static str) -> Group {
+const fn group(name: &'static str, parse: fn(&Output<'_>, &mut Samples<'_>), files: &'static str) -> Group {
     Group { name, files, may_block: false, commands: "", parse }
 }
 
@@ -30,10 +32,9 @@ impl Group {
 }
 
 /// The default groups, and those that `collect` names.
-pub(crate) fn chosen(collect: &[&str]) -> impl Iterator<Item = &'static Group> {
-    let is_chosen =
-        |name| DEFAULT_GROUPS.contains(name) || collect.contains(name) || collect.contains(&"all");
-    GROUPS.iter().filter(move |group| is_chosen(&group.name))
+pub(crate) fn chosen(collect: &[impl AsRef<str>]) -> impl Iterator<Item = &'static Group> {
+    let is_named = |name: &str| collect.iter().any(|it| it.as_ref() == name || it.as_ref() == "all");
+    GROUPS.iter().filter(move |group| DEFAULT_GROUPS.contains(&group.name) || is_named(group.name))
 }
 
 /// Groups that can be large come late, so that the limits of a reading cut them first.
@@ -41,6 +42,8 @@ static GROUPS: &[Group] = &[
     group("uname", system::uname, UNAME)
         .and("[ -r proc/sys/kernel/arch ] || { section proc/sys/kernel/arch; uname -m; }"),
     group("time", system::time, "").and("section time; date +%s.%N"),
+    group("timex", clock::parse, "").and(include_str!("clock.sh")),
+    group("systemd", systemd::parse, "").and(include_str!("systemd.sh")),
     group("stat", system::stat, "proc/stat"),
     group("loadavg", system::loadavg, "proc/loadavg"),
     group("memory", system::memory, "proc/meminfo"),
@@ -83,6 +86,7 @@ static GROUPS: &[Group] = &[
     group("softnet", network::softnet, "proc/net/softnet_stat"),
     group("netclass", network::netclass, NETCLASS).of_devices(),
     group("interrupts", hardware::interrupts, "proc/interrupts"),
+    group("textfile", text_files::parse, "").and(include_str!("text_files.sh")),
 ];
 
 const UNAME: &str =

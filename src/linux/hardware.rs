@@ -3,7 +3,7 @@
 use crate::output::{Folder, Output, number, rows};
 use crate::samples::Samples;
 
-pub(crate) fn cpufreq(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn cpufreq(output: &Output<'_>, samples: &mut Samples<'_>) {
     let metrics = [
         ("cpufreq/cpuinfo_cur_freq", "cpu_frequency_hertz"),
         ("cpufreq/cpuinfo_max_freq", "cpu_frequency_max_hertz"),
@@ -19,7 +19,7 @@ pub(crate) fn cpufreq(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn interrupts(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn interrupts(output: &Output<'_>, samples: &mut Samples<'_>) {
     let Some((heading, table)) = output.text("proc/interrupts").split_once('\n') else { return };
     let cpus: Vec<_> = heading.split_ascii_whitespace().map(|cpu| cpu.trim_start_matches("CPU")).collect();
     for (kind, words) in rows(table) {
@@ -39,7 +39,7 @@ pub(crate) fn interrupts(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn edac(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn edac(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (controller, files) in output.folders("sys/devices/system/edac/mc/mc") {
         for (path, text) in files.0 {
             let (row, file) =
@@ -58,7 +58,7 @@ pub(crate) fn edac(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn thermal_zone(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn thermal_zone(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (zone, files) in output.folders("sys/class/thermal/thermal_zone") {
         let labels = [("type", files.text("type")), ("zone", zone)];
         samples.add("thermal_zone_temp", &labels, files.number("temp").map(|n| n / 1e3));
@@ -89,7 +89,7 @@ const SUPPLY_PROPERTIES: &[(&str, &str, f64)] = &[
     ("VOLTAGE_NOW", "power_supply_voltage_volt", 1e6),
 ];
 
-pub(crate) fn power_supplies(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn power_supplies(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (name, files) in output.folders("sys/class/power_supply/") {
         let lines = files.text("uevent").lines();
         let properties =

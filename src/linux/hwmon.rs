@@ -8,7 +8,7 @@ use crate::samples::Samples;
 const SENSOR_KINDS: &[&str] =
     &["cpu", "curr", "energy", "fan", "humidity", "in", "intrusion", "power", "pwm", "temp"];
 
-pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     let chips = output.folders("sys/class/hwmon/");
     let mut uses = HashMap::new();
     for (folder, files) in &chips {
@@ -51,7 +51,7 @@ fn clean(name: &str) -> String {
 }
 
 /// `file` is like `temp1_input`: a kind of sensor, its number, and a property.
-fn sensor_file(chip: &str, file: &str, text: &str, files: &Folder<'_>, samples: &mut Samples) {
+fn sensor_file(chip: &str, file: &str, text: &str, files: &Folder<'_>, samples: &mut Samples<'_>) {
     let (sensor, property) = file.split_once('_').unwrap_or((file, ""));
     let kind = sensor.trim_end_matches(|c: char| c.is_ascii_digit());
     if !SENSOR_KINDS.contains(&kind) {

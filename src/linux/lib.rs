@@ -1,7 +1,9 @@
-//! Reads a Linux host's metrics without an agent: [`script`] prints files of `/proc` and `/sys` on the host, and [`parse`] turns
-//! them into samples with node_exporter's names, labels and units.
+//! Reads a Linux host's metrics without an agent: the script of a [`Plan`] prints files of `/proc` and `/sys` on the host, and
+//! [`Plan::parse`] turns them into samples with node_exporter's names, labels and units.
 
+mod clock;
 mod cpu_times;
+mod exclusions;
 mod filesystem;
 mod groups;
 mod hardware;
@@ -9,9 +11,13 @@ mod hwmon;
 mod metadata;
 mod network;
 mod output;
+mod plan;
+mod processes;
 mod samples;
 mod storage;
 mod system;
+mod systemd;
+mod text_files;
 
 #[cfg(test)]
 mod exporter_test;
@@ -20,14 +26,16 @@ mod mounts_test;
 #[cfg(test)]
 mod parse_test;
 #[cfg(test)]
+mod services_test;
+#[cfg(test)]
 mod testing;
 
-use rscaler_labels::Labels;
+use rscaler_labels::{Labels, Metadata};
 
 pub use cpu_times::CpuTimes;
 pub use metadata::metadata;
-use output::Output;
-use samples::Samples;
+pub use plan::{Options, Plan};
+pub use processes::ProcessTimes;
 
 /// The groups of metrics that every reading has. The names are those of node_exporter's collectors.
 pub const DEFAULT_GROUPS: &[&str] = &[
@@ -40,7 +48,10 @@ pub const DEFAULT_GROUPS: &[&str] = &[
     "netdev",
     "pressure",
     "stat",
+    "systemd",
+    "textfile",
     "time",
+    "timex",
     "uname",
 ];
 /// The groups that are read on request. `all` stands for all of them.
@@ -78,6 +89,9 @@ pub struct Reading {
     pub samples: Vec<(Labels, f64)>,
     /// Why samples are missing, such as a mount that hangs. One line without control characters.
     pub trouble: Option<String>,
+    /// What text files say about their metrics.
+    pub metadata: Vec<Metadata>,
+    processes: Vec<processes::Process>,
 }
 
 /// Why an output yields no reading.
@@ -100,51 +114,15 @@ pub enum Error {
     TooLarge,
 }
 
-/// The POSIX shell script that reads the default groups and those in `collect`. Unknown names are ignored.
-///
-/// It exits with 0 also on other systems, and leaves the message to [`parse`].
+/// The script of a [`Plan`] for the default groups and those in `collect`.
 pub fn script(collect: &[&str]) -> String {
-    let (slow, quick): (Vec<_>, Vec<_>) = groups::chosen(collect).partition(|group| group.may_block);
-    let mut files: Vec<&str> = quick.iter().flat_map(|group| group.files.split_whitespace()).collect();
-    files.sort_unstable();
-    files.dedup();
-    let mut script = code(include_str!("begin.sh"));
-    script += &format!("head -n 50000 {}\n", files.join(" "));
-    script.extend(slow.first().map(|_| code(include_str!("apart.sh"))));
-    for group in slow {
-        script += &format!(
-            "apart {} {}\n",
-            group.name,
-            group.files.split_whitespace().collect::<Vec<_>>().join(" ")
-        );
-    }
-    script.extend(groups::chosen(collect).map(|group| code(group.commands)));
-    script + &code(include_str!("filesystem.sh"))
+    Plan::of_groups(collect).script()
 }
 
-/// Shell code without its comments and indentation, because it is sent for each reading.
-fn code(source: &str) -> String {
-    let lines = source.lines().map(str::trim_start).filter(|line| !line.is_empty() && !line.starts_with('#'));
-    lines.flat_map(|line| [line, "\n"]).collect()
-}
-
-/// Parses what the [`script`] for the same `collect` printed. What the host lacks is left out.
+/// Parses what the [`script`] for the same `collect` printed.
 ///
 /// # Errors
-/// If the host is not Linux, or the output is too long or incomplete.
+/// Those of [`Plan::parse`].
 pub fn parse(output: &[u8], collect: &[&str]) -> Result<Reading, Error> {
-    if output.len() > OUTPUT_BYTES_MAX {
-        return Err(Error::TooLarge);
-    }
-    // The strict check is several times quicker.
-    let text = str::from_utf8(output).map_or_else(|_| String::from_utf8_lossy(output), Into::into);
-    let output = Output::split(&text)?;
-    let mut samples = Samples::new();
-    for group in groups::chosen(collect) {
-        samples.group(group.name, |samples| (group.parse)(&output, samples));
-    }
-    for (group, _) in output.under("silent/").filter(|(name, _)| EXTRA_GROUPS.contains(name)) {
-        samples.trouble(format!("the files of the group `{group}` did not answer within 2 s"));
-    }
-    Ok(samples.finish())
+    Plan::of_groups(collect).parse(output)
 }

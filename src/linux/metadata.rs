@@ -7,7 +7,7 @@ const HELP: &str = include_str!("help.txt");
 
 /// What a metric of this crate measures. `None` for other names.
 pub fn metadata(metric: &str) -> Option<Metadata> {
-    let name = metric.strip_prefix("node_")?;
+    let name = metric.strip_prefix("node_").or(metric.starts_with("namedprocess_").then_some(metric))?;
     let help =
         HELP.lines().filter_map(|line| line.split_once(' ')).find_map(|(pattern, help)| {
             match pattern.strip_suffix('*') {

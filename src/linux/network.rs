@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::output::{Output, hexadecimal, number, rows};
 use crate::samples::Samples;
 
-pub(crate) fn netdev(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn netdev(output: &Output<'_>, samples: &mut Samples<'_>) {
     let receive = ["bytes", "packets", "errs", "drop", "fifo", "frame", "compressed", "multicast"];
     let transmit = ["bytes", "packets", "errs", "drop", "fifo", "colls", "carrier", "compressed"];
     let receive = receive.map(|column| format!("network_receive_{column}_total"));
@@ -38,7 +38,7 @@ const CLASS_FILES: &[(&str, &str)] = &[
     ("type", "network_protocol_type"),
 ];
 
-pub(crate) fn netclass(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn netclass(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (name, files) in output.folders("sys/class/net/") {
         let device = ("device", name);
         for (file, metric) in CLASS_FILES {
@@ -58,7 +58,7 @@ pub(crate) fn netclass(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn bonding(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn bonding(output: &Output<'_>, samples: &mut Samples<'_>) {
     let devices = output.folders("sys/class/net/");
     let is_up =
         |slave: &&str| devices.get(slave).is_some_and(|files| files.text("bonding_slave/mii_status") == "up");
@@ -70,7 +70,7 @@ pub(crate) fn bonding(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn netstat(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn netstat(output: &Output<'_>, samples: &mut Samples<'_>) {
     let mut add = |protocol: &str, field: &str, word: &str| {
         // The length limits the work for a line with many fields.
         if protocol.len() < 32 && is_wanted(protocol, field) {
@@ -117,7 +117,7 @@ fn is_wanted(protocol: &str, field: &str) -> bool {
     fields.contains(&field) || matches!(field, "InErrors" | "InErrs")
 }
 
-pub(crate) fn sockstat(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn sockstat(output: &Output<'_>, samples: &mut Samples<'_>) {
     let page = output.text("page").split_ascii_whitespace().nth(1).and_then(number).map(|kib| kib * 1024.0);
     let all = rows(output.text("proc/net/sockstat")).chain(rows(output.text("proc/net/sockstat6")));
     for (protocol, mut words) in all.filter(|(protocol, _)| protocol.len() < 32) {
@@ -131,7 +131,7 @@ pub(crate) fn sockstat(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn softnet(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn softnet(output: &Output<'_>, samples: &mut Samples<'_>) {
     let columns = [
         (0, "softnet_processed_total"),
         (1, "softnet_dropped_total"),
@@ -151,7 +151,7 @@ pub(crate) fn softnet(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn conntrack(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn conntrack(output: &Output<'_>, samples: &mut Samples<'_>) {
     samples.add(
         "nf_conntrack_entries",
         &[],
@@ -164,7 +164,7 @@ pub(crate) fn conntrack(output: &Output<'_>, samples: &mut Samples) {
     );
 }
 
-pub(crate) fn arp(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn arp(output: &Output<'_>, samples: &mut Samples<'_>) {
     let mut entries = BTreeMap::new();
     for device in rows(output.text("proc/net/arp")).skip(1).filter_map(|(_, words)| words.last()) {
         *entries.entry(device).or_insert(0.0) += 1.0;
@@ -179,7 +179,7 @@ fn sum(text: &str, key: &str) -> Option<f64> {
     number(rows(text).find(|(found, _)| *found == key)?.1.next()?)
 }
 
-pub(crate) fn tcpstat(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn tcpstat(output: &Output<'_>, samples: &mut Samples<'_>) {
     let text = output.text("tcp");
     if text.is_empty() {
         return;
@@ -209,7 +209,7 @@ pub(crate) fn tcpstat(output: &Output<'_>, samples: &mut Samples) {
     samples.add("tcp_connection_states", &[("state", "tx_queued_bytes")], sum(text, "tx"));
 }
 
-pub(crate) fn udp_queues(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn udp_queues(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (ip, table) in [("v4", "udp"), ("v6", "udp6")] {
         for queue in ["rx", "tx"] {
             samples.add("udp_queues", &[("ip", ip), ("queue", queue)], sum(output.text(table), queue));

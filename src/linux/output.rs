@@ -34,7 +34,12 @@ impl<'a> Output<'a> {
 
     /// A section without the newlines at its end. It is empty if there is none.
     pub(crate) fn text(&self, name: &str) -> &'a str {
-        self.sections.get(name).copied().unwrap_or_default()
+        self.section(name).unwrap_or_default()
+    }
+
+    /// The same, but `None` if there is none.
+    pub(crate) fn section(&self, name: &str) -> Option<&'a str> {
+        self.sections.get(name).copied()
     }
 
     /// The sections whose names begin with `prefix`, with the rest of their names.

@@ -126,10 +126,11 @@ fn other_systems_and_broken_outputs_are_refused() {
 #[test]
 fn too_many_series_and_too_long_labels_are_left_out_with_a_message() {
     let many: String = (0..SAMPLES_MAX / 10).map(|n| format!("veth{n}:{}\n", " 1".repeat(16))).collect();
-    for (content, series) in [(many, SAMPLES_MAX), (format!("{}: 1", "x".repeat(5000)), 1)] {
+    let long = format!("{}: 1", "x".repeat(5000));
+    for (content, series, groups) in [(many, SAMPLES_MAX, "netdev, textfile"), (long, 2, "netdev")] {
         let reading = parse(&output("proc/net/dev", &content), &[]).unwrap();
         assert_eq!(reading.samples.len(), series + DEFAULT_GROUPS.len());
-        assert!(reading.trouble.unwrap().starts_with("series of netdev are left out"));
+        assert!(reading.trouble.unwrap().starts_with(&format!("series of {groups} are left out")));
     }
 }
 

@@ -3,9 +3,11 @@
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
-use rscaler_labels::{Labels, NAME};
+use rscaler_labels::{Labels, Metadata, NAME};
 
 use crate::Reading;
+use crate::exclusions::Exclusions;
+use crate::processes::Process;
 
 /// The most samples of a reading, apart from one for the success of each group.
 pub(crate) const SAMPLES_MAX: usize = 90_000;
@@ -16,8 +18,12 @@ const NAME_BYTES_MAX: usize = 128;
 /// The most bytes in the value of a label, which is the length of the longest path.
 const VALUE_BYTES_MAX: usize = 4096;
 
-#[derive(Default)]
-pub(crate) struct Samples {
+pub(crate) struct Samples<'a> {
+    pub(crate) exclusions: &'a Exclusions,
+    /// The last device, and whether it is left out. Its samples follow each other.
+    device: (String, bool),
+    pub(crate) metadata: Vec<Metadata>,
+    pub(crate) processes: Vec<Process>,
     list: Vec<(Labels, f64)>,
     seen: HashSet<Labels, RandomState>,
     /// These two include duplicates, so that they also limit the work.
@@ -30,11 +36,23 @@ pub(crate) struct Samples {
     troubles: Vec<String>,
 }
 
-impl Samples {
+impl<'a> Samples<'a> {
     /// Has room for the samples of a small host.
-    pub(crate) fn new() -> Samples {
-        let seen = HashSet::with_capacity_and_hasher(USUAL_SAMPLES, RandomState::default());
-        Samples { list: Vec::with_capacity(USUAL_SAMPLES), seen, ..Samples::default() }
+    pub(crate) fn new(exclusions: &'a Exclusions) -> Samples<'a> {
+        Samples {
+            exclusions,
+            device: Default::default(),
+            metadata: Vec::new(),
+            processes: Vec::new(),
+            list: Vec::with_capacity(USUAL_SAMPLES),
+            seen: HashSet::with_capacity_and_hasher(USUAL_SAMPLES, RandomState::default()),
+            offered: 0,
+            bytes: 0,
+            has_data: false,
+            is_cut: false,
+            cut_groups: Vec::new(),
+            troubles: Vec::new(),
+        }
     }
 
     /// Adds a sample of the metric `node_NAME`, if there is a value. Of samples with equal labels the first counts.
@@ -46,13 +64,42 @@ impl Samples {
             return;
         }
         self.has_data = true;
-        let is_too_long = labels.iter().any(|(_, value)| value.len() > VALUE_BYTES_MAX);
-        if is_too_long || self.offered >= SAMPLES_MAX || self.bytes >= BYTES_MAX {
+        if let [("device", device), ..] = labels
+            && !name.starts_with("filesystem_")
+            && self.is_excluded(device)
+        {
+            return;
+        }
+        if labels.iter().any(|(_, value)| value.len() > VALUE_BYTES_MAX) || self.is_full() {
             self.is_cut = true;
             return;
         }
         let name = ["node_", name].concat();
-        let labels = Labels::new([(NAME, name.as_str())].into_iter().chain(labels.iter().copied()));
+        self.add_series(
+            Labels::new([(NAME, name.as_str())].into_iter().chain(labels.iter().copied())),
+            value,
+        );
+    }
+
+    fn is_excluded(&mut self, device: &str) -> bool {
+        if self.device.0 != device {
+            device.clone_into(&mut self.device.0);
+            self.device.1 = self.exclusions.has_device(device);
+        }
+        self.device.1
+    }
+
+    fn is_full(&self) -> bool {
+        self.offered >= SAMPLES_MAX || self.bytes >= BYTES_MAX
+    }
+
+    /// Adds a sample of any metric.
+    pub(crate) fn add_series(&mut self, labels: Labels, value: f64) {
+        self.has_data = true;
+        if self.is_full() {
+            self.is_cut = true;
+            return;
+        }
         self.offered += 1;
         self.bytes += labels.packed().len();
         if self.seen.insert(labels.clone()) {
@@ -61,7 +108,7 @@ impl Samples {
     }
 
     /// Lets `parse` add the samples of a group, and adds whether that succeeded.
-    pub(crate) fn group(&mut self, name: &'static str, parse: impl FnOnce(&mut Samples)) {
+    pub(crate) fn group(&mut self, name: &'static str, parse: impl FnOnce(&mut Samples<'_>)) {
         (self.has_data, self.is_cut) = (false, false);
         parse(self);
         if self.is_cut {
@@ -85,6 +132,6 @@ impl Samples {
             ));
         }
         let trouble = (!self.troubles.is_empty()).then(|| self.troubles.join("; "));
-        Reading { samples: self.list, trouble }
+        Reading { samples: self.list, trouble, metadata: self.metadata, processes: self.processes }
     }
 }

@@ -25,7 +25,7 @@ const DISK_COLUMNS: [(&str, f64); 17] = [
 ];
 const SECTORS_PER_BYTE: f64 = 1.0 / 512.0;
 
-pub(crate) fn diskstats(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn diskstats(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (_, mut words) in rows(output.text("proc/diskstats")) {
         let Some(device) = words.nth(1).filter(|device| !is_left_out(device)) else { continue };
         for ((name, per_unit), word) in DISK_COLUMNS.into_iter().zip(words) {
@@ -47,7 +47,7 @@ fn is_left_out(device: &str) -> bool {
         || namespace.and_then(|name| without_number(name.strip_suffix('n')?)) == Some("nvme")
 }
 
-pub(crate) fn mdadm(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn mdadm(output: &Output<'_>, samples: &mut Samples<'_>) {
     let mut lines = output.text("proc/mdstat").lines().peekable();
     while let Some(line) = lines.next() {
         let Some((device, members)) = line.split_once(" : ").filter(|_| line.starts_with("md")) else {
@@ -59,7 +59,7 @@ pub(crate) fn mdadm(output: &Output<'_>, samples: &mut Samples) {
 }
 
 /// `members` is like `active raid1 sdb1[1](F) sda1[0]`, and the first of `details` like `1024 blocks [2/1] [U_]`.
-fn array(device: &str, members: &str, details: &[&str], samples: &mut Samples) {
+fn array(device: &str, members: &str, details: &[&str], samples: &mut Samples<'_>) {
     let Some((size, progress)) = details.split_first() else { return };
     let count = |mark| members.matches(mark).count() as f64;
     let fraction = |text: &str, open, close| {

@@ -8,7 +8,7 @@ use crate::samples::Samples;
 /// The kernel reports CPU time in these units on all common architectures.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-pub(crate) fn uname(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn uname(output: &Output<'_>, samples: &mut Samples<'_>) {
     let kernel = |file| output.text(&format!("proc/sys/kernel/{file}"));
     let labels = [
         ("sysname", "Linux"),
@@ -21,13 +21,13 @@ pub(crate) fn uname(output: &Output<'_>, samples: &mut Samples) {
     samples.add("uname_info", &labels, 1.0);
 }
 
-pub(crate) fn time(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn time(output: &Output<'_>, samples: &mut Samples<'_>) {
     // Not every `date` knows fractions of a second.
     let text = output.text("time");
     samples.add("time_seconds", &[], number(text).or_else(|| number(text.split_once('.')?.0)));
 }
 
-pub(crate) fn stat(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn stat(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (key, mut words) in rows(output.text("proc/stat")) {
         let name = match key {
             "btime" => "boot_time_seconds",
@@ -41,7 +41,7 @@ pub(crate) fn stat(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn cpu(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn cpu(output: &Output<'_>, samples: &mut Samples<'_>) {
     let modes = ["user", "nice", "system", "idle", "iowait", "irq", "softirq", "steal"];
     for (key, words) in rows(output.text("proc/stat")) {
         let Some(cpu) = key.strip_prefix("cpu").filter(|cpu| !cpu.is_empty()) else { continue };
@@ -57,7 +57,7 @@ pub(crate) fn cpu(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn schedstat(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn schedstat(output: &Output<'_>, samples: &mut Samples<'_>) {
     let columns = [
         ("schedstat_running_seconds_total", 1e9),
         ("schedstat_waiting_seconds_total", 1e9),
@@ -70,7 +70,7 @@ pub(crate) fn schedstat(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn loadavg(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn loadavg(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (name, word) in ["load1", "load5", "load15"].into_iter().zip(output.text("proc/loadavg").split(' ')) {
         samples.add(name, &[], number(word));
     }
@@ -94,7 +94,7 @@ const MAIN_MEMORY: &[&str] = &[
     "HardwareCorrupted",
 ];
 
-pub(crate) fn memory(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn memory(output: &Output<'_>, samples: &mut Samples<'_>) {
     memory_fields(output, samples, true);
     let text = output.text("proc/meminfo");
     if !text.contains("MemAvailable:") {
@@ -109,11 +109,11 @@ fn available_memory(meminfo: &str) -> Option<f64> {
     Some((field("MemFree")? + (caches - field("Shmem").unwrap_or(0.0)).max(0.0)) * 1024.0)
 }
 
-pub(crate) fn meminfo(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn meminfo(output: &Output<'_>, samples: &mut Samples<'_>) {
     memory_fields(output, samples, false);
 }
 
-fn memory_fields(output: &Output<'_>, samples: &mut Samples, main: bool) {
+fn memory_fields(output: &Output<'_>, samples: &mut Samples<'_>, main: bool) {
     for (key, rest) in output.text("proc/meminfo").lines().filter_map(|line| line.split_once(':')) {
         if MAIN_MEMORY.contains(&key) == main {
             let key = key.replace('(', "_").replace(')', "");
@@ -127,7 +127,7 @@ fn memory_fields(output: &Output<'_>, samples: &mut Samples, main: bool) {
     }
 }
 
-pub(crate) fn vmstat(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn vmstat(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (key, mut words) in rows(output.text("proc/vmstat")) {
         let is_fault = key.starts_with("pg") && key.contains("fault");
         if is_fault || ["oom_kill", "pgpg", "pswp"].iter().any(|prefix| key.starts_with(prefix)) {
@@ -136,7 +136,7 @@ pub(crate) fn vmstat(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn pressure(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn pressure(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (resource, text) in output.under("proc/pressure/") {
         for (share, mut words) in rows(text) {
             let state = match share {
@@ -157,18 +157,18 @@ pub(crate) fn pressure(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn filefd(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn filefd(output: &Output<'_>, samples: &mut Samples<'_>) {
     let mut words = output.text("proc/sys/fs/file-nr").split_ascii_whitespace();
     samples.add("filefd_allocated", &[], words.next().and_then(number));
     samples.add("filefd_maximum", &[], words.nth(1).and_then(number));
 }
 
-pub(crate) fn entropy(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn entropy(output: &Output<'_>, samples: &mut Samples<'_>) {
     samples.add("entropy_available_bits", &[], number(output.text("proc/sys/kernel/random/entropy_avail")));
     samples.add("entropy_pool_size_bits", &[], number(output.text("proc/sys/kernel/random/poolsize")));
 }
 
-pub(crate) fn processes(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn processes(output: &Output<'_>, samples: &mut Samples<'_>) {
     let states: BTreeMap<_, _> = rows(output.text("processes"))
         .filter_map(|(state, mut words)| Some((state, (number(words.next()?)?, number(words.next()?)?))))
         .collect();
@@ -183,7 +183,7 @@ pub(crate) fn processes(output: &Output<'_>, samples: &mut Samples) {
     }
 }
 
-pub(crate) fn os(output: &Output<'_>, samples: &mut Samples) {
+pub(crate) fn os(output: &Output<'_>, samples: &mut Samples<'_>) {
     let files = ["etc/os-release", "usr/lib/os-release"].map(|file| output.text(file));
     let Some(text) = files.into_iter().find(|text| !text.is_empty()) else { return };
     let field = |label: &'static str| {

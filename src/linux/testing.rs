@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::{Reading, parse, script};
+use crate::{Plan, Reading, parse};
 
 /// The path of a program, or a note that the test is skipped.
 pub(crate) fn program(name: &str) -> Option<PathBuf> {
@@ -35,7 +35,7 @@ impl Shell {
         let (program, bin) = (program(name)?, TempDir::new().unwrap());
         symlink(&program, bin.path().join("sh")).unwrap();
         if name == "busybox" {
-            for applet in ["awk", "cat", "date", "env", "grep", "head", "sleep", "stat", "tr", "uname"] {
+            for applet in "awk busybox cat date env grep head sleep stat timeout tr uname".split(' ') {
                 symlink(&program, bin.path().join(applet)).unwrap();
             }
         }
@@ -48,7 +48,11 @@ impl Shell {
 
     /// Runs the script on the tree at `root`, and waits until its stdout and stderr are closed.
     pub(crate) fn print(&self, root: &Path, collect: &[&str]) -> Vec<u8> {
-        let script = script(collect).replacen("cd /", &format!("cd {}", root.display()), 1);
+        self.run(root, &Plan::of_groups(collect))
+    }
+
+    pub(crate) fn run(&self, root: &Path, plan: &Plan) -> Vec<u8> {
+        let script = plan.script().replacen("cd /", &format!("cd {}", root.display()), 1);
         let others = if self.name == "busybox" { "" } else { ":/usr/bin:/bin" };
         let output = Command::new(&self.command[0])
             .args(&self.command[1..])

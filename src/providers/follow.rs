@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use rscaler_command::{Change, Command, Expect};
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Cluster, FollowedTag, Kind, Name, Node, Object, Spec};
+use rscaler_model::{Actor, Cluster, CounterSource, FollowedTag, Kind, Name, Node, Object, Spec};
 use rscaler_state::State;
 use rscaler_types::Ec2Instance;
 use tracing::warn;
@@ -61,7 +61,7 @@ async fn follow(
 
 #[derive(Default)]
 struct Compared {
-    /// The nodes to create, and those with a new address.
+    /// The nodes to create, and those with a new address or further JVMs.
     changes: Vec<Change>,
     unseen: Vec<Unseen>,
 }
@@ -91,6 +91,15 @@ impl Unseen {
     }
 }
 
+/// The JVMs that the counters of a cluster name.
+fn jvms_of(state: &State, cluster: &Name) -> BTreeSet<Name> {
+    let named = state.counters_of(cluster).filter_map(|(_, counter)| match &counter.source {
+        CounterSource::Jvm(counter) => Some(&counter.jvms),
+        _ => None,
+    });
+    named.flatten().cloned().collect()
+}
+
 fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Instance]) -> Compared {
     let mut known: BTreeMap<&str, (&Name, &Object, &Node)> = BTreeMap::new();
     let mut addresses = BTreeSet::new();
@@ -103,6 +112,7 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
     }
     let mut compared = Compared::default();
     let mut taken = BTreeSet::new();
+    let jvms = jvms_of(state, cluster);
     for instance in running {
         // The nodes of machines that a control plane has launched are its own business.
         if instance.tags.contains_key(rscaler_cloud::LAUNCHED) {
@@ -113,10 +123,14 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
             // It may have another address after it was stopped. Names that people have given stay.
             let is_address = |text: &str| text.parse::<IpAddr>().is_ok() || is_lent(text);
             let has_moved = node.hostname != hostname && is_address(&node.hostname) && is_address(&hostname);
-            if has_moved && node.cluster == *cluster {
+            let hostname = if has_moved { hostname } else { node.hostname.clone() };
+            let more = jvms.iter().filter(|jvm| !node.jvms.contains(jvm));
+            let followed =
+                Node { hostname, jvms: node.jvms.iter().chain(more).cloned().collect(), ..node.clone() };
+            if followed != *node && node.cluster == *cluster {
                 compared.changes.push(Change::Put {
                     name: name.clone(),
-                    spec: Spec::Node(Node { hostname, ..node.clone() }),
+                    spec: Spec::Node(followed),
                     labels: meta.labels.clone(),
                     description: meta.description.clone(),
                     expect: Expect::Version(meta.version),
@@ -129,7 +143,7 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
                 hostname,
                 port: None,
                 ssh_profile: tag.ssh_profile.clone(),
-                jvms: Vec::new(),
+                jvms: jvms.iter().cloned().collect(),
                 peer_labels: BTreeSet::new(),
             };
             compared.changes.push(Change::Put {
@@ -227,6 +241,31 @@ mod tests {
             world.handle.read(|state| state.nodes_of(&name("db")).map(Name::to_string).collect::<Vec<_>>())
         };
         assert_eq!(nodes().await, ["db-1", "elsewhere", &second]);
+        let app = rscaler_model::JvmProfile {
+            port: Some(9010),
+            url: None,
+            user: None,
+            password: None,
+            tls: false,
+            trust_store: None,
+            trust_store_password: None,
+            tls_server_name: None,
+            transport: rscaler_model::JvmTransport::Rmi,
+        };
+        world.put("app", Spec::JvmProfile(Box::new(app))).await;
+        let counter = rscaler_model::Counter {
+            source: CounterSource::Jvm(Box::new(rscaler_model::JvmCounter {
+                jvms: vec![name("app")],
+                ..Default::default()
+            })),
+            interval: std::time::Duration::from_secs(15),
+            timeout: std::time::Duration::from_secs(5),
+            unit: String::new(),
+            clusters: vec![rscaler_model::ClusterSelector::All],
+        };
+        world.put("jvm", Spec::Counter(counter.into())).await;
+        nodes().await;
+        assert_eq!(world.handle.read(|state| state.node(&name("db-1")).unwrap().jvms.clone()), [name("app")]);
         cloud.call("ec2", &[("Action", "StopInstances"), ("InstanceId.1", &first)]).await;
         assert_eq!(nodes().await.len(), 3, "it may be started again");
         cloud.call("ec2", &[("Action", "TerminateInstances"), ("InstanceId.1", &first)]).await;

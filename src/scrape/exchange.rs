@@ -13,25 +13,40 @@ use hyper_util::rt::TokioIo;
 
 use crate::address::Address;
 use crate::parse::body_too_large;
-use crate::{BODY_BYTES_MAX, Error, Stream};
+use crate::{BODY_BYTES_MAX, Error, Expectation, Stream};
 
 /// The most that is read at once, and so the most that the headers may have.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
 /// What a request is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum Purpose<'a> {
     /// Reads the body of an answer with the status 200.
     Scrape,
-    /// Reads the body of an answer with a status of 2xx to its end, and keeps none of it.
-    Probe,
+    /// Reads the body of an answer with an expected status to its end, and keeps it only if a text is expected.
+    Probe(&'a Expectation),
+}
+
+impl Purpose<'_> {
+    /// Whether an answer with this status is the one that is wanted.
+    pub(crate) fn accepts(self, status: StatusCode) -> bool {
+        match self {
+            Purpose::Scrape => status == StatusCode::OK,
+            Purpose::Probe(expected) if expected.statuses.is_empty() => status.is_success(),
+            Purpose::Probe(expected) => expected.statuses.contains(&status.as_u16()),
+        }
+    }
+
+    fn keeps_body(self) -> bool {
+        !matches!(self, Purpose::Probe(Expectation { text: None, .. }))
+    }
 }
 
 pub(crate) async fn exchange(
     address: &Address,
     stream: Box<dyn Stream>,
     request: Request<Empty<Bytes>>,
-    purpose: Purpose,
+    purpose: Purpose<'_>,
     status: &mut u16,
 ) -> Result<Response<Vec<u8>>, Error> {
     let mut builder = http1::Builder::new();
@@ -45,7 +60,7 @@ pub(crate) async fn exchange(
         let response = sender.send_request(request).await.map_err(|error| failed(address, &error))?;
         let (head, body) = response.into_parts();
         *status = head.status.as_u16();
-        if head.status != StatusCode::OK && !(purpose == Purpose::Probe && head.status.is_success()) {
+        if !purpose.accepts(head.status) {
             return Ok(Response::from_parts(head, Vec::new()));
         }
         let is_framed =
@@ -66,15 +81,15 @@ async fn read(
     address: &Address,
     mut body: Incoming,
     is_framed: bool,
-    purpose: Purpose,
+    purpose: Purpose<'_>,
 ) -> Result<Vec<u8>, Error> {
-    if purpose == Purpose::Scrape && body.size_hint().lower() > BODY_BYTES_MAX as u64 {
+    if purpose.keeps_body() && body.size_hint().lower() > BODY_BYTES_MAX as u64 {
         return Err(body_too_large());
     }
     let mut bytes = Vec::new();
     while let Some(frame) = body.frame().await {
         let data = match frame {
-            Ok(_) if purpose == Purpose::Probe => continue,
+            Ok(_) if !purpose.keeps_body() => continue,
             Ok(frame) => frame.into_data().unwrap_or_default(),
             // Small servers end a body by closing the connection, without the last message of TLS.
             Err(error) if !is_framed && is_unexpected_end(&error) => break,

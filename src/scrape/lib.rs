@@ -23,7 +23,7 @@ mod target_test;
 pub use dial::{Dial, Direct, Stream};
 pub use number::float;
 pub use parse::{BODY_BYTES_MAX, Format, LABEL_BYTES_MAX, LABELS_MAX, Scraped, parse};
-pub use probe::Probed;
+pub use probe::{Expectation, Probed, probe_port};
 pub use series::{Expected, LabelPairs, split_series};
 pub use target::{Credentials, Target};
 pub use tls::Trust;

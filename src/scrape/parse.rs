@@ -50,6 +50,8 @@ pub struct Scraped {
     pub scraped: usize,
     /// The families of the kept series, as far as the exporter describes them, ordered by name.
     pub metadata: Vec<Metadata>,
+    /// The ascending indexes of the samples with `instance=""`. A Pushgateway says so that they are not its own.
+    pub without_instance: Vec<usize>,
 }
 
 /// Reads the samples whose metric names `keep` accepts. Only those count against `samples_max` and the limits of labels.
@@ -307,6 +309,9 @@ impl<'a> Parser<'a> {
         }
         let labels = Labels::new(pairs);
         if self.seen.insert(labels.clone()) {
+            if self.labels.iter().any(|(name, value)| value.is_empty() && name == "instance") {
+                self.out.without_instance.push(self.out.samples.len());
+            }
             if self.out.samples.len() >= self.samples_max {
                 let most = self.samples_max;
                 return Err(Error::TooLarge(format!(

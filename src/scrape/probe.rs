@@ -1,36 +1,60 @@
-//! Whether a URL answers, under the names of Prometheus's blackbox_exporter.
+//! Whether a URL or a port answers, under the names of Prometheus's blackbox_exporter.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rscaler_labels::{Labels, NAME};
-use tokio::time::{Instant, timeout_at};
+use tokio::io::AsyncReadExt as _;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::address::Address;
 use crate::exchange::Purpose;
 use crate::target::Trail;
 use crate::tls::Tls;
-use crate::{Dial, Error, Target, Trust};
+use crate::{Dial, Error, Target, Trust, excerpt};
 
 const DAY_SECONDS: f64 = 86_400.0;
+
+/// How much of what a port sends is searched for a text.
+const GREETING_BYTES_MAX: usize = 64 << 10;
+
+/// What a probe must get.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Expectation {
+    /// One of these statuses. Empty: one of 2xx.
+    pub statuses: Vec<u16>,
+    /// A text that the answer contains.
+    pub text: Option<String>,
+}
 
 /// The result of a probe.
 #[derive(Clone, Debug)]
 pub struct Probed {
     /// Always `probe_success`, `probe_http_status_code` (0 without an answer), `probe_duration_seconds` and `probe_http_ssl`.
-    /// If a certificate was seen, also `probe_ssl_earliest_cert_expiry` and `probe_ssl_days_left`.
+    /// A port has only the first and the third. If a certificate was seen, also `probe_ssl_earliest_cert_expiry` and `probe_ssl_days_left`.
     pub samples: Vec<(Labels, f64)>,
     /// Why `probe_success` is 0.
     pub trouble: Option<String>,
 }
 
 impl Target {
-    /// Requests the URL, and follows redirects. Success is a status of 2xx with its whole body, in time.
-    pub async fn probe(&self, dial: &impl Dial) -> Probed {
-        let (start, mut trail) = (Instant::now(), Trail::default());
-        let deadline = start + self.timeout;
-        let trouble = match timeout_at(deadline, self.get(dial, Purpose::Probe, &mut trail)).await {
-            Ok(Ok(answer)) if answer.status().is_success() => None,
-            Ok(Ok(answer)) => Some(Error::Status(answer.status().as_u16()).to_string()),
+    /// Requests the URL, and follows redirects that are not expected. Success is the expected answer with its whole body, in time.
+    pub async fn probe(&self, dial: &impl Dial, expected: &Expectation) -> Probed {
+        let (start, mut trail, purpose) = (Instant::now(), Trail::default(), Purpose::Probe(expected));
+        let (deadline, mut lacks_text) = (start + self.timeout, false);
+        let trouble = match timeout_at(deadline, self.get(dial, purpose, &mut trail)).await {
+            Ok(Ok(answer)) if purpose.accepts(answer.status()) => {
+                let missing = expected.text.as_ref().filter(|text| !contains(answer.body(), text));
+                lacks_text = missing.is_some();
+                missing.map(|text| lacking(text))
+            }
+            Ok(Ok(answer)) if expected.statuses.is_empty() => {
+                Some(Error::Status(answer.status().as_u16()).to_string())
+            }
+            Ok(Ok(answer)) => Some(format!(
+                "the answer has the HTTP status {}, and none of {:?}",
+                answer.status().as_u16(),
+                expected.statuses
+            )),
             Ok(Err(error)) => Some(error.to_string()),
             Err(_) => Some(format!("there was no complete answer within {:?}", self.timeout)),
         };
@@ -46,14 +70,65 @@ impl Target {
             ("probe_duration_seconds", duration.as_secs_f64()),
             ("probe_http_ssl", f64::from(trail.is_tls)),
         ];
+        samples.extend(expected.text.as_ref().map(|_| ("probe_failed_due_to_regex", f64::from(lacks_text))));
         if let Some(expiry) = trail.expiry {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
             samples.push(("probe_ssl_earliest_cert_expiry", expiry as f64));
             samples.push(("probe_ssl_days_left", (expiry as f64 - now) / DAY_SECONDS));
         }
+        Probed::new(samples, trouble)
+    }
+}
+
+impl Probed {
+    fn new(samples: Vec<(&str, f64)>, trouble: Option<String>) -> Probed {
         let samples = samples.into_iter().map(|(name, value)| (Labels::new([(NAME, name)]), value)).collect();
         Probed { samples, trouble }
     }
+}
+
+/// Connects to a port, and sends nothing. If a text is expected, it waits for a greeting with it.
+pub async fn probe_port(
+    dial: &impl Dial,
+    (host, port): (&str, u16),
+    text: Option<&str>,
+    limit: Duration,
+) -> Probed {
+    let (start, mut is_connected) = (Instant::now(), false);
+    let attempt = async {
+        let mut stream = dial
+            .dial(host, port)
+            .await
+            .map_err(|error| format!("can't connect to port {port} of {host}: {error}"))?;
+        is_connected = true;
+        let (Some(text), mut greeting) = (text, Vec::new()) else { return Ok(()) };
+        while !contains(&greeting, text) {
+            if greeting.len() > GREETING_BYTES_MAX || !matches!(stream.read_buf(&mut greeting).await, Ok(1..))
+            {
+                return Err(lacking(text));
+            }
+        }
+        Ok(())
+    };
+    let trouble = match timeout(limit, attempt).await {
+        Ok(result) => result.err(),
+        Err(_) if let Some(text) = text.filter(|_| is_connected) => Some(lacking(text)),
+        Err(_) => Some(format!("there was no connection to port {port} of {host} within {limit:?}")),
+    };
+    let mut samples = vec![
+        ("probe_success", f64::from(trouble.is_none())),
+        ("probe_duration_seconds", start.elapsed().as_secs_f64()),
+    ];
+    samples.extend(text.map(|_| ("probe_failed_due_to_regex", f64::from(is_connected && trouble.is_some()))));
+    Probed::new(samples, trouble)
+}
+
+fn contains(answer: &[u8], text: &str) -> bool {
+    String::from_utf8_lossy(answer).contains(text)
+}
+
+fn lacking(text: &str) -> String {
+    format!("the answer does not contain {}", excerpt(text))
 }
 
 /// A failed handshake keeps no certificates, so this makes another that accepts any. It sends no request.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use http::{HeaderValue, Request, Response, header};
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, header};
 use http_body_util::Empty;
 
 use crate::address::Address;
@@ -49,7 +49,8 @@ pub enum Credentials {
 #[derive(Clone)]
 pub struct Target {
     address: Address,
-    authorization: Option<HeaderValue>,
+    /// The credentials, and the headers that the user has given.
+    headers: HeaderMap,
     tls: Arc<Tls>,
     pub(crate) timeout: Duration,
 }
@@ -83,7 +84,23 @@ impl Target {
             server_name(&address)?;
             tls.config()?;
         }
-        Ok(Target { address, authorization: credentials.into_header()?, tls, timeout })
+        let headers =
+            credentials.into_header()?.map(|value| (header::AUTHORIZATION, value)).into_iter().collect();
+        Ok(Target { address, headers, tls, timeout })
+    }
+
+    /// Sends a header as it sends credentials, in place of a usual one of that name.
+    ///
+    /// # Errors
+    /// The name or the value can't be sent.
+    pub fn set_header(&mut self, name: &str, value: &str) -> Result<(), Error> {
+        let wrong = || {
+            Error::Url(format!("the header {} must be one line, without control characters", excerpt(name)))
+        };
+        let mut value = HeaderValue::try_from(value).map_err(|_| wrong())?;
+        value.set_sensitive(true);
+        self.headers.insert(HeaderName::try_from(name).map_err(|_| wrong())?, value);
+        Ok(())
     }
 
     /// The host of the URL, in lower case and without brackets.
@@ -100,25 +117,27 @@ impl Target {
     pub(crate) async fn get(
         &self,
         dial: &impl Dial,
-        purpose: Purpose,
+        purpose: Purpose<'_>,
         trail: &mut Trail,
     ) -> Result<Response<Vec<u8>>, Error> {
         let mut address = self.address.clone();
-        let redirects_max = if purpose == Purpose::Probe { PROBE_REDIRECTS_MAX } else { REDIRECTS_MAX };
+        let redirects_max = if purpose == Purpose::Scrape { REDIRECTS_MAX } else { PROBE_REDIRECTS_MAX };
         for _ in 0..=redirects_max {
             let stream = self.connect(dial, &address, trail).await?;
             let answer =
                 exchange(&address, stream, self.request(&address, purpose)?, purpose, &mut trail.status)
                     .await?;
-            let Some(location) = location(&answer) else { return Ok(answer) };
+            let Some(location) = location(&answer).filter(|_| !purpose.accepts(answer.status())) else {
+                return Ok(answer);
+            };
             address = address
                 .join(&String::from_utf8_lossy(location.as_bytes()))
                 .map_err(|error| Error::Url(format!("a redirect can't be followed: {error}")))?;
             match purpose {
                 _ if address.host == self.address.host => {}
-                Purpose::Probe
+                Purpose::Probe(_)
                     if !address.is_local() || self.address.is_loopback() && address.is_loopback() => {}
-                Purpose::Probe | Purpose::Scrape => {
+                Purpose::Probe(_) | Purpose::Scrape => {
                     let host = excerpt(&address.host);
                     return Err(Error::Url(format!(
                         "a redirect leads to another host, {host}, and is not followed: use the final URL"
@@ -147,7 +166,7 @@ impl Target {
         Ok(stream)
     }
 
-    fn request(&self, to: &Address, purpose: Purpose) -> Result<Request<Empty<Bytes>>, Error> {
+    fn request(&self, to: &Address, purpose: Purpose<'_>) -> Result<Request<Empty<Bytes>>, Error> {
         let mut request = Request::get(&to.path)
             .header(header::HOST, &to.authority)
             .header(header::USER_AGENT, USER_AGENT)
@@ -157,12 +176,10 @@ impl Target {
                 .header(header::ACCEPT, ACCEPT)
                 .header(header::ACCEPT_ENCODING, "gzip")
                 .header("x-prometheus-scrape-timeout-seconds", self.timeout.as_secs_f64().to_string()),
-            Purpose::Probe => request.header(header::ACCEPT, "*/*"),
+            Purpose::Probe(_) => request.header(header::ACCEPT, "*/*"),
         };
-        if let Some(authorization) = &self.authorization
-            && to.has_origin_of(&self.address)
-        {
-            request = request.header(header::AUTHORIZATION, authorization);
+        if let Some(headers) = request.headers_mut().filter(|_| to.has_origin_of(&self.address)) {
+            headers.extend(self.headers.clone());
         }
         request.body(Empty::new()).map_err(|error| Error::Url(format!("the URL can't be requested: {error}")))
     }

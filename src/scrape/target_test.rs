@@ -13,7 +13,9 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, DuplexS
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
-use crate::{Credentials, Dial, Direct, Error, Probed, Scraped, Stream, Target, Trust};
+use crate::{
+    Credentials, Dial, Direct, Error, Expectation, Probed, Scraped, Stream, Target, Trust, probe_port,
+};
 
 /// Gives its answers in turn, the last one again and again, and keeps the requests.
 struct Server {
@@ -83,7 +85,7 @@ impl Server {
     }
 
     async fn probe(&self) -> Probed {
-        self.target(&Trust::System).probe(&Direct).await
+        self.target(&Trust::System).probe(&Direct, &Expectation::default()).await
     }
 
     fn requests(&self) -> Vec<String> {
@@ -216,7 +218,11 @@ async fn a_site_can_not_send_a_probe_to_the_machine_that_makes_it() {
     for local in ["localhost", "127.0.0.1", "[::ffff:127.0.0.1]", "169.254.0.1"] {
         let server = Server::plain(&[redirect(&format!("http://{local}/")), answer("200 OK", "")]).await;
         let target = Target::new("http://shop.test/", Credentials::None, &Trust::System, TIMEOUT).unwrap();
-        assert_eq!(outcome(&target.probe(&Only(server.url.clone())).await), [0.0, 302.0, 0.0], "{local}");
+        assert_eq!(
+            outcome(&target.probe(&Only(server.url.clone()), &Expectation::default()).await),
+            [0.0, 302.0, 0.0],
+            "{local}"
+        );
     }
 }
 
@@ -243,11 +249,70 @@ async fn a_probe_needs_a_status_of_success_and_the_whole_body() {
 }
 
 #[tokio::test]
+async fn a_probe_can_expect_a_status_and_a_text() {
+    let server = Server::plain(&[
+        redirect("/"),
+        answer("401 Who", "log in"),
+        answer("401 Who", "a.c"),
+        answer("200 OK", "log in"),
+    ])
+    .await;
+    let expected = |statuses: &[u16], text: Option<&str>| Expectation {
+        statuses: statuses.to_vec(),
+        text: text.map(String::from),
+    };
+    let target = server.target(&Trust::System);
+    assert_eq!(outcome(&target.probe(&Direct, &expected(&[302], None)).await), [1.0, 302.0, 0.0]);
+    let login = expected(&[401], Some("log in"));
+    assert_eq!(target.probe(&Direct, &login).await.trouble, None);
+    assert!(target.probe(&Direct, &login).await.trouble.unwrap().contains("does not contain \"log in\""));
+    assert!(target.probe(&Direct, &login).await.trouble.unwrap().contains("200, and none of [401]"));
+}
+
+#[tokio::test]
+async fn a_port_is_open_closed_or_greets_with_another_text() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let open = ("127.0.0.1", listener.local_addr().unwrap().port());
+    tokio::spawn(async move {
+        loop {
+            let _ = listener.accept().await.unwrap().0.write_all(b"SSH-2.0-x").await;
+        }
+    });
+    for (text, trouble) in
+        [(None, None), (Some("SSH-2"), None), (Some("220"), Some("the answer does not contain \"220\""))]
+    {
+        assert_eq!(probe_port(&Direct, open, text, TIMEOUT).await.trouble.as_deref(), trouble);
+    }
+    // It keeps its port, but does not listen.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let probed = probe_port(&Direct, ("127.0.0.1", closed.local_addr().unwrap().port()), None, TIMEOUT).await;
+    assert!(probed.samples[0].1 == 0.0 && probed.trouble.unwrap().contains("can't connect"));
+}
+
+#[tokio::test]
+async fn headers_replace_the_usual_ones_and_stay_with_their_origin() {
+    let other = Server::plain(&[answer("200 OK", "")]).await;
+    let server = Server::plain(&[redirect(&other.url)]).await;
+    let mut target = server.target(&Trust::System);
+    target.set_header("X-Key", "hidden").unwrap();
+    target.set_header("Host", "shop.test").unwrap();
+    assert!(target.set_header("X-Key", "a\nb").is_err());
+    scrape(&target, &Direct).await.unwrap();
+    let first = server.requests().concat();
+    assert!(
+        first.contains("X-Key: hidden") && first.contains("Host: shop.test") && !first.contains("Host: 127"),
+        "{first}"
+    );
+    assert!(!other.requests().concat().contains("hidden"));
+}
+
+#[tokio::test]
 async fn a_probe_without_an_answer_has_a_status_and_a_duration() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", silent.local_addr().unwrap());
     let target = Target::new(&url, Credentials::None, &Trust::System, Duration::from_millis(50)).unwrap();
-    let probed = target.probe(&Direct).await;
+    let probed = target.probe(&Direct, &Expectation::default()).await;
     assert_eq!((outcome(&probed), probed.samples.len()), ([0.0; 3], 4));
 }
 
@@ -257,7 +322,11 @@ async fn a_trusted_server_is_scraped_and_probed_over_tls() {
     for trust in [&authority, &Trust::Anybody] {
         assert_eq!(scrape(&server.target(trust), &Direct).await.unwrap().scraped, 1);
     }
-    let probed = Server::plain(&[redirect(&server.url)]).await.target(&authority).probe(&Direct).await;
+    let probed = Server::plain(&[redirect(&server.url)])
+        .await
+        .target(&authority)
+        .probe(&Direct, &Expectation::default())
+        .await;
     assert_eq!(outcome(&probed), [1.0, 200.0, 1.0]);
     assert_eq!(value(&probed, "probe_ssl_earliest_cert_expiry"), Some(4_102_444_800.0));
     assert!(value(&probed, "probe_ssl_days_left").unwrap() > 365.0);
@@ -274,7 +343,7 @@ async fn a_refused_certificate_has_an_expiry_but_gets_no_request() {
     ] {
         let (server, own) = Server::secure(name, year).await;
         let target = server.target(&trust.unwrap_or(own));
-        let probed = target.probe(&Direct).await;
+        let probed = target.probe(&Direct, &Expectation::default()).await;
         assert_eq!(outcome(&probed), [0.0, 0.0, 1.0]);
         assert_eq!(value(&probed, "probe_ssl_days_left").unwrap() < 0.0, year == 2000);
         assert!(probed.trouble.as_ref().unwrap().contains(expected), "{probed:?}");
@@ -313,7 +382,7 @@ async fn dropping_a_scrape_closes_its_connection_and_leaves_no_task() {
     }
     assert_eq!(tokio::runtime::Handle::current().metrics().num_alive_tasks(), 0);
     assert!(far.write_all(b"HTTP").await.is_err());
-    let probed = target.probe(&pipe).await;
+    let probed = target.probe(&pipe, &Expectation::default()).await;
     assert_eq!(outcome(&probed), [0.0; 3]);
     assert_eq!(probed.trouble.unwrap(), "can't connect to 127.0.0.1:9100: connection refused");
 }
@@ -347,6 +416,6 @@ async fn the_metrics_of_prometheus_itself_are_read() {
     assert!(scraped.samples.len() > 100 && scraped.samples.len() == scraped.scraped);
     assert!(scraped.samples.iter().any(|it| it.0.to_string() == r#"go_gc_duration_seconds{quantile="1.0"}"#));
     assert!(scraped.metadata.iter().any(|it| it.metric == "go_goroutines" && it.kind == "gauge"));
-    assert_eq!(outcome(&target.probe(&Direct).await), [1.0, 200.0, 0.0]);
+    assert_eq!(outcome(&target.probe(&Direct, &Expectation::default()).await), [1.0, 200.0, 0.0]);
     prometheus.kill().await.unwrap();
 }

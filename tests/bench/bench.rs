@@ -45,7 +45,9 @@ const ROWS: [(&str, &str); 24] = [
     ("year", "a dashboard for one host over a year of rollups, and over a day"),
     ("linux", "the counter `linux` on many hosts, 10 minutes"),
     ("promql", "a dashboard for one host, and a sum of rates over 1,000"),
+    ("host", "what a reading of `linux` costs the host, beside a node exporter"),
     ("D", "attributes of JVMs"),
+    ("jvm", "the counter `jvm` on 100 JVMs"),
     ("E", "a command on many hosts"),
     ("F", "tasks"),
     ("fabric", "a Fabric script on 20 hosts, and `fab` alone"),
@@ -182,6 +184,12 @@ async fn main() {
     }
     if asked.wants("promql") {
         promql::measure(&asked, &mut table).await;
+    }
+    if asked.wants("host") {
+        series::host::measure(&asked, &mut table).await;
+    }
+    if asked.wants("jvm") {
+        jmx::product::measure_counter(&asked, &mut table).await;
     }
     if asked.wants("D") {
         jmx::measure(&asked, &mut table).await;

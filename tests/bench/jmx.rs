@@ -3,7 +3,7 @@
 //! [`product`] measures complete peers. With `--compare`, [`others`] are measured alternately with ours.
 
 mod others;
-mod product;
+pub(crate) mod product;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -186,7 +186,9 @@ impl Jvm {
         }
         let (port, http) = (free_port(), free_port());
         let server = format!(
-            "<Server port='-1'><Service name='Catalina'><Connector port='{http}' address='127.0.0.1'/><Engine name='Catalina' \
+            "<Server port='-1'><Listener className='org.apache.catalina.mbeans.GlobalResourcesLifecycleListener'/>\
+             <GlobalNamingResources><Resource name='jdbc/shop' type='javax.sql.DataSource' url='jdbc:none' maxTotal='7'/>\
+             </GlobalNamingResources><Service name='Catalina'><Connector port='{http}' address='127.0.0.1'/><Engine name='Catalina' \
              defaultHost='localhost'><Host name='localhost' appBase='webapps'/></Engine></Service></Server>"
         );
         std::fs::write(dir.path().join("conf/server.xml"), server).unwrap();

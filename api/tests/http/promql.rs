@@ -476,3 +476,31 @@ async fn a_full_host_name_finds_the_node_unless_that_is_in_another_domain() {
         [" 1", "node=mail 1", "node=web01 1"]
     );
 }
+
+#[tokio::test]
+async fn rules_relabel_what_agents_send_before_its_node_is_looked_for() {
+    let (fixture, now) = fleet().await;
+    let rules = "[{source_labels: [host_name], regex: (.+), target_label: node}, {action: labeldrop, regex: host_name|__replica__},
+                  {action: drop, source_labels: [__name__, id], regex: 'queue;tmp.*'}]";
+    let counter =
+        format!("{{kind: counter, name: agents, type: remote-write, metric_relabel_configs: {rules}}}");
+    fixture.apply(counter.leak()).await;
+    let sent = ["queue host_name=web01 __replica__=a", "queue host_name=web02 id=tmp1"];
+    let answer = send(&fixture, OPERATOR, sent.map(|text| series(text, &[(now, 60.0)]))).await;
+    assert_eq!(answer.status, 200, "{}", answer.text());
+    assert_eq!(query(&fixture, VIEWER, "queue", now).await, ["queue cluster=web node=web01 60"]);
+}
+
+#[tokio::test]
+async fn the_labels_of_a_node_can_be_joined_at_any_time() {
+    let (fixture, now) = fleet().await;
+    fixture.apply("{kind: node, name: mail, cluster: db, hostname: mail, labels: {on-call: ops}}").await;
+    write(&fixture, OPERATOR, [series("load node=mail", &[(now, 2.0)])]).await;
+    let joined = "load * on (node) group_left (label_on_call) rscaler_node_labels";
+    assert_eq!(query(&fixture, VIEWER, joined, now).await, ["cluster=db label_on_call=ops node=mail 2"]);
+    let of_ops = r#"rscaler_node_labels{label_on_call="ops"}"#;
+    let always = format!("count(count_over_time({of_ops}[30d:1h]) == 720)");
+    assert_eq!(query(&fixture, VIEWER, &always, now).await, [" 1"]);
+    let values = ask(&fixture, VIEWER, "series", &[("match[]", of_ops)]).await.json();
+    assert_eq!(values["data"][0]["node"], "mail");
+}

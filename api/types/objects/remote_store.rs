@@ -11,7 +11,7 @@ pub struct RemoteStore {
     /// Where it takes remote write.
     #[schema(example = "http://metrics:8428/api/v1/write")]
     pub url: String,
-    /// The counters whose series it gets. They are of the types `linux`, `scrape` or `remote-write`.
+    /// The counters whose series it gets. They are of the types `linux`, `jvm`, `scrape` or `remote-write`, or scripts with `parse: metrics`.
     #[schema(value_type = Vec<String>)]
     pub counters: Vec<Name>,
     /// The peers go on storing only the metrics whose whole name matches one of these regular expressions, and those that

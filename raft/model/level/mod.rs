@@ -66,3 +66,5 @@ pub const ROLLUPS: u16 = 10;
 pub const LIVE_SERIES: u16 = 10;
 /// Pushed samples may have labels, or belong to a cluster.
 pub const PUSHED_LABELS: u16 = 10;
+/// Counters of type `jvm`, scripts with labelled series, relabelling, and further settings of `linux` and `scrape`.
+pub const SERVICES: u16 = 10;

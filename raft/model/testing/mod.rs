@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 pub mod access;
+mod counters;
 pub mod projects;
 
 use std::collections::BTreeMap;
@@ -307,6 +308,7 @@ variants!(pub parses: Parse {
     Parse::Nagios => Parse::Nagios,
     Parse::Prometheus => Parse::Prometheus,
     Parse::Regex(_) => Parse::Regex("(?P<value>x)".to_string()),
+    Parse::Metrics => Parse::Metrics,
 });
 variants!(pub sources: CounterSource {
     CounterSource::Ssh(_) => CounterSource::Ssh(SshCounter { script: Value::Inline("uptime".to_string()), parse: Parse::Number }),
@@ -332,6 +334,7 @@ variants!(pub sources: CounterSource {
     CounterSource::RemoteWrite(_) => CounterSource::RemoteWrite(RemoteWriteCounter { filter: metric_filter() }),
     CounterSource::Query(_) => CounterSource::Query(QueryCounter { query: "up".to_string(), scope: QueryScope::All, default: Some(0.5) }),
     CounterSource::Peers(_) => CounterSource::Peers(metric_filter()),
+    CounterSource::Jvm(_) => CounterSource::Jvm(Box::new(counters::jvm_counter())),
 });
 variants!(pub vias: Via {
     Via::Peer => Via::Peer,
@@ -964,6 +967,9 @@ pub fn family() -> Vec<Entry> {
         entries("window-for-steps", vec![window_for_steps()]),
         entries("parse", parses()),
         entries("counter-source", sources()),
+        entries("filter-with-later-settings", counters::filters()),
+        entries("relabel-action", counters::relabel_actions()),
+        entries("jvm-rule-type", counters::rule_types()),
         entries("via", vias()),
         entries("query-scope", query_scopes()),
         entries("jvm-transport", transports()),

@@ -2,6 +2,8 @@
 
 use crate::State;
 use rscaler_command::Rejection;
+use rscaler_model::level::SERVICES;
+use rscaler_model::{Kind, Name};
 
 impl State {
     /// Refuses a command of this level if some peer does not know it yet. This is checked before the command is proposed,
@@ -25,6 +27,14 @@ impl State {
         self.globals.feature_level
     }
 
+    /// Whether a counter was made by a release that read the devices and mounts of all containers.
+    #[doc(hidden)]
+    pub fn is_early_counter(&self, counter: &Name) -> bool {
+        let since = self.globals.services_since;
+        self.object(Kind::Counter, counter)
+            .is_some_and(|it| since.is_none_or(|since| it.meta.created < since))
+    }
+
     /// Refuses a new peer that is too old to read the log.
     pub(crate) fn check_newcomer(&self, name: &str, level: u16) -> Result<(), Rejection> {
         let needed = self.level_in_log();
@@ -41,6 +51,9 @@ impl State {
     pub(crate) fn remember_level(&mut self, level: u16) {
         if level > self.globals.feature_level {
             let before = std::mem::replace(&mut self.globals.feature_level, level);
+            if level >= SERVICES {
+                self.globals.services_since.get_or_insert(self.globals.clock.wall);
+            }
             self.globals_changed.set();
             self.follow_level(before);
         }
@@ -82,6 +95,19 @@ mod tests {
         assert_eq!(refused(&driver).as_deref(), Some(one));
         driver.apply(Command::RemovePeer(PeerId(2))).unwrap();
         assert_eq!(refused(&driver), None);
+    }
+
+    #[test]
+    fn a_counter_is_early_for_good_if_it_was_made_before_the_level_of_services() {
+        let mut driver = Driver::with_peers(1);
+        driver.put("web", cluster());
+        driver.put("old", crate::testing::counter(10));
+        driver.pass(5_000);
+        driver.use_level();
+        driver.put("new", crate::testing::counter(10));
+        driver.restart();
+        let is_early = |name| driver.state.is_early_counter(&rscaler_model::Name::new(name).unwrap());
+        assert_eq!(["old", "new", "none"].map(is_early), [true, false, false]);
     }
 
     #[test]

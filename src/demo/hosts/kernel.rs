@@ -7,10 +7,10 @@ use super::figures::Figures;
 
 /// How the script of such a counter begins. It names all files relative to this directory.
 const AT_ROOT: &str = "cd / || exit\nexec 2>/dev/null\nexport LC_ALL=C\nsection()";
-/// The same for the host's directory. Its file system is not mounted, so `stat` can't be asked for the size. The script
+/// The same for the host's directory. Its file system is not mounted, so `stat` can't be asked for the size, and its clock is always in sync. The script
 /// avoids functions if BusyBox's variable is set. There is no single quote here, because the script arrives within them.
 const AT_HOME: &str = "cd || exit\nexec 2>/dev/null\nexport LC_ALL=C\n\
-    stat() { cat proc/statfs; }\nunset BB_ASH_VERSION\nsection()";
+    stat() { cat proc/statfs; }\nperl() { echo value: 0; }\nunset BB_ASH_VERSION\nsection()";
 
 /// The number of blocks of 4 KiB that the file system has.
 const BLOCKS: f64 = 10_485_760.0;

@@ -3,6 +3,7 @@
 mod browse;
 mod names;
 mod read;
+mod scrape;
 mod values;
 
 use std::net::SocketAddr;

@@ -182,7 +182,11 @@ impl Jolokia {
         Ok(some.iter().zip(&answers).map(|(at, answer)| (*at, values(&groups[*at], answer))).collect())
     }
 
-    async fn post_until(&self, requests: &[Value], deadline: Instant) -> Result<Vec<Value>, Fault> {
+    pub(super) async fn post_until(
+        &self,
+        requests: &[Value],
+        deadline: Instant,
+    ) -> Result<Vec<Value>, Fault> {
         match deadline.checked_duration_since(Instant::now()) {
             _ if requests.is_empty() => Ok(Vec::new()),
             Some(left) => self.post(requests, left).await,

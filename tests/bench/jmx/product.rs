@@ -9,10 +9,12 @@ use std::time::Duration;
 use rscaler_jvm::WORKER_COMMAND;
 
 use super::ATTRIBUTES;
-use crate::process::{Usage, load_average};
+use crate::Asked;
+use crate::process::{Usage, load_average, metric};
 use crate::table::Table;
-use rscaler_test_support::jvms::Jvm;
+use rscaler_test_support::jvms::{Door, Jvm};
 use rscaler_test_support::plane::Plane;
+use rscaler_test_support::prometheus::Api;
 use rscaler_test_support::wait::until;
 
 const IDLE: Duration = Duration::from_secs(20);
@@ -70,6 +72,38 @@ pub(super) async fn measure(watched: &[Jvm], table: &mut Table) {
     note("the watched JVMs: CPU an attribute", per_sample(theirs_used), "ms");
     note("the watched JVMs less what idle ones take", less_idle(theirs_used, idle_theirs), "ms");
     println!("   load average {}", load_average());
+}
+
+/// Row `jvm`: a counter of that type reads 100 JMX agents every 15 s. They are in one JVM, so that they fit on the machine.
+pub(crate) async fn measure_counter(asked: &Asked, table: &mut Table) {
+    const JVMS: usize = 100;
+    let ((jvm, ports), plane) = (Jvm::start_many(&Door::default(), JVMS), Plane::start(3).await);
+    let mut yaml = "{kind: cluster, name: web}\n---\n{kind: counter, name: jvm, type: jvm, interval: 15s, clusters: [web]}\n".to_string();
+    for port in ports {
+        let node =
+            format!("{{kind: node, name: n{port}, cluster: web, hostname: 127.0.0.1, jvms: [p{port}]}}");
+        write!(yaml, "---\n{{kind: jvm-profile, name: p{port}, port: {port}}}\n---\n{node}\n").unwrap();
+    }
+    plane.apply(&yaml);
+    let api = Api::of_peer(&plane, 0);
+    api.until_found(&format!("sum(up) == {JVMS}")).await;
+    tokio::time::sleep(WARM_UP * 2).await;
+    let (peers, seconds) = (plane.pids(), asked.minutes * 60);
+    let groups = [
+        ("the peers", peers.clone()),
+        ("their children with Java", workers(&peers)),
+        ("the watched JVM", vec![jvm.pid()]),
+    ];
+    let before = groups.each_ref().map(|(_, pids)| Usage::of(pids));
+    tokio::time::sleep(Duration::from_secs(seconds)).await;
+    let readings = JVMS as f64 * seconds as f64 / 15.0;
+    for ((who, pids), before) in groups.iter().zip(before) {
+        let used = Usage::of(pids).since(before);
+        table.note("jvm", &format!("CPU of {who} a reading"), &[used.cpu * 1e3 / readings], "ms");
+        table.note("jvm", &format!("memory of each of {who}"), &[used.rss_mb / pids.len() as f64], "MB");
+    }
+    api.until_found(&format!("sum(min_over_time(up[{seconds}s])) == {JVMS}")).await;
+    table.note("jvm", "series of a JVM", &[metric(&plane, 0, "series").await / JVMS as f64], "");
 }
 
 /// Documents for a node for each JVM, and the sixteen counters.

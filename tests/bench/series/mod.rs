@@ -3,6 +3,7 @@
 pub(crate) mod agents;
 mod fleet;
 pub(crate) mod history;
+pub(crate) mod host;
 pub(crate) mod index;
 pub(crate) mod linux;
 pub(crate) mod million;

@@ -55,6 +55,27 @@ fn promtool(plane: &Plane, arguments: &[&str]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn scripts_processes_and_ports_of_a_host_have_series_with_labels() {
+    let (hosts, plane) = ([Host::start()], Plane::start(1).await);
+    let counters = r#"---
+{kind: counter, name: linux, type: linux, interval: 1s, clusters: [web], processes: [sshd, no-such-one]}
+---
+{kind: counter, name: queues, type: ssh, parse: metrics, script: "echo 'depth{queue=\"mail\"} 3'", interval: 1s, clusters: [web]}
+---
+{kind: counter, name: broken, type: ssh, parse: metrics, script: "echo 'half 1'; exit 3", interval: 1s, clusters: [web]}
+---
+{kind: counter, name: port, type: scrape, probe: true, url: "tcp://{host}:PORT", expect_text: SSH-2, instance: "{node}-ssh",
+ interval: 1s, clusters: [web]}
+"#;
+    plane.apply(&(nodes(&hosts) + &counters.replace("PORT", &hosts[0].port().to_string())));
+    let programs = [("no-such-one", 0.0), ("sshd", 1.0)];
+    becomes(&plane, "namedprocess_namegroup_num_procs > bool 0", "groupname", &programs).await;
+    becomes(&plane, r#"depth{job="queues", node="web00"}"#, "queue", &[("mail", 3.0)]).await;
+    becomes(&plane, r#"up{job=~"queues|broken"} or half"#, "job", &[("broken", 0.0), ("queues", 1.0)]).await;
+    becomes(&plane, "probe_success", "instance", &[("web00-ssh", 1.0)]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn hosts_without_an_agent_feed_queries_and_triggers_also_after_a_peer_has_died() {
     let mut hosts = [Host::start(), Host::start()];
     let mut plane = Plane::start(3).await;

@@ -55,7 +55,7 @@ async fn try_counter(mut request: Request) -> Answer {
     let worker = request.ctx.handle().read(|state| match &node {
         Some(node) => {
             let jvms = state.node(node).into_iter().flat_map(|node| &node.jvms);
-            let read = jvms.filter(|_| matches!(counter.source, CounterSource::Jmx(_)));
+            let read = jvms.filter(|_| reads_jvms(&counter));
             worker_of(state, node, &read.flat_map(|jvm| state.needs_of_jvm(jvm)).collect())
         }
         None => peer_with(state, &Needs::new()),
@@ -131,7 +131,7 @@ fn place(
         let found = state.node(node).filter(|it| is_meant(&it.cluster) && counter.is_read_on(it))?;
         Some((found.cluster.clone(), Some(node.clone())))
     };
-    let needs = if matches!(counter.source, CounterSource::Jmx(_)) { "a JVM" } else { "an ssh_profile" };
+    let needs = if reads_jvms(counter) { "a JVM" } else { "an ssh_profile" };
     match &asked.node {
         Some(node) => readable(node).ok_or_else(|| {
             Problem::field(
@@ -143,6 +143,10 @@ fn place(
             Problem::conflict(format!("the clusters of counter `{name}` have no node with {needs}"))
         }),
     }
+}
+
+fn reads_jvms(counter: &rscaler_model::Counter) -> bool {
+    matches!(counter.source, CounterSource::Jmx(_) | CounterSource::Jvm(_))
 }
 
 /// For the audit trail.

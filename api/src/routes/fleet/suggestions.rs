@@ -1,10 +1,9 @@
 //! The counters and triggers that the page and `rscaler nodes add` offer for new hosts.
 
 use rscaler_access::{ADMINISTER, Access};
-use rscaler_documents::starter;
 use rscaler_model::{Counter, CounterSource, Kind, Name};
 use rscaler_state::State;
-use rscaler_types::{List, ResourceRef, Span, Suggestion};
+use rscaler_types::{List, ResourceRef, Suggestion};
 use serde_json::{Value, json};
 
 use crate::request::Request;
@@ -20,7 +19,7 @@ struct Alert {
     title: &'static str,
     description: &'static str,
     counter: &'static str,
-    /// `$job` stands for the name of the counter of type `linux`.
+    /// `$job` stands for the name of the counter of type `linux` or `jvm`.
     query: &'static str,
     unit: &'static str,
     above: f64,
@@ -66,10 +65,35 @@ const ALERTS: [Alert; 3] = [
     },
 ];
 
+const JVM_ALERTS: [Alert; 2] = [
+    Alert {
+        id: "jvm-down",
+        title: "JVM down",
+        description: "A JVM has not answered over JMX for 2 minutes.",
+        counter: "jvm_down",
+        query: r#"1 - max by (node, instance) (up{job="$job"})"#,
+        unit: "",
+        above: 0.0,
+        recover: 0.0,
+        hold: "2m",
+    },
+    Alert {
+        id: "jvm-heap",
+        title: "Heap running out",
+        description: "More than 90 % of a JVM's heap has been in use for 5 minutes.",
+        counter: "jvm_heap_used",
+        query: r#"100 * max by (node, instance) (jvm_memory_used_bytes{area="heap"} / (jvm_memory_max_bytes{area="heap"} > 0))"#,
+        unit: "%",
+        above: 90.0,
+        recover: 85.0,
+        hold: "5m",
+    },
+];
+
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/suggestions", Access::VIEWER.somewhere(), "Suggests counters and triggers", list)
-            .describe("The triggers read what the suggestion `linux` collects. They notify the receivers of the settings.")
+            .describe("The triggers read what the suggestions `linux` and `jvm` collect. They notify the receivers of the settings.")
             .query("cluster", "The cluster to watch, which need not exist yet. Without it, only `peers` is suggested.")
             .pages()
             .answers::<List<Suggestion>>(200, "One page of the list."),
@@ -132,22 +156,18 @@ impl Suggester<'_> {
         [linux].into_iter().chain(alerts).chain(self.jvm()).collect()
     }
 
-    /// The JVM's dashboard knows these counters by their names, so there can be only one of each, for all clusters.
-    fn jvm(&self) -> Option<Suggestion> {
-        self.state
-            .nodes_of(self.cluster)
-            .filter_map(|name| self.state.node(name))
-            .find(|node| !node.jvms.is_empty())?;
-        let all = rscaler_documents::parse(&starter::counters(false, Span::secs(10), &[])).ok()?;
-        let is_missing =
-            |it: &Value| is_free(self.state, Kind::Counter, it["name"].as_str().unwrap_or_default());
-        let missing = all.iter().map(|node| node.to_document()).filter(is_missing);
-        Some(suggestion(
-            "jvm",
-            "JVM metrics",
-            "Heap, garbage collection, threads and classes, read over JMX.",
-            missing,
-        ))
+    /// Nothing for a cluster without JVMs.
+    fn jvm(&self) -> Vec<Suggestion> {
+        let mut nodes = self.state.nodes_of(self.cluster).filter_map(|name| self.state.node(name));
+        if nodes.all(|node| node.jvms.is_empty()) {
+            return Vec::new();
+        }
+        let reads_all = |source: &CounterSource| matches!(source, CounterSource::Jvm(it) if it.jvms.is_empty() && it.filter.accepts("jvm_memory_used_bytes"));
+        let (job, document) = self.counter("jvm", reads_all, json!({"type": "jvm", "interval": "15s"}));
+        let about = "Memory, garbage collection, threads and Tomcat, read over JMX.";
+        let alerts =
+            JVM_ALERTS.iter().map(|it| suggestion(it.id, it.title, it.description, self.alert(it, &job)));
+        [suggestion("jvm", "JVM metrics", about, document)].into_iter().chain(alerts).collect()
     }
 
     fn alert(&self, alert: &Alert, job: &str) -> Vec<Value> {

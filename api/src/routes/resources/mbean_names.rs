@@ -10,6 +10,9 @@ use rscaler_model::{ActionKind, CounterSource, Spec};
 pub(super) fn warning(spec: &Spec) -> Option<String> {
     let name = match spec {
         Spec::Counter(counter) if let CounterSource::Jmx(jmx) = &counter.source => &jmx.mbean,
+        Spec::Counter(counter) if let CounterSource::Jvm(jvm) = &counter.source => {
+            jvm.include.iter().chain(&jvm.exclude).find(|name| check(name).is_err())?
+        }
         Spec::Action(action) if let ActionKind::JmxInvoke(invoke) = &action.kind => &invoke.mbean,
         _ => return None,
     };

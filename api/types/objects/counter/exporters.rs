@@ -1,23 +1,27 @@
 //! Counters whose series have labels.
 
-use rscaler_model::MetricFilter;
+use std::collections::BTreeMap;
+
+use rscaler_model::{LinuxOptions, MetricFilter, ScrapeOptions};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::relabel::{self, Relabel};
 use crate::documents::variants::same_variants;
 use crate::{FieldError, Text};
 
 /// The groups that `collect` may name, beside `all`.
 pub const LINUX_GROUPS: &str = "arp bonding conntrack cpu cpufreq diskstats edac entropy filefd filesystem hwmon interrupts \
     loadavg mdadm meminfo memory netclass netdev netstat os powersupplyclass pressure processes schedstat sockstat softnet \
-    stat tcpstat thermal_zone time udp_queues uname vmstat";
+    stat systemd tcpstat textfile thermal_zone time timex udp_queues uname vmstat";
 
 /// A counter that reads the metrics of a Linux host, without an agent.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct LinuxCounter {
+#[schema(as = LinuxCounter)]
+pub struct Linux {
     /// Further groups of metrics, such as `vmstat`, `netstat`, `meminfo` or `hwmon`; `all` reads them all. CPU, load, memory,
-    /// pressure, file systems, disks and network are always read.
+    /// pressure, file systems, disks, network, failed units, the clock and text files are always read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub collect: Vec<String>,
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
@@ -26,18 +30,40 @@ pub struct LinuxCounter {
     /// Not the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
+    /// The systemd units whose state is always read, such as `nginx` or `postgresql@*`. Failed units are read in any case.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub units: Vec<String>,
+    /// The programs whose processes are counted and measured, as `ps -e` names them, such as `nginx`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub processes: Vec<String>,
+    /// The directory with the `*.prom` files. By default, the two in which node exporters usually have them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub textfile_directory: Option<String>,
+    /// Not the disks and network devices whose whole name matches one of these regular expressions, such as `tap.*`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exclude_devices: Vec<String>,
+    /// Not the file systems whose whole mount point matches one of these regular expressions, such as `/mnt/.*`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exclude_mounts: Vec<String>,
+    /// Whether the network devices and mounts of containers are read. By default only by counters that were made before version 0.2.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub containers: Option<bool>,
 }
 
 /// A counter that takes the metrics that agents send to `/prometheus/api/v1/write`.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct RemoteWriteCounter {
+#[schema(as = RemoteWriteCounter)]
+pub struct RemoteWrite {
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
     /// Not the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
+    /// Rules that change the labels of the kept series, or drop them, as in Prometheus.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub metric_relabel_configs: Vec<Relabel>,
 }
 
 /// A counter that stores what the peers show at `/metrics`, with the peer's name as `instance`.
@@ -53,10 +79,12 @@ pub struct PeersCounter {
 }
 
 /// A counter that reads a URL.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ScrapeCounter {
+#[schema(as = ScrapeCounter)]
+pub struct Scrape {
     /// The address to read. `{host}` stands for the hostname of each node. Without it, a peer reads the address once for each cluster.
+    /// A probe can also try a port: `tcp://{host}:5432`.
     #[schema(example = "http://{host}:9100/metrics")]
     pub url: String,
     /// From where the address is read: from a `peer`, the default, or from each node through `ssh`, so that an exporter may
@@ -87,6 +115,24 @@ pub struct ScrapeCounter {
     /// Turn this on to accept any certificate.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub insecure: bool,
+    /// Further headers of the request. A value may be a secret.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, Text>,
+    /// The label `instance` of its series, in which `{node}` and `{host}` are replaced. By default the host and the port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instance: Option<String>,
+    /// Turn this on to keep the exporter's own `job` and `instance`, as a Pushgateway needs it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub honor_labels: bool,
+    /// Rules that change the labels of the kept series, or drop them, as in Prometheus.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub metric_relabel_configs: Vec<Relabel>,
+    /// The statuses with which a probe succeeds. By default those from 200 to 299.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub expect_status: Vec<u16>,
+    /// A text that the answer to a probe must contain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expect_text: Option<String>,
 }
 
 /// From where a URL is read.
@@ -104,7 +150,7 @@ same_variants! {
     Via { Peer, Ssh }
 }
 
-impl LinuxCounter {
+impl Linux {
     pub(super) fn errors(&self) -> Vec<FieldError> {
         let is_known = |group: &str| group == "all" || LINUX_GROUPS.split(' ').any(|known| known == group);
         let unknown = self.collect.iter().enumerate().filter(|(_, group)| !is_known(group));
@@ -114,21 +160,58 @@ impl LinuxCounter {
     }
 }
 
-fn patterns(filter: &MetricFilter) -> (Vec<String>, Vec<String>) {
+pub(super) fn patterns(filter: &MetricFilter) -> (Vec<String>, Vec<String>) {
     let (keep, drop) = filter.patterns();
     (keep.to_vec(), drop.to_vec())
 }
 
-impl From<LinuxCounter> for rscaler_model::LinuxCounter {
-    fn from(LinuxCounter { collect, keep, drop }: LinuxCounter) -> Self {
-        rscaler_model::LinuxCounter { collect, filter: MetricFilter::new(keep, drop) }
+impl From<Linux> for rscaler_model::LinuxCounter {
+    fn from(counter: Linux) -> Self {
+        let Linux {
+            collect,
+            keep,
+            drop,
+            units,
+            processes,
+            textfile_directory,
+            exclude_devices,
+            exclude_mounts,
+            containers,
+        } = counter;
+        let options = LinuxOptions {
+            units,
+            processes,
+            textfile_directory,
+            exclude_devices,
+            exclude_mounts,
+            containers,
+        };
+        rscaler_model::LinuxCounter { collect, filter: MetricFilter::new(keep, drop) }.with_options(options)
     }
 }
 
-impl From<&rscaler_model::LinuxCounter> for LinuxCounter {
+impl From<&rscaler_model::LinuxCounter> for Linux {
     fn from(counter: &rscaler_model::LinuxCounter) -> Self {
-        let (keep, drop) = patterns(&counter.filter);
-        LinuxCounter { collect: counter.collect.clone(), keep, drop }
+        let (collect, (keep, drop)) = (counter.collect.clone(), patterns(&counter.filter));
+        let LinuxOptions {
+            units,
+            processes,
+            textfile_directory,
+            exclude_devices,
+            exclude_mounts,
+            containers,
+        } = counter.options().clone();
+        Linux {
+            collect,
+            keep,
+            drop,
+            units,
+            processes,
+            textfile_directory,
+            exclude_devices,
+            exclude_mounts,
+            containers,
+        }
     }
 }
 
@@ -145,34 +228,61 @@ impl From<&MetricFilter> for PeersCounter {
     }
 }
 
-impl From<RemoteWriteCounter> for rscaler_model::RemoteWriteCounter {
-    fn from(RemoteWriteCounter { keep, drop }: RemoteWriteCounter) -> Self {
-        rscaler_model::RemoteWriteCounter { filter: MetricFilter::new(keep, drop) }
+impl From<RemoteWrite> for rscaler_model::RemoteWriteCounter {
+    fn from(RemoteWrite { keep, drop, metric_relabel_configs }: RemoteWrite) -> Self {
+        let filter = MetricFilter::new(keep, drop).with_relabelling(relabel::convert(metric_relabel_configs));
+        rscaler_model::RemoteWriteCounter { filter }
     }
 }
 
-impl From<&rscaler_model::RemoteWriteCounter> for RemoteWriteCounter {
+impl From<&rscaler_model::RemoteWriteCounter> for RemoteWrite {
     fn from(counter: &rscaler_model::RemoteWriteCounter) -> Self {
         let (keep, drop) = patterns(&counter.filter);
-        RemoteWriteCounter { keep, drop }
+        RemoteWrite { keep, drop, metric_relabel_configs: relabel::show(counter.filter.relabelling()) }
     }
 }
 
-impl From<ScrapeCounter> for rscaler_model::ScrapeCounter {
-    fn from(counter: ScrapeCounter) -> Self {
-        let ScrapeCounter { url, via, probe, keep, drop, username, password, token, ca, insecure } = counter;
-        let [password, token, ca] = [password, token, ca].map(|text| text.map(Into::into));
-        let (via, filter) = (via.into(), MetricFilter::new(keep, drop));
+impl From<Scrape> for rscaler_model::ScrapeCounter {
+    fn from(counter: Scrape) -> Self {
+        let options = ScrapeOptions {
+            honor_labels: counter.honor_labels,
+            headers: counter.headers.into_iter().map(|(name, text)| (name, text.into())).collect(),
+            instance: counter.instance,
+            expect_status: counter.expect_status,
+            expect_text: counter.expect_text,
+            is_tcp: counter.url.starts_with("tcp://"),
+        };
+        let relabelling = relabel::convert(counter.metric_relabel_configs);
+        let filter = MetricFilter::new(counter.keep, counter.drop).with_relabelling(relabelling);
+        let [password, token, ca] =
+            [counter.password, counter.token, counter.ca].map(|text| text.map(Into::into));
+        let (url, via, probe) = (counter.url, counter.via.into(), counter.probe);
+        let (username, insecure) = (counter.username, counter.insecure);
         rscaler_model::ScrapeCounter { url, via, probe, filter, username, password, token, ca, insecure }
+            .with_options(options)
     }
 }
 
-impl From<&rscaler_model::ScrapeCounter> for ScrapeCounter {
+impl From<&rscaler_model::ScrapeCounter> for Scrape {
     fn from(counter: &rscaler_model::ScrapeCounter) -> Self {
-        let rscaler_model::ScrapeCounter { url, via, probe, filter, username, password, token, ca, insecure } =
-            counter.clone();
-        let [password, token, ca] = [password, token, ca].map(|value| value.as_ref().map(Into::into));
-        let (via, (keep, drop)) = (via.into(), patterns(&filter));
-        ScrapeCounter { url, via, probe, keep, drop, username, password, token, ca, insecure }
+        let (options, (keep, drop)) = (counter.options(), patterns(&counter.filter));
+        Scrape {
+            url: counter.url.clone(),
+            via: counter.via.into(),
+            probe: counter.probe,
+            keep,
+            drop,
+            username: counter.username.clone(),
+            password: counter.password.as_ref().map(Into::into),
+            token: counter.token.as_ref().map(Into::into),
+            ca: counter.ca.as_ref().map(Into::into),
+            insecure: counter.insecure,
+            headers: options.headers.iter().map(|(name, value)| (name.clone(), value.into())).collect(),
+            instance: options.instance.clone(),
+            honor_labels: options.honor_labels,
+            metric_relabel_configs: relabel::show(counter.filter.relabelling()),
+            expect_status: options.expect_status.clone(),
+            expect_text: options.expect_text.clone(),
+        }
     }
 }

@@ -1,5 +1,8 @@
 pub(crate) mod exporters;
+pub(crate) mod first_forms;
+mod jvm;
 pub(crate) mod query;
+mod relabel;
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,7 +15,9 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use self::exporters::{LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter};
+use self::exporters::{Linux, PeersCounter, RemoteWrite, Scrape};
+use self::first_forms::CounterSource;
+use self::jvm::JvmCounter;
 use self::query::QueryCounter;
 use crate::documents::typed::Typed;
 use crate::{Document, FieldError, Fields, Filter, Span, Text};
@@ -23,7 +28,9 @@ pub type Counter = Typed<CounterSource, CounterOptions>;
 /// Where a counter's samples come from.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum CounterSource {
+#[schema(as = CounterSource)]
+#[non_exhaustive]
+pub enum Source {
     /// Runs a script on each node and reads the values from its output.
     Ssh(SshCounter),
     /// Takes values that clients send with `POST /api/v1/samples`.
@@ -31,11 +38,13 @@ pub enum CounterSource {
     /// Reads an attribute of an MBean from each JVM of the node.
     Jmx(JmxCounter),
     /// Reads CPU, memory, disks, network and more from each node over SSH, under the names of Prometheus's node exporter.
-    Linux(LinuxCounter),
+    Linux(Box<Linux>),
+    /// Reads memory, garbage collection, threads, Tomcat and more from each JVM of the node, under the names of Prometheus's JMX exporter.
+    Jvm(Box<JvmCounter>),
     /// Reads the metrics of a Prometheus exporter, or probes a URL.
-    Scrape(Box<ScrapeCounter>),
+    Scrape(Box<Scrape>),
     /// Takes all metrics that agents send by Prometheus's remote write.
-    RemoteWrite(RemoteWriteCounter),
+    RemoteWrite(RemoteWrite),
     /// Computes values from other series with PromQL.
     Query(QueryCounter),
     /// Stores the metrics of the control plane itself.
@@ -101,7 +110,7 @@ fn default_timeout() -> Span {
     Span::secs(5)
 }
 
-/// How a script's output becomes samples: `number`, `pairs`, `json`, `nagios`, `prometheus` or `{regex: "..."}`.
+/// How a script's output becomes samples: `number`, `pairs`, `json`, `nagios`, `prometheus`, `metrics` or `{regex: "..."}`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum Parse {
     /// The output is one number.
@@ -118,14 +127,17 @@ pub enum Parse {
     /// The numbers that the named groups of this regular expression match. The name of the group becomes the instance;
     /// the group `value` has none.
     Regex(String),
+    /// The Prometheus text format. The series keep their names and labels, as if they had been scraped.
+    Metrics,
 }
 
-const PLAIN: [(&str, Parse); 5] = [
+const PLAIN: [(&str, Parse); 6] = [
     ("number", Parse::Number),
     ("pairs", Parse::Pairs),
     ("json", Parse::Json),
     ("nagios", Parse::Nagios),
     ("prometheus", Parse::Prometheus),
+    ("metrics", Parse::Metrics),
 ];
 
 impl Serialize for Parse {
@@ -146,7 +158,7 @@ impl<'de> Deserialize<'de> for Parse {
         impl<'de> Visitor<'de> for ParseVisitor {
             type Value = Parse;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("one of number, pairs, json, nagios, prometheus, {regex: \"...\"}")
+                f.write_str("one of number, pairs, json, nagios, prometheus, metrics, {regex: \"...\"}")
             }
             fn visit_str<E: de::Error>(self, text: &str) -> Result<Parse, E> {
                 let found = PLAIN.into_iter().find(|(name, _)| *name == text).map(|(_, parse)| parse);
@@ -198,6 +210,7 @@ impl From<Parse> for rscaler_model::Parse {
             Parse::Json => rscaler_model::Parse::Json,
             Parse::Nagios => rscaler_model::Parse::Nagios,
             Parse::Prometheus => rscaler_model::Parse::Prometheus,
+            Parse::Metrics => rscaler_model::Parse::Metrics,
             Parse::Regex(pattern) => rscaler_model::Parse::Regex(pattern),
         }
     }
@@ -211,52 +224,52 @@ impl From<rscaler_model::Parse> for Parse {
             rscaler_model::Parse::Json => Parse::Json,
             rscaler_model::Parse::Nagios => Parse::Nagios,
             rscaler_model::Parse::Prometheus => Parse::Prometheus,
+            rscaler_model::Parse::Metrics => Parse::Metrics,
             rscaler_model::Parse::Regex(pattern) => Parse::Regex(pattern),
         }
     }
 }
 
-impl From<CounterSource> for rscaler_model::CounterSource {
-    fn from(source: CounterSource) -> Self {
+impl From<Source> for rscaler_model::CounterSource {
+    fn from(source: Source) -> Self {
         match source {
-            CounterSource::Ssh(SshCounter { script, parse }) => {
+            Source::Ssh(SshCounter { script, parse }) => {
                 rscaler_model::CounterSource::Ssh(rscaler_model::SshCounter {
                     script: script.into(),
                     parse: parse.into(),
                 })
             }
-            CounterSource::Push(PushCounter {}) => rscaler_model::CounterSource::Push,
-            CounterSource::Jmx(JmxCounter { mbean, attribute, key, rate }) => {
+            Source::Push(PushCounter {}) => rscaler_model::CounterSource::Push,
+            Source::Jmx(JmxCounter { mbean, attribute, key, rate }) => {
                 rscaler_model::CounterSource::Jmx(rscaler_model::JmxCounter { mbean, attribute, key, rate })
             }
-            CounterSource::Linux(linux) => rscaler_model::CounterSource::Linux(linux.into()),
-            CounterSource::Scrape(scrape) => rscaler_model::CounterSource::Scrape(Box::new((*scrape).into())),
-            CounterSource::RemoteWrite(sent) => rscaler_model::CounterSource::RemoteWrite(sent.into()),
-            CounterSource::Query(query) => rscaler_model::CounterSource::Query(query.into()),
-            CounterSource::Peers(peers) => rscaler_model::CounterSource::Peers(peers.into()),
+            Source::Linux(linux) => rscaler_model::CounterSource::Linux((*linux).into()),
+            Source::Jvm(jvm) => rscaler_model::CounterSource::Jvm(Box::new((*jvm).into())),
+            Source::Scrape(scrape) => rscaler_model::CounterSource::Scrape(Box::new((*scrape).into())),
+            Source::RemoteWrite(sent) => rscaler_model::CounterSource::RemoteWrite(sent.into()),
+            Source::Query(query) => rscaler_model::CounterSource::Query(query.into()),
+            Source::Peers(peers) => rscaler_model::CounterSource::Peers(peers.into()),
         }
     }
 }
 
-impl From<&rscaler_model::CounterSource> for CounterSource {
+impl From<&rscaler_model::CounterSource> for Source {
     fn from(source: &rscaler_model::CounterSource) -> Self {
         match source {
-            rscaler_model::CounterSource::Ssh(ssh) => CounterSource::Ssh(SshCounter {
-                script: (&ssh.script).into(),
-                parse: ssh.parse.clone().into(),
-            }),
-            rscaler_model::CounterSource::Push => CounterSource::Push(PushCounter {}),
+            rscaler_model::CounterSource::Ssh(ssh) => {
+                Source::Ssh(SshCounter { script: (&ssh.script).into(), parse: ssh.parse.clone().into() })
+            }
+            rscaler_model::CounterSource::Push => Source::Push(PushCounter {}),
             rscaler_model::CounterSource::Jmx(jmx) => {
                 let rscaler_model::JmxCounter { mbean, attribute, key, rate } = jmx.clone();
-                CounterSource::Jmx(JmxCounter { mbean, attribute, key, rate })
+                Source::Jmx(JmxCounter { mbean, attribute, key, rate })
             }
-            rscaler_model::CounterSource::Linux(linux) => CounterSource::Linux(linux.into()),
-            rscaler_model::CounterSource::Scrape(scrape) => {
-                CounterSource::Scrape(Box::new((&**scrape).into()))
-            }
-            rscaler_model::CounterSource::RemoteWrite(sent) => CounterSource::RemoteWrite(sent.into()),
-            rscaler_model::CounterSource::Query(query) => CounterSource::Query(query.into()),
-            rscaler_model::CounterSource::Peers(filter) => CounterSource::Peers(filter.into()),
+            rscaler_model::CounterSource::Linux(linux) => Source::Linux(Box::new(linux.into())),
+            rscaler_model::CounterSource::Jvm(jvm) => Source::Jvm(Box::new((&**jvm).into())),
+            rscaler_model::CounterSource::Scrape(scrape) => Source::Scrape(Box::new((&**scrape).into())),
+            rscaler_model::CounterSource::RemoteWrite(sent) => Source::RemoteWrite(sent.into()),
+            rscaler_model::CounterSource::Query(query) => Source::Query(query.into()),
+            rscaler_model::CounterSource::Peers(filter) => Source::Peers(filter.into()),
         }
     }
 }
@@ -275,6 +288,7 @@ impl Document for Counter {
             rscaler_model::CounterSource::Push => wanted == "push",
             rscaler_model::CounterSource::Jmx(_) => wanted == "jmx",
             rscaler_model::CounterSource::Linux(_) => wanted == "linux",
+            rscaler_model::CounterSource::Jvm(_) => wanted == "jvm",
             rscaler_model::CounterSource::Scrape(_) => wanted == "scrape",
             rscaler_model::CounterSource::RemoteWrite(_) => wanted == "remote-write",
             rscaler_model::CounterSource::Query(_) => wanted == "query",
@@ -290,7 +304,9 @@ impl Document for Counter {
         if fields.get("type").is_some_and(|name| name == "peers") {
             fields.entry("clusters").or_insert_with(|| Value::Array(Vec::new()));
         }
-        Typed::read(fields)
+        let is_jvm = fields.get("type").is_some_and(|name| name == "jvm");
+        let unsupported = if is_jvm { jvm::unsupported(&fields) } else { Vec::new() };
+        if unsupported.is_empty() { Typed::read(fields) } else { Err(unsupported) }
     }
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
@@ -316,10 +332,10 @@ impl TryFrom<Counter> for rscaler_model::Counter {
     type Error = Vec<FieldError>;
 
     fn try_from(counter: Counter) -> Result<Self, Self::Error> {
-        let Typed { of: source, rest: options } = counter;
+        let (source, options) = (Source::from(counter.of), counter.rest);
         let mut errors = match &source {
-            CounterSource::Linux(linux) => linux.errors(),
-            CounterSource::Query(query) => query.errors(),
+            Source::Linux(linux) => linux.errors(),
+            Source::Query(query) => query.errors(),
             _ => Vec::new(),
         };
         let mut clusters = Vec::new();
@@ -334,7 +350,7 @@ impl TryFrom<Counter> for rscaler_model::Counter {
                 },
             }
         }
-        let is_sent = matches!(source, CounterSource::Push(_) | CounterSource::RemoteWrite(_));
+        let is_sent = matches!(source, Source::Push(_) | Source::RemoteWrite(_));
         let usual_interval = Span::secs(if is_sent { 60 } else { 10 });
         let counter = rscaler_model::Counter {
             source: source.into(),
@@ -343,10 +359,24 @@ impl TryFrom<Counter> for rscaler_model::Counter {
             unit: options.unit,
             clusters,
         };
-        let mistakes = counter.filter().into_iter().flat_map(|filter| filter.mistakes());
-        errors.extend(mistakes.map(|(pointer, detail)| FieldError::new(pointer, detail)));
+        errors.append(&mut wrong_patterns(&counter));
         if errors.is_empty() { Ok(counter) } else { Err(errors) }
     }
+}
+
+/// The regular expressions that can't be compiled.
+fn wrong_patterns(counter: &rscaler_model::Counter) -> Vec<FieldError> {
+    let Some(filter) = counter.filter() else { return Vec::new() };
+    let (mut of_lists, mut of_rules) = (filter.mistakes(), filter.relabelling().mistakes());
+    match &counter.source {
+        rscaler_model::CounterSource::Linux(linux) => of_lists.append(&mut linux.options().mistakes()),
+        rscaler_model::CounterSource::Jvm(jvm) if jvm.is_within_limits() => {
+            of_rules.extend(rscaler_mbeans::Rules::new(jvm).err());
+        }
+        _ => {}
+    }
+    let all = of_lists.into_iter().map(|(pointer, detail)| (pointer.to_string(), detail)).chain(of_rules);
+    all.map(|(pointer, detail)| FieldError::new(pointer, detail)).collect()
 }
 
 #[cfg(test)]
@@ -367,6 +397,49 @@ mod tests {
                 seconds,
                 "{document}"
             );
+        }
+    }
+
+    fn read(document: &str) -> Result<rscaler_model::Counter, Vec<FieldError>> {
+        let mut fields: Map<String, Value> = serde_norway::from_str(document).unwrap();
+        fields.insert("clusters".to_string(), Value::Array(Vec::new()));
+        <Counter as Document>::read(fields)?.try_into()
+    }
+
+    #[test]
+    fn a_document_has_its_first_form_unless_that_would_lose_a_field() {
+        for (document, is_later) in [
+            ("{type: linux, collect: [vmstat]}", false),
+            ("{type: linux, units: [nginx], containers: false}", true),
+            ("{type: scrape, url: 'tcp://a:1', probe: true}", false),
+            ("{type: scrape, url: 'http://a', headers: {A: b}, expect_status: [401], instance: x}", true),
+            ("{type: remote-write, metric_relabel_configs: [{target_label: a, replacement: ''}]}", true),
+            (
+                "{type: jvm, rules: [{pattern: a, name: b, type: COUNTER}], whitelistObjectNames: ['a:*']}",
+                true,
+            ),
+        ] {
+            let stored = read(document).unwrap();
+            let shown = Counter::show(&stored);
+            assert_eq!(matches!(shown.of, CounterSource::Later(_)), is_later, "{document}");
+            assert_eq!(read(&serde_json::to_string(&shown).unwrap()), Ok(stored), "{document}");
+        }
+    }
+
+    #[test]
+    fn what_is_not_supported_is_refused_by_its_name() {
+        for (document, pointer) in [
+            ("{type: jvm, hostPort: 'a:1'}", "/hostPort"),
+            ("{type: jvm, metricCustomizers: []}", "/metricCustomizers"),
+            ("{type: jvm, rules: [{pattern: a}, {pattern: '('}]}", "/rules/1/pattern"),
+            ("{type: jvm, rules: [{pattern: '(a)', name: 'b_$2'}]}", "/rules/0/name"),
+            ("{type: linux, exclude_mounts: ['(']}", "/exclude_mounts"),
+            (
+                "{type: remote-write, metric_relabel_configs: [{regex: '('}]}",
+                "/metric_relabel_configs/0/regex",
+            ),
+        ] {
+            assert_eq!(read(document).unwrap_err()[0].pointer, pointer, "{document}");
         }
     }
 }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::filter::MetricFilter;
+use super::options::{LinuxOptions, ScrapeOptions};
 use crate::{References, ValidationErrors, Value, stored};
 
 /// Reads `/proc`, `/sys` and the file systems of a node.
@@ -16,8 +17,23 @@ pub struct LinuxCounter {
 }
 
 impl LinuxCounter {
+    /// Its further settings.
+    #[doc(hidden)]
+    pub fn options(&self) -> &LinuxOptions {
+        &self.filter.linux
+    }
+
+    /// The same counter with these further settings.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_options(mut self, options: LinuxOptions) -> LinuxCounter {
+        *self.filter.linux = options;
+        self
+    }
+
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
         errors.require(self.collect.len() <= 64, "/collect", "at most 64 groups; `all` names them all");
+        self.options().check(errors);
         self.filter.check(errors);
     }
 }
@@ -68,6 +84,20 @@ impl ScrapeCounter {
     /// What stands for a node's hostname in the URL.
     pub const HOST: &str = "{host}";
 
+    /// Its further settings.
+    #[doc(hidden)]
+    pub fn options(&self) -> &ScrapeOptions {
+        &self.filter.scrape
+    }
+
+    /// The same counter with these further settings.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_options(mut self, options: ScrapeOptions) -> ScrapeCounter {
+        *self.filter.scrape = options;
+        self
+    }
+
     /// Whether each node gives another answer.
     pub fn depends_on_node(&self) -> bool {
         self.via == Via::Ssh || self.url.contains(ScrapeCounter::HOST)
@@ -77,16 +107,49 @@ impl ScrapeCounter {
         for (pointer, value) in [("/password", &self.password), ("/token", &self.token), ("/ca", &self.ca)] {
             value.iter().for_each(|value| references.value(pointer, value));
         }
+        for (name, value) in &self.options().headers {
+            references.value(format!("/headers/{name}"), value);
+        }
     }
 
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
-        if errors.http_url(&self.url, "http://{host}:9100/metrics")
-            && self.url.replace(ScrapeCounter::HOST, "").contains(['{', '}'])
-        {
+        let options = self.options();
+        let is_url = match self.url.strip_prefix("tcp://").filter(|_| options.is_tcp) {
+            Some(address) => self.check_tcp(address, errors),
+            None => errors.http_url(&self.url, "http://{host}:9100/metrics"),
+        };
+        if is_url && self.url.replace(ScrapeCounter::HOST, "").contains(['{', '}']) {
             errors.fail("/url", "only `{host}` is replaced: write other braces as `%7B` and `%7D`");
         }
         errors.http_login(self.username.as_deref(), self.password.as_ref(), self.token.as_ref());
         errors.require(self.ca.is_none() || !self.insecure, "/insecure", "give this or `ca`");
+        options.check(errors, self.probe);
+        let names_node = options.instance.as_ref().is_some_and(|it| it.contains('{'));
+        let why = "this is read for a whole cluster, so there is no `{host}` and no `{node}`";
+        errors.require(self.depends_on_node() || !names_node, "/instance", why);
         self.filter.check(errors);
+        self.filter.relabelling().check_spares(errors, &["node", "cluster"]);
+    }
+
+    /// Returns whether the address is right.
+    fn check_tcp(&self, address: &str, errors: &mut ValidationErrors) -> bool {
+        let (host, port) = address.rsplit_once(':').unwrap_or_default();
+        let is_host =
+            (1..=255).contains(&host.len()) && !host.contains(|c: char| c <= ' ' || "/@?#".contains(c));
+        let is_address = is_host && port.parse::<std::num::NonZeroU16>().is_ok();
+        errors.require(is_address, "/url", "an address such as `tcp://{host}:5432`");
+        errors.require(self.probe, "/probe", "a TCP port can only be probed: write `probe: true`");
+        let of_http = [
+            ("/username", self.username.is_some()),
+            ("/token", self.token.is_some()),
+            ("/ca", self.ca.is_some()),
+            ("/insecure", self.insecure),
+            ("/headers", !self.options().headers.is_empty()),
+            ("/expect_status", !self.options().expect_status.is_empty()),
+        ];
+        for (pointer, is_given) in of_http {
+            errors.require(!is_given, pointer, "this goes with HTTP, not with `tcp://`");
+        }
+        is_address
     }
 }

@@ -1,36 +1,53 @@
 //! Chooses metrics by their names.
 
-use std::sync::OnceLock;
-
 use regex::Regex;
-use rscaler_labels::anchored;
+use rscaler_labels::any_of;
 use serde::{Deserialize, Serialize};
 
+use super::compiled::Compiled;
+use super::options::{LinuxOptions, ScrapeOptions};
+use super::relabel::Relabelling;
+use crate::level::SERVICES;
 use crate::{ValidationErrors, stored};
 
 const PATTERNS_MAX: usize = 256;
 const BYTES_MAX: usize = 16 << 10;
 
 /// Regular expressions, each of which must match a whole name.
+///
+/// It also carries the later settings of its counter: released structs with only public fields can't get more.
 #[stored(fields = 2)]
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct MetricFilter {
     keep: Vec<String>,
     drop: Vec<String>,
+    #[since(SERVICES)]
+    relabelling: Relabelling,
+    #[since(SERVICES)]
+    pub(super) linux: Box<LinuxOptions>,
+    #[since(SERVICES)]
+    pub(super) scrape: Box<ScrapeOptions>,
     #[serde(skip)]
-    compiled: OnceLock<[Option<Regex>; 2]>,
-}
-
-impl PartialEq for MetricFilter {
-    fn eq(&self, other: &MetricFilter) -> bool {
-        self.keep == other.keep && self.drop == other.drop
-    }
+    compiled: Compiled<[Option<Regex>; 2]>,
 }
 
 impl MetricFilter {
     /// Accepts a metric that matches one of `keep`, or any if that is empty, unless it matches one of `drop`.
     pub fn new(keep: Vec<String>, drop: Vec<String>) -> MetricFilter {
-        MetricFilter { keep, drop, compiled: OnceLock::new() }
+        MetricFilter { keep, drop, ..MetricFilter::default() }
+    }
+
+    /// The same filter, with these rules for the series that it accepts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_relabelling(self, relabelling: Relabelling) -> MetricFilter {
+        MetricFilter { relabelling, ..self }
+    }
+
+    /// The rules for the series that it accepts.
+    #[doc(hidden)]
+    pub fn relabelling(&self) -> &Relabelling {
+        &self.relabelling
     }
 
     /// The patterns `keep` and `drop`.
@@ -42,7 +59,7 @@ impl MetricFilter {
     pub fn accepts(&self, metric: &str) -> bool {
         let compile =
             |patterns: &Vec<String>| (!patterns.is_empty()).then(|| any_of(patterns).ok()).flatten();
-        let [keep, drop] = self.compiled.get_or_init(|| [&self.keep, &self.drop].map(compile));
+        let [keep, drop] = self.compiled.get(|| [&self.keep, &self.drop].map(compile));
         keep.as_ref().is_none_or(|keep| keep.is_match(metric))
             && !drop.as_ref().is_some_and(|drop| drop.is_match(metric))
     }
@@ -55,28 +72,30 @@ impl MetricFilter {
     }
 
     pub(crate) fn check(&self, errors: &mut ValidationErrors) {
-        for (pointer, patterns) in [("/keep", &self.keep), ("/drop", &self.drop)] {
-            if !fits(patterns) {
-                errors.fail(pointer, "at most 256 patterns, and 16 KiB in all");
-                continue;
-            }
-            for (position, pattern) in patterns.iter().enumerate().filter(|(_, it)| is_wildcard(it)) {
-                let meant = pattern.replace('*', ".*");
-                errors.fail(
-                    &format!("{pointer}/{position}"),
-                    format!("this is a regular expression: write `{meant}`"),
-                );
-            }
-        }
+        check_patterns(errors, "/keep", &self.keep, is_wildcard);
+        check_patterns(errors, "/drop", &self.drop, is_wildcard);
+        self.relabelling.check(errors);
     }
 }
 
-fn fits(patterns: &[String]) -> bool {
-    patterns.len() <= PATTERNS_MAX && patterns.iter().map(String::len).sum::<usize>() <= BYTES_MAX
+pub(super) fn check_patterns(
+    errors: &mut ValidationErrors,
+    pointer: &str,
+    patterns: &[String],
+    is_wildcard: fn(&str) -> bool,
+) {
+    if !fits(patterns) {
+        return errors.fail(pointer, "at most 256 patterns, and 16 KiB in all");
+    }
+    for (position, pattern) in patterns.iter().enumerate().filter(|(_, it)| is_wildcard(it)) {
+        let meant = pattern.replace('*', ".*");
+        errors
+            .fail(&format!("{pointer}/{position}"), format!("this is a regular expression: write `{meant}`"));
+    }
 }
 
-fn any_of(patterns: &[String]) -> Result<Regex, rscaler_labels::BadPattern> {
-    anchored(&patterns.iter().map(|pattern| format!("(?:{pattern})")).collect::<Vec<_>>().join("|"))
+pub(super) fn fits(patterns: &[String]) -> bool {
+    patterns.len() <= PATTERNS_MAX && patterns.iter().map(String::len).sum::<usize>() <= BYTES_MAX
 }
 
 /// Whether it looks like `node_*`, which as a regular expression matches no metric.

@@ -1,19 +1,25 @@
 //! Counters: what is measured on nodes.
 
+mod compiled;
 pub(super) mod exporters;
 pub(super) mod filter;
+pub(super) mod jvm;
 pub(super) mod metadata;
+pub(super) mod options;
 pub(super) mod query;
+pub(super) mod relabel;
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use self::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
 use self::filter::MetricFilter;
+use self::jvm::JvmCounter;
 use self::query::QueryCounter;
 use super::{Kind, KindInfo, Node, ObjectContent};
-use crate::level::{DASHBOARDS, FIRST, LABELS, PUSHED_LABELS};
+use crate::level::{DASHBOARDS, FIRST, LABELS, PUSHED_LABELS, SERVICES};
 use crate::{DAY, KIB, Leveled, MIB, Name, References, ValidationErrors, Value, stored};
 
 /// Defines a value that is measured on nodes.
@@ -75,7 +81,10 @@ impl Counter {
 
     /// Which metrics it stores, if it has labels.
     pub fn filter(&self) -> Option<&MetricFilter> {
+        static ALL: LazyLock<MetricFilter> = LazyLock::new(MetricFilter::default);
         match &self.source {
+            CounterSource::Ssh(ssh) if ssh.parse == Parse::Metrics => Some(&ALL),
+            CounterSource::Jvm(jvm) => Some(&jvm.filter),
             CounterSource::Linux(linux) => Some(&linux.filter),
             CounterSource::Scrape(scrape) => Some(&scrape.filter),
             CounterSource::RemoteWrite(sent) => Some(&sent.filter),
@@ -94,6 +103,7 @@ impl Counter {
         match &self.source {
             CounterSource::Ssh(_) | CounterSource::Linux(_) => node.runs_scripts(),
             CounterSource::Jmx(_) => !node.jvms.is_empty(),
+            CounterSource::Jvm(counter) => node.jvms.iter().any(|jvm| counter.reads(jvm)),
             CounterSource::Scrape(scrape) if scrape.via == Via::Ssh => node.ssh_profile.is_some(),
             CounterSource::Scrape(scrape) => scrape.depends_on_node(),
             CounterSource::Push
@@ -124,6 +134,7 @@ impl ObjectContent for Counter {
         match &self.source {
             CounterSource::Ssh(ssh) => references.value("/script", &ssh.script),
             CounterSource::Scrape(scrape) => scrape.refer(references),
+            CounterSource::Jvm(jvm) => jvm.refer(references),
             _ => {}
         }
     }
@@ -136,6 +147,7 @@ impl ObjectContent for Counter {
         match &self.source {
             CounterSource::Ssh(ssh) => ssh.check(errors),
             CounterSource::Jmx(jmx) => jmx.check(errors),
+            CounterSource::Jvm(jvm) => jvm.check(errors),
             CounterSource::Push => {}
             CounterSource::Linux(linux) => linux.check(errors),
             CounterSource::Scrape(scrape) => scrape.check(errors),
@@ -198,6 +210,10 @@ pub enum CounterSource {
     /// Each peer stores those of its own metrics that pass this filter.
     #[since(DASHBOARDS)]
     Peers(MetricFilter),
+    /// The metrics of each JVM of the node, under the names of Prometheus's JMX exporter.
+    #[since(SERVICES)]
+    #[doc(hidden)]
+    Jvm(Box<JvmCounter>),
 }
 
 /// A script whose output becomes samples.
@@ -267,4 +283,7 @@ pub enum Parse {
     Prometheus,
     /// The named groups of this regular expression, in the syntax of the `regex` crate.
     Regex(String),
+    /// Prometheus text format. The series keep their names and labels.
+    #[since(SERVICES)]
+    Metrics,
 }

@@ -5,7 +5,7 @@ pub(super) fn check(draft: &Draft<'_>, store: &RemoteStore, errors: &mut Validat
     let is_too_many = draft.of_kind(Kind::RemoteStore).nth(RemoteStore::COUNT_MAX).is_some();
     errors.require(!is_too_many, "/name", "there may be four remote stores");
     for (position, counter) in store.counters.iter().enumerate() {
-        let why = "only counters of the types linux, scrape and remote-write can be forwarded";
+        let why = "only counters of the types linux, jvm, scrape and remote-write, and scripts with `parse: metrics`, can be forwarded";
         errors.require(can_be_forwarded(draft, counter), &format!("/counters/{position}"), why);
     }
 }
@@ -13,8 +13,5 @@ pub(super) fn check(draft: &Draft<'_>, store: &RemoteStore, errors: &mut Validat
 /// Also true if there is no such counter, which is another mistake.
 pub(crate) fn can_be_forwarded(draft: &Draft<'_>, counter: &Name) -> bool {
     let Some(Spec::Counter(counter)) = draft.spec(Kind::Counter, counter) else { return true };
-    matches!(
-        counter.source,
-        CounterSource::Linux(_) | CounterSource::Scrape(_) | CounterSource::RemoteWrite(_)
-    )
+    counter.is_labelled() && !matches!(counter.source, CounterSource::Peers(_))
 }

@@ -1,7 +1,9 @@
-//! `nodes add`: from an address to a watched host. [`plan`] makes the documents, and [`trust`] gets each host to the login.
+//! `nodes add`: from an address to a watched host. [`plan`] makes the documents, [`trust`] gets each host to the login, and [`jvms`]
+//! looks for its JVMs.
 //!
-//! It changes no object that exists. A host that does not let it in is deleted again, so the same command can be corrected and repeated.
+//! It changes no object that exists, but for adding JVMs to a node. A host that does not let it in is deleted again, so the same command can be corrected and repeated.
 
+mod jvms;
 mod plan;
 mod trust;
 
@@ -43,13 +45,16 @@ pub struct AddArgs {
     /// Trust only host keys with these fingerprints, without asking; with commas between them
     #[arg(long = "fingerprint", value_name = "SHA256:...", value_delimiter = ',')]
     fingerprints: Vec<String>,
-    /// Also create triggers for a host that is down, a disk that fills, and memory that runs out
+    /// Also create triggers for a host that is down, a disk that fills, and memory that runs out; and the same for JVMs
     #[arg(long)]
     triggers: bool,
     /// The actions of type email or webhook that these triggers notify. Default: those of the settings
     #[arg(long, requires = "triggers", value_name = "ACTIONS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
     notify: Vec<Name>,
+    /// Watch the JVMs of the hosts that have a port for JMX, without asking
+    #[arg(long)]
+    jvms: bool,
     /// Trust the keys of new hosts without asking. A key that has changed is never trusted
     #[arg(long, short)]
     yes: bool,
@@ -109,13 +114,18 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     let created = plan.delete_unused(client).await?;
     output::items(format, &plan.hosts, COLUMNS)?;
     created.iter().for_each(|(kind, name)| eprintln!("{kind} `{name}` created"));
-    let watched = || {
-        plan.hosts
-            .iter()
-            .filter(|it| it.failure.is_none() && (args.triggers || it.cluster == args.cluster.as_str()))
+    let reached = || plan.hosts.iter().filter(|it| it.failure.is_none());
+    let has_new_jvms = tokio::select! {
+        biased;
+        _ = tokio::signal::ctrl_c() => false,
+        () = received(SignalKind::hangup()) => false,
+        () = received(SignalKind::terminate()) => false,
+        offered = jvms::offer(client, args, reached().collect()) => offered?,
     };
+    let wants_jvms = has_new_jvms || args.jvms || args.triggers;
+    let watched = || reached().filter(|it| wants_jvms || it.cluster == args.cluster.as_str());
     for cluster in watched().filter_map(|host| Name::new(&host.cluster).ok()).collect::<BTreeSet<_>>() {
-        watch(client, args, &cluster).await?;
+        watch(client, args, &cluster, wants_jvms).await?;
     }
     if let Some((peer, host)) = client.endpoints().first().zip(watched().next()) {
         eprintln!("Graphs: {peer}/hosts/{}", host.name);
@@ -136,15 +146,15 @@ async fn received(kind: SignalKind) {
 }
 
 /// Creates what the control plane suggests for the cluster.
-async fn watch(client: &Client, args: &AddArgs, cluster: &Name) -> Done {
+async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool) -> Done {
     let is_trigger = |document: &serde_json::Value| document["kind"] == Kind::Trigger.as_str();
     let (mut documents, mut offered) = (Vec::new(), Vec::new());
     for suggestion in client.suggestions(cluster).await? {
         let is_alert = suggestion.documents.iter().any(is_trigger);
-        if suggestion.id == "linux" || is_alert && args.triggers {
+        if suggestion.id == "linux" || suggestion.id == "jvm" && wants_jvms || is_alert && args.triggers {
             documents.extend(suggestion.documents);
         } else if is_alert {
-            offered.push(suggestion.title.to_lowercase());
+            offered.push(suggestion.title.to_lowercase().replace("jvm", "JVM"));
         }
     }
     for trigger in documents.iter_mut().filter(|it| is_trigger(it) && !args.notify.is_empty()) {

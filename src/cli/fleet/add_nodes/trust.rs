@@ -10,7 +10,7 @@ use crate::output::cell;
 
 const OTHER_KEY: &str =
     "its fingerprint is none of those given. Of a host with several keys, give that of each type";
-const AT_ONCE: usize = 8;
+pub(super) const AT_ONCE: usize = 8;
 /// Progress is told after this many hosts.
 const TELL_EVERY: usize = 25;
 
@@ -25,7 +25,7 @@ pub(super) async fn log_in(client: &Client, args: &AddArgs, hosts: &mut [Host]) 
         host.failure = Some("its key was not trusted".to_string());
         eprintln!("  {}  {}", host.name, cell(&key.fingerprint));
     }
-    let trusts_all = args.fingerprints.is_empty() && is_confirmed(args.yes).await;
+    let trusts_all = args.fingerprints.is_empty() && is_confirmed(args.yes, "Trust these keys").await;
     let why = if args.fingerprints.is_empty() {
         "its key was not trusted: answer y, or say --fingerprint or --yes"
     } else {
@@ -40,9 +40,9 @@ pub(super) async fn log_in(client: &Client, args: &AddArgs, hosts: &mut [Host]) 
 }
 
 /// Asks on a thread that nobody waits for, so that Ctrl-C can still clean up.
-async fn is_confirmed(yes: bool) -> bool {
+pub(super) async fn is_confirmed(yes: bool, what: &'static str) -> bool {
     let (answer, answered) = tokio::sync::oneshot::channel();
-    std::thread::spawn(move || answer.send(confirm(yes, "Trust these keys").is_ok()));
+    std::thread::spawn(move || answer.send(confirm(yes, what).is_ok()));
     answered.await.unwrap_or(false)
 }
 

@@ -57,7 +57,7 @@ final class Reads {
         }
     }
 
-    private static final class Matched {
+    static final class Matched {
         final List<ObjectName> names;
         final int all;
         final long until = System.nanoTime() + MATCHED_NS;
@@ -165,7 +165,7 @@ final class Reads {
             if (known != null && System.nanoTime() - known.until < 0) {
                 throw known.why;
             }
-            found = match(target, from, pattern);
+            found = match(target, from, pattern, NAMES_MAX);
             matched.put(pattern, found);
         }
         if (found.names.isEmpty()) {
@@ -192,7 +192,7 @@ final class Reads {
     }
 
     /** Finds the names that match, in order, up to the maximum. */
-    private Matched match(Target target, RMIConnection from, ObjectName pattern) throws Exception {
+    Matched match(Target target, RMIConnection from, ObjectName pattern, int most) throws Exception {
         int bound = target.callMs;
         target.callMs = bound * 2;
         try {
@@ -200,7 +200,7 @@ final class Reads {
             TreeSet<ObjectName> first = new TreeSet<ObjectName>();
             for (ObjectName name : all) {
                 first.add(name);
-                if (first.size() > NAMES_MAX) {
+                if (first.size() > most) {
                     first.pollLast();
                 }
             }
@@ -264,8 +264,8 @@ final class Reads {
         return value.startsWith("\"") ? ObjectName.unquote(value) : value;
     }
 
-    /** Returns a Double or a Fault for each attribute and key. */
-    private Object[] values(Target target, RMIConnection from, ObjectName name, String[] attributes, String[] keys) throws Exception {
+    /** Reads attributes with one call, and returns a value or a Fault for each. Those that are missing must be read {@link #alone}. */
+    Map<String, Object> together(Target target, RMIConnection from, ObjectName name, String[] attributes) throws Exception {
         Set<String> wanted = new LinkedHashSet<String>();
         Map<String, Object> had = new HashMap<String, Object>();
         for (String attribute : attributes) {
@@ -280,6 +280,12 @@ final class Reads {
         if (!wanted.isEmpty()) {
             fetch(target, from, name, wanted, had);
         }
+        return had;
+    }
+
+    /** Returns a Double or a Fault for each attribute and key. */
+    private Object[] values(Target target, RMIConnection from, ObjectName name, String[] attributes, String[] keys) throws Exception {
+        Map<String, Object> had = together(target, from, name, attributes);
         Object[] values = new Object[attributes.length];
         for (String attribute : new LinkedHashSet<String>(java.util.Arrays.asList(attributes))) {
             if (!had.containsKey(attribute)) {
@@ -329,7 +335,7 @@ final class Reads {
     }
 
     /** Reads an attribute that was missing in the answer for several attributes, to find out why. */
-    private Object alone(Target target, RMIConnection from, ObjectName name, String attribute) throws Exception {
+    Object alone(Target target, RMIConnection from, ObjectName name, String attribute) throws Exception {
         if (target.isLate()) {
             return new Fault(Fault.TIMED_OUT, "what was read before it took all the time");
         }

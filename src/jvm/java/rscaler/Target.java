@@ -46,6 +46,7 @@ final class Target {
     static final int READ = 1;
     static final int BROWSE = 2;
     static final int INVOKE = 3;
+    static final int SCRAPE = 4;
     /** How long a large result of an operation waits for its turn, in ms. */
     private static final int INVOKED_MS = 5000;
 
@@ -72,6 +73,7 @@ final class Target {
     /** Whether to try the address that the JVM reports before the one in its profile. */
     private boolean prefersReported;
     private final Reads reads = new Reads();
+    private Scrape scrape;
     private volatile long left;
     private volatile long taken;
     private long deadline;
@@ -124,7 +126,7 @@ final class Target {
         int limitMs = head.readInt();
         trusts = what != INVOKE;
         // If one call hangs, there must be time for the others, and for sending the values that were read until then.
-        callMs = limitMs == 0 ? 0 : Math.max(100, limitMs / (what == READ ? 4 : 8));
+        callMs = limitMs == 0 ? 0 : Math.max(100, limitMs / (what == READ || what == SCRAPE ? 4 : 8));
         deadline = System.nanoTime() + limitMs * 1000000L * 5 / 8;
         try {
             try {
@@ -181,6 +183,10 @@ final class Target {
             case READ:
                 reads.read(this, to, question, out);
                 break;
+            case SCRAPE:
+                scrape = scrape == null ? new Scrape(this, to, reads) : scrape;
+                scrape.answer(question, out);
+                break;
             case BROWSE:
                 Browse.browse(this, to, question, out);
                 break;
@@ -230,6 +236,7 @@ final class Target {
 
     private void drop() {
         connection = null;
+        scrape = null;
         reads.forget();
         shut();
     }

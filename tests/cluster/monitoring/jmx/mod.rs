@@ -7,6 +7,7 @@ mod exhausting;
 mod failing;
 mod hostile;
 mod jolokia;
+mod metrics;
 mod over_ssh;
 mod reading;
 mod tls;

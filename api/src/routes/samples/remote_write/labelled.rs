@@ -10,7 +10,8 @@ use rscaler_series::KeyRef;
 use rscaler_series::labelled::{SET_BYTES_MAX, read_set, write_set, write_target};
 use rscaler_state::State;
 
-use super::decode::{Origin, Sent, Series};
+use super::decode::{Origin, Sent};
+use super::relabelled::Relabelled;
 use super::wire::Sample;
 use super::{Tally, look_up, own_node, split_port};
 use crate::request::Request;
@@ -22,6 +23,7 @@ use rscaler_types::{Problem, SamplesPushed};
 /// Samples of an agent that is neither catching up nor has a wrong clock are younger than this.
 const AGENT_DELAY_MS: u64 = 600_000;
 const UNCOVERED: &str = "no counter of type remote-write covers the cluster of its node";
+const DROPPED: &str = "`metric_relabel_configs` drops it";
 const AHEAD: &str = "samples are more than 5 minutes ahead of the control plane's clock: set the clock of the machine that measures";
 
 /// Where the series of an origin are stored.
@@ -104,6 +106,8 @@ pub(super) struct Takers {
     keepers: Vec<Vec<usize>>,
     /// For each origin.
     homes: Vec<Result<Home, &'static str>>,
+    /// For each counter with `metric_relabel_configs`: what they make of the request, and the homes of that.
+    relabelled: Vec<Option<(Relabelled, Vec<Result<Home, &'static str>>)>>,
 }
 
 fn keeps(counter: &Counter, metric: &str) -> bool {
@@ -121,10 +125,19 @@ impl Takers {
         }
         let keepers =
             |metric: &String| (0..counters.len()).filter(|at| keeps(&counters[*at].1, metric)).collect();
+        let homes = |origins: &[Origin<String>]| {
+            look_up(handle, origins, |state, origin| home(state, caller, origin))
+        };
+        let relabel = |(_, counter): &(Name, Arc<Counter>)| {
+            let relabelled = Relabelled::of(counter.filter()?, sent)?;
+            let homes = homes(&relabelled.origins);
+            Some((relabelled, homes))
+        };
         Some(Takers {
+            relabelled: counters.iter().map(relabel).collect(),
             routes: counters.iter().map(|(counter, _)| request.ctx.forwarder()?.route(counter)).collect(),
             keepers: sent.metrics.iter().map(keepers).collect(),
-            homes: look_up(handle, &sent.origins, |state, origin| home(state, caller, origin)),
+            homes: homes(&sent.origins),
             counters,
         })
     }
@@ -136,49 +149,55 @@ impl Takers {
     /// The series that are stored or forwarded. Counts the samples of all but the stored ones.
     pub(super) fn place<'a>(&'a self, sent: &'a Sent, now_ms: i64, tally: &mut Tally) -> Vec<Placed<'a>> {
         let mut placed = Vec::with_capacity(sent.series.len());
-        for series in &sent.series {
+        for (position, series) in sent.series.iter().enumerate() {
             let (metric, count) = (&sent.metrics[series.metric], sent.samples(series).len() as u32);
             if !self.want(series.metric) {
                 tally.skip(count, || format!("`{metric:.80}`: `keep` or `drop` leaves it out"));
                 continue;
             }
             let told = |why| format!("`{metric:.80}` of `{:.80}`: {why}", sent.origins[series.origin][1]);
-            match self.place_one(sent, series) {
+            match self.place_one(sent, position) {
                 Ok(place) => {
                     if !place.is_kept {
                         add(&mut tally.total, only_forwarded(now_ms, &place.set, place.samples));
                     }
                     placed.push(place);
                 }
-                Err(UNCOVERED) => tally.skip(count, || told(UNCOVERED)),
+                Err(why @ (UNCOVERED | DROPPED)) => tally.skip(count, || told(why)),
                 Err(why) => tally.lose(count, || told(why)),
             }
         }
         placed
     }
 
-    fn place_one<'a>(&'a self, sent: &'a Sent, series: &Series) -> Result<Placed<'a>, &'static str> {
-        let home = self.homes[series.origin].as_ref().map_err(|why| *why)?;
-        let covers = |counter: &Counter| match &home.node {
-            Some((_, cluster)) => counter.covers(cluster),
-            None => counter.clusters.contains(&ClusterSelector::All),
-        };
-        let mut keepers = self.keepers[series.metric].iter().map(|at| (*at, &self.counters[*at]));
-        let (taker, (counter, _)) =
-            keepers.find(|(_, (_, counter))| covers(counter)).ok_or(match home.node {
-                Some(_) => UNCOVERED,
-                None => "it is of no node, and no counter of type remote-write covers all clusters",
-            })?;
-        let is_kept =
-            self.routes[taker].as_ref().is_none_or(|route| route.keeps(&sent.metrics[series.metric]));
-        Ok(Placed {
-            taker,
-            counter,
-            home,
-            set: home.set_of(sent.set(series))?,
-            samples: sent.samples(series),
-            is_kept,
-        })
+    /// Gives a series to the first counter that keeps it and covers its cluster.
+    fn place_one<'a>(&'a self, sent: &'a Sent, position: usize) -> Result<Placed<'a>, &'static str> {
+        let (series, mut why) = (&sent.series[position], DROPPED);
+        for &taker in &self.keepers[series.metric] {
+            let (home, set) = match &self.relabelled[taker] {
+                Some((relabelled, homes)) => match &relabelled.series[position] {
+                    Some(Ok((origin, set))) => (&homes[*origin], set.as_str()),
+                    Some(Err(why)) => return Err(why),
+                    None => continue,
+                },
+                None => (&self.homes[series.origin], sent.set(series)),
+            };
+            let (name, counter) = &self.counters[taker];
+            why = match home {
+                Err(why) => why,
+                Ok(Home { node: Some((_, cluster)), .. }) if !counter.covers(cluster) => UNCOVERED,
+                Ok(Home { node: None, .. }) if !counter.clusters.contains(&ClusterSelector::All) => {
+                    "it is of no node, and no counter of type remote-write covers all clusters"
+                }
+                Ok(home) => {
+                    let is_kept =
+                        self.routes[taker].as_ref().is_none_or(|route| route.keeps(read_set(set).0));
+                    let (set, samples) = (home.set_of(set)?, sent.samples(series));
+                    return Ok(Placed { taker, counter: name, home, set, samples, is_kept });
+                }
+            };
+        }
+        Err(why)
     }
 
     pub(super) async fn forward(&self, client: &str, now_ms: i64, placed: &[Placed<'_>]) {

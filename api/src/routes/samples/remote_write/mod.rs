@@ -6,6 +6,7 @@
 mod decode;
 mod labelled;
 mod pushed;
+mod relabelled;
 mod wire;
 
 #[cfg(test)]

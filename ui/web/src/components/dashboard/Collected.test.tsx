@@ -18,7 +18,7 @@ it.each([
       graphs
     </Collected>,
     [
-      [labelValues("__name__", { match: '{"jvm-heap-used"}', range }), []],
+      [labelValues("__name__", { match: '{__name__=~"jvm_memory_used_bytes|jvm-heap-used"}', range }), []],
       [objects("counter"), []],
       [objects("cluster"), [{ name: "shop" }, { name: "web" }]],
       [objects("node"), [{ name: "web01", cluster: "web", jvms: [{}] }]],

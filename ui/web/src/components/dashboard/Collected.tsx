@@ -8,6 +8,7 @@ import { objects, oneNode } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { acceptSuggestions, suggestions } from "../../api/suggestions";
 import type { BuiltInName } from "../../lib/dashboards/paths";
+import { JVM_HEAP } from "../../lib/dashboards/paths";
 import { isReadOn } from "../../lib/fleet/fleet";
 import { isRelative, type Range } from "../../lib/graphs/range";
 import { quoted } from "../../lib/promql/quote";
@@ -22,7 +23,7 @@ interface Source {
   suggestion: string;
   what: string;
   how: ReactNode;
-  /** One metric that stands for all. An exporter may bring it, too. */
+  /** Selects one metric that stands for all. An exporter may bring it, too. */
   metric: string;
   collects: (counter: Schemas["Counter"]) => boolean;
 }
@@ -31,7 +32,7 @@ const LINUX: Source = {
   suggestion: "linux",
   what: "CPU, memory, disk and network",
   how: "A counter of type linux reads them over SSH. Nothing is installed on the hosts.",
-  metric: "node_memory_MemTotal_bytes",
+  metric: '"node_memory_MemTotal_bytes"',
   collects: ({ type }) => type === "linux",
 };
 
@@ -41,19 +42,15 @@ const SOURCES: Record<BuiltInName, Source> = {
   jvm: {
     suggestion: "jvm",
     what: "Heap, garbage collection and threads",
-    how: (
-      <>
-        They come from the counters that <code>rscaler jmx starter-counters</code> prints.
-      </>
-    ),
-    metric: "jvm-heap-used",
-    collects: ({ name }) => name === "jvm-heap-used",
+    how: "A counter of type jvm reads them over JMX. Nothing is installed in the JVM.",
+    metric: JVM_HEAP,
+    collects: ({ name, type }) => type === "jvm" || name === "jvm-heap-used",
   },
   "control-plane": {
     suggestion: "peers",
     what: "The metrics of the peers",
     how: "With a counter of type peers, each peer stores its own.",
-    metric: "rscaler_peers_alive",
+    metric: '"rscaler_peers_alive"',
     collects: ({ type }) => type === "peers",
   },
 };
@@ -78,7 +75,7 @@ export function Collected({ name, subject, range, children }: Props) {
   const counter = counters.data?.find((one) => source.collects(one) && (!cluster || isReadOn(one, cluster)));
   const matchers = Object.entries(subject).flatMap(([label, value]) => (value ? `${label}=${quoted(value)}` : []));
   const probe = useQuery({
-    ...labelValues("__name__", { match: `{${[quoted(source.metric), ...matchers].join(", ")}}`, range }),
+    ...labelValues("__name__", { match: `{${[source.metric, ...matchers].join(", ")}}`, range }),
     placeholderData: keepPreviousData,
     refetchInterval: ({ state }) => (state.data?.length || !isRelative(range) ? false : counter ? 2000 : 30_000),
   });

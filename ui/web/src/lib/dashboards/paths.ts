@@ -18,3 +18,6 @@ export function builtInPath(name: string): string {
 export function parameterOf(variable: string): string {
   return `var-${variable}`;
 }
+
+/** Selects what every watched JVM has: from a counter of type `jvm`, or from those of `rscaler jmx starter-counters`. */
+export const JVM_HEAP = '__name__=~"jvm_memory_used_bytes|jvm-heap-used"';

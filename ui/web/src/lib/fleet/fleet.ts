@@ -8,11 +8,11 @@ export function isReadOn({ clusters }: Counter, cluster: string): boolean {
 }
 
 /** The types of counter that bring many metrics with labels. Only PromQL reads those. */
-export const LABELLED: readonly string[] = ["linux", "scrape", "remote-write", "peers"];
+export const LABELLED: readonly string[] = ["linux", "jvm", "scrape", "remote-write", "peers"];
 
 /** Whether a counter has plain series, which can be drawn, and which triggers and scaling rules can read. */
-export function isPlain({ type }: Counter): boolean {
-  return !LABELLED.includes(type);
+export function isPlain(counter: Counter): boolean {
+  return !LABELLED.includes(counter.type) && !(counter.type === "ssh" && counter.parse === "metrics");
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Field } from "./schema";
 export const ACTION_TYPES: Record<string, string> = { deploy: "deploy-node", remove: "remove-node" };
 
 /** The types of counter that a remote store takes. */
-export const FORWARDED = ["linux", "scrape", "remote-write"];
+export const FORWARDED = ["linux", "jvm", "scrape", "remote-write"];
 
 /** The kind of object whose name a field takes, so that the names can be offered. */
 export function refersTo(name: string): Kind | null {

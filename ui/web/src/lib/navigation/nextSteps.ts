@@ -51,11 +51,11 @@ function ownSteps(kind: Kind, object: Document): NextStep[] {
   }
 }
 
-function counterSteps({ name, type, clusters }: Document): NextStep[] {
+function counterSteps({ name, type, parse, clusters }: Document): NextStep[] {
   if (type === "peers") {
     return [{ text: "See its graphs", to: "/peers" }];
   }
-  if (LABELLED.includes(String(type))) {
+  if (LABELLED.includes(String(type)) || parse === "metrics") {
     return [{ text: "Explore its metrics", to: "/monitor" }];
   }
   const cluster = (clusters as string[]).find((one) => one !== "*");

@@ -13,8 +13,11 @@ export function Suggested({ cluster }: { cluster: string }) {
   const query = useQuery(suggestions(cluster));
   const [unwanted, setUnwanted] = useState<string[]>([]);
   const [notify, setNotify] = useState<string[]>();
-  // Without the counter, the triggers would have nothing to watch.
-  const create = useMutation({ mutationFn: (ids: string[]) => acceptSuggestions(cluster, ["linux", ...ids], notify) });
+  // Without their counters, the triggers would have nothing to watch.
+  const countersFor = (ids: string[]) => ids.map((id) => (id.startsWith("jvm-") ? "jvm" : "linux"));
+  const create = useMutation({
+    mutationFn: (ids: string[]) => acceptSuggestions(cluster, [...countersFor(ids), ...ids], notify),
+  });
   if (create.isSuccess) {
     return (
       <p className="card pad" role="status">
@@ -31,6 +34,9 @@ export function Suggested({ cluster }: { cluster: string }) {
     (documents as { kind?: string }[]).some(({ kind }) => kind === "trigger"),
   );
   const wanted = offered.map(({ id }) => id).filter((id) => !unwanted.includes(id));
+  const collected = lacking
+    .filter(({ id }) => countersFor(wanted).some((counter) => counter === id))
+    .map(({ id }) => (id === "jvm" ? "JVMs" : "Linux"));
   if (offered.length === 0) {
     return <Loaded query={query}>{() => null}</Loaded>;
   }
@@ -60,8 +66,8 @@ export function Suggested({ cluster }: { cluster: string }) {
           >
             Create {plural(wanted.length, "trigger")}
           </Button>
-          {lacking.some(({ id }) => id === "linux") && (
-            <span className="quiet small">This also collects the metrics of Linux.</span>
+          {collected.length > 0 && (
+            <span className="quiet small">This also collects the metrics of {collected.join(" and ")}.</span>
           )}
         </div>
       </div>

@@ -1,68 +1,126 @@
+import { JVM_HEAP } from "../paths";
 import type { Dashboard } from "../types";
-import { graph, HOW_FULL, number, row } from "./panels";
+import { graph, HOW_FULL, NONE_IS_GOOD, number, rate, row } from "./panels";
 
-/** The counters are those of `rscaler jmx starter-counters`. */
-const counter = (name: string) => `{"${name}", node="$node", jvm="$jvm"}`;
-const each = (name: string) => ({ "{{instance}}": counter(name) });
+const HERE = 'node="$node", jvm="$jvm"';
+const of = (metric: string, more = "") => `${metric}{${HERE}${more && `, ${more}`}}`;
+const sum = (expr: string, ...labels: string[]) => `sum by (${["node", "jvm", ...labels].join(", ")}) (${expr})`;
+/** The largest, so that two counters for one JVM don't count it twice. */
+const one = (expr: string, ...labels: string[]) => `max by (${["node", "jvm", ...labels].join(", ")}) (${expr})`;
+/** A counter of `rscaler jmx starter-counters`. It is drawn for a JVM that has no counter of type `jvm`. */
+const starter = (name: string) => `{"${name}", ${HERE}}`;
+const or = (expr: string, otherwise: string) => `(${expr} or on (node, jvm) ${otherwise})`;
+
+const memory = (what: string, area: string, name: string) =>
+  or(one(of(`jvm_memory_${what}_bytes`, `area="${area}"`)), one(starter(name)));
+const heap = (what: string) => memory(what, "heap", `jvm-heap-${what}`);
+const gauge = (metric: string, name: string) => or(one(of(metric)), one(starter(name)));
+const cpu = `100 * ${one(rate(of("process_cpu_seconds_total")))}`;
+const pauses = or(`100 * ${one(rate(of("jvm_gc_collection_seconds_sum")), "gc")}`, `${starter("jvm-gc-time")} / 10`);
+const perSecond = (metric: string, name: string) => or(one(rate(of(metric)), "port"), starter(name));
+const requests = perSecond("tomcat_requestcount_total", "tomcat-requests");
+const threads = (ofConnector: string, ofExecutor: string) =>
+  `(${one(of(`tomcat_threadpool_${ofConnector}`), "port")} or ${one(of(`tomcat_executor_${ofExecutor}`), "name")})`;
+const connections = (state: string) => one(of("", `__name__=~"(tomcat|hikaricp)_connections_${state}"`), "pool");
+
+const FROM_ZERO = { min: 0 };
+const limit = (series: string) => ({ min: 0, styles: [{ series, color: "gray", dashed: true }] });
 
 export const jvm: Dashboard = {
   name: "jvm",
   title: "JVM",
-  description: "Heap, garbage collection and threads of one JVM, and Tomcat's requests.",
+  description: "Memory, garbage collection and threads of one JVM, and Tomcat's requests.",
   variables: [
-    { name: "node", title: "Host", label: "node", of: '{"jvm-heap-used"}' },
-    { name: "jvm", title: "JVM", label: "jvm", of: '{"jvm-heap-used", node="$node"}' },
+    { name: "node", title: "Host", label: "node", of: `{${JVM_HEAP}}` },
+    { name: "jvm", title: "JVM", label: "jvm", of: `{${JVM_HEAP}, node="$node"}` },
   ],
   rows: [
     row({}, [
-      number("Heap used", "%", `100 * ${counter("jvm-heap-used")} / (${counter("jvm-heap-max")} > 0)`, HOW_FULL),
-      number("CPU used", "%", `100 * (${counter("jvm-cpu")} >= 0)`, HOW_FULL),
-      number("Time in GC", "%", `sum by (node, jvm) (${counter("jvm-gc-time")}) / 10`, { decimals: 1 }),
-      number("Live threads", "", counter("jvm-threads")),
-      number("Classes", "", counter("jvm-classes")),
-      number("Open files", "", counter("jvm-open-files")),
+      number("Heap used", "%", `100 * ${heap("used")} / (${heap("max")} > 0)`, HOW_FULL),
+      number("Time in GC", "%", sum(pauses), { decimals: 1 }),
+      number("Live threads", "", gauge("jvm_threads_current", "jvm-threads")),
+      number("Deadlocked threads", "", one(of("jvm_threads_deadlocked")), NONE_IS_GOOD),
+      number("Open files", "", gauge("process_open_fds", "jvm-open-files")),
+      number("Uptime", "s", `time() - ${one(of("process_start_time_seconds"))}`),
       graph(
         "Heap",
         "bytes",
-        {
-          used: counter("jvm-heap-used"),
-          committed: counter("jvm-heap-committed"),
-          max: `${counter("jvm-heap-max")} > 0`,
-        },
-        { min: 0, styles: [{ series: "max", color: "gray", dashed: true }] },
+        { used: heap("used"), committed: heap("committed"), max: `${heap("max")} > 0` },
+        limit("max"),
       ),
-      graph("CPU", "%", { "of all processors": `100 * (${counter("jvm-cpu")} >= 0)` }, { min: 0 }),
-      graph("Time in garbage collection", "%", { "{{instance}}": `${counter("jvm-gc-time")} / 10` }, { min: 0 }),
-      graph("Garbage collections", "/s", each("jvm-gc-count"), { min: 0 }),
-      graph("Threads", "", { live: counter("jvm-threads"), daemon: counter("jvm-threads-daemon") }, { min: 0 }),
-      graph("Memory outside the heap", "bytes", { used: counter("jvm-non-heap-used") }, { min: 0 }),
+      graph(
+        "CPU",
+        "%",
+        { "of one processor": cpu, "of all processors": `100 * (${starter("jvm-cpu")} >= 0)` },
+        FROM_ZERO,
+      ),
+      graph("Time in garbage collection", "%", { "{{gc}}{{instance}}": pauses }, FROM_ZERO),
+      graph(
+        "Garbage collections",
+        "/s",
+        { "{{gc}}{{instance}}": or(one(rate(of("jvm_gc_collection_seconds_count")), "gc"), starter("jvm-gc-count")) },
+        FROM_ZERO,
+      ),
+      graph(
+        "Threads",
+        "",
+        {
+          live: gauge("jvm_threads_current", "jvm-threads"),
+          daemon: gauge("jvm_threads_daemon", "jvm-threads-daemon"),
+          blocked: one(of("jvm_threads_state", 'state="BLOCKED"')),
+        },
+        FROM_ZERO,
+      ),
+      graph("Memory pools", "bytes", { "{{pool}}": one(of("jvm_memory_pool_used_bytes"), "pool") }, FROM_ZERO),
+      graph("Memory outside the heap", "bytes", { used: memory("used", "nonheap", "jvm-non-heap-used") }, FROM_ZERO),
+      graph("Classes", "", { loaded: gauge("jvm_classes_currently_loaded", "jvm-classes") }, FROM_ZERO),
     ]),
     row({ title: "Tomcat", collapsed: true }, [
-      {
-        type: "text",
-        title: "Where these come from",
-        at: { x: 0, y: 0, w: 24, h: 2 },
-        text: "They need the counters of `rscaler jmx starter-counters --tomcat`.",
-      },
       graph(
         "Requests",
         "/s",
-        { ...each("tomcat-requests"), "{{instance}} errors": counter("tomcat-errors") },
-        { min: 0 },
+        {
+          "{{port}}{{instance}}": requests,
+          "{{port}}{{instance}} errors": perSecond("tomcat_errorcount_total", "tomcat-errors"),
+        },
+        FROM_ZERO,
       ),
       graph(
         "Time per request",
         "ms",
-        { "{{instance}}": `${counter("tomcat-processing-time")} / (${counter("tomcat-requests")} > 0)` },
-        { min: 0 },
+        {
+          "{{port}}{{instance}}": `${perSecond("tomcat_processingtime_total", "tomcat-processing-time")} / (${requests} > 0)`,
+        },
+        FROM_ZERO,
       ),
       graph(
         "Connector threads",
         "",
-        { ...each("tomcat-threads"), "{{instance}} busy": counter("tomcat-threads-busy") },
-        { min: 0 },
+        {
+          "{{port}}{{name}}{{instance}}": or(threads("currentthreadcount", "poolsize"), starter("tomcat-threads")),
+          "{{port}}{{name}}{{instance}} busy": or(
+            threads("currentthreadsbusy", "activecount"),
+            starter("tomcat-threads-busy"),
+          ),
+          "{{port}}{{name}} max": threads("maxthreads", "maxthreads"),
+        },
+        FROM_ZERO,
       ),
-      graph("Sessions", "", each("tomcat-sessions"), { min: 0 }),
+      graph(
+        "Sessions",
+        "",
+        {
+          "{{host}}{{context}}{{instance}}": or(
+            one(of("tomcat_session_activesessions"), "host", "context"),
+            starter("tomcat-sessions"),
+          ),
+        },
+        FROM_ZERO,
+      ),
+    ]),
+    row({ title: "Pools of JDBC connections", collapsed: true }, [
+      graph("In use", "", { "{{pool}}": connections("active"), "{{pool}} max": connections("max") }, FROM_ZERO),
+      graph("Free", "", { "{{pool}}": connections("idle") }, FROM_ZERO),
     ]),
   ],
 };

@@ -15,7 +15,7 @@ import "./TryCounter.css";
 type Value = Record<string, unknown>;
 
 /** The values of the other types arrive by themselves, so there is nothing to try. */
-const READ_TYPES = new Set<unknown>(["ssh", "jmx", "linux", "scrape", "query"]);
+const READ_TYPES = new Set<unknown>(["ssh", "jmx", "jvm", "linux", "scrape", "query"]);
 const SHOWN_MAX = 10;
 
 /** Reads the counter of a form once, as it is typed, and shows what would be stored. */

@@ -1,0 +1,134 @@
+//! Java's regular expressions, and its texts with `$1`.
+//!
+//! Source: the documentation of `java.util.regex.Pattern` and of `Matcher.appendReplacement`.
+
+use fancy_regex::{Captures, Regex, RegexBuilder};
+
+const COMPILED_BYTES_MAX: usize = 1 << 20;
+/// Enough for a pattern that looks ahead and has several `.*`, on the longest name of an MBean.
+const BACKTRACKS_MAX: usize = 200_000;
+
+/// Compiles a pattern that may match anywhere in a line. Of several places, the last counts, as in the JMX exporter.
+pub(crate) fn compile(pattern: &str) -> Result<Regex, String> {
+    let build = |pattern: &str| {
+        RegexBuilder::new(pattern)
+            .delegate_size_limit(COMPILED_BYTES_MAX)
+            .backtrack_limit(BACKTRACKS_MAX)
+            .build()
+    };
+    build(&format!("^.*(?:{}).*$", translate(pattern)))
+        .map_err(|error| format!("this regular expression is wrong, or not supported: {error}"))
+}
+
+/// Rewrites what Java and the crate `regex` read differently.
+fn translate(pattern: &str) -> String {
+    let (mut out, mut chars) = (String::new(), pattern.chars());
+    while let Some(c) = chars.next() {
+        if c != '\\' {
+            out.push(c);
+            continue;
+        }
+        match chars.next() {
+            // Java's classes have only ASCII.
+            Some('w') => out += "[0-9A-Za-z_]",
+            Some('W') => out += "[^0-9A-Za-z_]",
+            Some('d') => out += "[0-9]",
+            Some('D') => out += "[^0-9]",
+            Some('s') => out += r"[\t-\r ]",
+            Some('S') => out += r"[^\t-\r ]",
+            Some('h') => out += r"[\t ]",
+            // These would be the ends of a word.
+            Some(bracket @ ('<' | '>')) => out.push(bracket),
+            Some('Q') => {
+                let (quoted, rest) = chars.as_str().split_once(r"\E").unwrap_or((chars.as_str(), ""));
+                out += &fancy_regex::escape(quoted);
+                chars = rest.chars();
+            }
+            other => out.extend([c].into_iter().chain(other)),
+        }
+    }
+    out
+}
+
+/// A text in which groups of a pattern are replaced.
+#[derive(Debug)]
+pub(crate) struct Template(Vec<Piece>);
+
+#[derive(Debug)]
+enum Piece {
+    Char(char),
+    Group(usize),
+}
+
+impl Template {
+    /// `$12` is the group 12 if the pattern has one, and otherwise the first group and a 2.
+    pub(crate) fn new(text: &str, pattern: &Regex) -> Result<Template, String> {
+        let (mut pieces, mut chars) = (Vec::new(), text.chars().peekable());
+        while let Some(c) = chars.next() {
+            pieces.push(match c {
+                '\\' => Piece::Char(chars.next().ok_or("a backslash at the end escapes nothing")?),
+                '$' if chars.next_if_eq(&'{').is_some() => {
+                    let name: String = chars.by_ref().take_while(|c| *c != '}').collect();
+                    let group = pattern.capture_names().position(|it| it == Some(&name));
+                    Piece::Group(group.ok_or_else(|| format!("the pattern has no group named `{name}`"))?)
+                }
+                '$' => {
+                    let digit = |c: &char| c.to_digit(10).map(|digit| digit as usize);
+                    let mut group = chars
+                        .next()
+                        .as_ref()
+                        .and_then(digit)
+                        .ok_or(r"write `$1` for a group, and `\$` for a dollar")?;
+                    if group >= pattern.captures_len() {
+                        return Err(format!("the pattern has no group {group}"));
+                    }
+                    while let Some(longer) = chars.peek().and_then(digit).map(|digit| group * 10 + digit)
+                        && longer < pattern.captures_len()
+                    {
+                        group = longer;
+                        chars.next();
+                    }
+                    Piece::Group(group)
+                }
+                c => Piece::Char(c),
+            });
+        }
+        Ok(Template(pieces))
+    }
+
+    pub(crate) fn fill(&self, groups: &Captures<'_, str>) -> String {
+        let mut text = String::new();
+        // No series with a longer text can be stored.
+        for piece in &self.0 {
+            match piece {
+                _ if text.len() > 8 << 10 => break,
+                Piece::Char(c) => text.push(*c),
+                Piece::Group(group) => text.extend(groups.get(*group).map(|found| found.as_str())),
+            }
+        }
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn patterns_and_texts_are_read_as_in_java() {
+        for (pattern, text, template, expected) in [
+            (r"(\d+)th", "a 99th", "0.$1", Some("0.9")),
+            (r">(\d+)th", ">99th", "0.$10", Some("0.990")),
+            (r"\<name=\Q(a)\E\>(?<it>[\w-]+)", "<name=(a)>b-cé", r"${it}\$", Some("b-c$")),
+            (r#"type=\"((?!scope)\S*)\"(x)?"#, r#"type="a""#, "$1$2", Some("a")),
+            (r#"type=\"((?!scope)\S*)\""#, r#"type="scope""#, "$1", None),
+            (r"=([-a-z+&@#/%?=~_|!:.,;]*+)>", "a=/b,c>", "$1", Some("/b,c")),
+        ] {
+            let regex = compile(pattern).unwrap();
+            let filled =
+                regex.captures(text).unwrap().map(|it| Template::new(template, &regex).unwrap().fill(&it));
+            assert_eq!(filled.as_deref(), expected, "{pattern}");
+        }
+    }
+}

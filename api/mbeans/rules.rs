@@ -1,0 +1,349 @@
+//! The `rules` of Prometheus's JMX exporter.
+//!
+//! Source: jmx_exporter 1.6, `JmxCollector` and `MatchedRuleToMetricSnapshotsConverter`.
+
+use std::collections::{BTreeMap, HashSet};
+use std::fmt::Write as _;
+use std::time::Instant;
+
+use fancy_regex::Regex;
+use rscaler_labels::{Labels, Metadata, NAME};
+use rscaler_model::{JvmCounter, JvmRule, JvmRuleType};
+
+use crate::pattern::{self, Template};
+use crate::{Answer, Metrics, ObjectName, Request, Selection, Value, ValueKind};
+
+/// Prometheus's Java client removes these from the end of a name.
+const RESERVED_SUFFIXES: [&str; 4] = ["_total", "_created", "_bucket", "_info"];
+
+/// The compiled rules of a counter.
+#[derive(Debug)]
+pub struct Rules {
+    rules: Vec<Rule>,
+    request: Request,
+    lowercase_names: bool,
+    lowercase_labels: bool,
+}
+
+#[derive(Debug)]
+struct Rule {
+    given: JvmRule,
+    pattern: Regex,
+    name: Option<Template>,
+    value: Option<Template>,
+    help: Option<Template>,
+    labels: Vec<(Template, Template)>,
+}
+
+/// A series before its metric has a type.
+struct Series {
+    name: String,
+    labels: Labels,
+    value: f64,
+    kind: JvmRuleType,
+    help: String,
+    /// The MBean and the attribute, as a pattern sees them.
+    source: String,
+}
+
+/// A value with all keys of its MBean and its tables.
+struct Placed<'a> {
+    domain: &'a str,
+    keys: Vec<(String, &'a str)>,
+    value: &'a Value,
+}
+
+impl Rule {
+    fn new(given: &JvmRule) -> Result<Rule, (&'static str, String)> {
+        let pattern =
+            pattern::compile(given.pattern.as_deref().unwrap_or_default()).map_err(|why| ("pattern", why))?;
+        let template = |field, text: &String| Template::new(text, &pattern).map_err(|why| (field, why));
+        let optional = |field, text: Option<&String>| text.map(|text| template(field, text)).transpose();
+        let name = optional("name", given.name.as_ref())?;
+        let value = optional("value", given.value.as_ref().filter(|value| !value.is_empty()))?;
+        let help = optional("help", given.help.as_ref())?;
+        let label = |(name, value)| Ok((template("labels", name)?, template("labels", value)?));
+        let labels = given.labels.iter().map(label).collect::<Result<_, _>>()?;
+        Ok(Rule { given: given.clone(), pattern, name, value, help, labels })
+    }
+}
+
+impl Rules {
+    /// # Errors
+    /// The JSON pointer to the first wrong field of a rule, and what is wrong.
+    pub fn new(counter: &JvmCounter) -> Result<Rules, (String, String)> {
+        // Without rules, the MBeans that are named get the exporter's own names.
+        let usual = (counter.rules.is_empty() && !counter.include.is_empty()).then(JvmRule::default);
+        let compile = |(position, rule)| {
+            Rule::new(rule).map_err(|(field, why)| (format!("/rules/{position}/{field}"), why))
+        };
+        let rules = counter.rules.iter().chain(&usual).enumerate().map(compile).collect::<Result<_, _>>()?;
+        let patterns =
+            if counter.include.is_empty() { vec!["*:*".to_string()] } else { counter.include.clone() };
+        let selections =
+            patterns.into_iter().map(|pattern| Selection { pattern, attributes: Vec::new() }).collect();
+        Ok(Rules {
+            rules,
+            request: Request { selections, excluded: counter.exclude.clone(), ..Request::default() },
+            lowercase_names: counter.lowercase_names,
+            lowercase_labels: counter.lowercase_labels,
+        })
+    }
+
+    /// What they need. `None` if there are none.
+    pub fn request(&self) -> Option<&Request> {
+        (!self.rules.is_empty()).then_some(&self.request)
+    }
+
+    /// The metrics that they make of the answer, as far as that is done by `deadline`.
+    pub fn metrics(&self, answer: &Answer, deadline: Instant) -> Metrics {
+        let (mut families, mut trouble) = (BTreeMap::<String, Vec<Series>>::new(), answer.trouble.clone());
+        'all: for mbean in &answer.mbeans {
+            let name = ObjectName::parse(&mbean.name);
+            for value in &mbean.values {
+                match self.series(&Placed::new(&name, value), deadline) {
+                    Ok(Some(series)) => families.entry(series.name.clone()).or_default().push(series),
+                    Ok(None) => {}
+                    Err(why) => trouble = trouble.or(Some(why)),
+                }
+                if Instant::now() > deadline {
+                    trouble = Some(
+                        "the rules took too long: raise `timeout`, or narrow `includeObjectNames`"
+                            .to_string(),
+                    );
+                    break 'all;
+                }
+            }
+        }
+        let mut metrics = Metrics { trouble, ..Metrics::default() };
+        families.into_values().for_each(|family| add_family(&family, &mut metrics));
+        metrics
+    }
+
+    /// What the first rule that matches makes of a value.
+    fn series(&self, placed: &Placed<'_>, deadline: Instant) -> Result<Option<Series>, String> {
+        let (mut line, value) = (placed.prefix(), placed.value);
+        let (prefix_end, snake_case) = (line.len(), snake_case(&value.name));
+        for (position, rule) in self.rules.iter().enumerate().take_while(|_| Instant::now() <= deadline) {
+            let attribute = if rule.given.is_snake_case { &snake_case } else { &value.name };
+            line.truncate(prefix_end);
+            line.extend([
+                attribute.as_str(),
+                ": ",
+                if rule.given.hides_value { "<cache>" } else { &value.text },
+            ]);
+            let too_hard =
+                |_| format!("the pattern of rule {} takes too long on `{line:.200}`", position + 1);
+            let Some(groups) = rule.pattern.captures(line.as_str()).map_err(too_hard)? else { continue };
+            let factor = rule.given.value_factor.unwrap_or(1.0);
+            let number = match &rule.value {
+                Some(template) => template.fill(&groups).trim().parse().ok().map(|it: f64| it * factor),
+                None if value.kind == ValueKind::Flag => value.number(),
+                None => value.number().map(|it| it * factor),
+            };
+            let (name, labels) = match &rule.name {
+                Some(name) => {
+                    let labels =
+                        rule.labels.iter().map(|(name, value)| (name.fill(&groups), value.fill(&groups)));
+                    (name.fill(&groups), labels.collect())
+                }
+                None => placed.usual_name(attribute),
+            };
+            let (name, source) = (self.metric_name(&name), line[..prefix_end + attribute.len()].to_string());
+            let help = rule.help.as_ref().map_or_else(|| source.clone(), |help| help.fill(&groups));
+            let (labels, kind) = (self.labels(labels), rule.given.kind);
+            return Ok(number.filter(|_| !name.is_empty()).map(|value| Series {
+                name,
+                labels,
+                value,
+                kind,
+                help,
+                source,
+            }));
+        }
+        Ok(None)
+    }
+
+    fn metric_name(&self, text: &str) -> String {
+        let mut name = safe_name(text, self.lowercase_names);
+        while let Some(stem) = RESERVED_SUFFIXES.iter().find_map(|suffix| name.strip_suffix(suffix)) {
+            if stem.is_empty() {
+                return name.split_off(1);
+            }
+            name.truncate(stem.len());
+        }
+        name
+    }
+
+    fn labels(&self, mut labels: Vec<(String, String)>) -> Labels {
+        labels
+            .iter_mut()
+            .for_each(|(name, _)| *name = safe_name(name, self.lowercase_labels).replace(':', "_"));
+        Labels::new(
+            labels.iter().filter(|(name, _)| !name.is_empty()).map(|(name, value)| (&**name, &**value)),
+        )
+    }
+}
+
+impl<'a> Placed<'a> {
+    fn new(name: &ObjectName<'a>, value: &'a Value) -> Placed<'a> {
+        let mut keys: Vec<_> = name.keys.iter().map(|(key, value)| (key.to_string(), *value)).collect();
+        for (key, value) in &value.row {
+            let mut key = key.clone();
+            while keys.iter().any(|(other, _)| *other == key) {
+                key.push('_');
+            }
+            keys.push((key, value));
+        }
+        Placed { domain: name.domain, keys, value }
+    }
+
+    /// `domain<key=value, key=value><part, part>`
+    fn prefix(&self) -> String {
+        let mut prefix = format!("{}<", self.domain);
+        for (position, (key, value)) in self.keys.iter().enumerate() {
+            prefix.extend([if position == 0 { "" } else { ", " }, key, "=", value]);
+        }
+        let _ = write!(prefix, "><{}>", self.value.path.join(", "));
+        prefix
+    }
+
+    /// The first key is a part of the name, and the others are labels.
+    fn usual_name(&self, attribute: &str) -> (String, Vec<(String, String)>) {
+        let first = self.keys.first().map(|(_, value)| *value);
+        let path = self.value.path.iter().map(String::as_str);
+        let parts: Vec<_> = [self.domain].into_iter().chain(first).chain(path).chain([attribute]).collect();
+        (
+            parts.join("_"),
+            self.keys.iter().skip(1).map(|(key, value)| (key.clone(), value.to_string())).collect(),
+        )
+    }
+}
+
+/// Adds the series of one metric. If some have equal labels, all get a label that tells them apart.
+fn add_family(family: &[Series], metrics: &mut Metrics) {
+    let Some(first) = family.first() else { return };
+    let kind = if family.iter().all(|it| it.kind == first.kind) { first.kind } else { JvmRuleType::Untyped };
+    let (metric, kind) = match kind {
+        JvmRuleType::Counter => (format!("{}_total", first.name), "counter"),
+        JvmRuleType::Gauge => (first.name.clone(), "gauge"),
+        JvmRuleType::Untyped => (first.name.clone(), "unknown"),
+    };
+    let are_distinct = family.iter().map(|it| &it.labels).collect::<HashSet<_>>().len() == family.len();
+    for series in family {
+        let source = if are_distinct { "" } else { series.source.as_str() };
+        let labels =
+            Labels::new(series.labels.iter().chain([(NAME, metric.as_str()), ("_objectname", source)]));
+        metrics.samples.push((labels, series.value));
+    }
+    metrics.metadata.push(Metadata {
+        metric,
+        kind: kind.to_string(),
+        help: first.help.clone(),
+        unit: String::new(),
+    });
+}
+
+/// Each run of characters that Prometheus does not allow in a name becomes one `_`.
+fn safe_name(text: &str, is_lowercase: bool) -> String {
+    let mut name = String::from(if text.starts_with(|c: char| c.is_ascii_digit()) { "_" } else { "" });
+    for c in text.chars() {
+        if c.is_ascii_alphanumeric() || c == ':' {
+            name.push(if is_lowercase { c.to_ascii_lowercase() } else { c });
+        } else if !name.ends_with('_') {
+            name.push('_');
+        }
+    }
+    name
+}
+
+fn snake_case(name: &str) -> String {
+    let (mut snake, mut may_begin_word) = (String::new(), false);
+    for c in name.chars() {
+        if may_begin_word && c.is_uppercase() {
+            snake.push('_');
+        }
+        snake.extend(c.to_lowercase());
+        may_begin_word = !c.is_uppercase() && c != '_';
+    }
+    snake
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::time::Duration;
+
+    use super::*;
+    use crate::testing::{mbean, shown};
+
+    fn rule(pattern: &str, name: &str, labels: &[(&str, &str)]) -> JvmRule {
+        let labels = labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+        JvmRule {
+            pattern: Some(pattern.to_string()),
+            name: Some(name.to_string()),
+            labels,
+            ..JvmRule::default()
+        }
+    }
+
+    fn read(counter: &JvmCounter, mbeans: &[(&str, &str)]) -> Vec<String> {
+        let mbeans = mbeans.iter().map(|(name, values)| mbean(0, name, values)).collect();
+        let deadline = Instant::now() + Duration::from_secs(600);
+        let metrics = Rules::new(counter).unwrap().metrics(&Answer { mbeans, ..Answer::default() }, deadline);
+        assert_eq!(metrics.trouble, None);
+        shown(&metrics)
+    }
+
+    #[test]
+    fn the_first_rule_that_matches_names_a_value() {
+        let rules = vec![
+            JvmRule {
+                kind: JvmRuleType::Counter,
+                ..rule(
+                    r"shop<type=(.+), name=(.+)PerSec, (.+)=(.+)><>Count",
+                    "shop_$1_$2_total",
+                    &[("$3", "$4")],
+                )
+            },
+            JvmRule {
+                value_factor: Some(0.001),
+                ..rule(r"<Wait>(\d+)th", "shop_wait_total", &[("quantile", "0.$1")])
+            },
+            JvmRule {
+                value: Some("1".to_string()),
+                ..rule("<>Version: (.+)", "shop_info", &[("v", "$1"), ("none", "")])
+            },
+            JvmRule { is_snake_case: true, ..rule("<>(is_open|http_server)", "9.$1", &[]) },
+        ];
+        let counter = JvmCounter { rules, lowercase_names: true, ..JvmCounter::default() };
+        let mbeans = [
+            ("shop:type=Cart,name=OrdersPerSec,client-Id=a b", "Count=7 Mean=2"),
+            ("shop:type=Shop", "Wait.99th=1500 Version=v1 IsOpen=true httpServer=up"),
+        ];
+        assert_eq!(
+            read(&counter, &mbeans),
+            [
+                "_9_is_open 1",
+                r#"shop{v="v1"} 1"#,
+                r#"shop_cart_orders_total{client_Id="a b"} 7"#,
+                r#"shop_wait{quantile="0.99"} 1.5"#
+            ]
+        );
+    }
+
+    #[test]
+    fn without_a_name_it_is_made_of_the_mbeans() {
+        let counter = JvmCounter { include: vec!["a.b:*".to_string()], ..JvmCounter::default() };
+        let read = read(&counter, &[(r#"a.b:type=Pool,name="x,y""#, "Usage.used=3")]);
+        assert_eq!(read, [r#"a_b_Pool_Usage_used{name="\"x,y\""} 3"#]);
+        assert_eq!(Rules::new(&JvmCounter::default()).unwrap().request(), None);
+    }
+
+    #[test]
+    fn series_with_equal_labels_are_told_apart() {
+        let counter = JvmCounter { rules: vec![rule("Size", "size", &[])], ..JvmCounter::default() };
+        let read = read(&counter, &[("a:b=1", "Size=1"), ("a:b=2", "Size=2")]);
+        assert_eq!(read, [r#"size{_objectname="a<b=1><>Size"} 1"#, r#"size{_objectname="a<b=2><>Size"} 2"#]);
+    }
+}

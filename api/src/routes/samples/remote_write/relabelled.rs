@@ -1,0 +1,59 @@
+//! Applies the `metric_relabel_configs` of a counter to a request.
+
+use std::collections::HashMap;
+
+use rscaler_labels::{Labels, NAME};
+use rscaler_model::MetricFilter;
+use rscaler_series::labelled::{TARGET_LABELS, read_set, write_set};
+
+use super::decode::{Origin, Sent, fits};
+
+/// The names of the parts of an [`Origin`].
+const ORIGIN: Origin<&str> = ["cluster", "instance", "job", "node", "host"];
+/// The most bytes in the new label sets of a request. Rules may make them much longer than they were sent.
+const BYTES_MAX: usize = 64 << 20;
+
+/// The index of an origin and a label set, or why a series can't be stored.
+type Series = Result<(usize, String), &'static str>;
+
+/// A request as one counter sees it.
+pub(super) struct Relabelled {
+    pub(super) origins: Vec<Origin<String>>,
+    /// For each series of the request. `None` if it is dropped.
+    pub(super) series: Vec<Option<Series>>,
+}
+
+impl Relabelled {
+    /// `None` if the counter has no rules.
+    pub(super) fn of(filter: &MetricFilter, sent: &Sent) -> Option<Relabelled> {
+        filter.relabelling().rules().first()?;
+        let (mut origins, mut numbers, mut bytes) = (Vec::new(), HashMap::new(), 0);
+        let mut split = |labels: Labels| {
+            let (mut set, origin) = (String::new(), ORIGIN.map(|name| labels.get(name)));
+            let others = labels.iter().filter(|(name, _)| *name != NAME && !TARGET_LABELS.contains(name));
+            write_set(labels.name(), &mut others.collect::<Vec<_>>(), &mut set);
+            bytes += labels.packed().len();
+            if labels.name().is_empty() || labels.name().contains('\0') {
+                return Err("`metric_relabel_configs` leaves it no name");
+            } else if !fits(&set, &origin) || bytes > BYTES_MAX {
+                return Err("`metric_relabel_configs` makes its labels too long");
+            }
+            let number = numbers.entry(origin.map(String::from)).or_insert_with_key(|origin| {
+                origins.push(origin.clone());
+                origins.len() - 1
+            });
+            Ok((*number, set))
+        };
+        let kept: Vec<_> = sent.metrics.iter().map(|metric| filter.accepts(metric)).collect();
+        let series = sent.series.iter().map(|series| {
+            let (metric, others) = kept[series.metric].then(|| read_set(sent.set(series)))?;
+            let origin = ORIGIN.into_iter().zip(sent.origins[series.origin].iter().map(String::as_str));
+            filter
+                .relabelling()
+                .apply(Labels::new(others.iter().chain(origin).chain([(NAME, metric)])))
+                .map(&mut split)
+        });
+        let series = series.collect();
+        Some(Relabelled { origins, series })
+    }
+}

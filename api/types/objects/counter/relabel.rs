@@ -1,0 +1,97 @@
+//! Prometheus's `metric_relabel_configs`.
+
+use rscaler_model::Relabelling;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::documents::variants::same_variants;
+
+/// A rule that changes the labels of a series, or drops it.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Relabel {
+    /// What the rule does. By default `replace`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    action: Option<RelabelAction>,
+    /// The labels whose values are joined, and then matched. `__name__` is the name of the metric.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    source_labels: Vec<String>,
+    /// What stands between these values. By default `;`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    separator: Option<String>,
+    /// A regular expression for the whole of the joined values, or of a label's name. By default `(.*)`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    regex: Option<String>,
+    /// The label that is set or compared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    target_label: Option<String>,
+    /// The new value, in which `$1` stands for the first group of `regex`. By default `$1`. An empty value removes the label.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    replacement: Option<String>,
+    /// For `hashmod`: the number by which the hash is divided.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    modulus: Option<u64>,
+}
+
+/// What a rule does, as in Prometheus.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+enum RelabelAction {
+    /// Sets `target_label` to `replacement`, if `regex` matches.
+    Replace,
+    /// Drops the series unless `regex` matches.
+    Keep,
+    /// Drops the series if `regex` matches.
+    Drop,
+    /// Drops the series unless `target_label` has the joined values.
+    KeepEqual,
+    /// Drops the series if `target_label` has the joined values.
+    DropEqual,
+    /// Sets `target_label` to the remainder of their hash.
+    HashMod,
+    /// Copies each label whose name matches to the name in `replacement`.
+    LabelMap,
+    /// Removes the labels whose names match.
+    LabelDrop,
+    /// Removes the labels whose names don't match.
+    LabelKeep,
+    /// Sets `target_label` to the joined values in lower case.
+    Lowercase,
+    /// Sets `target_label` to the joined values in upper case.
+    Uppercase,
+}
+
+same_variants! {
+    RelabelAction { Replace, Keep, Drop, KeepEqual, DropEqual, HashMod, LabelMap, LabelDrop, LabelKeep, Lowercase, Uppercase }
+}
+
+pub(super) fn convert(rules: Vec<Relabel>) -> Relabelling {
+    let convert = |rule: Relabel| {
+        let usual = rscaler_model::Relabel::default();
+        rscaler_model::Relabel {
+            action: rule.action.map_or(usual.action, Into::into),
+            source_labels: rule.source_labels,
+            separator: rule.separator.unwrap_or(usual.separator),
+            regex: rule.regex.unwrap_or(usual.regex),
+            target_label: rule.target_label.unwrap_or(usual.target_label),
+            replacement: rule.replacement.unwrap_or(usual.replacement),
+            modulus: rule.modulus.unwrap_or(usual.modulus),
+        }
+    };
+    Relabelling::new(rules.into_iter().map(convert).collect())
+}
+
+pub(super) fn show(relabelling: &Relabelling) -> Vec<Relabel> {
+    let usual = rscaler_model::Relabel::default();
+    let unless = |text: &String, usual: &String| (text != usual).then(|| text.clone());
+    let show = |rule: &rscaler_model::Relabel| Relabel {
+        action: (rule.action != usual.action).then(|| rule.action.into()),
+        source_labels: rule.source_labels.clone(),
+        separator: unless(&rule.separator, &usual.separator),
+        regex: unless(&rule.regex, &usual.regex),
+        target_label: unless(&rule.target_label, &usual.target_label),
+        replacement: unless(&rule.replacement, &usual.replacement),
+        modulus: (rule.modulus != usual.modulus).then_some(rule.modulus),
+    };
+    relabelling.rules().iter().map(show).collect()
+}

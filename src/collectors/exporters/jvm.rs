@@ -1,0 +1,174 @@
+//! Counters of type `jvm`. Each JVM of a node is a target with its own `up`, and one that fails does not affect the others.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures::future::join_all;
+use parking_lot::Mutex;
+use rscaler_jvm::{Fault, FaultKind};
+use rscaler_labels::Labels;
+use rscaler_mbeans::builtin::{self, Builtin, RUNTIME_INFO, START_TIME};
+use rscaler_mbeans::{Answer, Metrics, Request, Rules};
+use rscaler_model::{JvmCounter, Name};
+use rscaler_ssh::mask::Secrets;
+use tokio::sync::OnceCell;
+use tokio::task::spawn_blocking;
+
+use super::labelling::exported;
+use super::{Exposed, result};
+use crate::jmx::JmxReader;
+use crate::plan::Job;
+use crate::read_result::{Failure, ReadResult};
+
+/// A counter, ready to be read.
+#[derive(Debug)]
+pub(crate) struct Jvm {
+    counter: JvmCounter,
+    builtin: Builtin,
+    /// Compiled for the first reading, because the state is locked while this is made. An error if another release has accepted a
+    /// pattern that this one can't compile.
+    rules: OnceCell<Result<Arc<Rules>, String>>,
+}
+
+/// For each JVM of a node: when it has started, and the labels that say which Java that run is.
+#[derive(Default)]
+pub(crate) struct Runtimes(Mutex<HashMap<Name, (f64, Labels)>>);
+
+/// The requests of one reading of one JVM, which share the counter's timeout.
+struct Session<'a> {
+    reader: &'a JmxReader,
+    node: &'a Name,
+    jvm: &'a Name,
+    deadline: Instant,
+}
+
+impl Session<'_> {
+    async fn ask(&self, request: &Request) -> Result<Answer, Fault> {
+        let address = self.reader.targets.address(self.node, self.jvm);
+        let address = address.map_err(|error| Fault::new(FaultKind::Invalid, error.to_string()))?;
+        let left = self.deadline.saturating_duration_since(Instant::now());
+        self.reader.jvms.scrape((self.node.as_str(), self.jvm.as_str()), &address, request, left).await
+    }
+}
+
+impl Jvm {
+    pub(crate) fn new(counter: &JvmCounter) -> Jvm {
+        Jvm {
+            builtin: Builtin::new(|metric| counter.filter.accepts(metric)),
+            rules: OnceCell::new(),
+            counter: counter.clone(),
+        }
+    }
+
+    /// Takes at most twice the counter's timeout. Cancel safe.
+    pub(crate) async fn read(
+        &self,
+        reader: &JmxReader,
+        node: &Name,
+        job: &Job,
+        runtimes: &Runtimes,
+    ) -> ReadResult {
+        let (began, mut jvms) = (Instant::now(), reader.targets.jvms(node));
+        jvms.retain(|jvm| self.counter.reads(jvm));
+        runtimes.0.lock().retain(|jvm, _| jvms.contains(jvm));
+        let read = jvms.iter().map(|jvm| async move {
+            let session = Session { reader, node, jvm, deadline: began + job.timeout };
+            let read = self.metrics(&session, job, runtimes).await.map(|metrics| self.exposed(jvm, metrics));
+            let read = read.map_err(|fault| reader.failure(jvm, &fault));
+            result(&job.counter, &format!("{node}/{jvm}"), began, read, &mut Secrets::default())
+        });
+        join(join_all(read).await)
+    }
+
+    async fn metrics(&self, session: &Session<'_>, job: &Job, runtimes: &Runtimes) -> Result<Metrics, Fault> {
+        let mut metrics = self.builtin.metrics(&session.ask(self.builtin.request()).await?);
+        if metrics.samples.is_empty() {
+            let why = metrics.trouble.unwrap_or_else(|| "it shows none of the MBeans of a JVM".to_string());
+            return Err(Fault::new(FaultKind::Unreachable, why));
+        }
+        let started = metrics.samples.iter().find(|(labels, _)| labels.name() == START_TIME).map(|it| it.1);
+        if let Some(started) = started.filter(|_| self.counter.filter.accepts(RUNTIME_INFO)) {
+            metrics.samples.extend(runtimes.get(session, started).await.map(|labels| (labels, 1.0)));
+        }
+        match self.of_rules(session, job).await {
+            Ok(mut more) => {
+                metrics.samples.append(&mut more.samples);
+                (metrics.metadata, metrics.trouble) = (more.metadata, more.trouble.or(metrics.trouble));
+            }
+            Err(why) => metrics.trouble = Some(format!("the rules yield nothing: {why}")),
+        }
+        Ok(metrics)
+    }
+
+    async fn of_rules(&self, session: &Session<'_>, job: &Job) -> Result<Metrics, String> {
+        let compile = || async {
+            let counter = self.counter.clone();
+            let rules =
+                spawn_blocking(move || Rules::new(&counter)).await.map_err(|error| error.to_string())?;
+            rules.map(Arc::new).map_err(|(pointer, why)| format!("{pointer}: {why}"))
+        };
+        let rules = self.rules.get_or_init(compile).await.clone()?;
+        let Some(request) = rules.request() else { return Ok(Metrics::default()) };
+        let answer = session.ask(request).await.map_err(|fault| fault.text)?;
+        let deadline = session.deadline + job.timeout;
+        spawn_blocking(move || rules.metrics(&answer, deadline)).await.map_err(|error| error.to_string())
+    }
+
+    /// Rules may yield what is built in, such as those for Tomcat. The first series counts.
+    fn exposed(&self, jvm: &Name, metrics: Metrics) -> Exposed {
+        let Metrics { samples, mut metadata, trouble } = metrics;
+        let mut seen = HashSet::with_capacity(samples.len());
+        let named = |labels: Labels| {
+            let labels = if labels.get("jvm").is_empty() { labels } else { exported(&labels, &["jvm"]) };
+            labels.with("jvm", jvm.as_str())
+        };
+        let samples = samples.into_iter().map(|(labels, value)| (named(labels), value));
+        let samples = samples.filter(|(labels, _)| seen.insert(labels.clone())).collect();
+        let mut exposed = Exposed::filtered(
+            samples,
+            trouble.map(|why| format!("jvm `{jvm}`: {why}")),
+            &self.counter.filter,
+        );
+        metadata.retain(|it| self.counter.filter.accepts(&it.metric));
+        exposed.scraped.metadata = metadata;
+        exposed
+    }
+}
+
+impl Runtimes {
+    async fn get(&self, session: &Session<'_>, started: f64) -> Option<Labels> {
+        let known = self.0.lock().get(session.jvm).filter(|(run, _)| *run == started).map(|it| it.1.clone());
+        if known.is_some() {
+            return known;
+        }
+        let answer = session.ask(&builtin::runtime_request()).await.ok().filter(|it| it.trouble.is_none())?;
+        let labels = builtin::runtime_info(&answer);
+        self.0.lock().insert(session.jvm.clone(), (started, labels.clone()));
+        Some(labels)
+    }
+}
+
+/// One reading of those of all JVMs. It has failed only if they all have.
+fn join(each: Vec<ReadResult>) -> ReadResult {
+    /// How many JVMs a reason lists.
+    const NAMED_MAX: usize = 3;
+    let troubles: Vec<_> = each.iter().filter_map(ReadResult::trouble).collect();
+    let more = (troubles.len() > NAMED_MAX).then(|| format!("and {} more", troubles.len() - NAMED_MAX));
+    let trouble =
+        troubles.iter().take(NAMED_MAX).copied().chain(more.as_deref()).collect::<Vec<_>>().join("; ");
+    let failures: Option<Vec<_>> =
+        each.iter().map(|it| it.result.as_ref().err().map(|failure| failure.kind)).collect();
+    let mut all = match failures.and_then(|kinds| kinds.first().copied()) {
+        Some(kind) => ReadResult::failed(Failure::new(kind, trouble)),
+        None => ReadResult::new(Ok(Vec::new()), Some(trouble).filter(|it| !it.is_empty())),
+    };
+    for mut one in each {
+        all.report.append(&mut one.report);
+        all.metadata.append(&mut one.metadata);
+        if let (Ok(all), Ok(one)) = (&mut all.result, &mut one.result) {
+            all.append(one);
+        }
+    }
+    all
+}

@@ -1,0 +1,159 @@
+//! Reads counters whose series have labels, and gives those what Prometheus would: `job`, `instance` and `up`.
+
+pub(super) mod jvm;
+mod labelling;
+pub(super) mod linux;
+pub(super) mod scrape;
+pub(super) mod script;
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use rscaler_command::Command;
+use rscaler_labels::{Labels, NAME};
+use rscaler_model::{Actor, Counter, FailureKind, MetricFilter, MetricMetadata, Name, Timestamp, level};
+use rscaler_scrape::{Format, Scraped};
+use rscaler_series::labelled::read_set;
+use rscaler_series::{FUTURE_MS, SERIES_PER_NODE};
+use rscaler_ssh::mask::Secrets;
+use tokio::time::timeout;
+
+use self::labelling::Keys;
+use super::endings::find_series;
+use super::forward::forward;
+use super::plan::{Job, Work};
+use super::read_result::{Failure, ReadResult};
+use super::ssh::Reader;
+
+/// The metrics that tell of the reading itself. An exporter's own of these names are left out.
+const REPORT: [&str; 4] =
+    ["up", "scrape_duration_seconds", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling"];
+/// Missing descriptions are looked for when there are new series, and otherwise with one of this many readings.
+const DESCRIBE_EVERY: i64 = 64;
+const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A reading that has succeeded, at least in part.
+struct Exposed {
+    scraped: Scraped,
+    trouble: Option<String>,
+    /// Whether the samples have their final `job` and `instance`.
+    has_targets: bool,
+}
+
+impl Exposed {
+    fn whole(scraped: Scraped) -> Exposed {
+        Exposed { scraped, trouble: None, has_targets: false }
+    }
+
+    fn filtered(samples: Vec<(Labels, f64)>, trouble: Option<String>, filter: &MetricFilter) -> Exposed {
+        let scraped = samples.len();
+        let kept = samples.into_iter().filter(|(labels, _)| filter.accepts(labels.name()));
+        let samples = kept.map(|(labels, value)| (labels, value, None)).collect();
+        Exposed { trouble, ..Exposed::whole(Scraped { samples, scraped, ..Scraped::default() }) }
+    }
+}
+
+/// Reads what this peer shows at `/metrics`.
+pub(super) fn read_own(name: &Name, counter: &Counter, peer: &str, began: Instant, text: &str) -> ReadResult {
+    let keep = |metric: &str| counter.filter().is_none_or(|filter| filter.accepts(metric));
+    let read = rscaler_scrape::parse(text.as_bytes(), Format::OpenMetrics, &keep, SERIES_PER_NODE)
+        .map(Exposed::whole)
+        .map_err(|why| Failure::new(FailureKind::Parse, why.to_string()));
+    result(name, peer, began, read, &mut Secrets::default())
+}
+
+/// The reading of a peer that is down.
+pub(super) fn read_nothing(name: &Name, peer: &str) -> ReadResult {
+    let failure = Failure::new(FailureKind::Http, "the peer is down");
+    result(name, peer, Instant::now(), Err(failure), &mut Secrets::default())
+}
+
+/// What is stored of the reading of one target.
+fn result(
+    counter: &Name,
+    instance: &str,
+    began: Instant,
+    read: Result<Exposed, Failure>,
+    secrets: &mut Secrets,
+) -> ReadResult {
+    let mut keys = Keys::new(counter, instance);
+    let counts = read.as_ref().map_or([0; 2], |it| [it.scraped.scraped, it.scraped.samples.len()]);
+    let values = [
+        f64::from(read.is_ok()),
+        began.elapsed().as_millis() as f64 / 1000.0,
+        counts[0] as f64,
+        counts[1] as f64,
+    ];
+    let report = REPORT.into_iter().zip(values);
+    let report =
+        report.filter_map(|(name, value)| keys.measured(&Labels::new([(NAME, name)]), value, None)).collect();
+    let Exposed { scraped, trouble, has_targets } = match read {
+        Ok(exposed) => exposed,
+        Err(failure) => return ReadResult { report, ..ReadResult::failed(failure).cleaned(secrets) },
+    };
+    let (mut kept, mut too_long) = (Vec::with_capacity(scraped.samples.len()), 0);
+    for (labels, value, at) in &scraped.samples {
+        let one = if has_targets {
+            keys.of_own_target(labels, *value, *at)
+        } else {
+            keys.measured(labels, *value, *at)
+        };
+        too_long += usize::from(one.is_none());
+        kept.extend(one.filter(|one| !keys.is_one_of(one, &REPORT)));
+    }
+    let too_long = (too_long > 0).then(|| {
+        format!("{too_long} series are left out, because they have more than 4 KiB of labels, or no name: see `drop`")
+    });
+    let warning = too_long.or(trouble).map(|warning| secrets.clean_text(&warning));
+    let metadata = scraped.metadata.into_iter().map(Into::into).collect();
+    ReadResult { report, metadata, ..ReadResult::new(Ok(kept), warning) }
+}
+
+/// Forwards a reading at `place`, and prepares what is kept for the log: finds its series, ends those that it lacks, and has new
+/// metrics described.
+pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
+    let (handle, is_labelled) = (&reader.handle, job.definition.is_labelled());
+    if is_labelled {
+        forward(reader, place, job, tick, read);
+    }
+    let is_whole = read.trouble().is_none();
+    let (ended, raw_since, level) = handle.read(|state| {
+        let measured = read.result.iter_mut().flatten().chain(&mut read.report);
+        (
+            find_series(state, job, (place, tick), measured, is_whole),
+            state.series().raw_since(),
+            state.level_in_log(),
+        )
+    });
+    read.report.extend(ended);
+    let is_untimely = |at: i64| at < raw_since || at > tick.0.saturating_add(FUTURE_MS);
+    if read.result.iter().flatten().any(|measured| measured.at.is_some_and(is_untimely)) {
+        let why =
+            "samples are left out whose own time is older than `keep_raw`, or more than 5 minutes ahead";
+        read.warning.get_or_insert_with(|| why.to_string());
+    }
+    // Older peers can't read that kind of failure.
+    read.is_incomplete = (read.is_incomplete || is_labelled) && level >= level::LIVE_SERIES;
+    let has_new = read.result.iter().flatten().chain(&read.report).any(|measured| measured.id.is_none());
+    if !is_labelled || !has_new && tick.0 / job.interval_ms() % DESCRIBE_EVERY != 0 {
+        return;
+    }
+    let mut described = std::mem::take(&mut read.metadata);
+    if matches!(job.work, Work::Linux(_) | Work::Jvm(_)) {
+        let sets = read.result.iter().flatten().filter_map(|measured| measured.instance.as_deref());
+        let metrics: BTreeSet<&str> = sets.map(|set| read_set(set).0).collect();
+        let describe =
+            |metric| rscaler_linux::metadata(metric).or_else(|| rscaler_mbeans::builtin::metadata(metric));
+        described.extend(metrics.into_iter().filter_map(describe).map(MetricMetadata::from));
+    }
+    handle.read(|state| described.retain(|it| state.wants_metadata(&job.counter, &it.metric)));
+    let describe = async {
+        for some in described.chunks(MetricMetadata::AT_ONCE_MAX) {
+            let metrics = some.iter().map(MetricMetadata::shortened).collect();
+            let command = Command::DescribeMetrics { counter: job.counter.clone(), metrics };
+            // If this fails, a later reading tries again.
+            let _ = handle.submit(Actor::Peer(handle.local()), command).await;
+        }
+    };
+    let _ = timeout(DESCRIBE_TIMEOUT, describe).await;
+}

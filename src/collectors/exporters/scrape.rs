@@ -1,0 +1,213 @@
+//! Counters of type `scrape`: exporters, and probes.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use rscaler_handle::Handle;
+use rscaler_labels::Labels;
+use rscaler_model::{FailureKind, Name, ScrapeCounter, Value, Via};
+use rscaler_scrape::{Credentials, Dial, Direct, Expectation, Probed, Stream, Target, Trust, probe_port};
+use rscaler_series::SERIES_PER_NODE;
+use rscaler_ssh::Connection;
+use rscaler_ssh::mask::Secrets;
+use tokio::time::timeout;
+
+use super::labelling::{needs_relabelling, relabel};
+use super::{Exposed, result};
+use crate::plan::Job;
+use crate::read_result::{Failure, ReadResult};
+use crate::ssh::{Visit, misconfigured};
+
+/// One reading of a counter.
+struct Reading<'a> {
+    handle: &'a Handle,
+    job: &'a Job,
+    counter: &'a Arc<ScrapeCounter>,
+    url: String,
+    /// The labels `job`, `instance`, `cluster` and, if there is one, `node`.
+    target: Labels,
+    began: Instant,
+    secrets: Secrets,
+}
+
+/// `None` if the peer is shutting down, or the node is gone.
+pub(crate) async fn of_node(
+    visit: &Visit<'_>,
+    job: &Job,
+    counter: &Arc<ScrapeCounter>,
+) -> Option<ReadResult> {
+    let handle = &visit.reader.handle;
+    let (host, cluster) =
+        handle.read(|state| state.node(visit.node).map(|it| (it.hostname.clone(), it.cluster.clone())))?;
+    let host = if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host };
+    let mut reading = Reading::new(handle, job, counter, &cluster, (visit.node.as_str(), &host));
+    if counter.via == Via::Peer {
+        let read = reading.get(&Direct).await;
+        return Some(reading.finish(read).await);
+    }
+    reading.secrets = visit.secrets();
+    let read = match visit.connection(job).await {
+        Ok(connection) => reading.get(&Through(connection)).await,
+        Err(failure) => Err(failure?),
+    };
+    Some(reading.finish(read).await)
+}
+
+/// Reads a URL that is the same for all nodes from this peer.
+pub(crate) async fn of_cluster(
+    handle: &Handle,
+    job: &Job,
+    counter: &Arc<ScrapeCounter>,
+    cluster: &Name,
+) -> ReadResult {
+    let mut reading = Reading::new(handle, job, counter, cluster, ("", ""));
+    let read = reading.get(&Direct).await;
+    reading.finish(read).await
+}
+
+impl<'a> Reading<'a> {
+    fn new(
+        handle: &'a Handle,
+        job: &'a Job,
+        counter: &'a Arc<ScrapeCounter>,
+        cluster: &Name,
+        (node, host): (&str, &str),
+    ) -> Reading<'a> {
+        let url = counter.url.replace(ScrapeCounter::HOST, host);
+        let instance = match (&counter.options().instance, address(&url)) {
+            (Some(given), _) => given.replace("{node}", node).replace(ScrapeCounter::HOST, host),
+            (None, _) if counter.probe => url.trim_start_matches("tcp://").to_string(),
+            // All nodes have the same loopback address, so that would not tell them apart.
+            (None, (_, port)) if counter.via == Via::Ssh => format!("{node}:{port}"),
+            (None, (host, port)) => format!("{host}:{port}"),
+        };
+        let target = [
+            ("job", job.counter.as_str()),
+            ("instance", &instance),
+            ("node", node),
+            ("cluster", cluster.as_str()),
+        ];
+        let (target, secrets) = (Labels::new(target), Secrets::default());
+        Reading { handle, job, counter, url, target, began: Instant::now(), secrets }
+    }
+
+    async fn finish(mut self, read: Result<Exposed, Failure>) -> ReadResult {
+        let read = match read {
+            Ok(exposed) if needs_relabelling(self.counter) => {
+                let (counter, target) = (Arc::clone(self.counter), self.target.clone());
+                tokio::task::spawn_blocking(move || relabel(&counter, &target, exposed))
+                    .await
+                    .map_err(misconfigured)
+            }
+            other => other,
+        };
+        result(&self.job.counter, self.target.get("instance"), self.began, read, &mut self.secrets)
+    }
+
+    fn text(&mut self, value: &Value) -> Result<String, Failure> {
+        let text = rscaler_inventory::text(self.handle, value, |secret| self.secrets.add(secret));
+        // A secret that was read from a file mostly ends with a line break.
+        Ok(text.map_err(misconfigured)?.trim_end_matches(['\r', '\n']).to_string())
+    }
+
+    fn request(&mut self) -> Result<Target, Failure> {
+        let counter = self.counter;
+        let mut text = |value: &Option<Value>| value.as_ref().map(|value| self.text(value)).transpose();
+        let credentials = match (counter.username.clone(), text(&counter.token)?) {
+            (Some(user), _) => {
+                Credentials::Basic { user, password: text(&counter.password)?.unwrap_or_default() }
+            }
+            (None, token) => token.map_or(Credentials::None, Credentials::Bearer),
+        };
+        let usual = if counter.insecure { Trust::Anybody } else { Trust::System };
+        let trust = text(&counter.ca)?.map_or(usual, |pem| Trust::Authority(pem.into_bytes()));
+        let mut target =
+            Target::new(&self.url, credentials, &trust, self.job.timeout).map_err(misconfigured)?;
+        for (name, value) in &counter.options().headers {
+            target.set_header(name, &self.text(value)?).map_err(misconfigured)?;
+        }
+        Ok(target)
+    }
+
+    /// A server may repeat the credentials, cut or encoded so that they can't be masked. Then nothing of its answers is quoted.
+    fn told(&self, text: String) -> String {
+        let has_secret =
+            self.counter.options().headers.values().any(|value| matches!(value, Value::Secret(_)));
+        let has_login = self.counter.username.is_some() || self.counter.token.is_some();
+        if has_secret || has_login { without_quote(&text) } else { text }
+    }
+
+    async fn get(&mut self, dial: &impl Dial) -> Result<Exposed, Failure> {
+        if self.counter.probe {
+            let Probed { samples, trouble } = self.probe(dial).await?;
+            return Ok(Exposed::filtered(samples, trouble.map(|it| self.told(it)), &self.counter.filter));
+        }
+        let (target, counter, limit) = (self.request()?, Arc::clone(self.counter), self.job.timeout);
+        // Beyond the quota, the series that fit are stored. Far beyond it, they are not worth reading.
+        let series_max = self.handle.read(|state| state.series().per_node_max()).max(SERIES_PER_NODE) * 2;
+        let scraped = target.scrape(dial, Arc::new(move |metric| counter.filter.accepts(metric)), series_max);
+        let late =
+            |_| Failure::new(FailureKind::TimedOut, format!("{} did not answer within {limit:?}", self.url));
+        timeout(limit, scraped).await.map_err(late)?.map(Exposed::whole).map_err(|error| {
+            let kind = match error {
+                rscaler_scrape::Error::TooLarge(_) => FailureKind::TooMuchOutput,
+                rscaler_scrape::Error::Parse(_) => FailureKind::Parse,
+                _ => FailureKind::Http,
+            };
+            Failure::new(kind, format!("{}: {}", self.url, self.told(error.to_string())))
+        })
+    }
+
+    async fn probe(&mut self, dial: &impl Dial) -> Result<Probed, Failure> {
+        let options = self.counter.options();
+        if options.is_tcp {
+            let (host, port) = address(&self.url);
+            let to = (host.trim_matches(['[', ']']), port.parse().map_err(misconfigured)?);
+            return Ok(probe_port(dial, to, options.expect_text.as_deref(), self.job.timeout).await);
+        }
+        let expected =
+            Expectation { statuses: options.expect_status.clone(), text: options.expect_text.clone() };
+        Ok(self.request()?.probe(dial, &expected).await)
+    }
+}
+
+/// The host as a URL writes it, and the port.
+fn address(url: &str) -> (&str, &str) {
+    let (scheme, rest) = url.split_once("://").unwrap_or_default();
+    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    let with_port = authority.rsplit_once(':').filter(|(_, port)| !port.contains(']'));
+    with_port.unwrap_or((authority, if scheme == "https" { "443" } else { "80" }))
+}
+
+/// Connects from a node.
+struct Through(Connection);
+
+impl Dial for Through {
+    async fn dial(&self, host: &str, port: u16) -> std::io::Result<Box<dyn Stream>> {
+        Ok(Box::new(self.0.open_tcp(host, port).await.map_err(std::io::Error::other)?))
+    }
+}
+
+fn without_quote(text: &str) -> String {
+    text.split_once('"').map_or_else(|| text.to_string(), |(before, _)| format!("{before}\"***\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_a_server_said_is_left_out() {
+        let error =
+            rscaler_scrape::parse(b"bad token Basic b3BzOg==", rscaler_scrape::Format::Text, &|_| true, 9)
+                .err();
+        let told = without_quote(&error.map(|error| error.to_string()).unwrap_or_default());
+        assert!(told.contains("line 1") && !told.contains("b3Bz"), "{told}");
+    }
+
+    #[test]
+    fn an_instance_always_has_its_port() {
+        let urls = ["http://a:9100/x:1", "https://a?b=c:1", "http://[::1]/", "http://[::1]:81"];
+        assert_eq!(urls.map(address), [("a", "9100"), ("a", "443"), ("[::1]", "80"), ("[::1]", "81")]);
+    }
+}

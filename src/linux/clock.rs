@@ -1,0 +1,36 @@
+//! Whether the clock is in sync, as `clock.sh` prints it.
+
+use crate::output::{Output, number};
+use crate::samples::Samples;
+
+/// What adjtimex returns for a clock that is not in sync.
+const TIME_ERROR: f64 = 5.0;
+/// The bit of the status which says that the offset is in nanoseconds.
+const STA_NANO: u32 = 0x2000;
+/// The greatest error that the kernel admits. From it on, systemd says that the clock is not in sync.
+const ERROR_MAX_SECONDS: f64 = 16.0;
+
+pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
+    let text = output.text("timex");
+    let word = |key: &str| {
+        let mut pairs = text.lines().filter_map(|line| line.split_once(':'));
+        pairs.find(|(name, _)| name.ends_with(key))?.1.split_whitespace().next()
+    };
+    let field = |key| word(key).and_then(number);
+    if let Some(state) = field("value") {
+        let is_nano = field("status").is_some_and(|status| status as u32 & STA_NANO != 0);
+        samples.add("timex_sync_status", &[], f64::from(state != TIME_ERROR));
+        samples.add(
+            "timex_offset_seconds",
+            &[],
+            field("offset").map(|it| it / if is_nano { 1e9 } else { 1e6 }),
+        );
+        samples.add("timex_maxerror_seconds", &[], field("maxerror").map(|it| it / 1e6));
+    } else if let Some(answer) = word("synchronized") {
+        samples.add("timex_sync_status", &[], f64::from(answer == "yes"));
+        samples.add("timex_maxerror_seconds", &[], (answer != "yes").then_some(ERROR_MAX_SECONDS));
+    } else if !text.is_empty() {
+        let remedy = "install perl or BusyBox, or add `drop: [node_timex_.*]` to the counter";
+        samples.trouble(format!("the clock is not watched: {remedy}"));
+    }
+}

@@ -1,0 +1,145 @@
+//! The processes of named programs, under the names of process-exporter.
+
+use std::collections::HashMap;
+
+use rscaler_labels::{Labels, NAME};
+
+use crate::Reading;
+use crate::output::{Output, number, rows};
+use crate::plan::words;
+use crate::samples::Samples;
+
+const CPU: &str = "namedprocess_namegroup_cpu_seconds_total";
+const MODES: [&str; 2] = ["user", "system"];
+/// The kernel keeps this many bytes of a program's name.
+const NAME_BYTES: usize = 15;
+const TICKS_PER_SECOND: f64 = 100.0;
+
+/// One process of a program.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Process {
+    program: String,
+    /// Its number and its start, because numbers are used again.
+    id: (u64, u64),
+    /// For each of [`MODES`].
+    seconds: [f64; 2],
+}
+
+fn as_kept(program: &str) -> &str {
+    &program[..program.floor_char_boundary(NAME_BYTES)]
+}
+
+/// `cat` goes on if a process has ended.
+pub(crate) fn commands(programs: &[String]) -> String {
+    if programs.is_empty() {
+        return String::new();
+    }
+    let patterns =
+        words(programs.iter().flat_map(|program| ["-e".to_string(), format!(" ({}) ", as_kept(program))]));
+    format!(
+        "section page; grep -m 1 KernelPageSize /proc/self/smaps\n\
+         [ -r proc/1/stat ] || section named/hidden\n\
+         section named; cat proc/[0-9]*/stat | grep -F {patterns}\n"
+    )
+}
+
+pub(crate) fn parse(output: &Output<'_>, programs: &[String], samples: &mut Samples<'_>) {
+    let is_hidden = output.section("named/hidden").is_some();
+    if is_hidden {
+        samples.trouble(
+            "the login sees only its own processes: add it to the group of the option `gid=` of /proc".into(),
+        );
+    }
+    let second_word =
+        |section, key| rows(output.text(section)).find(|(it, _)| *it == key)?.1.next().and_then(number);
+    let page_bytes = second_word("page", "KernelPageSize:").unwrap_or(4.0) * 1024.0;
+    let booted = second_word("proc/stat", "btime");
+    let all: Vec<_> = output.text("named").lines().filter_map(Stat::parse).collect();
+    for program in programs {
+        let own: Vec<_> = all.iter().filter(|it| it.name == as_kept(program) && !it.is_zombie).collect();
+        // It may well run.
+        if is_hidden && own.is_empty() {
+            continue;
+        }
+        let sum = |field: usize| own.iter().fold(0.0, |sum, it| sum + it.field(field));
+        let mut add = |name: &str, label: (&str, &str), value: f64| {
+            samples.add_series(Labels::new([(NAME, name), ("groupname", program), label]), value);
+        };
+        add("namedprocess_namegroup_num_procs", ("", ""), own.len() as f64);
+        add("namedprocess_namegroup_num_threads", ("", ""), sum(Stat::THREADS));
+        add("namedprocess_namegroup_memory_bytes", ("memtype", "resident"), sum(Stat::RESIDENT) * page_bytes);
+        add("namedprocess_namegroup_memory_bytes", ("memtype", "virtual"), sum(Stat::VIRTUAL));
+        if let Some((booted, start)) = booted.zip(own.iter().map(|it| it.field(Stat::START)).reduce(f64::min))
+        {
+            let started = (booted + start / TICKS_PER_SECOND).floor();
+            add("namedprocess_namegroup_oldest_start_time_seconds", ("", ""), started);
+        }
+        MODES.into_iter().for_each(|mode| add(CPU, ("mode", mode), 0.0));
+        samples.processes.extend(own.iter().map(|it| Process {
+            program: program.clone(),
+            id: (it.pid, it.field(Stat::START) as u64),
+            seconds: [Stat::USER, Stat::SYSTEM].map(|field| it.field(field) / TICKS_PER_SECOND),
+        }));
+    }
+}
+
+/// A line of `/proc/PID/stat`.
+struct Stat<'a> {
+    pid: u64,
+    name: &'a str,
+    is_zombie: bool,
+    /// From the state on.
+    fields: Vec<&'a str>,
+}
+
+impl<'a> Stat<'a> {
+    // The numbers of proc_pid_stat(5).
+    const USER: usize = 14;
+    const SYSTEM: usize = 15;
+    const THREADS: usize = 20;
+    const START: usize = 22;
+    const VIRTUAL: usize = 23;
+    const RESIDENT: usize = 24;
+
+    fn parse(line: &'a str) -> Option<Stat<'a>> {
+        let (pid, rest) = line.split_once(" (")?;
+        let (name, rest) = rest.rsplit_once(") ")?;
+        let fields: Vec<_> = rest.split(' ').take(Stat::RESIDENT).collect();
+        Some(Stat { pid: pid.parse().ok()?, name, is_zombie: rest.starts_with('Z'), fields })
+    }
+
+    fn field(&self, field: usize) -> f64 {
+        self.fields.get(field - 3).copied().and_then(number).unwrap_or_default()
+    }
+}
+
+/// Adds up the CPU times of programs. The sum over their live processes would drop when one ends, and `rate` would take that for a
+/// restart.
+#[derive(Default, Debug)]
+pub struct ProcessTimes {
+    /// The times of the last reading. `None` before the first.
+    seen: Option<HashMap<(u64, u64), [f64; 2]>>,
+    totals: HashMap<Labels, f64>,
+}
+
+impl ProcessTimes {
+    /// Sets the CPU times of a reading. They go on from `stored` if this has not seen the last one, and otherwise from zero.
+    pub fn accumulate(&mut self, reading: &mut Reading, stored: impl Fn(&Labels) -> Option<f64>) {
+        let before = self.seen.replace(reading.processes.iter().map(|it| (it.id, it.seconds)).collect());
+        let of_programs = reading.samples.iter_mut().rev().skip(1);
+        let of_programs = of_programs.take_while(|(labels, _)| labels.name().starts_with("namedprocess_"));
+        for (labels, value) in of_programs.filter(|(labels, _)| labels.name() == CPU) {
+            let mode = usize::from(labels.get("mode") == MODES[1]);
+            let gained = |process: &Process| {
+                let earlier = before.as_ref()?.get(&process.id).map_or(0.0, |seconds| seconds[mode]);
+                Some((process.seconds[mode] - earlier).max(0.0))
+            };
+            let own = reading.processes.iter().filter(|it| it.program == labels.get("groupname"));
+            let first = || stored(labels).filter(|it| it.is_finite()).unwrap_or_default();
+            let total = self.totals.entry(labels.clone()).or_insert_with(first);
+            *total = ((*total + own.filter_map(gained).sum::<f64>()) * TICKS_PER_SECOND).round()
+                / TICKS_PER_SECOND;
+            *value = *total;
+        }
+    }
+}

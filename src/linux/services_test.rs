@@ -1,0 +1,180 @@
+//! Units, processes, the clock, text files, and what is left out.
+
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use crate::testing::{Shell, by_selector, server, write};
+use crate::{Options, Plan, ProcessTimes, Reading};
+
+fn texts(words: &[&str]) -> Vec<String> {
+    words.iter().map(ToString::to_string).collect()
+}
+
+fn read(shell: &Shell, root: &Path, options: &Options) -> Reading {
+    let plan = Plan::new(options.clone());
+    plan.parse(&shell.run(root, &plan)).unwrap()
+}
+
+fn install(shell: &Shell, name: &str, script: &str) {
+    let path = shell.bin.path().join(name);
+    let _ = fs::remove_file(&path);
+    fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+    fs::set_permissions(path, Permissions::from_mode(0o755)).unwrap();
+}
+
+fn with_prefix(reading: &Reading, prefix: &str) -> BTreeMap<String, f64> {
+    by_selector(reading).into_iter().filter(|(series, _)| series.starts_with(prefix)).collect()
+}
+
+/// It prints what systemd 252 does.
+const SYSTEMCTL: &str = r#"
+[ "$1" = list-units ] && printf '%s\n' 'mnt-a\x2db.mount loaded failed failed A * disk' && exit
+shift 4
+for unit; do
+    case $unit in
+    nginx) printf 'Type=forking\nNRestarts=2\nId=nginx.service\nLoadState=loaded\nActiveState=reloading\n\n' ;;
+    'mnt-a\x2db.mount') printf 'Type=ext4\nId=%s\nLoadState=loaded\nActiveState=failed\n' "$unit" ;;
+    *) printf 'Type=\nNRestarts=0\nId=%s.service\nLoadState=not-found\nActiveState=inactive\n\n' "$unit" ;;
+    esac
+done"#;
+
+#[test]
+fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
+    let (root, options) = (server(), Options { units: texts(&["nginx", "ngnix"]), ..Options::default() });
+    write(root.path(), "run/systemd/system/x", "");
+    for shell in Shell::all() {
+        // A busy machine must not run into the script's own limit.
+        install(&shell, "timeout", r#"shift; exec "$@""#);
+        install(&shell, "systemctl", SYSTEMCTL);
+        let reading = read(&shell, root.path(), &options);
+        let mut values = with_prefix(&reading, "node_systemd");
+        assert_eq!(values.len(), 3 * 5 + 2 + 1, "{}: {values:?}", shell.name);
+        values.retain(|_, value| *value > 0.0);
+        assert_eq!(
+            values.keys().collect::<Vec<_>>(),
+            [
+                r#"node_systemd_service_restart_total{name="nginx.service"}"#,
+                r#"node_systemd_unit_state{name="mnt-a\\x2db.mount", state="failed", type="ext4"}"#,
+                r#"node_systemd_unit_state{name="nginx.service", state="active", type="forking"}"#,
+                r#"node_systemd_unit_state{name="ngnix.service", state="inactive"}"#,
+                r#"node_systemd_units{state="failed"}"#,
+            ]
+        );
+        assert_eq!(reading.trouble.as_deref(), Some("there is no unit ngnix.service"));
+
+        install(&shell, "systemctl", "exit 124");
+        let reading = read(&shell, root.path(), &options);
+        assert!(
+            with_prefix(&reading, "node_systemd").is_empty()
+                && !with_prefix(&reading, "node_load1").is_empty()
+        );
+        assert!(reading.trouble.unwrap().contains("`systemctl` did not answer"));
+    }
+}
+
+#[test]
+fn the_clock_is_read_by_whatever_the_host_has() {
+    let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
+    install(&shell, "timeout", r#"shift; exec "$@""#);
+    ["perl", "busybox"].into_iter().for_each(|program| install(&shell, program, "exit 127"));
+    install(&shell, "timedatectl", "echo 'System clock synchronized: no'");
+    let values = with_prefix(&read(&shell, root.path(), &Options::default()), "node_timex");
+    assert_eq!(values.into_values().collect::<Vec<_>>(), [16.0, 0.0]);
+    install(&shell, "timedatectl", "exit 1");
+    assert!(
+        read(&shell, root.path(), &Options::default()).trouble.unwrap().contains("the clock is not watched")
+    );
+    assert_eq!(
+        read(&shell, root.path(), &Options { without: vec!["timex"], ..Options::default() }).trouble,
+        None
+    );
+}
+
+#[test]
+fn the_time_of_a_program_goes_on_when_one_of_its_processes_ends() {
+    let options = Options { processes: texts(&["it's-a-very-long-name", "none"]), ..Options::default() };
+    for shell in Shell::all() {
+        let (root, mut times) = (server(), ProcessTimes::default());
+        let process = |id: u32, name: &str, state: &str, ticks: u32| {
+            let stat =
+                format!("{id} ({name}) {state} {}{ticks} 0 0 0 0 0 2 0 {id}00 1000 3\n", "0 ".repeat(10));
+            write(root.path(), &format!("proc/{id}/stat"), stat);
+        };
+        let mut value = |series: &str| {
+            let mut reading = read(&shell, root.path(), &options);
+            times.accumulate(&mut reading, |_| Some(50.0));
+            by_selector(&reading)[&format!("namedprocess_namegroup_{series}")]
+        };
+        process(1, "a (none) b", "S", 0);
+        process(2, "it's-a-very-lon", "S", 900);
+        process(3, "it's-a-very-lon", "R", 100);
+        process(4, "it's-a-very-lon", "Z", 100);
+        assert_eq!(value(r#"num_procs{groupname="it's-a-very-long-name"}"#), 2.0, "{}", shell.name);
+        assert_eq!(value(r#"num_procs{groupname="none"}"#), 0.0);
+        assert_eq!(value(r#"memory_bytes{groupname="it's-a-very-long-name", memtype="virtual"}"#), 2000.0);
+        process(2, "other", "S", 0);
+        process(3, "it's-a-very-lon", "R", 200);
+        process(5, "it's-a-very-lon", "R", 25);
+        assert_eq!(value(r#"cpu_seconds_total{groupname="it's-a-very-long-name", mode="user"}"#), 51.25);
+    }
+}
+
+#[test]
+fn a_wrong_text_file_costs_only_itself() {
+    let root = server();
+    write(
+        root.path(),
+        "var/lib/prometheus/node-exporter/a.prom",
+        "# HELP pending Updates.\npending{origin=\"x\"} 3\n",
+    );
+    write(root.path(), "my 'files'/b.prom", "backup_ok 1");
+    write(root.path(), "my 'files'/c.prom", "half 1\nwritten{");
+    let own = Options { textfile_directory: Some("/my 'files'/".to_string()), ..Options::default() };
+    for shell in Shell::all() {
+        let usual = read(&shell, root.path(), &Options::default());
+        assert_eq!(by_selector(&usual)[r#"pending{origin="x"}"#], 3.0, "{}", shell.name);
+        assert_eq!((usual.trouble, usual.metadata[0].help.as_str()), (None, "Updates."));
+        let reading = read(&shell, root.path(), &own);
+        let values = by_selector(&reading);
+        assert_eq!([values["backup_ok"], values["node_textfile_scrape_error"]], [1.0, 1.0]);
+        assert!(
+            values[r#"node_textfile_mtime_seconds{file="/my 'files'/b.prom"}"#] > 0.0
+                && !values.contains_key("half")
+        );
+        assert!(reading.trouble.unwrap().starts_with("/my 'files'/c.prom is left out: line 2"));
+    }
+    write(root.path(), "my 'files'/c.prom", "large 1\n".repeat(300_000));
+    let Some(shell) = Shell::new("dash") else { return };
+    assert!(read(&shell, root.path(), &own).trouble.unwrap().contains("more than 2 MiB"));
+}
+
+#[test]
+fn devices_and_mounts_are_left_out_by_pattern_and_those_of_containers_as_a_kind() {
+    let root = server();
+    let devices = ["eth0", "veth1a2b", "cali0123456789a", "tap0"].map(|name| format!("{name}: 1 2\n"));
+    write(root.path(), "proc/net/dev", devices.concat());
+    let mounts = ["/", "/var/lib/kubelet/pods/a", "/mnt/x", "/srv/1", "/mnt"]
+        .map(|point| format!("tmpfs {point} tmpfs rw 0 0\n"));
+    write(root.path(), "proc/self/mounts", mounts.concat());
+    let (exclude_devices, exclude_mounts) = (texts(&["tap.*"]), texts(&["/mnt/.*", r"/srv/\d"]));
+    let options =
+        Options { exclude_devices, exclude_mounts, excludes_containers: true, ..Options::default() };
+    for shell in Shell::all() {
+        let plan = Plan::new(options.clone());
+        let output = shell.run(root.path(), &plan);
+        assert!(!String::from_utf8_lossy(&output).contains("/mnt/x"), "{}: it is not even asked", shell.name);
+        let reading = plan.parse(&output).unwrap();
+        let values = |metric: &str, label| -> Vec<_> {
+            reading
+                .samples
+                .iter()
+                .filter(|(it, _)| it.name() == metric)
+                .map(|(it, _)| it.get(label))
+                .collect()
+        };
+        assert_eq!(values("node_network_receive_bytes_total", "device"), ["eth0"]);
+        assert_eq!(values("node_filesystem_readonly", "mountpoint"), ["/", "/mnt"]);
+    }
+}

@@ -1,0 +1,47 @@
+//! The metrics that other programs leave in files, as `text_files.sh` prints them.
+
+use rscaler_scrape::{Format, Scraped};
+
+use crate::Options;
+use crate::output::{Output, number, quote};
+use crate::plan::quoted;
+use crate::samples::{SAMPLES_MAX, Samples};
+
+/// Where Debian's package of node_exporter has them, and where its own example does.
+const DIRECTORIES: [&str; 2] =
+    ["/var/lib/prometheus/node-exporter", "/var/lib/node_exporter/textfile_collector"];
+
+/// Patterns of the shell for the files. Like all paths of the script, they are relative.
+pub(crate) fn patterns(options: &Options) -> String {
+    let directories = options.textfile_directory.as_deref().map_or(DIRECTORIES.to_vec(), |given| vec![given]);
+    let pattern = |directory: &&str| format!(".{}/*.prom", quoted(directory.trim_end_matches('/')));
+    directories.iter().map(pattern).collect::<Vec<_>>().join(" ")
+}
+
+pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
+    let mut first_trouble = None;
+    for (time, path) in output.text("textfile/times").lines().filter_map(|line| line.split_once(' ')) {
+        let file = path.strip_prefix('.').unwrap_or(path);
+        match read(output, path) {
+            Ok(mut scraped) => {
+                samples.add("textfile_mtime_seconds", &[("file", file)], number(time));
+                samples.metadata.append(&mut scraped.metadata);
+                scraped.samples.into_iter().for_each(|(labels, value, _)| samples.add_series(labels, value));
+            }
+            Err(why) => first_trouble = first_trouble.or(Some(format!("{} is left out: {why}", quote(file)))),
+        }
+    }
+    samples.add("textfile_scrape_error", &[], f64::from(first_trouble.is_some()));
+    first_trouble.into_iter().for_each(|trouble| samples.trouble(trouble));
+}
+
+fn read(output: &Output<'_>, path: &str) -> Result<Scraped, String> {
+    output.section("textfile/end").ok_or("the text files have more than 2 MiB together")?;
+    let text = output.section(path).ok_or("the login may not read it")?;
+    let scraped = rscaler_scrape::parse(format!("{text}\n").as_bytes(), Format::Text, &|_| true, SAMPLES_MAX);
+    let scraped = scraped.map_err(|error| error.to_string())?;
+    if scraped.samples.iter().any(|(.., at)| at.is_some()) {
+        return Err("a text file must have no timestamps".to_string());
+    }
+    Ok(scraped)
+}
