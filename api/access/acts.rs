@@ -90,13 +90,13 @@ impl Caller {
         self.has_at(OPERATE, &cluster.unwrap_or_default().selected(&selector.labels))
     }
 
-    /// A script can print the secrets that it gets, or send them anywhere.
+    /// A script can print the secrets that it gets, and a request can send them anywhere.
     pub fn may_give(&self, state: &State, secret: &Name) -> Result<(), Problem> {
         if self.has_for(state, Right::Secrets, &ResourceRef::Object(Kind::Secret, secret.clone())) {
             return Ok(());
         }
         let lack = self.lacks(Right::Secrets, " for that secret");
-        Err(Problem::forbidden(format!("the script would get secret `{secret}`: {}", lack.detail)))
+        Err(Problem::forbidden(format!("this would hand out secret `{secret}`: {}", lack.detail)))
     }
 
     pub(super) fn may_pass(&self, state: &State, arguments: &Arguments) -> Result<(), Problem> {

@@ -147,7 +147,10 @@ fn labels(labelling: &'static str, mbean: &ObjectName<'_>) -> Vec<(&'static str,
         "executor" => vec![("name", name), domain],
         "connector" => {
             let (protocol, port) = name.rsplit_once('-').unwrap_or((&name, ""));
-            vec![("protocol", protocol.to_string()), ("port", port.to_string()), domain]
+            let with_address = protocol.rsplit_once('-').filter(|(_, address)| address.contains(['.', ':']));
+            let (protocol, address) = with_address.unwrap_or((protocol, ""));
+            let own = [("protocol", protocol), ("address", address), ("port", port)];
+            own.map(|(label, value)| (label, value.to_string())).into_iter().chain([domain]).collect()
         }
         "application" => application.into(),
         "data-source" => application.into_iter().chain([("pool", name)]).collect(),
@@ -232,10 +235,12 @@ mod tests {
 
     #[test]
     fn tomcats_of_any_domain_and_pools_of_any_library_have_their_labels() {
-        let connector = r#"Tomcat:type=ThreadPool,name="https-jsse-nio-8443""#;
+        let connector = r#"Tomcat:type=ThreadPool,name="https-jsse-nio-10.0.0.1-8443""#;
         assert_eq!(
             read("ThreadPool", connector, "maxThreads=-1 connectionCount=2"),
-            [r#"tomcat_threadpool_connectioncount{port="8443", protocol="https-jsse-nio"} 2"#]
+            [
+                r#"tomcat_threadpool_connectioncount{address="10.0.0.1", port="8443", protocol="https-jsse-nio"} 2"#
+            ]
         );
         assert_eq!(
             read("Manager", "Tomcat-1:type=Manager,host=localhost,context=/", "activeSessions=3"),

@@ -19,7 +19,7 @@ impl<'a> Output<'a> {
         for section in files.split("\n==> ").skip(1) {
             let (heading, content) = section.split_once('\n').unwrap_or((section, ""));
             if let Some(name) = heading.strip_suffix(" <==") {
-                sections.entry(name).or_insert(content.trim_end_matches('\n'));
+                sections.entry(name).or_insert(content);
             }
         }
         let output = Output { sections, statfs: statfs.strip_suffix("//end\n").unwrap_or_default() };
@@ -34,10 +34,10 @@ impl<'a> Output<'a> {
 
     /// A section without the newlines at its end. It is empty if there is none.
     pub(crate) fn text(&self, name: &str) -> &'a str {
-        self.section(name).unwrap_or_default()
+        self.section(name).unwrap_or_default().trim_end_matches('\n')
     }
 
-    /// The same, but `None` if there is none.
+    /// A section as it was printed.
     pub(crate) fn section(&self, name: &str) -> Option<&'a str> {
         self.sections.get(name).copied()
     }
@@ -45,7 +45,9 @@ impl<'a> Output<'a> {
     /// The sections whose names begin with `prefix`, with the rest of their names.
     pub(crate) fn under(&self, prefix: &str) -> impl Iterator<Item = (&'a str, &'a str)> {
         let from = self.sections.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
-        from.map_while(move |(name, content)| Some((name.strip_prefix(prefix)?, *content)))
+        from.map_while(move |(name, content)| {
+            Some((name.strip_prefix(prefix)?, content.trim_end_matches('\n')))
+        })
     }
 
     /// The folders whose paths begin with `prefix`, with the rest of their names.

@@ -4,7 +4,7 @@ use crate::exclusions::Exclusions;
 use crate::groups::{self, Group};
 use crate::output::Output;
 use crate::samples::Samples;
-use crate::{Error, OUTPUT_BYTES_MAX, Reading, processes, text_files};
+use crate::{Error, OUTPUT_BYTES_MAX, Reading, processes, systemd, text_files};
 
 /// What is read besides the default groups, and what is left out.
 #[derive(Clone, Debug, Default)]
@@ -91,6 +91,7 @@ impl Plan {
         for group in self.groups() {
             samples.group(group.name, |samples| (group.parse)(&output, samples));
         }
+        systemd::check_patterns(&output, &self.options.units, &mut samples);
         if !self.options.processes.is_empty() {
             samples
                 .group("namedprocess", |samples| processes::parse(&output, &self.options.processes, samples));

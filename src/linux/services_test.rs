@@ -34,6 +34,7 @@ const SYSTEMCTL: &str = r#"
 shift 4
 for unit; do
     case $unit in
+    *'*'*) ;;
     nginx) printf 'Type=forking\nNRestarts=2\nId=nginx.service\nLoadState=loaded\nActiveState=reloading\n\n' ;;
     'mnt-a\x2db.mount') printf 'Type=ext4\nId=%s\nLoadState=loaded\nActiveState=failed\n' "$unit" ;;
     *) printf 'Type=\nNRestarts=0\nId=%s.service\nLoadState=not-found\nActiveState=inactive\n\n' "$unit" ;;
@@ -42,7 +43,8 @@ done"#;
 
 #[test]
 fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
-    let (root, options) = (server(), Options { units: texts(&["nginx", "ngnix"]), ..Options::default() });
+    let (root, options) =
+        (server(), Options { units: texts(&["nginx", "ngnix", "*.mount", "none@*"]), ..Options::default() });
     write(root.path(), "run/systemd/system/x", "");
     for shell in Shell::all() {
         // A busy machine must not run into the script's own limit.
@@ -62,7 +64,10 @@ fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
                 r#"node_systemd_units{state="failed"}"#,
             ]
         );
-        assert_eq!(reading.trouble.as_deref(), Some("there is no unit ngnix.service"));
+        assert_eq!(
+            reading.trouble.as_deref(),
+            Some("there is no unit ngnix.service; no loaded unit matches none@*")
+        );
 
         install(&shell, "systemctl", "exit 124");
         let reading = read(&shell, root.path(), &options);
@@ -129,8 +134,9 @@ fn a_wrong_text_file_costs_only_itself() {
         "var/lib/prometheus/node-exporter/a.prom",
         "# HELP pending Updates.\npending{origin=\"x\"} 3\n",
     );
-    write(root.path(), "my 'files'/b.prom", "backup_ok 1");
-    write(root.path(), "my 'files'/c.prom", "half 1\nwritten{");
+    write(root.path(), "my 'files'/b.prom", "backup_ok 1\n");
+    write(root.path(), "my 'files'/cut.prom", "cut 17");
+    write(root.path(), "my 'files'/c.prom", "half 1\nwritten{\n");
     let own = Options { textfile_directory: Some("/my 'files'/".to_string()), ..Options::default() };
     for shell in Shell::all() {
         let usual = read(&shell, root.path(), &Options::default());
@@ -143,6 +149,7 @@ fn a_wrong_text_file_costs_only_itself() {
             values[r#"node_textfile_mtime_seconds{file="/my 'files'/b.prom"}"#] > 0.0
                 && !values.contains_key("half")
         );
+        assert!(!values.contains_key("cut"));
         assert!(reading.trouble.unwrap().starts_with("/my 'files'/c.prom is left out: line 2"));
     }
     write(root.path(), "my 'files'/c.prom", "large 1\n".repeat(300_000));

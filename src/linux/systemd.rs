@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use wildmatch::WildMatch;
+
 use crate::output::{Output, number, quote};
 use crate::samples::Samples;
 
@@ -47,6 +49,25 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
         }
     }
     samples.add("systemd_units", &[("state", "failed")], property(text, "Done").map(|_| failed.len() as f64));
+}
+
+/// systemd forgets a unit that is stopped, and says nothing about a pattern that matches none.
+pub(crate) fn check_patterns(output: &Output<'_>, units: &[String], samples: &mut Samples<'_>) {
+    let text = output.text("systemd");
+    let is_unmatched = |pattern: &&String| {
+        let pattern = WildMatch::new(pattern);
+        !text.lines().filter_map(|line| line.strip_prefix("Id=")).any(|name| pattern.matches(name))
+    };
+    if property(text, "Done").is_some()
+        && property(text, "Error").is_none()
+        && let Some(pattern) = units.iter().filter(|unit| unit.contains('*')).find(is_unmatched)
+    {
+        samples.trouble(format!("no loaded unit matches {pattern}"));
+    } else if output.section("systemd").is_none() && !units.is_empty() {
+        samples.trouble(
+            "`units` are not watched: the host runs no systemd, or the counter drops `node_systemd_*`".into(),
+        );
+    }
 }
 
 fn property<'a>(text: &'a str, name: &str) -> Option<&'a str> {

@@ -38,7 +38,10 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
 fn read(output: &Output<'_>, path: &str) -> Result<Scraped, String> {
     output.section("textfile/end").ok_or("the text files have more than 2 MiB together")?;
     let text = output.section(path).ok_or("the login may not read it")?;
-    let scraped = rscaler_scrape::parse(format!("{text}\n").as_bytes(), Format::Text, &|_| true, SAMPLES_MAX);
+    if !text.is_empty() && !text.ends_with('\n') {
+        return Err("its last line has no end, so it may be cut off".to_string());
+    }
+    let scraped = rscaler_scrape::parse(text.as_bytes(), Format::Text, &|_| true, SAMPLES_MAX);
     let scraped = scraped.map_err(|error| error.to_string())?;
     if scraped.samples.iter().any(|(.., at)| at.is_some()) {
         return Err("a text file must have no timestamps".to_string());

@@ -33,7 +33,7 @@ mod writes;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 24] = [
+const ROWS: [(&str, &str); 26] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),

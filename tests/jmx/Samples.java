@@ -70,6 +70,29 @@ public class Samples implements DynamicMBean {
         values.put("Table", table());
         values.put("Unsendable", new Unsendable());
         Fixture.register(samples, "samples:type=Samples");
+        Fixture.register(new Shop(), "samples:type=Shop");
+    }
+
+    public interface ShopMBean {
+        Pool getPool();
+        int getBorrowed();
+        AtomicLong getOrders();
+    }
+
+    /** Like a `DataSource`, whose getter `getConnection` has an effect. */
+    public static class Pool {
+        volatile int borrowed;
+
+        public int getConnection() { return ++borrowed; }
+    }
+
+    public static class Shop implements ShopMBean {
+        private final Pool pool = new Pool();
+        private final AtomicLong orders = new AtomicLong(5);
+
+        public Pool getPool() { return pool; }
+        public int getBorrowed() { return pool.borrowed; }
+        public AtomicLong getOrders() { return orders; }
     }
 
     /** A table whose index has two parts. */

@@ -381,6 +381,13 @@ impl State {
                         && validate::why_unreadable(draft, &c.counter, &trigger.cluster).is_some()
                 })
             {
+                if matches!(draft.spec(Kind::Counter, &condition.counter), Some(Spec::Counter(it)) if it.is_labelled())
+                {
+                    return Err(Rejection::conflict(format!(
+                        "trigger `{name}` reads counter `{}`, which would have many metrics: let the trigger name a counter of type query",
+                        condition.counter
+                    )));
+                }
                 return Err(Rejection::conflict(format!(
                     "trigger `{name}` reads counter `{}` on cluster `{}`, where it would not be collected any more",
                     condition.counter, trigger.cluster

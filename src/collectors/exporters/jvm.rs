@@ -93,6 +93,9 @@ impl Jvm {
         }
         match self.of_rules(session, job).await {
             Ok(mut more) => {
+                // A rule may give a built-in metric other labels, and a sum would then count it twice.
+                let replaced: HashSet<_> = more.metadata.iter().map(|it| it.metric.as_str()).collect();
+                metrics.samples.retain(|(labels, _)| !replaced.contains(labels.name()));
                 metrics.samples.append(&mut more.samples);
                 (metrics.metadata, metrics.trouble) = (more.metadata, more.trouble.or(metrics.trouble));
             }
@@ -115,7 +118,7 @@ impl Jvm {
         spawn_blocking(move || rules.metrics(&answer, deadline)).await.map_err(|error| error.to_string())
     }
 
-    /// Rules may yield what is built in, such as those for Tomcat. The first series counts.
+    /// Of series with equal labels, the first counts.
     fn exposed(&self, jvm: &Name, metrics: Metrics) -> Exposed {
         let Metrics { samples, mut metadata, trouble } = metrics;
         let mut seen = HashSet::with_capacity(samples.len());

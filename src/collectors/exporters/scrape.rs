@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use rscaler_handle::Handle;
-use rscaler_labels::Labels;
+use rscaler_labels::{Labels, NAME};
 use rscaler_model::{FailureKind, Name, ScrapeCounter, Value, Via};
 use rscaler_scrape::{Credentials, Dial, Direct, Expectation, Probed, Stream, Target, Trust, probe_port};
 use rscaler_series::SERIES_PER_NODE;
@@ -28,6 +28,8 @@ struct Reading<'a> {
     target: Labels,
     began: Instant,
     secrets: Secrets,
+    /// Those that are sent as `headers`. Servers count requests by such keys, and show them as labels.
+    header_secrets: Option<Secrets>,
 }
 
 /// `None` if the peer is shutting down, or the node is gone.
@@ -88,11 +90,11 @@ impl<'a> Reading<'a> {
             ("cluster", cluster.as_str()),
         ];
         let (target, secrets) = (Labels::new(target), Secrets::default());
-        Reading { handle, job, counter, url, target, began: Instant::now(), secrets }
+        Reading { handle, job, counter, url, target, began: Instant::now(), secrets, header_secrets: None }
     }
 
     async fn finish(mut self, read: Result<Exposed, Failure>) -> ReadResult {
-        let read = match read {
+        let read = match read.map(|exposed| masked(exposed, &mut self.header_secrets)) {
             Ok(exposed) if needs_relabelling(self.counter) => {
                 let (counter, target) = (Arc::clone(self.counter), self.target.clone());
                 tokio::task::spawn_blocking(move || relabel(&counter, &target, exposed))
@@ -124,7 +126,11 @@ impl<'a> Reading<'a> {
         let mut target =
             Target::new(&self.url, credentials, &trust, self.job.timeout).map_err(misconfigured)?;
         for (name, value) in &counter.options().headers {
-            target.set_header(name, &self.text(value)?).map_err(misconfigured)?;
+            let text = self.text(value)?;
+            target.set_header(name, &text).map_err(misconfigured)?;
+            if matches!(value, Value::Secret(_)) {
+                self.header_secrets.get_or_insert_default().add(text.as_bytes());
+            }
         }
         Ok(target)
     }
@@ -171,6 +177,18 @@ impl<'a> Reading<'a> {
     }
 }
 
+/// Masks secrets in the values of labels.
+fn masked(mut exposed: Exposed, secrets: &mut Option<Secrets>) -> Exposed {
+    let Some(secrets) = secrets else { return exposed };
+    for (labels, ..) in &mut exposed.scraped.samples {
+        let mut mask =
+            |name, value: &str| if name == NAME { value.to_string() } else { secrets.clean_text(value) };
+        let values: Vec<_> = labels.iter().map(|(name, value)| (name, mask(name, value))).collect();
+        *labels = Labels::new(values.iter().map(|(name, value)| (*name, value.as_str())));
+    }
+    exposed
+}
+
 /// The host as a URL writes it, and the port.
 fn address(url: &str) -> (&str, &str) {
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
@@ -209,5 +227,14 @@ mod tests {
     fn an_instance_always_has_its_port() {
         let urls = ["http://a:9100/x:1", "https://a?b=c:1", "http://[::1]/", "http://[::1]:81"];
         assert_eq!(urls.map(address), [("a", "9100"), ("a", "443"), ("[::1]", "80"), ("[::1]", "81")]);
+    }
+
+    #[test]
+    fn the_secret_of_a_header_is_not_stored_as_a_label() {
+        let mut secrets = Secrets::default();
+        secrets.add(b"k3y-of-ops");
+        let samples = vec![(Labels::new([(NAME, "hits"), ("key", "k3y-of-ops"), ("path", "/")]), 1.0)];
+        let exposed = masked(Exposed::filtered(samples, None, &Default::default()), &mut Some(secrets));
+        assert_eq!(exposed.scraped.samples[0].0.to_string(), r#"hits{key="***", path="/"}"#);
     }
 }

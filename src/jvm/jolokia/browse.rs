@@ -48,7 +48,11 @@ impl Jolokia {
     }
 
     /// The descriptions of MBeans, or `None` for those that have gone. If one spoils the POST, each is asked for alone.
-    async fn descriptions(&self, names: &[&str], limit: Duration) -> Result<Vec<Option<Value>>, Fault> {
+    pub(super) async fn descriptions(
+        &self,
+        names: &[&str],
+        limit: Duration,
+    ) -> Result<Vec<Option<Value>>, Fault> {
         let requests: Vec<Value> = names.iter().map(|name| described(name)).collect();
         let answers: Vec<Result<Value, Fault>> = match self.post(&requests, limit).await {
             Ok(answers) => answers.iter().map(|answer| content(answer).cloned()).collect(),
@@ -82,25 +86,21 @@ impl Jolokia {
         }
     }
 
-    /// Reads each attribute of an MBean alone. Those that fail are errors in the result.
-    pub(super) async fn read_each(&self, name: &str, limit: Duration) -> Result<Value, Fault> {
-        Ok(self.each_value(name, &self.ask(described(name), limit).await?, limit).await)
-    }
-
-    async fn each_value(&self, name: &str, info: &Value, limit: Duration) -> Value {
-        let names: Vec<&String> = info["attr"].as_object().into_iter().flat_map(Map::keys).collect();
-        let each: Vec<_> = names.iter().map(|attribute| self.value(name, attribute, limit)).collect();
-        let values: Vec<Result<Value, Fault>> = stream::iter(each).buffered(POSTS_AT_ONCE).collect().await;
-        let told =
-            |value: Result<Value, Fault>| value.unwrap_or_else(|fault| json!(format!("{ERROR}{fault}")));
-        Value::Object(names.into_iter().cloned().zip(values.into_iter().map(told)).collect())
-    }
-
     async fn values_of(&self, name: &str, info: &Value, limit: Duration) -> Result<Value, Fault> {
         let whole = self.post(&[json!({"type": "read", "mbean": name})], limit).await;
         match whole {
             Ok(answers) => content(answers.first().unwrap_or(&Value::Null)).cloned(),
-            Err(fault) if is_spoilt(&fault) => Ok(self.each_value(name, info, limit).await),
+            Err(fault) if is_spoilt(&fault) => {
+                let names: Vec<&String> = info["attr"].as_object().into_iter().flat_map(Map::keys).collect();
+                let each: Vec<_> = names.iter().map(|attribute| self.value(name, attribute, limit)).collect();
+                let values: Vec<Result<Value, Fault>> =
+                    stream::iter(each).buffered(POSTS_AT_ONCE).collect().await;
+                let told = |value: Result<Value, Fault>| {
+                    value.unwrap_or_else(|fault| json!(format!("{ERROR}{fault}")))
+                };
+                let values = names.into_iter().cloned().zip(values.into_iter().map(told));
+                Ok(Value::Object(values.collect()))
+            }
             Err(fault) => Err(fault),
         }
     }

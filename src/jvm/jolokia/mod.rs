@@ -5,6 +5,7 @@ mod names;
 mod read;
 mod scrape;
 mod values;
+mod whole;
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -18,6 +19,7 @@ use tokio::net::lookup_host;
 
 pub(super) use self::names::is_pattern;
 use self::read::Suspects;
+use self::whole::Described;
 use super::address::Address;
 use super::error::{Fault, FaultKind};
 use super::wire::Invocation;
@@ -40,6 +42,7 @@ pub(super) struct Jolokia {
     target: Url,
     credentials: Option<(String, rscaler_ssh::Secret)>,
     suspects: Mutex<Suspects>,
+    described: Mutex<Described>,
 }
 
 /// Refuses an answer that would take many times its own size of memory once it is parsed. Marks within texts count, too.
@@ -80,6 +83,7 @@ impl Jolokia {
             target,
             credentials: address.credentials.clone(),
             suspects: Mutex::default(),
+            described: Mutex::default(),
         })
     }
 

@@ -1,30 +1,24 @@
 //! Reads the values of many MBeans, as `Scrape` in Java does over RMI.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use rscaler_mbeans::{Answer, Mbean, Request, ValueKind};
 use serde_json::{Value, json};
-use tokio::time::timeout_at;
 
 use super::names::is_pattern;
 use super::values::error_in;
-use super::{Jolokia, content, is_spoilt};
+use super::{Jolokia, content};
 use crate::error::{Fault, FaultKind};
 
 const THREADING: &str = "java.lang:type=Threading";
-const MBEANS_MAX: usize = 20_000;
-/// How many whole MBeans one POST reads. One that the agent can't write spoils its POST.
-const MBEANS_AT_ONCE: usize = 500;
 /// The most bytes in all names and values of an answer.
 const BYTES_MAX: usize = 6 << 20;
 const TEXT_BYTES_MAX: usize = 1024;
-/// The agent follows the getters of any object, and an attribute may lead to the whole application.
-const DEPTH_MAX: usize = 4;
 
 /// An answer that is being gathered.
 #[derive(Default)]
-struct Gathered {
+pub(super) struct Gathered {
     answer: Answer,
     bytes: usize,
 }
@@ -92,74 +86,6 @@ impl Jolokia {
         }
         Ok(states)
     }
-
-    async fn read_whole(
-        &self,
-        request: &Request,
-        deadline: Instant,
-        out: &mut Gathered,
-    ) -> Result<(), Fault> {
-        let patterns = request.excluded.iter().chain(request.selections.iter().map(|it| &it.pattern));
-        let searches: Vec<_> = patterns.map(|pattern| json!({"type": "search", "mbean": pattern})).collect();
-        let found = self.post_until(&searches, deadline).await?;
-        let (mut seen, mut names) = (BTreeSet::new(), Vec::new());
-        for (position, answer) in found.iter().enumerate() {
-            let matching = content(answer)?.as_array().into_iter().flatten().filter_map(Value::as_str);
-            for name in matching.filter(|name| !is_pattern(name) && !name.starts_with("jdk.management.jfr:"))
-            {
-                let selection = position.checked_sub(request.excluded.len());
-                names.extend(selection.filter(|_| !seen.contains(name)).map(|selection| (selection, name)));
-                seen.insert(name);
-            }
-        }
-        if names.len() > MBEANS_MAX {
-            out.note(format!("of {} MBeans that match, {MBEANS_MAX} are read", names.len()));
-            names.truncate(MBEANS_MAX);
-        }
-        let read = timeout_at(deadline.into(), self.read_mbeans(&names, deadline, out)).await;
-        match read {
-            Ok(Err(fault)) if fault.kind != FaultKind::TimedOut => return Err(fault),
-            Ok(Ok(())) => {}
-            _ => out.note(
-                "there was no time for all MBeans: raise `timeout`, or narrow `includeObjectNames`".into(),
-            ),
-        }
-        Ok(())
-    }
-
-    /// Reads all attributes of MBeans, each of which comes with its selection. A POST that fails is tried in halves.
-    async fn read_mbeans(
-        &self,
-        names: &[(usize, &str)],
-        deadline: Instant,
-        out: &mut Gathered,
-    ) -> Result<(), Fault> {
-        let read =
-            |(_, name): &(_, &str)| json!({"type": "read", "mbean": name, "config": {"maxDepth": DEPTH_MAX}});
-        let (mut parts, mut failed): (Vec<_>, _) = (names.chunks(MBEANS_AT_ONCE).collect(), Vec::new());
-        while let Some(part) = parts.pop() {
-            match self.post_until(&part.iter().map(read).collect::<Vec<_>>(), deadline).await {
-                Ok(answers) => {
-                    for (mbean, answer) in part.iter().zip(&answers) {
-                        match content(answer) {
-                            Ok(values) => out.add_whole(*mbean, values),
-                            Err(fault) => failed.extend((fault.kind != FaultKind::Missing).then_some(*mbean)),
-                        }
-                    }
-                }
-                Err(fault) if fault.kind == FaultKind::TimedOut || !is_spoilt(&fault) => return Err(fault),
-                Err(_) if part.len() > 1 => parts.extend(part.chunks(part.len().div_ceil(2))),
-                Err(_) => failed.extend(part),
-            }
-        }
-        for mbean in failed {
-            match self.read_each(mbean.1, deadline.saturating_duration_since(Instant::now())).await {
-                Ok(values) => out.add_whole(mbean, &values),
-                Err(fault) => out.note(format!("`{}`: {fault}", mbean.1)),
-            }
-        }
-        Ok(())
-    }
 }
 
 fn call(operation: &str, arguments: Value) -> Value {
@@ -175,7 +101,7 @@ fn unwatched(what: &str, fault: &Fault) -> String {
 }
 
 impl Gathered {
-    fn note(&mut self, why: String) {
+    pub(super) fn note(&mut self, why: String) {
         self.answer.trouble.get_or_insert(why);
     }
 
@@ -183,24 +109,17 @@ impl Gathered {
     fn add(&mut self, selection: usize, pattern: &str, answer: &Value) {
         match content(answer) {
             Ok(Value::Object(mbeans)) if is_pattern(pattern) => {
-                mbeans.iter().for_each(|(name, values)| self.add_mbean(selection, name, values, |_| true));
+                mbeans.iter().for_each(|(name, values)| self.add_mbean(selection, name, values));
             }
-            Ok(values) => self.add_mbean(selection, pattern, values, |_| true),
+            Ok(values) => self.add_mbean(selection, pattern, values),
             Err(fault) if fault.kind == FaultKind::Missing => {}
             Err(fault) => self.note(format!("`{pattern}`: {fault}")),
         }
     }
 
-    /// Adds all attributes of an MBean, but for those that the JMX exporter leaves out.
-    fn add_whole(&mut self, (selection, name): (usize, &str), values: &Value) {
-        let is_large =
-            |it: &str| name == "java.lang:type=Runtime" && (it == "SystemProperties" || it.ends_with("Path"));
-        self.add_mbean(selection, name, values, |attribute| !is_large(attribute));
-    }
-
-    fn add_mbean(&mut self, selection: usize, name: &str, values: &Value, is_wanted: impl Fn(&str) -> bool) {
+    pub(super) fn add_mbean(&mut self, selection: usize, name: &str, values: &Value) {
         let mut mbean = Mbean { selection, name: name.to_string(), values: Vec::new() };
-        for (attribute, value) in values.as_object().into_iter().flatten().filter(|(it, _)| is_wanted(it)) {
+        for (attribute, value) in values.as_object().into_iter().flatten() {
             self.take_apart(&mut Vec::new(), attribute, value, &mut mbean);
         }
         self.answer.mbeans.push(mbean);
@@ -218,7 +137,8 @@ impl Gathered {
             }
             Value::Number(number) => (number.to_string(), ValueKind::Number),
             Value::Bool(flag) => (flag.to_string(), ValueKind::Flag),
-            Value::String(text) if text.len() > TEXT_BYTES_MAX => return,
+            // The agent writes that word if a getter throws UnsupportedOperationException.
+            Value::String(text) if text.len() > TEXT_BYTES_MAX || text == "Unsupported" => return,
             Value::String(text) => match text.parse::<jiff::Timestamp>() {
                 Ok(date) => ((date.as_millisecond() as f64 / 1000.0).to_string(), ValueKind::Number),
                 Err(_) => (text.clone(), ValueKind::Text),

@@ -21,6 +21,8 @@ struct Alert {
     counter: &'static str,
     /// `$job` stands for the name of the counter of type `linux` or `jvm`.
     query: &'static str,
+    /// The value of a series that has ended. Without it, the trigger would go on firing for a JVM that was removed.
+    default: Option<f64>,
     unit: &'static str,
     above: f64,
     recover: f64,
@@ -34,6 +36,7 @@ const ALERTS: [Alert; 3] = [
         description: "A host has not answered over SSH for 2 minutes.",
         counter: "down",
         query: r#"1 - max by (node) (up{job="$job"})"#,
+        default: None,
         unit: "",
         above: 0.0,
         recover: 0.0,
@@ -47,6 +50,7 @@ const ALERTS: [Alert; 3] = [
         // As `df` computes it. One value for each host, so that the trigger recovers if a full disk is unmounted.
         query: "100 * max by (node) ((node_filesystem_size_bytes - node_filesystem_free_bytes) / (node_filesystem_size_bytes \
                 - node_filesystem_free_bytes + node_filesystem_avail_bytes > 0) unless node_filesystem_readonly == 1)",
+        default: None,
         unit: "%",
         above: 90.0,
         recover: 85.0,
@@ -58,6 +62,7 @@ const ALERTS: [Alert; 3] = [
         description: "More than 90 % of a host's memory has been in use for 5 minutes.",
         counter: "memory_used",
         query: "100 * max by (node) (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes)",
+        default: None,
         unit: "%",
         above: 90.0,
         recover: 85.0,
@@ -72,6 +77,7 @@ const JVM_ALERTS: [Alert; 2] = [
         description: "A JVM has not answered over JMX for 2 minutes.",
         counter: "jvm_down",
         query: r#"1 - max by (node, instance) (up{job="$job"})"#,
+        default: Some(0.0),
         unit: "",
         above: 0.0,
         recover: 0.0,
@@ -83,6 +89,7 @@ const JVM_ALERTS: [Alert; 2] = [
         description: "More than 90 % of a JVM's heap has been in use for 5 minutes.",
         counter: "jvm_heap_used",
         query: r#"100 * max by (node, instance) (jvm_memory_used_bytes{area="heap"} / (jvm_memory_max_bytes{area="heap"} > 0))"#,
+        default: Some(0.0),
         unit: "%",
         above: 90.0,
         recover: 85.0,
@@ -181,7 +188,10 @@ impl Suggester<'_> {
         let query = alert.query.replace("$job", job);
         let is_same =
             |source: &CounterSource| matches!(source, CounterSource::Query(it) if it.query == query);
-        let fields = json!({"type": "query", "query": query, "unit": alert.unit, "interval": "30s"});
+        let mut fields = json!({"type": "query", "query": query, "unit": alert.unit, "interval": "30s"});
+        if let Some(default) = alert.default {
+            fields["default"] = json!(default);
+        }
         let (counter, document) = self.counter(alert.counter, is_same, fields);
         let trigger = json!({
             "kind": "trigger",

@@ -1,13 +1,15 @@
 //! Converts documents to the replicated form and back. Secrets are encrypted and passwords are hashed here, before
 //! anything is submitted to the log.
 
-use rscaler_model::{File, Kind, Name, Object, Spec};
+use std::collections::BTreeMap;
+
+use rscaler_model::{Counter, File, Kind, Name, Object, Spec};
 use serde_json::Value;
 
 use super::credentials::Sealer;
 use super::documents::Wanted;
 use super::kinds::DocumentType;
-use super::{mbean_names, secret, token, user};
+use super::{mbean_names, overlap, secret, token, user};
 use crate::context::Context;
 use crate::request::Seed;
 use rscaler_types::Problem;
@@ -58,7 +60,8 @@ pub(super) async fn prepare(
 ) -> Result<Prepared, Problem> {
     match fields {
         Fields::Ready(spec) => {
-            let warnings = Vec::from_iter(mbean_names::warning(&spec));
+            let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
+            let warnings = mbean_names::warning(&spec).into_iter().chain(overlap).collect();
             Ok(Prepared { spec, keeps: false, token: None, warnings })
         }
         Fields::Credentials(convert) => {
@@ -72,6 +75,29 @@ pub(super) async fn prepare(
         Fields::User(user) => user::prepare(ctx, name, user, existing).await,
         Fields::Token(token) => token::prepare(ctx, name, &token, existing, seed),
     }
+}
+
+/// Compares a counter with the others, as they will be once `documents` are applied.
+fn overlap_of(ctx: &Context, documents: &[Wanted], name: &Name, counter: &Counter) -> Option<String> {
+    if !overlap::is_possible(counter) {
+        return None;
+    }
+    let given: BTreeMap<_, _> =
+        documents.iter().filter(|it| it.kind == Kind::Counter).map(|it| (&it.name, &it.body)).collect();
+    let is_alike = |body: &Value| given.get(name).is_some_and(|own| own["type"] == body["type"]);
+    let alike = given.iter().filter(|(other, body)| **other != name && is_alike(body));
+    let future: Vec<_> = alike
+        .take(overlap::COMPARED_MAX)
+        .filter_map(|(other, body)| match read(Kind::Counter, Value::clone(body)).ok()?.spec {
+            Fields::Ready(Spec::Counter(counter)) => Some((*other, counter)),
+            _ => None,
+        })
+        .collect();
+    ctx.handle().read(|state| {
+        let kept = state.objects_of(Kind::Counter).filter(|(it, _)| *it != name && !given.contains_key(it));
+        let kept = kept.filter_map(|(other, object)| Some((other, object.spec.get::<Counter>()?)));
+        overlap::warning(counter, kept.chain(future.iter().map(|(other, counter)| (*other, &**counter))))
+    })
 }
 
 /// A file as it will be once `documents` are applied.

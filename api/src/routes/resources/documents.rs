@@ -91,6 +91,12 @@ fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
             continue;
         }
         let kind = match body.get("kind").and_then(Value::as_str) {
+            None if body.get("rules").is_some() => {
+                let hint =
+                    "if this is a file of the JMX exporter, remove the line `---` between it and its counter";
+                fail("/kind", format!("this field is needed: {hint}"));
+                continue;
+            }
             None => {
                 fail("/kind", format!("this field is needed: one of {}", kinds()));
                 continue;

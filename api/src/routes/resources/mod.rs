@@ -11,6 +11,7 @@ mod grafana;
 mod history;
 mod kinds;
 mod mbean_names;
+mod overlap;
 mod secret;
 mod ssh_keys;
 mod token;

@@ -38,26 +38,37 @@ pub struct Relabel {
 #[serde(rename_all = "lowercase")]
 enum RelabelAction {
     /// Sets `target_label` to `replacement`, if `regex` matches.
+    #[serde(alias = "Replace")]
     Replace,
     /// Drops the series unless `regex` matches.
+    #[serde(alias = "Keep")]
     Keep,
     /// Drops the series if `regex` matches.
+    #[serde(alias = "Drop")]
     Drop,
     /// Drops the series unless `target_label` has the joined values.
+    #[serde(alias = "KeepEqual")]
     KeepEqual,
     /// Drops the series if `target_label` has the joined values.
+    #[serde(alias = "DropEqual")]
     DropEqual,
     /// Sets `target_label` to the remainder of their hash.
+    #[serde(alias = "HashMod")]
     HashMod,
     /// Copies each label whose name matches to the name in `replacement`.
+    #[serde(alias = "LabelMap")]
     LabelMap,
     /// Removes the labels whose names match.
+    #[serde(alias = "LabelDrop")]
     LabelDrop,
     /// Removes the labels whose names don't match.
+    #[serde(alias = "LabelKeep")]
     LabelKeep,
     /// Sets `target_label` to the joined values in lower case.
+    #[serde(alias = "Lowercase")]
     Lowercase,
     /// Sets `target_label` to the joined values in upper case.
+    #[serde(alias = "Uppercase")]
     Uppercase,
 }
 

@@ -43,10 +43,17 @@ impl LinuxOptions {
 
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
         let is_unit = |name: &str| {
+            let is_template = name.ends_with('@') || name.contains("@.");
             let is_allowed = |c: char| c.is_ascii_alphanumeric() || r":-_.@\*".contains(c);
-            (1..=255).contains(&name.len()) && name.chars().all(is_allowed)
+            (1..=255).contains(&name.len()) && name.chars().all(is_allowed) && !is_template
         };
-        check_names(errors, "/units", &self.units, is_unit, "a unit such as `nginx` or `postgresql@*`");
+        check_names(
+            errors,
+            "/units",
+            &self.units,
+            is_unit,
+            "a unit such as `nginx` or `postgresql@15-main`, or a pattern such as `worker@*`",
+        );
         let is_program = |name: &str| (1..=255).contains(&name.len()) && !name.contains(char::is_control);
         let is_program = |name: &str| is_program(name) && !name.starts_with('/') && !name.contains('*');
         let program = "a program as `ps -e` names it, such as `nginx`: no path, and no pattern";

@@ -71,8 +71,8 @@ impl Jvm {
         match self.access {
             Access::Open(_, port) => format!("port {port}"),
             Access::Guarded(transport, port) => format!(
-                "port {port} wants a login or TLS: make a jvm-profile with `port: {port}`, `transport: {transport}` and these, \
-                 and name it in the node's `jvms`"
+                "port {port} wants a login or TLS: make a jvm-profile with `port: {port}`, `transport: {transport}` and its \
+                 `user`, `password` or `tls`, and name it in the node's `jvms`"
             ),
             Access::Local(port) => {
                 format!("Jolokia listens only on localhost:{port}: give it `host=0.0.0.0`")
@@ -167,6 +167,7 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
         let profile = profile(client, &mut profiles, &jvm.name, (transport, port)).await?;
         jvms.extend((!jvms.contains(&profile)).then_some(profile));
         client.patch(Kind::Node, &host.name, &json!({"jvms": jvms})).await?;
+        eprintln!("JVM `{}` of `{}` is now watched", jvm.name, host.name);
     }
     Ok(true)
 }

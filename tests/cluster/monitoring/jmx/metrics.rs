@@ -15,7 +15,8 @@ async fn rmi_and_jolokia_yield_the_exporters_metrics_and_a_dead_jvm_only_loses_i
 lowercaseOutputName: true
 whitelistObjectNames: ["samples:*", "sloppy:*"]
 rules:
-  - {pattern: 'samples<type=(\w+)><>(Long|Date): ', name: $1_$2, type: COUNTER}
+  - {pattern: 'samples<type=(\w+)><>(Long|Date|Borrowed|Orders): ', name: $1_$2, type: COUNTER}
+  - {pattern: 'samples<type=Samples><>Byte', name: jvm_threads_peak, labels: {of: rules}}
   - {pattern: 'sloppy<type=((?!NO_)\w+)><>Count', name: sloppy, labels: {mistake: $1}, valueFactor: 2}
 "#;
     let profiles = profile("rmi", rmi.port, "") + &profile("jolokia", jolokia.port, "transport: jolokia\n");
@@ -34,6 +35,9 @@ rules:
         "samples_long_total == 2^40",
         "abs(samples_date_total - 1700000000) < 1",
         r#"sloppy{mistake="NULL_LIST"} == 42"#,
+        "shop_orders_total == 5",
+        "shop_borrowed_total == 0 and count_over_time(shop_borrowed_total[5m]) > 1",
+        "sum by (jvm) (jvm_threads_peak) == -3",
     ] {
         api.until_found(&format!("count({query}) == 2")).await;
     }

@@ -93,7 +93,16 @@ const MULTILINE = new Set([
 ]);
 
 /** Lists of texts that are entered line by line. */
-const LINES = new Set(["tasks", "host_authorities", "keep", "drop"]);
+const LINES = new Set([
+  "tasks",
+  "host_authorities",
+  "keep",
+  "drop",
+  "exclude_devices",
+  "exclude_mounts",
+  "includeObjectNames",
+  "excludeObjectNames",
+]);
 
 /** Lists of single words. If there is only one, the API also takes and returns it without a list. */
 const WORDS = new Set(["instance_type"]);
@@ -240,7 +249,10 @@ const MESSAGE_FIRST = "preset url token chat host port security username passwor
 /** The fields that say what a counter with labels or a query reads. They follow the type, in this order. */
 const SOURCE_FIRST = "query scope default url via probe collect".split(" ");
 /** The other fields of counters with labels. They follow those of all counters, in this order. */
-const SOURCE_LATER = "keep drop username password token ca insecure".split(" ");
+const SOURCE_LATER = [
+  ..."units processes keep drop username password token ca insecure".split(" "),
+  ..."includeObjectNames excludeObjectNames lowercaseOutputName lowercaseOutputLabelNames".split(" "),
+];
 
 /** Fields that are shown last, in this order. */
 const LAST = ["description", "labels"];

@@ -16,3 +16,13 @@ it("takes the interval of the counter that a query names, or else of those with 
   expect(intervalOf(["rate(cpu[1m])"], counters)).toBe(1000);
   expect(intervalOf(['sum by (cpu) (node_cpu_seconds_total{cpu="0"})'], counters)).toBe(30_000);
 });
+
+it("keeps the intervals of hosts and JVMs apart", () => {
+  const counters = (linux: string, jvm: string) =>
+    [
+      { name: "hosts", type: "linux", interval: linux },
+      { name: "java", type: "jvm", interval: jvm },
+    ] as Schemas["Counter"][];
+  expect(intervalOf(["rate(node_cpu_seconds_total[1m])"], counters("10s", "5m"))).toBe(10_000);
+  expect(intervalOf(['rate(process_cpu_seconds_total{jvm="a"}[1m])'], counters("5m", "10s"))).toBe(10_000);
+});

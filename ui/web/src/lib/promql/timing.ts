@@ -13,6 +13,14 @@ export interface Timing {
 const USUAL_INTERVAL_MS = 15_000;
 const POINTS = 360;
 
+/** Whether a type of counter with labels can be the source of an expression's metrics. */
+function mayYield(type: string, expr: string): boolean {
+  if (/\b(jvm|tomcat|hikaricp)_|\bjvm\s*=/.test(expr)) {
+    return type !== "peers" && type !== "linux";
+  }
+  return !expr.includes("node_") || (type !== "peers" && type !== "jvm");
+}
+
 /** How often the metrics of these expressions are read. Any counter with labels may be their source, so the slowest counts. */
 export function intervalOf(exprs: readonly string[], counters: readonly Schemas["Counter"][]): number {
   const slowest = exprs.flatMap((expr) => {
@@ -20,10 +28,7 @@ export function intervalOf(exprs: readonly string[], counters: readonly Schemas[
     const bare = expr.replace(/\w+\s*[=!]~?=?\s*"[^"]*"|\b(by|without|on|ignoring)\s*\([^)]*\)/g, "");
     const words = new Set(bare.match(/[\w.:-]+/g));
     const named = counters.filter((one) => isPlain(one) && words.has(one.name));
-    const sources =
-      named.length > 0
-        ? named
-        : counters.filter((one) => !isPlain(one) && (one.type !== "peers" || !expr.includes("node_")));
+    const sources = named.length > 0 ? named : counters.filter((one) => !isPlain(one) && mayYield(one.type, expr));
     return sources.map((one) => parseSpan(one.interval ?? "10s") ?? 0);
   });
   return Math.max(0, ...slowest) || USUAL_INTERVAL_MS;

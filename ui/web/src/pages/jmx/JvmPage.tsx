@@ -1,7 +1,7 @@
 import { Button, Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "react-router";
-import { objects } from "../../api/queries";
+import { checks, objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { RangeBar } from "../../components/graph/RangeBar";
@@ -17,6 +17,18 @@ const TABS = [
   { key: "", text: "MBeans" },
   { key: "graphs", text: "Graphs" },
 ];
+
+/** Why the graphs of a JVM are empty or have ended. */
+function Troubles({ node, jvm }: { node: string; jvm: string }) {
+  const failing = useQuery(checks({ node, failing: "true" })).data ?? [];
+  const told = failing.map((one) => one.failure?.detail ?? one.warning ?? "");
+  const first = told.find((text) => text.includes(`jvm \`${jvm}\``));
+  return first === undefined ? null : (
+    <p className="notice" role="status">
+      The last reading had trouble: {first}
+    </p>
+  );
+}
 
 /** The MBeans of a JVM, with their values and operations, and its graphs. */
 export function JvmPage() {
@@ -60,6 +72,7 @@ export function JvmPage() {
   );
   const graphs = (
     <div className="stack">
+      <Troubles node={node} jvm={jvm} />
       <RangeBar range={range} refresh={refresh} change={change} />
       <BuiltIn name="jvm" values={{ node, jvm }} />
     </div>
