@@ -376,22 +376,10 @@ impl State {
                 )));
             }
             if let Spec::Trigger(trigger) = &object.spec
-                && let Some(condition) = trigger.conditions.iter().find(|c| {
-                    counters.contains(&c.counter)
-                        && validate::why_unreadable(draft, &c.counter, &trigger.cluster).is_some()
-                })
+                && let Some(why) = (trigger.conditions.iter().filter(|it| counters.contains(&it.counter)))
+                    .find_map(|it| validate::why_unreadable(draft, &it.counter, &trigger.cluster))
             {
-                if matches!(draft.spec(Kind::Counter, &condition.counter), Some(Spec::Counter(it)) if it.is_labelled())
-                {
-                    return Err(Rejection::conflict(format!(
-                        "trigger `{name}` reads counter `{}`, which would have many metrics: let the trigger name a counter of type query",
-                        condition.counter
-                    )));
-                }
-                return Err(Rejection::conflict(format!(
-                    "trigger `{name}` reads counter `{}` on cluster `{}`, where it would not be collected any more",
-                    condition.counter, trigger.cluster
-                )));
+                return Err(Rejection::conflict(format!("trigger `{name}` would have no data: {why}")));
             }
         }
         let Some(((kind, name), by)) = users.into_iter().next() else { return Ok(()) };
