@@ -14,20 +14,27 @@ use tracing::warn;
 const PAUSE: Duration = Duration::from_secs(5);
 /// A pause is at least this many times as long as the measurement before it, which looks at all blocks.
 const PAUSE_FACTOR: u32 = 100;
+/// While this many bytes are left below the limit, a measurement holds for [`VALID`]: samples don't grow that fast.
+const FAR_BYTES: u64 = 1 << 30;
+const VALID: Duration = Duration::from_secs(120);
 
 /// Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle) {
-    let mut pause = PAUSE;
+    let (mut pause, mut last) = (PAUSE, None::<(Instant, u64)>);
     loop {
         sleep(pause).await;
         let (keep_bytes, now) = handle.read(|state| (state.keep_limits().bytes, state.clock().wall));
         let Some(keep_bytes) = keep_bytes else { continue };
+        if last.is_some_and(|(at, bytes)| at.elapsed() < VALID && bytes + FAR_BYTES < keep_bytes) {
+            continue;
+        }
         let begun = Instant::now();
         let mut used = DiskUse::new(now.0);
         while handle.read(|state| state.series().measure(&mut used)) {
             tokio::task::yield_now().await;
         }
         pause = PAUSE.max(begun.elapsed() * PAUSE_FACTOR);
+        last = Some((begun, used.bytes()));
         let cut = used.cut_to(keep_bytes).map(Timestamp);
         let Some(before) = cut.and_then(|cut| handle.read(|state| state.effective_cut(cut))) else {
             continue;
