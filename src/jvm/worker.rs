@@ -186,12 +186,7 @@ impl Worker {
                 let mut shared = self.shared.lock();
                 let was_idle = shared.work.is_idle();
                 shared.work.waiting.push_back(Job { id, target, limit, deadline, question });
-                if shared.idle == 0 && shared.threads < THREADS_MAX {
-                    let this = Arc::clone(self);
-                    if spawn("jmx", move || this.serve()).is_ok() {
-                        shared.threads += 1;
-                    }
-                }
+                self.add_thread_if_needed(&mut shared);
                 drop(shared);
                 self.ready.notify_one();
                 if was_idle {
@@ -199,6 +194,13 @@ impl Worker {
                 }
             }
             Frame::Ready { .. } | Frame::Answer { .. } => {}
+        }
+    }
+
+    fn add_thread_if_needed(self: &Arc<Self>, shared: &mut Shared) {
+        if shared.idle == 0 && shared.threads < THREADS_MAX && !shared.work.waiting.is_empty() {
+            let this = Arc::clone(self);
+            shared.threads += usize::from(spawn("jmx", move || this.serve()).is_ok());
         }
     }
 
@@ -226,7 +228,7 @@ impl Worker {
     }
 
     /// The body of a thread: handles requests, and returns if there are none for some time.
-    fn serve(&self) {
+    fn serve(self: &Arc<Self>) {
         while let Some(job) = self.next() {
             let answer = if Instant::now() >= job.deadline {
                 late(&job)
@@ -241,10 +243,12 @@ impl Worker {
     }
 
     /// The next request whose target is free. `None` if this thread is no longer needed.
-    fn next(&self) -> Option<Job> {
+    fn next(self: &Arc<Self>) -> Option<Job> {
         let mut shared = self.shared.lock();
         loop {
             if let Some(job) = shared.work.begin() {
+                // Several requests may have counted on this thread before it woke up, and this one may take long.
+                self.add_thread_if_needed(&mut shared);
                 return Some(job);
             }
             shared.idle += 1;
