@@ -90,9 +90,9 @@ public class Fixture {
         public byte[] getHuge() { return new byte[50 << 20]; }
         public String getHugeText() { return text(50 << 20); }
         private static String text(int length) {
-            char[] chars = new char[length];
-            Arrays.fill(chars, 'x');
-            return new String(chars);
+            byte[] bytes = new byte[length];
+            Arrays.fill(bytes, (byte) 'x');
+            return new String(bytes, java.nio.charset.StandardCharsets.ISO_8859_1);
         }
         public long getSlow() { return sleep(60_000); }
         public String getNothing() { return null; }
