@@ -67,10 +67,10 @@ impl Caller {
 
     /// Refuses to run the steps of a trigger by hand where the caller may not operate.
     pub fn may_execute(&self, state: &State, trigger: &Name) -> Result<(), Problem> {
-        let Some(trigger) = state.trigger(trigger).filter(|trigger| !trigger.steps.is_empty()) else {
+        let Some(trigger) = state.any_trigger(trigger).filter(|trigger| !trigger.steps.is_empty()) else {
             return Ok(());
         };
-        let places = places::of_steps(state, Some(&trigger.cluster), &trigger.steps);
+        let places = places::of_trigger_steps(state, trigger);
         self.need_at(OPERATE, &places, " for all nodes that the steps of this trigger act on")
     }
 

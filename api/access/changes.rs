@@ -75,8 +75,8 @@ impl Caller {
         let mut places = places::of_object(state, name, object);
         let mut what = format!(" for {kind} `{name}`");
         match &object.spec {
-            Spec::Trigger(trigger) => {
-                places.extend(places::of_steps(state, Some(&trigger.cluster), &trigger.steps));
+            spec if let Some(trigger) = spec.trigger() => {
+                places.extend(places::of_trigger_steps(state, trigger));
                 what += " and all nodes that its steps act on";
             }
             Spec::Schedule(_) => what += " and all nodes that its steps act on",
@@ -135,7 +135,7 @@ impl Caller {
             [Kind::Trigger, Kind::Schedule].into_iter().flat_map(|kind| state.objects_of(kind))
         {
             let steps = match &object.spec {
-                Spec::Trigger(trigger) => &trigger.steps,
+                spec if let Some(trigger) = spec.trigger() => trigger.steps,
                 Spec::Schedule(schedule) => &schedule.steps,
                 _ => continue,
             };

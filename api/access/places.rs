@@ -1,8 +1,8 @@
 //! Where things are, as far as grants are concerned. A right for something must hold in all of its places.
 
 use rscaler_model::{
-    Action, ClusterSelector, Kind, Name, Object, Place, Run, Scope, Spec, Step, Target, Timestamp,
-    WindowScope,
+    Action, ClusterSelector, Kind, LabelCondition, MaintenanceWindow, Name, Object, Place, Run, Scope, Spec,
+    Step, Target, Timestamp, TriggerView, WindowScope,
 };
 use rscaler_state::State;
 use rscaler_types::ResourceRef;
@@ -66,6 +66,7 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         Spec::Cluster(_) => Place { cluster: Some(name.as_str()), labels: Vec::new() }.labelled(labels),
         Spec::Node(node) => cluster(&node.cluster).labelled(labels),
         Spec::Trigger(trigger) => cluster(&trigger.cluster),
+        Spec::ExtendedTrigger(trigger) => return of_trigger(state, (&**trigger).into()),
         Spec::ScalingPolicy(policy) => cluster(&policy.cluster),
         Spec::Dashboard(dashboard) => dashboard.cluster.as_ref().map(cluster).unwrap_or_default(),
         Spec::Schedule(schedule) => {
@@ -73,14 +74,8 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
             places.extend(schedule.cluster.as_ref().map(cluster));
             return places;
         }
-        Spec::MaintenanceWindow(window) => match &window.scope {
-            WindowScope::Cluster(name) => cluster(name),
-            WindowScope::Node(node) => of_node(state, node, PRESENT).unwrap_or_default(),
-            WindowScope::Trigger(name) => {
-                state.trigger(name).map(|it| cluster(&it.cluster)).unwrap_or_default()
-            }
-            WindowScope::Labels(selector) => Place::default().selected(selector),
-        },
+        Spec::MaintenanceWindow(window) => return of_window(state, window),
+        Spec::RecurringWindow(recurring) => return of_window(state, &recurring.window),
         Spec::Counter(counter) => {
             let place = |selector: &'a ClusterSelector| match selector {
                 ClusterSelector::All => Place::default(),
@@ -102,6 +97,33 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         | Spec::IdentityProvider(_) => Place::default(),
     };
     vec![place]
+}
+
+fn of_trigger<'a>(state: &'a State, trigger: TriggerView<'a>) -> Vec<Place<'a>> {
+    trigger.clusters().map(|it| it.map(|name| of_cluster(state, name.as_str())).unwrap_or_default()).collect()
+}
+
+fn of_window<'a>(state: &'a State, window: &'a MaintenanceWindow) -> Vec<Place<'a>> {
+    let place = match &window.scope {
+        WindowScope::Cluster(name) => Some(of_cluster(state, name.as_str())),
+        WindowScope::Node(node) => of_node(state, node, PRESENT),
+        WindowScope::Trigger(name) if let Some(trigger) = state.any_trigger(name) => {
+            return of_trigger(state, trigger);
+        }
+        WindowScope::Trigger(_) => None,
+        WindowScope::Labels(selector) => Some(Place::default().selected(selector)),
+        // Any other label may be on the alerts of any cluster.
+        WindowScope::Alerts(selector) => selector.0.iter().find_map(|(key, condition)| match condition {
+            LabelCondition::Is(cluster) if key == CLUSTER_LABEL => Some(of_cluster(state, cluster)),
+            _ => None,
+        }),
+    };
+    vec![place.unwrap_or_default()]
+}
+
+/// The places on which the steps of a trigger may act.
+pub(crate) fn of_trigger_steps<'a>(state: &'a State, trigger: TriggerView<'a>) -> Vec<Place<'a>> {
+    trigger.clusters().flat_map(|cluster| of_steps(state, cluster, trigger.steps)).collect()
 }
 
 /// The places on which the steps of a trigger or a schedule act.

@@ -25,7 +25,7 @@ fn shape_of(kind: Kind) -> Shape {
         Kind::SshProfile => Shape::of::<Resource<rscaler_types::SshProfile>>(),
         Kind::JvmProfile => Shape::of::<Resource<rscaler_types::JvmProfile>>(),
         Kind::Counter => Shape::of::<Resource<rscaler_types::Counter>>(),
-        Kind::Trigger => Shape::of::<Resource<rscaler_types::Trigger>>(),
+        Kind::Trigger => Shape::of::<Resource<rscaler_types::TriggerDocument>>(),
         Kind::Schedule => Shape::of::<Resource<rscaler_types::Schedule>>(),
         Kind::Action => Shape::of::<Resource<rscaler_types::Action>>(),
         Kind::Project => Shape::of::<Resource<rscaler_types::Project>>(),
@@ -38,7 +38,7 @@ fn shape_of(kind: Kind) -> Shape {
         Kind::Token => Shape::of::<Resource<rscaler_types::Token>>(),
         Kind::Group => Shape::of::<Resource<rscaler_types::Group>>(),
         Kind::IdentityProvider => Shape::of::<Resource<rscaler_types::IdentityProvider>>(),
-        Kind::MaintenanceWindow => Shape::of::<Resource<rscaler_types::MaintenanceWindow>>(),
+        Kind::MaintenanceWindow => Shape::of::<Resource<rscaler_types::WindowDocument>>(),
         Kind::Ec2Profile => Shape::of::<Resource<rscaler_types::Ec2Profile>>(),
         Kind::ScalingPolicy => Shape::of::<Resource<rscaler_types::ScalingPolicy>>(),
     }

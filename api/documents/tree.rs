@@ -65,6 +65,18 @@ impl Node {
         node.line
     }
 
+    /// As JSON in which each scalar is the text that was typed, or null. For the files of other tools, in which `1.10` and `0x720` are texts.
+    pub fn to_texts(&self) -> serde_json::Value {
+        match &*self.content {
+            _ if self.is_null() => serde_json::Value::Null,
+            Content::Plain(text) | Content::Text(text) => text.as_str().into(),
+            Content::List(items) => items.iter().map(Node::to_texts).collect(),
+            Content::Map(fields) => {
+                fields.iter().map(|(name, value)| (name.clone(), value.to_texts())).collect()
+            }
+        }
+    }
+
     pub(super) fn is_null(&self) -> bool {
         matches!(&*self.content, Content::Plain(text) if ["", "~", "null", "Null", "NULL"].contains(&text.as_str()))
     }

@@ -13,6 +13,7 @@ mod histogram;
 mod join;
 mod lower;
 mod math;
+mod memory;
 mod over_time;
 mod prepare;
 mod query;
@@ -29,6 +30,7 @@ mod text;
 mod tokens;
 
 pub use budget::Options;
+pub use memory::{Memory, expand_values};
 pub use prepare::selectors;
 pub use query::{Answer, Query, Value, ValueType, parse_selector};
 pub use storage::{Rollup, Samples, SeriesSet, Storage, StorageError};

@@ -7,7 +7,8 @@ use std::time::Instant;
 use regex::Regex;
 use rscaler_labels::{Labels, Matcher, NAME};
 
-use crate::testing::{Memory, public_data};
+use crate::memory::Memory;
+use crate::testing::public_data;
 use crate::tokens::DEPTH_MAX;
 use crate::{
     Answer, Error, Options, Query, SeriesSet, Storage, StorageError, Value, ValueType, parse_selector,

@@ -5,9 +5,10 @@ use std::path::Path;
 
 use promql_parser::util::unquote_string;
 use regex::Regex;
-use rscaler_labels::{Labels, NAME, STALE};
+use rscaler_labels::{Labels, NAME};
 
-use crate::testing::{Memory, NATIVE, public_data};
+use crate::memory::{Memory, NATIVE, expand_values};
+use crate::testing::public_data;
 use crate::{Answer, Error, Options, Query, Value, parse_duration_ms, parse_selector};
 
 #[test]
@@ -137,21 +138,7 @@ fn series(line: &str, start_ms: i64, step_ms: i64) -> (Labels, Points) {
 }
 
 fn expand(text: &str) -> Vec<Option<f64>> {
-    let (text, count) =
-        text.split_once('x').map_or((text, None), |(text, count)| (text, Some(count.parse().unwrap())));
-    let len = count.unwrap_or(0) + 1;
-    match (text, text.parse().ok()) {
-        ("_", _) => vec![None; count.unwrap_or(1)],
-        ("stale", _) => vec![Some(STALE); len],
-        ("native", _) => vec![Some(NATIVE); len],
-        (_, Some(value)) => vec![Some(value); len],
-        _ => {
-            let split = |at| Some((text[..at].parse::<f64>().ok()?, text[at..].parse::<f64>().ok()?));
-            let (first, increment) =
-                text.match_indices(['+', '-']).find_map(|(at, _)| split(at)).expect(text);
-            std::iter::successors(Some(first), |value| Some(value + increment)).take(len).map(Some).collect()
-        }
-    }
+    expand_values(text).expect(text)
 }
 
 struct Case<'a> {

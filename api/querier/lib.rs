@@ -9,11 +9,11 @@
 mod candidates;
 mod instance;
 mod lists;
-mod node_labels;
 mod read;
 pub mod results;
 mod rollups;
 mod select;
+mod unstored;
 
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
@@ -22,7 +22,7 @@ use std::time::Instant;
 
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_model::{FormerNode, Name};
+use rscaler_model::{ClusterSelector, FormerNode, Name};
 use rscaler_promql::{SeriesSet, Storage, StorageError};
 use rscaler_state::State;
 
@@ -44,6 +44,8 @@ pub enum Owner<'a> {
     Former(&'a FormerNode),
     /// A whole cluster.
     Cluster(&'a Name),
+    /// A rule that reads these clusters, for a result that has neither a node nor a cluster.
+    Rule(&'a [ClusterSelector]),
     /// A sender that is no node.
     Nobody,
 }
@@ -54,7 +56,7 @@ impl Owner<'_> {
         match self {
             Owner::Node(_, cluster) | Owner::Cluster(cluster) => Some(cluster),
             Owner::Former(former) => Some(&former.cluster),
-            Owner::Nobody => None,
+            Owner::Rule(_) | Owner::Nobody => None,
         }
     }
 }
@@ -98,11 +100,21 @@ impl Querier {
     /// Hides the series that are not of this cluster.
     #[must_use]
     pub fn within(self, cluster: &Name) -> Querier {
-        let (sees, cluster) = (self.sees, cluster.clone());
-        Querier {
-            sees: Box::new(move |state, owner| owner.cluster() == Some(&cluster) && sees(state, owner)),
-            ..self
+        self.within_any(&[ClusterSelector::Named(cluster.clone())])
+    }
+
+    /// Hides the series that are of none of these clusters.
+    #[must_use]
+    pub fn within_any(self, clusters: &[ClusterSelector]) -> Querier {
+        if clusters.contains(&ClusterSelector::All) {
+            return self;
         }
+        let (sees, clusters) = (self.sees, clusters.to_vec());
+        let is_within = move |owner: Owner<'_>| match owner {
+            Owner::Rule(read) => read.iter().all(|it| clusters.contains(it)),
+            _ => owner.cluster().is_some_and(|cluster| clusters.iter().any(|it| it.covers(cluster))),
+        };
+        Querier { sees: Box::new(move |state, owner| is_within(owner) && sees(state, owner)), ..self }
     }
 
     /// The metric of the first selector that has found nothing.
@@ -152,12 +164,8 @@ impl Storage for Querier {
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
         /// The labels of the selected series may take this much memory.
         const BYTES_MAX: usize = 128 << 20;
-        if node_labels::is_selected(matchers) {
-            return Ok(Box::new(node_labels::Constant {
-                labels: self.node_labels(matchers)?,
-                from_ms,
-                to_ms,
-            }));
+        if let Some(labels) = self.unstored(matchers)? {
+            return Ok(Box::new(unstored::Constant { labels, from_ms, to_ms }));
         }
         self.earliest_ms.fetch_min(from_ms, Ordering::Relaxed);
         let (mut found, mut bytes) = (Vec::new(), 0);

@@ -10,7 +10,7 @@ use rscaler_promql::StorageError;
 use rscaler_series::labelled::PLACE;
 
 use crate::select::{Found, Selection};
-use crate::{AT_ONCE, Querier, node_labels};
+use crate::{AT_ONCE, Querier};
 
 /// Looking for the first series with a value takes about as long as visiting this many.
 const LOOKUP_COST: usize = 4;
@@ -54,8 +54,8 @@ impl Querier {
     ) -> Result<(), StorageError> {
         let (mut selection, mut list) =
             (Selection::new(self, matchers, from_ms, to_ms), List { label, max, texts });
-        if node_labels::is_selected(matchers) {
-            return self.node_labels(matchers)?.iter().try_for_each(|labels| list.add(labels.iter()));
+        if let Some(all) = self.unstored(matchers)? {
+            return all.iter().try_for_each(|labels| list.add(labels.iter()));
         }
         let candidates = self.candidates(matchers)?;
         let labels = match label {

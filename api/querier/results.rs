@@ -1,4 +1,4 @@
-//! In which series a query counter stores each of its results.
+//! What the result of an expression is about, and in which series a query counter stores it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -33,6 +33,22 @@ pub fn place(state: &State, counter: &Counter, cluster: &Name, labels: &Labels) 
     let is_of_other = matches!(&counter.source, CounterSource::Query(query) if query.scope == QueryScope::All)
         && home.is_some_and(|home| home != cluster && counter.covers(home));
     (!is_of_other && !named.iter().any(has_left)).then(|| cluster_place(cluster.as_str()).into())
+}
+
+/// The node and the cluster that a result is about, among the clusters that a rule `covers`.
+pub fn locate(
+    state: &State,
+    labels: &Labels,
+    covers: impl Fn(&Name) -> bool,
+) -> (Option<Name>, Option<Name>) {
+    let named = nodes_named(state, labels);
+    let mut nodes =
+        named.iter().filter_map(|name| Some((name, &state.node(name)?.cluster))).filter(|it| covers(it.1));
+    if let (Some((node, cluster)), None) = (nodes.next(), nodes.next()) {
+        return (Some(node.clone()), Some(cluster.clone()));
+    }
+    let cluster = Name::new(labels.get("cluster")).ok();
+    (None, cluster.filter(|it| covers(it) && state.object(Kind::Cluster, it).is_some()))
 }
 
 /// The nodes that a result may mean. Prometheus's users write `by (instance)`, so that counts, too.

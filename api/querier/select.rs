@@ -9,7 +9,9 @@ use std::sync::atomic::Ordering;
 
 use foldhash::fast::RandomState;
 use rscaler_labels::Matcher;
-use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesId, SeriesKey};
+use rscaler_model::{
+    ClusterSelector, Counter, CounterSource, Kind, Name, SeriesId, SeriesKey, trigger_of_counter,
+};
 use rscaler_promql::StorageError;
 use rscaler_series::labelled::{PostingList, TARGET_LABELS};
 use rscaler_series::{KeyRef, Owner as Stored};
@@ -80,6 +82,15 @@ type Home = [*const u8; 3];
 
 fn home(key: &SeriesKey) -> Home {
     [key.counter.as_ptr(), key.node.as_ptr(), key.parts().target().map_or(std::ptr::null(), str::as_ptr)]
+}
+
+/// The clusters that a rule reads, if `counter` has the results of one.
+fn clusters_of_rule<'a>(state: &'a State, counter: &str) -> Option<&'a [ClusterSelector]> {
+    if let Some(trigger) = trigger_of_counter(counter) {
+        return Some(&state.any_trigger(&trigger)?.expression?.clusters);
+    }
+    let counter = state.counter(&Name::new(counter).ok()?)?;
+    matches!(counter.source, CounterSource::Record(_)).then_some(&counter.clusters)
 }
 
 pub(crate) type Visitor<'v> = &'v mut dyn FnMut(Found<'_>) -> Result<ControlFlow<()>, StorageError>;
@@ -212,7 +223,7 @@ impl<'a> Selection<'a> {
                 let name = cluster.get_or_init(|| Name::new(name).ok()).as_ref()?;
                 state.object(Kind::Cluster, name).map(|_| Owner::Cluster(name))?
             }
-            Stored::None => Owner::Nobody,
+            Stored::None => clusters_of_rule(state, counter).map_or(Owner::Nobody, Owner::Rule),
         };
         let is_other =
             owner.cluster().zip(self.exact("cluster")).is_some_and(|(its, asked)| its.as_str() != asked);
@@ -224,14 +235,23 @@ impl<'a> Selection<'a> {
                         state.node(node).is_some_and(|node| !counter.is_measured_on(node))
                     }
                     Owner::Cluster(_) => !counter.has_cluster_series(state.level_in_log()),
-                    Owner::Former(_) | Owner::Nobody => false,
+                    Owner::Former(_) | Owner::Rule(_) | Owner::Nobody => false,
                 }
                 || owner.cluster().is_some_and(|cluster| !counter.covers(cluster))
         };
-        let last_counts_ms = || match state.counter(&Name::new(counter).ok()?) {
-            // The next result may take an interval to be due, and its timeout to come.
-            Some(it) => Some(it).filter(is_unmarked).map(|it| (it.interval + it.timeout).as_millis() as i64),
-            None => Some(DELETED_COUNTS_MS),
+        let last_counts_ms = || {
+            if let Some(trigger) = trigger_of_counter(counter) {
+                let is_evaluated =
+                    state.any_trigger(&trigger).is_some_and(|it| it.enabled && it.expression.is_some());
+                return (!is_evaluated).then_some(DELETED_COUNTS_MS);
+            }
+            match state.counter(&Name::new(counter).ok()?) {
+                // The next result may take an interval to be due, and its timeout to come.
+                Some(it) => {
+                    Some(it).filter(is_unmarked).map(|it| (it.interval + it.timeout).as_millis() as i64)
+                }
+                None => Some(DELETED_COUNTS_MS),
+            }
         };
         if is_other || !(self.querier.sees)(state, owner) {
             return None;

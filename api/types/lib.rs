@@ -30,6 +30,7 @@ pub use documents::scalar::{Credential, InvalidSpan, Span, Text, Time};
 pub use documents::size::{InvalidSize, Size};
 pub use documents::typed::Typed;
 pub use documents::unique::UniqueFields;
+pub use monitoring::alert::Alert;
 pub use monitoring::check::{Check, CheckFailure, CheckOutput, ClusterFailure, HostKeys, PluginAlert};
 pub use monitoring::connection_check::{
     ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest, OfferedHostKey,
@@ -49,7 +50,7 @@ pub use monitoring::stored_samples::{DeleteSamples, FormerNode, SampleUsage, Sam
 pub use monitoring::suggestion::Suggestion;
 pub use monitoring::trigger_state::{
     Acknowledge, Acknowledgement, ExecuteTrigger, Standing, TestFiring, TestTrigger, TriggerFiring,
-    TriggerState, TriggerSubject, TriggerTest,
+    TriggerState, TriggerStatus, TriggerSubject, TriggerTest,
 };
 pub use objects::action::*;
 pub use objects::backup_plan::BackupPlan;
@@ -66,7 +67,7 @@ pub use objects::group::Group;
 pub use objects::identity_provider::IdentityProvider;
 pub use objects::identity_provider::is_protected;
 pub use objects::jvm_profile::{JvmProfile, JvmTransport};
-pub use objects::maintenance_window::{MaintenanceWindow, WindowPart};
+pub use objects::maintenance_window::{MaintenanceWindow, WindowDocument, WindowOpening, WindowPart};
 pub use objects::node::Node;
 pub use objects::parameter::show_arguments;
 pub use objects::parameter::{Argument, Arguments, Parameter};
@@ -84,7 +85,10 @@ pub use objects::ssh_profile::{HostKeyPolicy, SshProfile};
 pub use objects::step::{OnFailure, Step, When};
 pub use objects::target::{Labels, Selector, Target};
 pub use objects::token::{Expiry, Token};
-pub use objects::trigger::{Aggregate, Condition, Escalation, Match, NoData, Operator, Per, Trigger};
+pub use objects::trigger::conditions::{
+    Aggregate, Condition, Escalation, Match, NoData, Operator, Per, Trigger,
+};
+pub use objects::trigger::{GiveUp, TriggerDocument};
 pub use objects::user::User;
 pub use plane::backups::{BackupPlanState, BackupStatus, MadeBackup, SavedKeyring};
 pub use plane::event::{AuditLink, Event, EventType, Evidence};

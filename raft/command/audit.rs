@@ -83,7 +83,7 @@ pub enum Activity {
     DiskFilling {
         /// The peer with that disk.
         peer: PeerId,
-        /// How long the free space lasts at the present rate.
+        /// How long the free space lasts at the present rate. `u32::MAX` withdraws an earlier report.
         seconds_left: u32,
     },
 }

@@ -8,6 +8,7 @@ mod packed;
 pub mod payload;
 mod projects;
 mod readings;
+mod rules;
 mod runs;
 mod scaling;
 #[cfg(any(test, feature = "testing"))]
@@ -26,6 +27,7 @@ pub use self::packed::Packed;
 pub use self::packed::Readings;
 pub use self::projects::{NewVersion, ProjectChange};
 pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource, UNMEASURED};
+pub use self::rules::{Evaluation, RuleHealth};
 pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
 use rscaler_model::{
@@ -406,6 +408,21 @@ pub enum Command {
     /// Lets a control plane work that was restored paused.
     #[since(level::BACKUPS)]
     Resume,
+    /// Reports the news of rules. Each evaluation is accepted or ignored by itself.
+    #[since(level::ALERTS)]
+    Evaluated(Vec<Evaluation>),
+    /// Says when a window that recurs is open now, or next. Only the leader proposes it.
+    #[since(level::ALERTS, fields = 4)]
+    PlanWindow {
+        /// The name of the window.
+        window: Name,
+        /// The uid and the version for which the times were computed.
+        version: (u64, u64),
+        /// When it opens.
+        from: Timestamp,
+        /// When it closes.
+        to: Timestamp,
+    },
 }
 
 impl Command {

@@ -257,7 +257,21 @@ variants!(pub commands: Command {
     Command::FreeSpace { .. } => Command::FreeSpace { delta_ms: 500 },
     Command::Backup(_) => Command::Backup(BackupChange::Downloaded),
     Command::Resume => Command::Resume,
+    Command::Evaluated(_) => Command::Evaluated(rule_healths().into_iter().map(evaluation).collect()),
+    Command::PlanWindow { .. } => Command::PlanWindow { window: name("night"), version: (7, 2), from: Timestamp(1), to: Timestamp(2) },
 });
+variants!(rule_healths: RuleHealth {
+    RuleHealth::Ok => RuleHealth::Ok,
+    RuleHealth::Unmatched(_) => RuleHealth::Unmatched("up".to_string()),
+    RuleHealth::Failed(_) => RuleHealth::Failed("why".to_string()),
+});
+
+fn evaluation(health: RuleHealth) -> Evaluation {
+    let present = vec![(5, rscaler_model::testing::alerts::alert().into())];
+    let rule = (Kind::Trigger, name("hot"));
+    Evaluation { rule, version: (7, 2), at: Timestamp(3), health, present, absent: vec![6] }
+}
+
 variants!(backup_changes: BackupChange {
     BackupChange::Begin { .. } => BackupChange::Begin {
         plan: name("daily"),

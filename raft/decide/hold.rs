@@ -27,6 +27,27 @@ pub fn advance(phase: Phase, verdict: Verdict, at: Timestamp, gap: Duration, hol
     }
 }
 
+/// The phase of an alert after an evaluation of its expression at `at`, as in Prometheus. An alert without a result is
+/// [`Phase::Recovering`] for the time `keep_firing`.
+pub fn advance_result(
+    phase: Phase,
+    is_present: bool,
+    at: Timestamp,
+    hold: Duration,
+    keep_firing: Duration,
+) -> Phase {
+    let absent_for = match phase {
+        Phase::Recovering { from, .. } => at.since(from),
+        _ => Duration::ZERO,
+    };
+    let verdict = match is_present {
+        true => Verdict::Holds,
+        false if absent_for < keep_firing => Verdict::Between,
+        false => Verdict::Clear,
+    };
+    advance(phase, verdict, at, Duration::ZERO, hold)
+}
+
 fn holding(since: Timestamp, gaps: Duration, at: Timestamp, hold: Duration) -> Phase {
     if held(since, gaps, at) >= hold {
         Phase::Firing { held_since: since, since: at }

@@ -4,7 +4,7 @@ mod labels;
 mod matcher;
 
 pub use labels::{Iter, Labels, LabelsRef};
-pub use matcher::{BadPattern, MatchOp, Matcher, anchored, any_of};
+pub use matcher::{BadPattern, MatchOp, Matcher, anchored, any_of, unanchored};
 
 /// The label that holds the name of the metric.
 pub const NAME: &str = "__name__";

@@ -82,14 +82,29 @@ impl Matcher {
 /// # Errors
 /// If it is no regular expression, or too large.
 pub fn anchored(pattern: &str) -> Result<Regex, BadPattern> {
+    compile(pattern, true)
+}
+
+/// Compiles a pattern in the syntax of Go that may match anywhere in a text.
+///
+/// # Errors
+/// As [`anchored`].
+pub fn unanchored(pattern: &str) -> Result<Regex, BadPattern> {
+    compile(pattern, false)
+}
+
+fn compile(pattern: &str, is_anchored: bool) -> Result<Regex, BadPattern> {
     // A short pattern has no good reason to be large, and a query may have many.
     let size_limit = PATTERN_BYTES_MAX.min((1 << 20) + 256 * pattern.len());
-    let whole = format!("^(?:{})$", translate(pattern).map_err(|why| BadPattern(why.to_string()))?);
-    RegexBuilder::new(&whole).size_limit(size_limit).dot_matches_new_line(true).build().map_err(|error| {
-        // The lines before the last show the translated pattern.
-        let message = error.to_string();
-        BadPattern(message.lines().last().unwrap_or_default().trim_start_matches("error: ").to_string())
-    })
+    let translated = translate(pattern).map_err(|why| BadPattern(why.to_string()))?;
+    let whole = if is_anchored { format!("^(?:{translated})$") } else { translated };
+    RegexBuilder::new(&whole).size_limit(size_limit).dot_matches_new_line(is_anchored).build().map_err(
+        |error| {
+            // The lines before the last show the translated pattern.
+            let message = error.to_string();
+            BadPattern(message.lines().last().unwrap_or_default().trim_start_matches("error: ").to_string())
+        },
+    )
 }
 
 /// Like [`anchored`], for a text that matches one of several patterns.

@@ -7,6 +7,7 @@
 // The code that `#[stored]` generates names this crate.
 extern crate self as rscaler_model;
 
+mod alert;
 mod audit;
 mod check;
 mod event;
@@ -38,6 +39,7 @@ mod validation_errors;
 mod value;
 pub mod wall_clock;
 
+pub use alert::{ALERT_NAME, Alert, alerts_counter, key_for, rounded, trigger_of_counter};
 pub use audit::{ChainHash, ChainedFields, Link, Revision, StartedStep};
 pub use check::{CheckOutput, CheckStatus, FailureKind};
 pub use event::{Actor, Event, EventKind, EventSource, Evidence, Origin};

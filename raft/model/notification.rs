@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::level::ALERTS;
 use super::{Actor, DAY, Kind, Name, References, RunId, SeriesKey, Timestamp, ValidationErrors, stored};
 
 /// The most entries of a list of receivers, or of other triggers.
@@ -92,7 +93,7 @@ pub struct Notification {
     pub flapping: Named,
     /// The first few of the firings or failures.
     pub details: Vec<Detail>,
-    /// How many runs have failed.
+    /// How many runs have failed, wait, or were not started.
     pub failures: u32,
 }
 
@@ -106,6 +107,17 @@ pub enum Status {
     Recovered,
     /// Runs that nobody started have failed.
     Failed,
+    /// Runs that nobody started wait for an approval.
+    #[since(ALERTS)]
+    Waiting,
+}
+
+impl Status {
+    /// Whether a later message about the same trigger replaces such a one.
+    #[doc(hidden)]
+    pub fn is_of_incident(self) -> bool {
+        matches!(self, Status::Firing | Status::Recovered)
+    }
 }
 
 /// Why a [`Notification`] is sent.
@@ -124,6 +136,9 @@ pub enum Occasion {
     Unwatched,
     /// A step of the trigger sends it. No recovery follows.
     Step,
+    /// The trigger has started as many runs as it may, and leaves further alerts to a person.
+    #[since(ALERTS)]
+    GaveUp,
 }
 
 /// Some alarms of a trigger.
@@ -216,6 +231,13 @@ impl Notification {
     pub fn title(&self) -> String {
         let ((kind, name), place) = (&self.source, self.firing.place());
         match (self.status, self.occasion) {
+            (Status::Waiting, _) if self.failures == 1 => {
+                format!("A run of {kind} {name} waits for approval")
+            }
+            (Status::Waiting, _) => format!("{} runs of {kind} {name} wait for approval", self.failures),
+            (Status::Failed, Occasion::GaveUp) => {
+                format!("{name} has stopped its repairs, and needs a person")
+            }
             (Status::Failed, _) if self.failures == 1 => format!("A run of {kind} {name} has failed"),
             (Status::Failed, _) => format!("{} runs of {kind} {name} have failed", self.failures),
             (Status::Recovered, Occasion::Brief) => {

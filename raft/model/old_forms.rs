@@ -81,6 +81,7 @@ pub(crate) enum ScopeAndPart {
     Trigger(Name),
     Labels(LabelSelector),
     Only(WindowScope, WindowPart),
+    Alerts(LabelSelector),
 }
 
 impl From<(WindowScope, Option<WindowPart>)> for ScopeAndPart {
@@ -91,6 +92,7 @@ impl From<(WindowScope, Option<WindowPart>)> for ScopeAndPart {
             (WindowScope::Node(name), None) => Self::Node(name),
             (WindowScope::Trigger(name), None) => Self::Trigger(name),
             (WindowScope::Labels(labels), None) => Self::Labels(labels),
+            (WindowScope::Alerts(labels), None) => Self::Alerts(labels),
         }
     }
 }
@@ -102,6 +104,7 @@ impl From<ScopeAndPart> for (WindowScope, Option<WindowPart>) {
             ScopeAndPart::Node(name) => (WindowScope::Node(name), None),
             ScopeAndPart::Trigger(name) => (WindowScope::Trigger(name), None),
             ScopeAndPart::Labels(labels) => (WindowScope::Labels(labels), None),
+            ScopeAndPart::Alerts(labels) => (WindowScope::Alerts(labels), None),
             ScopeAndPart::Only(scope, part) => (scope, Some(part)),
         }
     }

@@ -1,9 +1,10 @@
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::level::{LIVE_SERIES, ROLLUPS, STALL_SETTING, TAGS};
-use super::{DAY, Name, stored};
+use super::level::{ALERTS, LIVE_SERIES, ROLLUPS, STALL_SETTING, TAGS};
+use super::{DAY, LabelSelector, Name, stored};
 
 /// All settings of the whole control plane. A new setting is a field of this struct.
 #[stored(fields = 1)]
@@ -27,6 +28,15 @@ pub struct PlaneSettings {
     /// The most live series of one counter or client on a node. `None` is [`rscaler_series::SERIES_PER_NODE`].
     #[since(LIVE_SERIES)]
     pub series_per_node: Option<u32>,
+    /// Receivers that get only the alerts with certain labels.
+    #[since(ALERTS)]
+    pub routes: BTreeMap<Name, LabelSelector>,
+    /// Labels that templates can use, and that Alertmanagers get with each alert.
+    #[since(ALERTS)]
+    pub external_labels: BTreeMap<String, String>,
+    /// The webhook that is called every minute while a majority of the peers works.
+    #[since(ALERTS)]
+    pub heartbeat: Option<Name>,
 }
 
 impl From<Settings> for PlaneSettings {

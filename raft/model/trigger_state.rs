@@ -114,6 +114,14 @@ pub enum Subject {
         /// The node without samples. `None` if `aggregate` is over the cluster.
         node: Option<Name>,
     },
+    /// One result of a trigger's expression.
+    #[since(crate::level::ALERTS, fields = 2)]
+    Result {
+        /// A hash of its labels and its node.
+        id: u64,
+        /// The node that it is about.
+        node: Option<Name>,
+    },
 }
 
 /// The stored state of a subject that is not ok.

@@ -98,6 +98,10 @@ impl State {
             Command::EndDeletionDelay => self.end_deletion_delay(origin),
             Command::FreeSpace { delta_ms } => self.free_space(index, *delta_ms),
             Command::Backup(change) => self.change_backups(origin, change),
+            Command::Evaluated(evaluations) => self.take_evaluations(&origin.actor, evaluations),
+            Command::PlanWindow { window, version, from, to } => {
+                self.plan_window(window, *version, *from, *to)
+            }
             Command::Resume => self.resume_plane(origin),
             Command::DeleteSamples { series, what } => self.delete_samples(origin, series, what),
             Command::CutSamples { before, keep_bytes } => self.cut_samples(*before, *keep_bytes),

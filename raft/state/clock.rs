@@ -61,9 +61,11 @@ impl State {
             return Ok(Reply::Done);
         }
         self.expire_approvals();
+        self.release_held_runs();
         self.start_waiting_runs();
         self.begin_scheduled_runs();
         self.tick_triggers();
+        self.check_own_health(step);
         self.begin_due_runs();
         self.send_alerts();
         self.send_failures();
@@ -141,6 +143,12 @@ impl State {
     pub fn shared_wall(&self) -> Timestamp {
         let clock = self.globals.clock;
         self.globals.clocks.shared(clock.elapsed).unwrap_or(clock.wall)
+    }
+
+    /// When the control plane last began to work again after a stop.
+    #[doc(hidden)]
+    pub fn resumed_at(&self) -> Timestamp {
+        self.globals.resumed
     }
 
     /// How many ms a peer's wall clock is ahead of the control plane's, negative if it is behind. `None` if they agree, or

@@ -5,9 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::messages::alerts;
-use super::messages::alerts::{Alert, Alerting, Incident};
+use super::messages::alerts::{AlertRow, AlertSeries, Alerting};
+use super::messages::gathered::Failures;
+use super::messages::incidents::Incident;
 use super::objects::pending_deletions::PendingDeletion;
 use super::requests::CachedOutcome;
+use super::runs::alerts::RunAlerts;
+use super::runs::brakes::Hold;
 use super::scaling::tables::MachineRow;
 use super::storage::table::{RowKey, Rows, Table};
 use super::triggers::due::DueRun;
@@ -53,6 +57,56 @@ variants!(alert_phases: alerts::Phase {
     alerts::Phase::Firing => alerts::Phase::Firing,
     alerts::Phase::Flapping => alerts::Phase::Flapping,
 });
+
+variants!(holds: Hold {
+    Hold::Mute(_) => Hold::Mute(name("night")),
+    Hold::Parallelism => Hold::Parallelism,
+});
+
+fn rows_of_alerts() -> Vec<Entry> {
+    let alert = Arc::new(rscaler_model::testing::alerts::alert());
+    let message = rscaler_model::testing::notification();
+    let subject = Subject::Result { id: 5, node: None };
+    let told = AlertRow {
+        detail: message.details[0].clone(),
+        phase: alerts::Phase::Ok,
+        told: alerts::Phase::Firing,
+        has_fired: false,
+        is_unwatched: false,
+        changes: Vec::new(),
+        series: Some(AlertSeries { subject, alert: Arc::clone(&alert), ended: Some(Timestamp(9)) }),
+    };
+    let progress = super::RuleProgress {
+        version: (7, 2),
+        first: Some(Timestamp(1)),
+        at: Timestamp(2),
+        by: Actor::Peer(PeerId(3)),
+        health: rscaler_command::RuleHealth::Ok,
+        since: Timestamp(3),
+    };
+    let edited = Alerting { edited: Some(Elapsed(4)), ..Alerting::default() };
+    let gathered = Failures { due: Elapsed(7), message, routed: [name("page")].into() };
+    let of_run = RunAlerts::of_repair(Some(name("web01")), Some(Arc::clone(&alert)));
+    let times = (Timestamp(1), Timestamp(2));
+    let mut all = vec![
+        row("alert-of-series", prefix::ALERTS, (name("hot"), Some(name("r5"))), told),
+        row("alerting-edited", prefix::ALERTING, name("hot"), edited),
+        row("gathered", prefix::GATHERED, (name("hot"), "trigger approval".to_string()), gathered),
+        row("result", prefix::RESULTS, (name("hot"), 5u64), Alert::clone(&alert)),
+        row("rule", prefix::RULES, (Kind::Trigger, name("hot")), progress),
+        row("repairs", prefix::REPAIRS, (name("hot"), Some(name("web01"))), vec![Elapsed(3)]),
+        row("opening", prefix::OPENINGS, name("night"), times),
+        row("filling-disk", prefix::FILLING_DISKS, PeerId(3), times),
+        row("run-alerts", prefix::RUN_ALERTS, RunId(7), of_run),
+    ];
+    all.extend(
+        holds()
+            .into_iter()
+            .enumerate()
+            .map(|(at, it)| row(&format!("held-{at}"), prefix::HELD_RUNS, RunId(7), it)),
+    );
+    all
+}
 
 fn globals() -> Globals {
     Globals {
@@ -200,13 +254,14 @@ pub(crate) fn family() -> Vec<Entry> {
         description: "what it is".to_string(),
         put_by: Some(Box::new(Actor::System)),
     };
-    for spec in rscaler_model::testing::specs() {
+    for spec in rscaler_model::testing::specs().into_iter().take(Kind::ALL.len()) {
         let kind = spec.kind();
         let object = Object { meta: meta.clone(), spec };
         all.push(row(&format!("object-{kind}"), prefix::OBJECTS, (kind, name("it")), object));
     }
     for (at, subject) in rscaler_model::testing::subjects().into_iter().enumerate() {
-        let tracked = SubjectState { phase: rscaler_model::testing::phases()[at], seen: Some(Timestamp(4)) };
+        let tracked =
+            SubjectState { phase: rscaler_model::testing::phases()[at % 4], seen: Some(Timestamp(4)) };
         all.push(row(&format!("tracked-{at}"), prefix::TRACKED, (name("hot"), subject), tracked));
     }
     for (at, held) in rscaler_model::testing::held().into_iter().map(Some).chain([None]).enumerate() {
@@ -308,13 +363,14 @@ pub(crate) fn family() -> Vec<Entry> {
     all.push(row("schedule", prefix::SCHEDULES, name("nightly"), progress));
     let (detail, changes) = (rscaler_model::testing::notification().details.remove(0), vec![Elapsed(3)]);
     for (at, phase) in alert_phases().into_iter().enumerate() {
-        let alert = Alert {
+        let alert = AlertRow {
             detail: detail.clone(),
             phase,
             told: alerts::Phase::Firing,
             has_fired: true,
             is_unwatched: false,
             changes: changes.clone(),
+            series: None,
         };
         all.push(row(&format!("alert-{at}"), prefix::ALERTS, (name("hot"), Some(name("web01"))), alert));
     }
@@ -327,11 +383,17 @@ pub(crate) fn family() -> Vec<Entry> {
         acknowledged: Some(Acknowledgement { by: Actor::System, at: Timestamp(4), note: "mine".to_string() }),
         receivers: [name("tell")].into(),
     };
-    let alerting = Alerting { next_look: Elapsed(5), news_since: Some(Elapsed(6)), incident: Some(incident) };
+    let alerting = Alerting {
+        next_look: Elapsed(5),
+        news_since: Some(Elapsed(6)),
+        incident: Some(incident),
+        edited: None,
+    };
     all.push(row("alerting", prefix::ALERTING, name("hot"), alerting));
-    let failures = super::messages::notifications::Failures {
+    let failures = Failures {
         due: Elapsed(7),
         message: rscaler_model::testing::notification(),
+        routed: BTreeSet::new(),
     };
     all.push(row("failures", prefix::FAILURES, (Kind::Schedule, name("nightly")), failures));
     all.push(row("watched", prefix::WATCHED, name("hot"), watched));
@@ -416,6 +478,7 @@ pub(crate) fn family() -> Vec<Entry> {
         is_untried: true,
     };
     all.push(row("backups", prefix::BACKUPS, name("daily"), progress));
+    all.extend(rows_of_alerts());
 
     // Every table needs a row here, also a new one.
     let state = State::new();

@@ -12,7 +12,7 @@
 //! | `objects` | configuration objects and their checks, files, host keys, logins and settings |
 //! | `projects` | the versions of projects, and their files |
 //! | `samples` | samples and checks, also those of former nodes |
-//! | `triggers` | what evaluates them, their firings, and maintenance windows |
+//! | `triggers` | what evaluates them, their alerts and runs, the built-in ones, and maintenance windows |
 //! | `messages` | what people are told, and whether it gets through |
 //! | `runs` | runs, their steps and targets, approvals and schedules |
 //! | `tasks` | the reports of tasks, and which peer gets them |
@@ -73,12 +73,13 @@ pub use backups::{BackupProgress, GoodBackup};
 pub use history::Usage;
 pub use import::ImportedGlobals;
 pub use import::plan_row;
-pub use messages::announcements::{Announcement, Resending};
+pub use messages::announcements::{AnnouncedAlert, Announcement, Resending};
 pub use messages::deliveries::DeliveryTrouble;
 pub use notice::Notice;
 pub use objects::config::{After, Before, Preview};
 use objects::deletion_delay::DeletionDelay;
 pub use objects::deletion_delay::KeepLimits;
+pub use runs::alerts::RunAlert;
 pub use runs::schedules::ScheduleProgress;
 pub use samples::sample_room::SampleRoom;
 pub use scaling::machines::ClusterSize;
@@ -89,6 +90,8 @@ use storage::table::Rows;
 pub use storage::table::Table;
 pub use storage::views::View;
 use storage::views::{GlobalsChanged, Views};
+pub use triggers::alerts::ActiveAlert;
+pub use triggers::evaluations::RuleProgress;
 
 #[cfg(doc)]
 use rscaler_command::Command;
@@ -305,6 +308,7 @@ impl State {
         self.index_projects();
         self.index_task_files();
         self.index_due_runs();
+        self.triggers.settle_results();
         self.index_machines();
         self.index_policies();
         self.index_schedules();

@@ -14,6 +14,7 @@
 //! | configuration, with the files of projects and old versions | [`CONFIG_BYTES`]: old versions are deleted, then larger changes are refused |
 //! | runs with their tasks and actions | [`RUNS_BYTES`], and at most 10,000 finished runs |
 //! | fired triggers whose run can't start yet | [`DUE_RUNS_BYTES`]: triggers that fire beyond it start no run |
+//! | alerts of expressions | [`ALERTS_BYTES`]: a rule that finds more fails |
 //! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
 //! | files that tasks leave behind | [`TASK_FILES_BYTES`], and 16 MiB for each task |
 //! | the audit trail | [`AUDIT_BYTES`], and as long as the settings say |
@@ -42,6 +43,8 @@ pub const RUNS_BYTES: u64 = 192 << 20;
 pub const OPEN_PLANS_BYTES: u64 = 88 << 20;
 /// Budget of fired triggers whose run can't start yet.
 pub const DUE_RUNS_BYTES: u64 = 8 << 20;
+/// Budget of the labels and annotations of the alerts that expressions find.
+pub const ALERTS_BYTES: u64 = 64 << 20;
 /// Budget of the output of tasks.
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
 /// Budget of the files that tasks leave behind.
@@ -178,6 +181,8 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::EndDeletionDelay
         | Command::Backup(_)
         | Command::Resume
+        | Command::Evaluated(_)
+        | Command::PlanWindow { .. }
         | Command::FreeSpace { .. }
         | Command::VerifyDigest { .. } => None,
     };

@@ -77,6 +77,22 @@ impl Workload<'_> {
         outcome.unwrap()
     }
 
+    fn evaluate(&mut self, node: &str) {
+        self.configure("a trigger with an expression", vec![put("rule", expression(|_| ()))]);
+        let labels = |number: usize| format!("node={node} number={number}");
+        let rows: Vec<String> = (0..rscaler_command::Evaluation::ROWS_MAX).map(labels).collect();
+        let evaluation =
+            self.driver.evaluation("rule", &rows.iter().map(|it| (it.as_str(), 1.0)).collect::<Vec<_>>());
+        self.apply("many alerts begin", Command::Evaluated(vec![evaluation])).unwrap();
+        self.configure("that trigger is deleted", vec![delete(Kind::Trigger, "rule")]);
+        let (from, to) = (rscaler_model::Timestamp(1), rscaler_model::Timestamp(2));
+        self.apply(
+            "a window is planned",
+            Command::PlanWindow { window: name("none"), version: (1, 1), from, to },
+        )
+        .unwrap();
+    }
+
     fn configure(&mut self, what: &str, changes: Vec<Change>) {
         self.apply(what, Command::Configure(changes)).unwrap();
         self.settle(what);
@@ -481,6 +497,7 @@ impl Workload<'_> {
         let resent = Command::Resent { action: name("tidy"), failure: Some("why".to_string()) };
         self.apply("alerts are not taken", resent).unwrap();
         self.read_with_labels();
+        self.evaluate(&first);
         self.apply("a digest", Command::VerifyDigest { index: 1, digest: [0; 32] }).unwrap();
         self.configure("a node is changed", vec![put(&first, node_with("web", None))]);
         self.configure("a node is deleted", vec![delete(Kind::Node, &first)]);

@@ -62,7 +62,9 @@ pub enum FleetCommand {
     /// Show triggers, run them by hand, and test them against past data
     #[command(subcommand)]
     Trigger(monitoring::triggers::TriggerCommand),
-    /// Keep a trigger from firing for some time, or all triggers for some nodes
+    /// List the alerts that fire or are pending
+    Alerts(monitoring::alerts::AlertsArgs),
+    /// Keep a trigger from firing for some time, or the alerts of some nodes or with some labels
     Mute(monitoring::notifications::MuteArgs),
     /// End a mute early
     Unmute(monitoring::notifications::Muted),
@@ -149,6 +151,14 @@ impl FleetCommand {
                 FleetCommand::Query(args) => {
                     shown(&connect()?, async |to| monitoring::query::query(to, format, args).await).await
                 }
+                FleetCommand::Alerts(args) => {
+                    shown(&connect()?, async |to| monitoring::alerts::run(to, format, args).await).await
+                }
+                FleetCommand::Trigger(monitoring::triggers::TriggerCommand::Test {
+                    name: None,
+                    files,
+                    ..
+                }) => monitoring::rules::test(format, &files),
                 FleetCommand::Trigger(command) => {
                     shown(&connect()?, async |to| monitoring::triggers::run(to, format, command).await).await
                 }

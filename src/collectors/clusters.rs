@@ -12,7 +12,7 @@ use rscaler_command::{Command, Reply, SampleBatch, SampleSource};
 use rscaler_handle::Handle;
 use rscaler_lease::Lease;
 use rscaler_metrics::Metrics;
-use rscaler_model::{Actor, Name, Timestamp, cluster_place};
+use rscaler_model::{Actor, Name, PeerId, Timestamp, cluster_place};
 use rscaler_state::State;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{AbortHandle, JoinSet};
@@ -29,10 +29,10 @@ use super::ssh::Reader;
 use super::{exporters, query};
 
 /// How often the counters and sessions are looked at.
-const PLAN_EVERY: Duration = Duration::from_secs(1);
+pub(super) const PLAN_EVERY: Duration = Duration::from_secs(1);
 /// Each query takes a core, and the peer has other work.
 const QUERIES_MAX: usize = 3;
-const SUBMIT_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const SUBMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Clusters {
     lease: Lease,
@@ -95,9 +95,7 @@ impl Clusters {
         });
         let mut before = std::mem::take(&mut self.own);
         for (job, cluster) in all {
-            // If a peer comes or goes, only its own readings move.
-            let reader = peers.iter().max_by_key(|peer| hash(&format!("{peer} {} {cluster}", job.counter)));
-            if reader != Some(&handle.local()) {
+            if responsible_peer(&peers, &format!("{} {cluster}", job.counter)) != Some(handle.local()) {
                 continue;
             }
             let (cadence, key) =
@@ -126,6 +124,11 @@ impl Clusters {
     }
 }
 
+/// Chooses the peer for a piece of work by its name. If a peer comes or goes, only its own work moves.
+pub(super) fn responsible_peer(peers: &[PeerId], work: &str) -> Option<PeerId> {
+    peers.iter().copied().max_by_key(|peer| hash(&format!("{peer} {work}")))
+}
+
 /// Lets a few queries run at once, and one for each cluster: the admin of one cluster must not hold up the others.
 pub(super) struct Turns {
     all: Arc<Semaphore>,
@@ -139,15 +142,19 @@ impl Default for Turns {
 }
 
 impl Turns {
-    async fn acquire(&self, cluster: &Name) -> Option<[OwnedSemaphorePermit; 2]> {
-        let own = {
-            let mut each = self.each.lock();
-            each.retain(|_, own| own.strong_count() > 0);
-            let own =
-                each.get(cluster).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(1)));
-            each.insert(cluster.clone(), Arc::downgrade(&own));
-            own
-        };
+    /// A query over all clusters has no `cluster`. Only admins of everything can write one.
+    pub(super) async fn acquire(&self, cluster: Option<&Name>) -> Option<[OwnedSemaphorePermit; 2]> {
+        let own = cluster.map_or_else(
+            || Arc::new(Semaphore::new(1)),
+            |cluster| {
+                let mut each = self.each.lock();
+                each.retain(|_, own| own.strong_count() > 0);
+                let own =
+                    each.get(cluster).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(1)));
+                each.insert(cluster.clone(), Arc::downgrade(&own));
+                own
+            },
+        );
         Some([own.acquire_owned().await.ok()?, Arc::clone(&self.all).acquire_owned().await.ok()?])
     }
 }
@@ -160,7 +167,7 @@ pub(super) async fn evaluate(
     tick: Timestamp,
 ) -> Result<query::Results, String> {
     let waited = || "it has waited too long for other queries: give those a shorter `timeout`";
-    let turn = timeout(job.interval.max(job.timeout), reader.queries.acquire(cluster))
+    let turn = timeout(job.interval.max(job.timeout), reader.queries.acquire(Some(cluster)))
         .await
         .ok()
         .flatten()
@@ -200,7 +207,7 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
     metrics.checks_failed.inc_by(u64::from(trouble.is_some()));
     let rows: Vec<_> =
         measured.into_iter().map(|(place, it)| (place, Sample::new(&job.counter, tick, it))).collect();
-    let full = store(handle, metrics, &rows).await;
+    let full = store(handle, metrics, &rows, Pace::NextTick).await;
     let failure = trouble.or(full);
     if handle.read(|state| is_news(state, &job.counter, cluster, failure.is_some())) {
         let command =
@@ -215,11 +222,21 @@ fn is_news(state: &State, counter: &Name, cluster: &Name, fails: bool) -> bool {
         && state.may_note_failure(counter, cluster)
 }
 
+/// When samples go into the log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pace {
+    /// Together with others, which saves writes to the disk.
+    NextTick,
+    /// Something waits for them.
+    AtOnce,
+}
+
 /// Returns the quota that is full, if one is.
 pub(super) async fn store(
     handle: &Handle,
     metrics: &Metrics,
     mut rows: &[(Arc<str>, Sample)],
+    pace: Pace,
 ) -> Option<String> {
     let mut quota = None;
     while !rows.is_empty() {
@@ -233,7 +250,7 @@ pub(super) async fn store(
         let batch = handle
             .read(|state| encode(state, SampleSource::Push, some.iter().map(|(place, row)| (place, row))));
         let (actor, command) = (Actor::Peer(handle.local()), Command::Samples(batch));
-        let answer = if rows.is_empty() {
+        let answer = if rows.is_empty() && pace == Pace::NextTick {
             handle.submit_unhurried(SUBMIT_TIMEOUT, actor, command).await
         } else {
             handle.submit_within(SUBMIT_TIMEOUT, None, actor, command).await

@@ -66,7 +66,7 @@ fn may_skip_series(job: &Job) -> bool {
         CounterSource::Ssh(script) => matches!(script.parse, Parse::Nagios | Parse::Json),
         // A rate needs two readings of the same JVM.
         CounterSource::Jmx(jmx) => jmx.rate,
-        // A query has no result for a host that is down.
+        CounterSource::Query(_) => false,
         _ => true,
     }
 }

@@ -13,7 +13,8 @@
 //! A peer reads a node only while it holds a lease and the node is assigned to it. If the assignment changes during a reading,
 //! the control plane refuses the samples because of their old epoch.
 //!
-//! Queries, and URLs that are the same for all nodes, are read once for each cluster ([clusters]).
+//! Queries, and URLs that are the same for all nodes, are read once for each cluster ([clusters]). Recording rules and the
+//! expressions of triggers are evaluated once for all their clusters ([rules]).
 
 mod clock;
 mod clusters;
@@ -29,6 +30,7 @@ mod plan;
 mod query;
 mod read_result;
 mod round;
+mod rules;
 mod schedule;
 mod ssh;
 mod status;
@@ -46,6 +48,7 @@ use self::clusters::Clusters;
 use self::fleet::Fleet;
 use self::outbox::Outbox;
 pub use self::own_metrics::store_own_metrics;
+use self::rules::Rules;
 use self::ssh::Reader;
 pub use self::trial::Trials;
 use rscaler_inventory::{JvmTargets, Targets};
@@ -76,6 +79,7 @@ pub struct Collectors {
     fleet: Fleet,
     outbox: Outbox,
     clusters: Clusters,
+    rules: Rules,
 }
 
 impl Collectors {
@@ -96,8 +100,9 @@ impl Collectors {
             ..Reader::new(handle.clone(), targets, pool, jvms)
         });
         let clusters = Clusters::new(lease.clone(), Arc::clone(&reader), Arc::clone(&metrics));
+        let rules = Rules::new(handle.clone(), lease.clone(), Arc::clone(&metrics));
         let fleet = Fleet::new(handle, lease, reader, options, metrics, items, outbox.backlog());
-        Collectors { fleet, outbox, clusters }
+        Collectors { fleet, outbox, clusters, rules }
     }
 
     /// Collects until `stop`. Then it starts no more readings, and has two seconds to send the samples that are left.
@@ -105,7 +110,11 @@ impl Collectors {
         Box::pin(async move {
             let sent = CancellationToken::new();
             let read = async {
-                tokio::join!(self.fleet.run(stop.clone()), self.clusters.run(stop));
+                tokio::join!(
+                    self.fleet.run(stop.clone()),
+                    self.clusters.run(stop.clone()),
+                    self.rules.run(stop)
+                );
                 sent.cancel();
             };
             tokio::join!(read, self.outbox.run(sent.clone()));

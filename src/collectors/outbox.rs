@@ -63,7 +63,7 @@ pub(super) enum OutboxItem {
 /// A sample, with the names that identify its series.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Sample {
-    counter: Name,
+    counter: Arc<str>,
     jvm: Option<Arc<str>>,
     instance: Option<Arc<str>>,
     /// Saves looking the names up.
@@ -73,12 +73,17 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    pub(super) fn new(
-        counter: &Name,
+    pub(super) fn new(counter: &Name, tick: Timestamp, measured: Measured) -> Sample {
+        Sample::of_counter(counter.as_arc(), tick, measured)
+    }
+
+    /// The same for a counter that may be no object.
+    pub(super) fn of_counter(
+        counter: &Arc<str>,
         tick: Timestamp,
         Measured { jvm, instance, value, at, id }: Measured,
     ) -> Sample {
-        Sample { counter: counter.clone(), jvm, instance, id, at: at.unwrap_or(tick.0), value }
+        Sample { counter: Arc::clone(counter), jvm, instance, id, at: at.unwrap_or(tick.0), value }
     }
 
     /// The bytes that its names may take in a command.
@@ -373,7 +378,7 @@ pub(super) fn encode<'a>(
     let mut keys: Vec<SeriesKey> = Vec::new();
     let mut new: BTreeMap<KeyRef<'a>, RowSeries> = BTreeMap::new();
     let encode = |(place, row): (&'a Arc<str>, &'a Sample)| {
-        let (counter, jvm, instance) = (row.counter.as_str(), row.jvm.as_deref(), row.instance.as_deref());
+        let (counter, jvm, instance) = (&*row.counter, row.jvm.as_deref(), row.instance.as_deref());
         let key = KeyRef { counter, node: place, jvm, instance };
         let series = row.id.or_else(|| state.series().id(key)).map(RowSeries::Known).unwrap_or_else(|| {
             *new.entry(key).or_insert_with(|| {

@@ -108,7 +108,11 @@ impl Job {
             }
             CounterSource::Scrape(scrape) => Work::Scrape(Arc::new((**scrape).clone())),
             CounterSource::Query(query) => Work::Query(query.clone()),
-            CounterSource::Push | CounterSource::RemoteWrite(_) | CounterSource::Peers(_) => return None,
+            // Each of these has its own loop, or none.
+            CounterSource::Push
+            | CounterSource::RemoteWrite(_)
+            | CounterSource::Peers(_)
+            | CounterSource::Record(_) => return None,
         };
         let (interval, timeout, definition) = (counter.interval, counter.timeout, counter.clone());
         Some(Job { counter: name.clone(), origin: (0, 0), interval, timeout, work, definition })

@@ -32,6 +32,8 @@ const AT_ONCE: usize = 1024;
 #[derive(Default)]
 pub(super) struct Results {
     values: BTreeMap<Key, f64>,
+    /// Whether the query has succeeded, and all its results are here.
+    is_whole: bool,
     /// What was wrong with some of them.
     pub(super) warning: Option<String>,
     /// How many were NaN, which ordinary samples can't be.
@@ -57,6 +59,7 @@ impl Results {
         cluster: &Name,
         tick: Timestamp,
     ) -> Vec<(Arc<str>, Measured)> {
+        let is_whole = self.is_whole;
         let mut all: Vec<_> = places(handle, cluster).into_iter().map(|place| (place, Vec::new())).collect();
         for (place, measured) in self.into_measured() {
             if let Ok(position) = all.binary_search_by(|(other, _)| other.cmp(&place)) {
@@ -66,7 +69,10 @@ impl Results {
         for some in all.chunks_mut(AT_ONCE) {
             handle.read(|state| {
                 for (place, measured) in some {
-                    let ended = find_series(state, job, (place, tick), measured.iter_mut(), false);
+                    // A query has no result for a host that is down, and its alerts must not end for that.
+                    let is_down = |node: Name| measured.is_empty() && !state.is_reached(&node);
+                    let is_whole = is_whole && !Name::new(place).is_ok_and(is_down);
+                    let ended = find_series(state, job, (place, tick), measured.iter_mut(), is_whole);
                     measured.extend(ended);
                 }
             });
@@ -102,7 +108,8 @@ pub(super) fn evaluate(
         Value::Scalar(_, value) => vec![(Labels::default(), value)],
         _ => return Err("a query may have 50,000 results for a cluster: aggregate them".to_string()),
     };
-    let mut results = Results { warning: answer.warnings.into_iter().next(), ..Results::default() };
+    let mut results =
+        Results { is_whole: true, warning: answer.warnings.into_iter().next(), ..Results::default() };
     results.unmatched = querier.unmatched().map(String::from);
     let mut counts = BTreeMap::<Arc<str>, usize>::new();
     for some in found.chunks(AT_ONCE) {
@@ -120,6 +127,7 @@ pub(super) fn evaluate(
             {
                 let why = "only 1,000 results are stored for a node, and 250 for the cluster: aggregate them";
                 results.warning = Some(why.to_string());
+                results.is_whole = false;
             } else if results.values.insert(key(place, cluster, labels), value).is_some() {
                 return Err(format!(
                     "several results differ only in their metric, such as {labels}: name one metric"

@@ -8,7 +8,7 @@ use rscaler_handle::{Handle, wall_clock};
 use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
 use rscaler_labels::{Labels, is_stale};
-use rscaler_model::{Counter, Name};
+use rscaler_model::{Counter, CounterSource, Name, QueryCounter, QueryScope};
 use rscaler_series::KeyRef;
 use rscaler_ssh::Pool;
 use rscaler_types::{CounterQuestion, CounterTrial, TriedSample};
@@ -49,7 +49,7 @@ impl Trials {
             let CounterQuestion { name, document, cluster, node } = question;
             let document: rscaler_types::Counter =
                 serde_json::from_value(document).map_err(|error| error.to_string())?;
-            let job = Counter::try_from(document).ok();
+            let job = Counter::try_from(document).ok().map(as_readable);
             let job = job.and_then(|counter| self.0.handle.read(|state| Job::new(state, &name, &counter)));
             let job = Arc::new(job.ok_or("this peer can't read such a counter")?);
             let (began, samples) = (Instant::now(), Vec::new());
@@ -119,6 +119,20 @@ impl Trials {
         trial.warning = results.warning.take().or(not_numbers).or(unmatched);
         results.into_measured().filter(|(_, measured)| !is_stale(measured.value)).collect()
     }
+}
+
+/// A recording rule is tried as a query, for one of its clusters.
+fn as_readable(mut counter: Counter) -> Counter {
+    if let CounterSource::Record(record) = &counter.source {
+        let scope = if counter.clusters.len() == 1 && counter.clusters[0].name().is_some() {
+            QueryScope::Cluster
+        } else {
+            QueryScope::All
+        };
+        counter.source =
+            CounterSource::Query(QueryCounter { query: record.rule.expr.clone(), default: None, scope });
+    }
+    counter
 }
 
 /// With the labels that PromQL would show.

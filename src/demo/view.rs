@@ -135,7 +135,9 @@ async fn new_events(client: &Client, seen: Option<u64>) -> anyhow::Result<(Vec<E
 
 async fn triggers(client: &Client) -> anyhow::Result<Vec<(Resource<Trigger>, TriggerState)>> {
     let mut triggers = Vec::new();
-    for trigger in client.list::<Resource<Trigger>>(Kind::Trigger, None, TRIGGERS_MAX).await? {
+    let all = client.list::<serde_json::Value>(Kind::Trigger, None, TRIGGERS_MAX).await?;
+    // The story tells only of thresholds, and the visitor may have added a trigger with an expression.
+    for trigger in all.into_iter().filter_map(|it| serde_json::from_value::<Resource<Trigger>>(it).ok()) {
         if trigger.spec.enabled {
             match client.trigger_state(trigger.name.as_str()).await {
                 Ok(state) => triggers.push((trigger, state)),

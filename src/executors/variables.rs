@@ -11,7 +11,7 @@ pub(super) struct Variables {
     /// The values of the action's parameters.
     pub(super) parameters: BTreeMap<String, String>,
     /// `RSCALER_RUN` and the like.
-    context: Vec<(&'static str, String)>,
+    context: Vec<(String, String)>,
 }
 
 impl Variables {
@@ -20,8 +20,11 @@ impl Variables {
     /// # Errors
     /// A secret can't be read.
     pub(super) fn of(handle: &Handle, work: &Work) -> Result<Variables, String> {
-        let (arguments, context) =
-            handle.read(|state| (state.arguments_of(&work.task), state.context_of(&work.task)));
+        let (arguments, context) = handle.read(|state| {
+            let context =
+                state.context_of(&work.task).into_iter().map(|(name, value)| (name.to_string(), value));
+            (state.arguments_of(&work.task), context.chain(state.labels_for(&work.task)).collect())
+        });
         let mut parameters = BTreeMap::new();
         for (name, argument) in arguments {
             let text =
@@ -38,7 +41,6 @@ impl Variables {
 
     /// All of them, as environment variables.
     pub(super) fn environment(&self) -> BTreeMap<String, String> {
-        let context = self.context.iter().map(|(name, value)| (name.to_string(), value.clone()));
-        self.parameters.clone().into_iter().chain(context).collect()
+        self.parameters.clone().into_iter().chain(self.context.clone()).collect()
     }
 }

@@ -11,6 +11,7 @@ mod sample_limit;
 pub(crate) mod scaling_times;
 pub(crate) mod schedules;
 pub mod tick;
+mod windows;
 
 use rscaler_handle::Handle;
 use rscaler_model::Timestamp;
@@ -28,6 +29,7 @@ pub async fn run(handle: Handle, term: u64, wall: WallClock) {
         sample_limit::run(handle.clone()),
         free_space::run(handle.clone()),
         scaling_times::run(handle.clone()),
+        windows::run(handle.clone()),
         schedules::run(handle)
     );
 }

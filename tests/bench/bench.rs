@@ -33,7 +33,7 @@ mod writes;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 26] = [
+const ROWS: [(&str, &str); 27] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
@@ -44,6 +44,7 @@ const ROWS: [(&str, &str); 26] = [
     ("index", "small answers from 200,000 series"),
     ("year", "a dashboard for one host over a year of rollups, and over a day"),
     ("linux", "the counter `linux` on many hosts, 10 minutes"),
+    ("rules", "500 rules over 1,000 hosts, and 10,000 alerts at once: 10 minutes"),
     ("promql", "a dashboard for one host, and a sum of rates over 1,000"),
     ("host", "what a reading of `linux` costs the host, beside a node exporter"),
     ("D", "attributes of JVMs"),
@@ -74,13 +75,13 @@ pub(crate) struct Asked {
     /// For row B: how many hours of samples to push. A tenth of the hosts gets three times as many. For row `promql`: the
     /// hours of the sum of rates. The dashboard shows four times as many.
     pub(crate) hours: u64,
-    /// The number of hosts for row `promql`.
+    /// The number of hosts for the rows `promql` and `rules`.
     pub(crate) exporters: usize,
     /// The sizes of the fleet for row W. Row `linux` takes the first.
     pub(crate) hosts: Vec<usize>,
     /// Replaces the number of series in the rows `agents`, `history`, `index` and `million`.
     pub(crate) series: Option<usize>,
-    /// How many minutes the rows `steady`, `million`, `linux` and W last.
+    /// How many minutes the rows `steady`, `million`, `linux`, `rules` and W last.
     pub(crate) minutes: u64,
 }
 
@@ -181,6 +182,9 @@ async fn main() {
     }
     if asked.wants("linux") {
         series::linux::measure(&asked, &mut table).await;
+    }
+    if asked.wants("rules") {
+        series::rules::measure(&asked, &mut table).await;
     }
     if asked.wants("promql") {
         promql::measure(&asked, &mut table).await;

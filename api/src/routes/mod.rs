@@ -113,6 +113,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         runs::terminal_sessions::endpoints(),
         fleet::scaling::endpoints(),
         triggers::endpoints(),
+        triggers::alerts::endpoints(),
         triggers::deliveries::endpoints(),
         plane::events::endpoints(),
         plane::peers::endpoints(),

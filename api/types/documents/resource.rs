@@ -53,6 +53,18 @@ pub trait Document: Serialize + DeserializeOwned + ToSchema + Send + Sync + 'sta
     /// Converts the replicated form to a document. It never contains secrets.
     fn show(content: &Self::Content) -> Self;
 
+    /// What is wrong with the document's `labels`, if they mean something for this kind.
+    #[doc(hidden)]
+    fn check_labels(&self, _labels: &BTreeMap<String, String>) -> Vec<FieldError> {
+        Vec::new()
+    }
+
+    /// Calls `look` with the content of a stored object. `None` if that is of another kind.
+    #[doc(hidden)]
+    fn look_at<T>(spec: &Spec, look: impl FnOnce(&Self::Content) -> T) -> Option<T> {
+        spec.get().map(look)
+    }
+
     /// As [`Document::show`], for lists. Leaves out what is too large for them.
     fn summarize(content: &Self::Content) -> Self {
         Self::show(content)
@@ -346,6 +358,7 @@ pub fn read_document<T: Document>(body: Value) -> Result<Draft<T>, Vec<FieldErro
         errors.push(FieldError::new("/kind", format!("this is a `{kind}`, not a `{}`", T::KIND)));
     }
     let spec = T::read(fields).map_err(|mut found| errors.append(&mut found)).ok();
+    errors.extend(spec.iter().zip(&common).flat_map(|(spec, common)| spec.check_labels(&common.labels)));
     match (common, spec) {
         (Some(common), Some(spec)) if errors.is_empty() => {
             let Common { name, labels, description, .. } = common;

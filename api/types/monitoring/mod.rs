@@ -1,5 +1,6 @@
 //! What is known about nodes: their readings, their samples, and what fires.
 
+pub(super) mod alert;
 pub(super) mod check;
 pub(super) mod connection_check;
 pub(super) mod counter_trial;

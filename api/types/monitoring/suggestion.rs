@@ -4,7 +4,7 @@ use utoipa::ToSchema;
 /// A counter or a trigger that most fleets want.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Suggestion {
-    /// The counters `linux`, `jvm` and `peers`, or the triggers `host-down`, `disk-filling` and `memory`.
+    /// The counters `linux`, `jvm` and `peers`, or a trigger such as `host-down`, `disk-filling` or `memory`.
     pub id: String,
     /// What it is, in a few words.
     pub title: String,

@@ -1,10 +1,12 @@
 //! The state of triggers, and requests to run or test them.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{ObjectBuilder, RefOr, Schema, Type};
+use utoipa::{PartialSchema, ToSchema};
 
 use crate::documents::variants::same_variants;
 use crate::{Evidence, RunState, Span, Time};
@@ -12,7 +14,7 @@ use crate::{Evidence, RunState, Span, Time};
 /// The state of a trigger, or of one thing that it watches. The most urgent state comes first:
 ///
 /// - `firing`: its conditions have held for the time `for`.
-/// - `no-data`: there has been no sample for three intervals of the counter.
+/// - `no-data`: there has been no sample for three intervals of the counter, or its expression fails or finds no series.
 /// - `recovering`: it fired, and its conditions no longer hold, but the value has not reached `recover` yet.
 /// - `pending`: its conditions hold, but not yet for the time `for`.
 /// - `waiting`: there has been no sample yet.
@@ -70,6 +72,48 @@ pub struct TriggerState {
     /// Who takes care of that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acknowledged: Option<Acknowledgement>,
+}
+
+/// The whole state of a trigger. Programs build [`TriggerState`] field by field, so that can't get another one.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TriggerStatus {
+    /// The fields of the first release.
+    #[serde(flatten)]
+    pub state: TriggerState,
+    /// Why its expression can find no alerts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
+}
+
+impl TriggerStatus {
+    /// A state, and the problem of the expression.
+    pub fn new(state: TriggerState, problem: Option<String>) -> TriggerStatus {
+        TriggerStatus { state, problem }
+    }
+}
+
+// Written by hand, because a derived schema would show the flat object as `allOf`.
+impl PartialSchema for TriggerStatus {
+    fn schema() -> RefOr<Schema> {
+        let mut schema = TriggerState::schema();
+        if let RefOr::T(Schema::Object(object)) = &mut schema {
+            let description = "Why its expression can find no alerts: it fails, or matches no stored series.";
+            let problem = ObjectBuilder::new().schema_type(Type::String).description(Some(description));
+            object.properties.insert("problem".to_string(), problem.into());
+        }
+        schema
+    }
+}
+
+impl ToSchema for TriggerStatus {
+    fn name() -> Cow<'static, str> {
+        TriggerState::name()
+    }
+
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        TriggerState::schemas(schemas);
+    }
 }
 
 /// Somebody takes care of what a trigger has reported.

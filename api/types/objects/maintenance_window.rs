@@ -1,39 +1,89 @@
-use rscaler_model::{Kind, Name, Spec, WindowScope};
+use std::time::Duration;
+
+use rscaler_model::{Kind, Name, RecurringWindow, Spec, Times, Timestamp, WindowScope};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::documents::variants::same_variants;
-use crate::{Document, FieldError, Fields, Filter, Labels, Time};
+use crate::{Document, FieldError, Fields, Filter, Labels, ScheduleTimes, Span, Time};
+
+/// The end of a window that recurs for good: the year 9000.
+const FOR_GOOD: Timestamp = Timestamp(221_845_392_000_000);
 
 /// A period in which triggers do not fire, and send no reminders of what has fired before. With `only` they fire, and
 /// either their messages or their steps are held back.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct MaintenanceWindow {
-    /// The cluster whose triggers stay silent. Give one of `cluster`, `node`, `trigger` and `node_labels`.
+#[schema(as = MaintenanceWindow)]
+pub struct WindowDocument {
+    /// The cluster whose triggers stay silent. Give one of `cluster`, `node`, `trigger`, `node_labels` and `alert_labels`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    pub cluster: Option<Name>,
+    cluster: Option<Name>,
     /// The node whose values make no trigger fire.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    pub node: Option<Name>,
+    node: Option<Name>,
     /// The trigger that stays silent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    pub trigger: Option<Name>,
+    trigger: Option<Name>,
     /// The values of the nodes with these labels make no trigger fire.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "zone=b", required = false)]
-    pub node_labels: Labels,
-    /// When it begins, such as `2026-02-03T04:05:06Z`.
-    pub from: Time,
-    /// When it ends; must be after `from`. Triggers can fire again from this time on.
-    pub to: Time,
+    node_labels: Labels,
+    /// The alerts with these labels stay silent. The labels of their nodes count, too.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    #[schema(value_type = String, example = "mountpoint=/var", required = false)]
+    alert_labels: Labels,
+    /// When it begins, such as `2026-02-03T04:05:06Z`. With `cron` it is optional, and the window never opens before it.
+    #[serde(default)]
+    #[schema(value_type = Time, required = false)]
+    from: Option<Time>,
+    /// When it ends; must be after `from`. With `cron` it is optional, and the window is never open after it.
+    #[serde(default)]
+    #[schema(value_type = Time, required = false)]
+    to: Option<Time>,
+    /// Makes it recur: when it opens, as the five fields of a crontab.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "0 2 * * 0")]
+    cron: Option<String>,
+    /// The time zone of `cron`. Default: `UTC`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "Europe/Madrid")]
+    time_zone: Option<String>,
+    /// With `cron`: how long it stays open each time.
+    #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
+    length: Option<Span>,
     /// The reason, for others to read.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub reason: String,
+    reason: String,
     /// Holds back only `messages`, so that steps still run, or only `steps`, so that receivers are still told. Empty: both.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    only: Option<WindowPart>,
+}
+
+/// A window as it was first released. Programs name all its fields to build it, so it can't get more.
+#[allow(missing_docs, reason = "the fields are those of the documents")]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MaintenanceWindow {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub node: Option<Name>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub trigger: Option<Name>,
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    #[schema(value_type = String, example = "zone=b", required = false)]
+    pub node_labels: Labels,
+    pub from: Time,
+    pub to: Time,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub reason: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<WindowPart>,
 }
@@ -52,42 +102,159 @@ same_variants! {
     WindowPart { Messages, Steps }
 }
 
-impl Document for MaintenanceWindow {
+/// When a window that recurs is open now, or next.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct WindowOpening {
+    /// The name of the window.
+    #[schema(value_type = String)]
+    pub window: Name,
+    /// When it opens.
+    pub from: Time,
+    /// When it closes.
+    pub to: Time,
+}
+
+impl WindowOpening {
+    /// The opening of this window.
+    pub fn new(window: Name, (from, to): (Timestamp, Timestamp)) -> WindowOpening {
+        WindowOpening { window, from: from.into(), to: to.into() }
+    }
+}
+
+fn is_of_cluster(
+    window: &rscaler_model::MaintenanceWindow,
+    state: &rscaler_state::State,
+    wanted: &str,
+) -> bool {
+    let Ok(wanted) = Name::new(wanted) else { return false };
+    match &window.scope {
+        WindowScope::Cluster(cluster) => *cluster == wanted,
+        WindowScope::Node(node) => state.node(node).is_some_and(|node| node.cluster == wanted),
+        WindowScope::Trigger(trigger) => state.any_trigger(trigger).is_some_and(|it| it.covers(&wanted)),
+        WindowScope::Labels(_) | WindowScope::Alerts(_) => true,
+    }
+}
+
+const OF_CLUSTER: &str = "Only windows of this cluster, its nodes or its triggers, and those for labels.";
+
+/// A window that does not recur is shown as one with no `length`.
+impl Document for WindowDocument {
     const KIND: Kind = Kind::MaintenanceWindow;
-    const FILTERS: &'static [Filter<rscaler_model::MaintenanceWindow>] = &[(
-        "cluster",
-        "Only windows of this cluster, its nodes or its triggers, and those for labels.",
-        |window, state, wanted| {
-            let cluster = match &window.scope {
-                WindowScope::Cluster(cluster) => Some(cluster),
-                WindowScope::Node(node) => state.node(node).map(|node| &node.cluster),
-                WindowScope::Trigger(trigger) => state.trigger(trigger).map(|trigger| &trigger.cluster),
-                WindowScope::Labels(_) => return true,
-            };
-            cluster.is_some_and(|cluster| cluster.as_str() == wanted)
-        },
-    )];
-    type Content = rscaler_model::MaintenanceWindow;
+    const FILTERS: &'static [Filter<RecurringWindow>] =
+        &[("cluster", OF_CLUSTER, |it, state, wanted| is_of_cluster(&it.window, state, wanted))];
+    type Content = RecurringWindow;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let labels = Some(self.node_labels).filter(|labels| !labels.is_empty());
+        let wrong = |field, detail| vec![FieldError::new(field, detail)];
+        let labels = |labels: Labels| (!labels.is_empty()).then_some(labels.0);
         let scopes = [
             ("/cluster", self.cluster.map(WindowScope::Cluster)),
             ("/node", self.node.map(WindowScope::Node)),
             ("/trigger", self.trigger.map(WindowScope::Trigger)),
-            ("/node_labels", labels.map(|labels| WindowScope::Labels(labels.0))),
+            ("/node_labels", labels(self.node_labels).map(WindowScope::Labels)),
+            ("/alert_labels", labels(self.alert_labels).map(WindowScope::Alerts)),
         ];
         let mut given = scopes.into_iter().filter_map(|(field, scope)| Some((field, scope?)));
         let scope = match (given.next(), given.next()) {
             (Some((_, scope)), None) => scope,
             (_, second) => {
-                let detail = "give one of `cluster`, `node`, `trigger` and `node_labels`";
-                return Err(vec![FieldError::new(second.map_or("/cluster", |(field, _)| field), detail)]);
+                let detail = "give one of `cluster`, `node`, `trigger`, `node_labels` and `alert_labels`";
+                return Err(wrong(second.map_or("/cluster", |(field, _)| field), detail));
             }
         };
-        let (from, to, only) = (self.from.0, self.to.0, self.only.map(Into::into));
-        let window = rscaler_model::MaintenanceWindow { scope, from, to, reason: self.reason, only };
-        Ok(Fields::Ready(Spec::MaintenanceWindow(window)))
+        let recurs = self.cron.is_some() || self.time_zone.is_some() || self.length.is_some();
+        let time = |time: Option<Time>, field, default| {
+            time.map(|it| it.0)
+                .or(recurs.then_some(default))
+                .ok_or_else(|| wrong(field, "this field is needed"))
+        };
+        let (from, to) = (time(self.from, "/from", Timestamp(0))?, time(self.to, "/to", FOR_GOOD)?);
+        let window = rscaler_model::MaintenanceWindow {
+            scope,
+            from,
+            to,
+            reason: self.reason,
+            only: self.only.map(Into::into),
+        };
+        if !recurs {
+            return Ok(Fields::Ready(Spec::MaintenanceWindow(window)));
+        }
+        let cron = self.cron.ok_or_else(|| {
+            wrong("/cron", "`for` and `time_zone` are for a window that recurs, so it needs this")
+        })?;
+        let length =
+            self.length.ok_or_else(|| wrong("/for", "say how long it stays open each time, such as `2h`"))?;
+        let (times, _) =
+            ScheduleTimes { cron: Some(cron), time_zone: self.time_zone, every: None }.convert()?;
+        Ok(Fields::Ready(Spec::RecurringWindow(Box::new(RecurringWindow {
+            window,
+            times,
+            length: length.into(),
+        }))))
+    }
+
+    fn look_at<T>(spec: &Spec, look: impl FnOnce(&RecurringWindow) -> T) -> Option<T> {
+        let Spec::MaintenanceWindow(window) = spec else { return spec.get().map(look) };
+        Some(look(&RecurringWindow {
+            window: window.clone(),
+            times: Times::Every(Duration::ZERO),
+            length: Duration::ZERO,
+        }))
+    }
+
+    fn show(RecurringWindow { window, times, length }: &RecurringWindow) -> Self {
+        let MaintenanceWindow { cluster, node, trigger, node_labels, from, to, reason, only } =
+            MaintenanceWindow::show(window);
+        let alert_labels = if let WindowScope::Alerts(labels) = &window.scope {
+            Labels(labels.clone())
+        } else {
+            Labels::default()
+        };
+        let ScheduleTimes { cron, time_zone, .. } = ScheduleTimes::of(times);
+        let (from, to, length) = (Some(from), Some(to), (!length.is_zero()).then(|| (*length).into()));
+        WindowDocument {
+            cluster,
+            node,
+            trigger,
+            node_labels,
+            alert_labels,
+            from,
+            to,
+            cron,
+            time_zone,
+            length,
+            reason,
+            only,
+        }
+    }
+}
+
+impl Document for MaintenanceWindow {
+    const KIND: Kind = Kind::MaintenanceWindow;
+    const FILTERS: &'static [Filter<rscaler_model::MaintenanceWindow>] =
+        &[("cluster", OF_CLUSTER, is_of_cluster)];
+    type Content = rscaler_model::MaintenanceWindow;
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        let MaintenanceWindow { cluster, node, trigger, node_labels, from, to, reason, only } = self;
+        let (from, to, alert_labels) = (Some(from), Some(to), Labels::default());
+        let (cron, time_zone, length) = (None, None, None);
+        WindowDocument {
+            cluster,
+            node,
+            trigger,
+            node_labels,
+            alert_labels,
+            from,
+            to,
+            cron,
+            time_zone,
+            length,
+            reason,
+            only,
+        }
+        .convert()
     }
 
     fn show(window: &rscaler_model::MaintenanceWindow) -> Self {
@@ -106,6 +273,7 @@ impl Document for MaintenanceWindow {
             WindowScope::Node(node) => shown.node = Some(node),
             WindowScope::Trigger(trigger) => shown.trigger = Some(trigger),
             WindowScope::Labels(labels) => shown.node_labels = Labels(labels),
+            WindowScope::Alerts(_) => {}
         }
         shown
     }

@@ -15,6 +15,7 @@ pub(super) mod node;
 pub(super) mod parameter;
 pub(super) mod project;
 pub(super) mod remote_store;
+mod rule;
 pub(super) mod scaling_policy;
 pub(super) mod schedule;
 pub(super) mod secret;

@@ -58,6 +58,7 @@ pub enum OnFailure {
 }
 
 /// When a step runs: if no earlier step has stopped the run (`succeeded`), if one has failed (`failed`), or in both cases (`always`).
+/// In a trigger, `firing` is like `succeeded`, but only if the alert still fires.
 /// No step runs after the run was cancelled.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -69,6 +70,8 @@ pub enum When {
     Failed,
     /// In both cases.
     Always,
+    /// If no earlier step has stopped the run, and the alert that started it still fires.
+    Firing,
 }
 
 impl When {
@@ -131,5 +134,5 @@ impl From<&rscaler_model::Step> for Step {
 
 same_variants! {
     OnFailure { Stop, Continue }
-    When { Succeeded, Failed, Always }
+    When { Succeeded, Failed, Always, Firing }
 }

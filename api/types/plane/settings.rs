@@ -1,8 +1,10 @@
+use std::collections::BTreeMap;
+
 use rscaler_model::PlaneSettings;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Size, Span};
+use crate::{Labels, Size, Span};
 
 /// Settings that apply to the whole control plane.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
@@ -37,9 +39,20 @@ pub struct AllSettings {
     /// the most are deleted.
     #[schema(default = "365d")]
     pub keep_audit: Span,
-    /// Actions of type email or webhook that send the messages of triggers and schedules that name none, and those about failed scaling.
+    /// Actions of type email or webhook that send the messages of triggers and schedules that name none, and those about the control plane itself.
     #[schema(value_type = Vec<String>)]
     pub notify: Vec<rscaler_model::Name>,
+    /// Receivers that get only the alerts with certain labels, such as `{page: "severity=critical"}`. Others get all.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(value_type = BTreeMap<String, String>)]
+    pub routes: BTreeMap<rscaler_model::Name, Labels>,
+    /// A webhook that is called every minute while a majority of the peers works, for an outside service that notices when this stops.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub heartbeat: Option<rscaler_model::Name>,
+    /// Labels that templates get as `$externalLabels`, and Alertmanagers with each alert.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub external_labels: BTreeMap<String, String>,
     /// The address at which people reach the web page, such as `https://rscaler.example.com`. Messages link to it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_url: Option<String>,
@@ -70,6 +83,9 @@ impl AllSettings {
             notify: settings.notify.clone(),
             public_url: settings.public_url.clone(),
             stall_grace: all.stall_grace.map(Span::from),
+            routes: all.routes.iter().map(|(name, route)| (name.clone(), Labels(route.clone()))).collect(),
+            heartbeat: all.heartbeat.clone(),
+            external_labels: all.external_labels.clone(),
             raw_only: all.raw_only.clone(),
             series_max: all.series_max,
             series_per_node: all.series_per_node,
@@ -85,6 +101,9 @@ impl From<AllSettings> for PlaneSettings {
         all.stall_grace = settings.stall_grace.map(Into::into);
         all.raw_only.clone_from(&settings.raw_only);
         (all.series_max, all.series_per_node) = (settings.series_max, settings.series_per_node);
+        all.routes = settings.routes.iter().map(|(name, route)| (name.clone(), route.0.clone())).collect();
+        all.heartbeat.clone_from(&settings.heartbeat);
+        all.external_labels.clone_from(&settings.external_labels);
         all.basic = Settings::from(settings).into();
         all
     }

@@ -1,7 +1,16 @@
 //! Alarms: see "What fires" in the documentation of [`super`].
 
-use super::{AlarmKey, EVIDENCE_MAX, Environment, Subject, TriggerEvent, Watch, evidence};
-use rscaler_model::{Aggregate, Evidence, Held, Name, Operator, Phase, RunId, Timestamp};
+use std::time::Duration;
+
+use super::{
+    AlarmKey, EVIDENCE_MAX, Environment, Mode, SUBJECTS_AT_ONCE_MAX, Subject, TriggerEvent, Watch, evidence,
+};
+use rscaler_model::{Aggregate, Alarm, Evidence, Held, Name, Operator, Per, Phase, RunId, Timestamp};
+
+/// How long a passing alarm is kept after its cooldown, so that people can see what became of its run.
+const PASSING_KEPT: Duration = Duration::from_secs(3600);
+/// With more passing alarms than this, none is kept after its recovery.
+const PASSING_MAX: usize = 40_000;
 
 impl Watch {
     /// Raises an alarm because `subject` fires, unless the alarm is already raised or something holds it back.
@@ -18,7 +27,7 @@ impl Watch {
             return;
         }
         let node = self.node_of(subject).cloned();
-        let held = match env.silenced(self.plan.name.as_ref(), &self.plan.trigger.cluster, node.as_ref()) {
+        let held = match self.window_of(subject, env) {
             Some(window) => Some(Held::Maintenance(window)),
             None => {
                 let fired = alarm.and_then(|alarm| alarm.fired);
@@ -34,6 +43,10 @@ impl Watch {
             }
             Some(_) => {}
         }
+    }
+
+    fn window_of(&self, subject: &Subject, env: &impl Environment) -> Option<Name> {
+        env.silences(self.plan.name.as_ref(), &self.plan.trigger.cluster, self.node_of(subject), subject)
     }
 
     fn hold_back(&mut self, unit: &AlarmKey, node: Option<Name>, held: Held, out: &mut Vec<TriggerEvent>) {
@@ -83,9 +96,56 @@ impl Watch {
             alarm.held = None;
             self.changed.alarms.insert(unit.clone());
         }
-        if alarm.fired.is_none() {
-            self.alarms.remove(unit);
+        let Some(fired) = alarm.fired else { return drop(self.alarms.remove(unit)) };
+        if self.has_passing_alarms() {
+            self.forget_due = self.forget_due.min(self.kept_until(fired));
+            if self.alarms.len() > PASSING_MAX {
+                self.alarms.remove(unit);
+                self.changed.alarms.insert(unit.clone());
+            }
         }
+    }
+
+    /// Whether alarms come and go with series, and not with the nodes of a cluster.
+    pub(super) fn has_passing_alarms(&self) -> bool {
+        let per = self.plan.trigger.per;
+        per == Per::Series || per == Per::Node && self.plan.mode == Mode::Results
+    }
+
+    fn kept_until(&self, fired: Timestamp) -> Timestamp {
+        fired + self.plan.trigger.cooldown + PASSING_KEPT
+    }
+
+    /// Deletes the passing alarms that have recovered long ago. Returns when the next one is due.
+    pub(super) fn forget_passed_alarms(&mut self, wall: Timestamp) -> Timestamp {
+        let mut next = Timestamp(i64::MAX);
+        let mut passed = Vec::new();
+        let alarms = self.alarms.iter().filter(|_| self.has_passing_alarms());
+        for (unit, alarm) in alarms.filter(|(unit, _)| !self.active.contains_key(*unit)) {
+            let due = self.kept_until(alarm.fired.unwrap_or_default());
+            if due <= wall && passed.len() < SUBJECTS_AT_ONCE_MAX {
+                passed.push(unit.clone());
+            } else {
+                next = next.min(due);
+            }
+        }
+        for unit in passed {
+            self.alarms.remove(&unit);
+            self.changed.alarms.insert(unit);
+        }
+        next
+    }
+
+    /// An alarm that has fired or is held back.
+    #[doc(hidden)]
+    pub fn alarm(&self, unit: &AlarmKey) -> Option<&Alarm> {
+        self.alarms.get(unit)
+    }
+
+    /// The subjects of an alarm that have fired and not recovered.
+    #[doc(hidden)]
+    pub fn active_of(&self, unit: &AlarmKey) -> impl Iterator<Item = &Subject> + use<'_> {
+        self.active.get(unit).into_iter().flatten()
     }
 
     /// Updates all alarms after a change of configuration, which may have removed subjects.
@@ -117,9 +177,11 @@ impl Watch {
     fn due_again(&self, unit: &AlarmKey, env: &impl Environment) -> Timestamp {
         let never = Timestamp(i64::MAX);
         let Some(alarm) = self.alarms.get(unit) else { return never };
-        // After a cooldown, an alarm is raised when the next sample comes. But if missing data is what fires, there is none.
+        // After a cooldown, an alarm is raised when the next sample comes. But missing data and results have no samples.
         let is_silent = || {
-            self.active.get(unit).is_some_and(|active| matches!(active.last(), Some(Subject::Silence { .. })))
+            self.active.get(unit).is_some_and(|active| {
+                matches!(active.last(), Some(Subject::Silence { .. } | Subject::Result { .. }))
+            })
         };
         match &alarm.held {
             None => never,
@@ -148,12 +210,12 @@ impl Watch {
                 continue;
             }
             let node = self.node_of(subject);
-            if let Some(window) = env.silenced(self.plan.name.as_ref(), &self.plan.trigger.cluster, node) {
+            if let Some(window) = self.window_of(subject, env) {
                 reason.get_or_insert((node.cloned(), Held::Maintenance(window)));
                 continue;
             }
             let measured = match subject {
-                Subject::Silence { .. } => Some(env.wall()),
+                Subject::Silence { .. } | Subject::Result { .. } => Some(env.wall()),
                 // After a cooldown, only a new sample can raise the alarm: a tick does not know whether the condition still
                 // holds.
                 _ if alarm.held == Some(Held::Cooldown) => None,
@@ -190,17 +252,21 @@ impl Watch {
     }
 
     fn release_steps(&mut self, unit: &AlarmKey, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
-        let window = |node: Option<&Name>| {
-            env.steps_silenced(self.plan.name.as_ref(), &self.plan.trigger.cluster, node)
+        let window = |subject: &Subject| {
+            let node = self.node_of(subject);
+            env.silences_steps(self.plan.name.as_ref(), &self.plan.trigger.cluster, node, subject)
         };
-        if let Some((node, evidence)) = self.first_firing(unit, |node| window(node).is_none(), env) {
+        let free = self.firing(unit).find(|subject| window(subject).is_none()).cloned();
+        if let Some(subject) = free {
+            let node = self.node_of(&subject).cloned();
+            let evidence = self.evidence_of(&[subject], env);
             self.alarms.entry(unit.clone()).or_default().held = None;
             self.changed.alarms.insert(unit.clone());
             out.push(TriggerEvent::StepsDue { unit: unit.clone(), node, evidence });
             return;
         }
         // Another window may have followed the first.
-        let held = self.firing(unit).find_map(|subject| window(self.node_of(subject))).map(Held::Maintenance);
+        let held = self.firing(unit).find_map(window).map(Held::Maintenance);
         if let Some(held) = held
             && self.alarms.get(unit).is_some_and(|alarm| alarm.held.as_ref() != Some(&held))
         {
@@ -281,6 +347,15 @@ impl Watch {
         found
     }
 
+    /// What a subject compares now.
+    #[doc(hidden)]
+    pub fn present_evidence(&self, subject: &Subject) -> Vec<Evidence> {
+        match subject {
+            Subject::Cluster { condition } => self.compared(*condition),
+            _ => self.samples_of(subject),
+        }
+    }
+
     /// The samples of a series since the condition held. If there are too many, the first one and the newest ones.
     fn history(
         &self,
@@ -327,6 +402,7 @@ impl Watch {
                 let at = self.last_heard(condition, node.as_ref()).unwrap_or(self.row.from);
                 vec![Evidence { series: self.key_over(condition, node.as_ref()), at, value: None }]
             }
+            Subject::Result { .. } => Vec::new(),
         }
     }
 

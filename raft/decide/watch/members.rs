@@ -102,20 +102,21 @@ impl Watch {
             series.remove(&old);
             series.insert(new);
         }
-        for position in bits(member.conditions) {
+        let conditions = member.conditions;
+        self.members.insert(new, Member { latest: None, ..member });
+        for position in bits(conditions) {
             let subject = |series| Subject::Series { condition: to_u8(position), series };
             if self.changed.subjects.remove(&subject(old)) {
                 self.changed.subjects.insert(subject(new));
             }
             let Some(tracked) = self.tracked.remove(&subject(old)) else { continue };
-            if let Some(active) = self.active.get_mut(&self.unit_of(&subject(old)))
+            if let Some(active) = self.active.get_mut(&self.unit_of(&subject(new)))
                 && active.remove(&subject(old))
             {
                 active.insert(subject(new));
             }
             self.tracked.insert(subject(new), tracked);
         }
-        self.members.insert(new, Member { latest: None, ..member });
         self.newest_is_known = false;
         self.check_soon();
         // The new series has no samples, so its subjects may be due earlier than those of the old one.
@@ -138,17 +139,9 @@ impl Watch {
     fn drop_subject(&mut self, subject: &Subject, at: Timestamp, out: &mut Vec<TriggerEvent>) {
         let Some(tracked) = self.tracked.remove(subject) else { return };
         self.changed.subjects.insert(subject.clone());
-        if !tracked.phase.is_active() {
-            return;
+        if tracked.phase.is_active() {
+            self.deactivate(subject, at, out);
         }
-        let unit = self.unit_of(subject);
-        if let Some(active) = self.active.get_mut(&unit) {
-            active.remove(subject);
-            if active.is_empty() {
-                self.active.remove(&unit);
-            }
-        }
-        self.recover(&unit, at, out);
     }
 
     /// The time of the newest sample of any member.

@@ -13,6 +13,7 @@
 //!   series order. With `match: any` each condition is a subject, with `all` they are one subject together. Only fresh
 //!   samples count. `count` is their number, so it may be zero; the other values have no data then. No single node fires
 //!   here, so `per: node` is refused.
+//! - an expression: each of its results. A peer evaluates it, and apply passes the new phase in: see `results`.
 //!
 //! Subjects that depend on several series are evaluated once for each *second of sample time*, when that second is over:
 //! when a sample of a later second comes, or at a tick. So it does not matter in which order, or in how many entries, the
@@ -35,7 +36,7 @@
 //! evaluated at ticks if no samples come. Otherwise it would never show that all nodes are silent.
 //!
 //! # What fires
-//! An [`Alarm`]. A trigger has one or, with `per: node`, one for each node. The alarm is raised when one of its subjects
+//! An [`Alarm`]. It decides when steps run. A trigger has one, or one for each node or series. The alarm is raised when one of its subjects
 //! fires, unless it is already raised or its cooldown is not over. The cooldown is counted from the sample that raised the
 //! alarm last to the sample that would raise it again. An alarm stays raised until *all* of its subjects have recovered. If a
 //! subject fires after that, but within the cooldown, the alarm is held back. It is raised once the cooldown is over, if the
@@ -60,6 +61,7 @@ mod cluster;
 mod members;
 mod places;
 mod report;
+mod results;
 mod silence;
 mod subjects;
 
@@ -73,8 +75,8 @@ use std::time::Duration;
 use super::hold;
 use super::threshold::{self, Measure};
 use rscaler_model::{
-    Aggregate, Alarm, Evidence, Matching, Name, Phase, SeriesId, SeriesKey, Subject, SubjectReport,
-    SubjectState, Timestamp, Trigger, Watched, cluster_of_place,
+    Aggregate, Alarm, Evidence, Matching, Name, Per, Phase, SeriesId, SeriesKey, Subject, SubjectReport,
+    SubjectState, Timestamp, Trigger, Watched, cluster_of_place, key_for,
 };
 
 /// How long a subject without samples is remembered.
@@ -104,6 +106,28 @@ pub trait Environment {
     /// Like [`Environment::silenced`], but also a window that holds back only steps.
     fn steps_silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
         self.silenced(trigger, cluster, node)
+    }
+    /// Like [`Environment::silenced`], but also a window for the labels of the subject's alert.
+    #[doc(hidden)]
+    fn silences(
+        &self,
+        trigger: Option<&Name>,
+        cluster: &Name,
+        node: Option<&Name>,
+        _: &Subject,
+    ) -> Option<Name> {
+        self.silenced(trigger, cluster, node)
+    }
+    /// The same for [`Environment::steps_silenced`].
+    #[doc(hidden)]
+    fn silences_steps(
+        &self,
+        trigger: Option<&Name>,
+        cluster: &Name,
+        node: Option<&Name>,
+        _: &Subject,
+    ) -> Option<Name> {
+        self.steps_silenced(trigger, cluster, node)
     }
     /// When the next maintenance window begins or ends. If that is not known, any earlier time will do.
     fn windows_change(&self) -> Timestamp {
@@ -162,7 +186,7 @@ pub enum TriggerEvent {
     },
 }
 
-/// The key of an [`Alarm`]: with `per: node` the node, otherwise `None`.
+/// The key of an [`Alarm`]: with `per: node` the node, with `per: series` a hash of the series, otherwise `None`.
 pub type AlarmKey = Option<Name>;
 /// The name of [`AlarmKey`] in earlier releases.
 pub type Unit = AlarmKey;
@@ -173,6 +197,7 @@ enum Mode {
     Single,
     Places,
     Cluster,
+    Results,
 }
 
 /// A trigger, with the intervals of its counters.
@@ -186,6 +211,8 @@ pub struct Plan {
     mode: Mode,
     /// Whether one of its counters may have series of the whole cluster.
     may_read_cluster: bool,
+    /// The conditions, as bits, for which any sample stands for all nodes: their query has results only for some.
+    answer_for_all: u16,
 }
 
 impl Plan {
@@ -197,7 +224,14 @@ impl Plan {
             _ => Mode::Cluster,
         };
         let intervals = trigger.conditions.iter().map(|c| interval(&c.counter)).collect();
-        Plan { name: None, trigger: trigger.clone(), intervals, mode, may_read_cluster: false }
+        Plan {
+            name: None,
+            trigger: trigger.clone(),
+            intervals,
+            mode,
+            may_read_cluster: false,
+            answer_for_all: 0,
+        }
     }
 
     /// The same plan for the stored trigger of this name.
@@ -210,6 +244,18 @@ impl Plan {
     #[must_use]
     pub fn reading_cluster(self, may_read_cluster: bool) -> Plan {
         Plan { may_read_cluster, ..self }
+    }
+
+    /// The same plan, in which a sample of one of these counters shows that no data is missing on any node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn answering_for_all(self, is_such: impl Fn(&Name) -> bool) -> Plan {
+        let such = self.trigger.conditions.iter().enumerate().filter(|(_, it)| is_such(&it.counter));
+        Plan { answer_for_all: such.fold(0, |bits, (position, _)| bits | 1 << position), ..self }
+    }
+
+    fn answers_for_all(&self, condition: usize) -> bool {
+        self.answer_for_all & 1 << condition != 0
     }
 
     fn interval_max(&self) -> Duration {
@@ -286,6 +332,8 @@ struct Changed {
     row: bool,
     subjects: BTreeSet<Subject>,
     alarms: BTreeSet<AlarmKey>,
+    /// With `per: series`: the nodes of the alarms whose subjects have recovered.
+    recovered: BTreeMap<AlarmKey, Name>,
 }
 
 /// The rows of a watch that have changed. `None` for a subject or alarm means that its row is deleted.
@@ -379,6 +427,7 @@ impl Watch {
     /// Adds a stored alarm, or deletes it if its node is gone. Must be called after all subjects were restored.
     pub fn restore_alarm(&mut self, unit: AlarmKey, alarm: Alarm) {
         let fits = match (&unit, self.is_per_node()) {
+            _ if self.has_passing_alarms() => true,
             (None, false) => true,
             (None, true) => self.plan.may_read_cluster,
             (Some(node), true) => self.nodes.contains_key(node),
@@ -402,6 +451,7 @@ impl Watch {
             }
             (Subject::Place { node, .. }, Mode::Places) => self.nodes.contains_key(node),
             (Subject::Cluster { condition }, Mode::Cluster) => condition.is_none_or(reads),
+            (Subject::Result { .. }, mode) => mode == Mode::Results,
             (Subject::Silence { condition, node }, mode) => {
                 reads(*condition)
                     && match node {
@@ -450,6 +500,7 @@ impl Watch {
                     self.step(subject, verdict, sample.at, gap, env, out);
                 }
             }
+            Mode::Results => {}
             Mode::Places | Mode::Cluster => match (&mut self.touched, node) {
                 (Touched::Some(nodes), Some(node)) => drop(nodes.insert(node)),
                 (touched, _) => *touched = Touched::All,
@@ -525,7 +576,7 @@ impl Watch {
         self.changed.row = true;
         let touched = std::mem::replace(&mut self.touched, Touched::Some(BTreeSet::new()));
         match self.plan.mode {
-            Mode::Single => {}
+            Mode::Single | Mode::Results => {}
             Mode::Places => {
                 let nodes = match touched {
                     Touched::All => self.nodes.keys().cloned().collect(),
@@ -553,25 +604,56 @@ impl Watch {
     }
 
     fn is_per_node(&self) -> bool {
-        self.plan.trigger.per == rscaler_model::Per::Node && self.plan.mode != Mode::Cluster
+        self.plan.trigger.per == Per::Node && self.plan.mode != Mode::Cluster
     }
 
-    fn unit_of(&self, subject: &Subject) -> AlarmKey {
-        if self.is_per_node() { self.node_of(subject).cloned() } else { None }
+    /// The alarm that a subject belongs to.
+    #[doc(hidden)]
+    pub fn unit_of(&self, subject: &Subject) -> AlarmKey {
+        match subject {
+            _ if self.is_per_node() => self.node_of(subject).cloned(),
+            _ if self.plan.trigger.per != Per::Series => None,
+            // The id of a series changes when the clock is set back.
+            Subject::Series { series, .. } => Some(key_for(&*self.members.get(series)?.key)),
+            _ => Some(key_for(subject)),
+        }
     }
 
-    fn node_of<'a>(&'a self, subject: &'a Subject) -> Option<&'a Name> {
+    /// The node that a subject is about.
+    #[doc(hidden)]
+    pub fn node_of<'a>(&'a self, subject: &'a Subject) -> Option<&'a Name> {
         match subject {
             Subject::Series { series, .. } => self.members.get(series)?.node.as_ref(),
             Subject::Place { node, .. } => Some(node),
-            Subject::Silence { node, .. } => node.as_ref(),
+            Subject::Silence { node, .. } | Subject::Result { node, .. } => node.as_ref(),
             Subject::Cluster { .. } => None,
         }
     }
 
+    /// Takes a subject that no longer fires from its alarm, which recovers if that was its last.
+    fn deactivate(&mut self, subject: &Subject, at: Timestamp, out: &mut Vec<TriggerEvent>) {
+        let unit = self.unit_of(subject);
+        if let Some(active) = self.active.get_mut(&unit) {
+            active.remove(subject);
+            if active.is_empty() {
+                self.active.remove(&unit);
+            }
+        }
+        if let Some(node) = self.node_of(subject).filter(|_| self.plan.trigger.per == Per::Series).cloned() {
+            self.changed.recovered.insert(unit.clone(), node);
+        }
+        self.recover(&unit, at, out);
+    }
+
+    /// With `per: series`: the node of an alarm that has recovered since the changes were last drained.
+    #[doc(hidden)]
+    pub fn node_of_recovered(&self, unit: &AlarmKey) -> Option<&Name> {
+        self.changed.recovered.get(unit)
+    }
+
     /// The rows that changed since the last call.
     pub fn drain_changes(&mut self) -> Changes {
-        let Changed { row, subjects, alarms } = std::mem::take(&mut self.changed);
+        let Changed { row, subjects, alarms, .. } = std::mem::take(&mut self.changed);
         if !subjects.is_empty() || !alarms.is_empty() {
             self.held_due = Timestamp(i64::MIN);
         }

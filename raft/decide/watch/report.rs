@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::super::hold;
 use super::{Environment, Mode, Subject, Watch, bits, to_u8};
 use rscaler_model::{
-    AlarmReport, Data, Matching, Phase, Standing, SubjectReport, SubjectState, Timestamp, TriggerReport,
+    AlarmReport, Data, Matching, Per, Phase, Standing, SubjectReport, SubjectState, Timestamp, TriggerReport,
 };
 
 impl Watch {
@@ -64,7 +64,11 @@ impl Watch {
         let alarms = alarms.into_iter().map(|(node, alarm)| {
             let until = alarm.fired.map(|fired| fired + self.plan.trigger.cooldown);
             let cooldown_until = until.filter(|until| *until > wall);
-            AlarmReport { node: node.clone(), alarm: alarm.clone(), cooldown_until }
+            let node = match self.plan.trigger.per {
+                Per::Series => self.active_of(node).next().and_then(|subject| self.node_of(subject)),
+                _ => node.as_ref(),
+            };
+            AlarmReport { node: node.cloned(), alarm: alarm.clone(), cooldown_until }
         });
         TriggerReport {
             enabled: true,
@@ -97,6 +101,7 @@ impl Watch {
                 .collect(),
             Mode::Places => self.nodes.keys().flat_map(|node| self.places_of(node)).collect(),
             Mode::Cluster => self.over_cluster().into_iter().collect(),
+            Mode::Results => self.tracked.keys().cloned().collect(),
         };
         // Subjects for missing data are listed only while data is missing.
         let silent = self.tracked.keys().filter(|subject| matches!(subject, Subject::Silence { .. }));

@@ -24,12 +24,22 @@ impl Watch {
         }
     }
 
+    /// For each condition, the time of the newest sample that stands for all nodes.
+    fn heard_for_all(&self) -> Vec<Option<Timestamp>> {
+        let heard = |position| self.plan.answers_for_all(position).then(|| self.last_heard(position, None));
+        (0..self.plan.trigger.conditions.len()).map(|position| heard(position).flatten()).collect()
+    }
+
     /// Since when a condition has no data: the time of its newest sample, or since when it could have had one.
-    fn silent_since(&self, condition: usize, node: Option<&Name>, env: &impl Environment) -> Timestamp {
+    fn silent_since(
+        &self,
+        heard: Option<Timestamp>,
+        node: Option<&Name>,
+        env: &impl Environment,
+    ) -> Timestamp {
         // If the node was changed while the clock was ahead, this time is in the future. It is then left out.
         let known = node.and_then(|node| self.nodes.get(node)).map(|place| place.since);
         let known = known.filter(|since| *since <= env.wall());
-        let heard = self.last_heard(condition, node);
         [heard, known, Some(self.row.from), Some(env.resumed())]
             .into_iter()
             .flatten()
@@ -48,6 +58,7 @@ impl Watch {
         }
         let mut next = Timestamp(i64::MAX);
         let (mut silent, mut gone) = (Vec::new(), Vec::new());
+        let of_all = self.heard_for_all();
         for subject in self.silences() {
             let Subject::Silence { condition, node } = &subject else { continue };
             let counter = &self.plan.trigger.conditions[usize::from(*condition)].counter;
@@ -57,7 +68,9 @@ impl Watch {
                 // The counter is no longer measured on the node, so no data is missing.
                 (false, true) => gone.push(subject),
                 (true, false) => {
-                    let since = self.silent_since(usize::from(*condition), node.as_ref(), env);
+                    let position = usize::from(*condition);
+                    let heard = self.last_heard(position, node.as_ref()).max(of_all[position]);
+                    let since = self.silent_since(heard, node.as_ref(), env);
                     if since + after <= wall {
                         silent.push((subject, since));
                     } else {
@@ -119,7 +132,7 @@ impl Watch {
             let silence =
                 |condition, node: Option<&Name>| Subject::Silence { condition, node: node.cloned() };
             // A sample of the whole cluster counts for every node.
-            let ended = match node {
+            let ended = match node.filter(|_| !self.plan.answers_for_all(condition.into())) {
                 Some(_) => self.tracked.range(silence(condition, node)..=silence(condition, node)),
                 None => self.tracked.range(silence(condition, None)..silence(condition + 1, None)),
             };
@@ -154,6 +167,7 @@ impl Watch {
                 *known = data.max(*known);
             }
         };
+        let of_all = self.heard_for_all();
         let mut newest = vec![None; conditions.len()];
         for member in self.of_cluster.iter().filter_map(|id| self.members.get(id)) {
             for position in bits(member.conditions) {
@@ -174,11 +188,11 @@ impl Watch {
                     continue;
                 };
                 newest[position] = at.max(newest[position]);
-                let data = data(position, at, begin);
+                let data = data(position, at.max(of_all[position]), begin);
                 match self.plan.mode {
                     Mode::Single => note(&mut self.series_among(position, &place.series), data),
                     Mode::Places => note(&mut self.places_of(node).into_iter(), data),
-                    Mode::Cluster => {}
+                    Mode::Cluster | Mode::Results => {}
                 }
             }
         }

@@ -57,7 +57,6 @@ impl Watch {
         out: &mut Vec<TriggerEvent>,
     ) {
         let before = self.tracked.get(&subject).copied();
-        let unit = self.unit_of(&subject);
         if before != Some(now) && (before.is_some() || now.phase != Phase::Ok) {
             self.changed.subjects.insert(subject.clone());
         }
@@ -68,18 +67,13 @@ impl Watch {
             self.forget_due = self.forget_due.min(at + FORGET_AFTER);
         }
         if now.phase.is_active() {
+            let unit = self.unit_of(&subject);
             self.active.entry(unit.clone()).or_default().insert(subject.clone());
             if matches!(now.phase, Phase::Firing { .. }) {
                 self.raise(&unit, &subject, at, env, out);
             }
         } else if before.is_some_and(|before| before.phase.is_active()) {
-            if let Some(active) = self.active.get_mut(&unit) {
-                active.remove(&subject);
-                if active.is_empty() {
-                    self.active.remove(&unit);
-                }
-            }
-            self.recover(&unit, at, out);
+            self.deactivate(&subject, at, out);
         }
     }
 
@@ -89,11 +83,11 @@ impl Watch {
         if wall < self.forget_due {
             return;
         }
-        let mut next = Timestamp(i64::MAX);
+        let mut next = self.forget_passed_alarms(wall);
         let mut stale = Vec::new();
         for subject in self.tracked.keys() {
-            // These exist because there are no samples.
-            if matches!(subject, Subject::Silence { .. }) {
+            // These exist because there are no samples, or end with an evaluation.
+            if matches!(subject, Subject::Silence { .. } | Subject::Result { .. }) {
                 continue;
             }
             let measured = self.measured_at(subject).unwrap_or(Timestamp(i64::MIN));
@@ -120,6 +114,7 @@ impl Watch {
                 found.into_iter().flatten().map(|(_, sample)| sample.at).max()
             }
             Subject::Cluster { .. } => Some(self.row.clock),
+            Subject::Result { .. } => None,
             Subject::Silence { condition, node } => self.last_heard(usize::from(*condition), node.as_ref()),
         }
     }

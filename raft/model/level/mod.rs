@@ -68,3 +68,5 @@ pub const LIVE_SERIES: u16 = 10;
 pub const PUSHED_LABELS: u16 = 10;
 /// Counters of type `jvm`, scripts with labelled series, relabelling, and further settings of `linux` and `scrape`.
 pub const SERVICES: u16 = 10;
+/// An alert is a series. Triggers with expressions and brakes, recording rules, routes, and windows that recur.
+pub const ALERTS: u16 = 10;

@@ -1,8 +1,12 @@
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
-use super::{Kind, KindInfo, ObjectContent};
-use crate::level::{FIRST, WINDOW_PARTS};
-use crate::{KIB, LabelSelector, Leveled, Name, References, Timestamp, ValidationErrors, old_forms, stored};
+use super::{Kind, KindInfo, ObjectContent, Times};
+use crate::level::{ALERTS, FIRST, WINDOW_PARTS};
+use crate::{
+    DAY, KIB, LabelSelector, Leveled, Name, References, Timestamp, ValidationErrors, old_forms, stored,
+};
 
 /// A period in which triggers do not fire, and remind nobody of what has fired before.
 #[stored(fields = 4)]
@@ -43,6 +47,22 @@ pub enum WindowScope {
     Trigger(Name),
     /// The nodes with these labels, each as with [`WindowScope::Node`].
     Labels(LabelSelector),
+    /// The alerts with these labels. Those of an alert's node count, too.
+    #[since(ALERTS)]
+    Alerts(LabelSelector),
+}
+
+/// A window that opens again and again. The leader enters its next opening into the log, because peers may know different
+/// rules for time zones.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RecurringWindow {
+    /// What it holds back. It is never open before `from` or after `to`.
+    pub window: MaintenanceWindow,
+    /// When it opens.
+    pub times: Times,
+    /// How long it then stays open.
+    pub length: Duration,
 }
 
 impl MaintenanceWindow {
@@ -67,7 +87,7 @@ impl ObjectContent for MaintenanceWindow {
             WindowScope::Cluster(cluster) => references.add("/cluster", Kind::Cluster, cluster),
             WindowScope::Node(node) => references.add("/node", Kind::Node, node),
             WindowScope::Trigger(trigger) => references.add("/trigger", Kind::Trigger, trigger),
-            WindowScope::Labels(_) => {}
+            WindowScope::Labels(_) | WindowScope::Alerts(_) => {}
         }
     }
 
@@ -75,6 +95,27 @@ impl ObjectContent for MaintenanceWindow {
         errors.require(self.from < self.to, "/to", "it must be after `from`");
         let is_all = matches!(&self.scope, WindowScope::Labels(labels) if labels.0.is_empty());
         errors.require(!is_all, "/node_labels", "give at least one condition, such as `zone=b`");
+        let is_all = matches!(&self.scope, WindowScope::Alerts(labels) if labels.0.is_empty());
+        errors.require(!is_all, "/alert_labels", "give at least one condition, such as `mountpoint=/var`");
         errors.require(self.reason.len() <= 1024, "/reason", "at most 1024 bytes");
+    }
+}
+
+impl ObjectContent for RecurringWindow {
+    fn info() -> KindInfo {
+        KindInfo { level: ALERTS, ..MaintenanceWindow::info() }
+    }
+
+    fn first_form(&self) -> Option<&dyn ObjectContent> {
+        Some(&self.window)
+    }
+
+    fn refer(&self, references: &mut References) {
+        self.window.refer(references);
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        self.window.check(errors);
+        errors.duration("/for", self.length, Duration::from_secs(1), DAY * 31);
     }
 }

@@ -1,7 +1,7 @@
 //! Configuration objects: what users write.
 //!
 //! Each kind of object has its own file or folder here, which implements [`ObjectContent`]. To add a kind, add such a file,
-//! and a line in `kinds!`.
+//! and a line in `kinds!` and in `specs!`.
 
 mod action;
 mod backup_plan;
@@ -10,6 +10,7 @@ mod counter;
 mod dashboard;
 mod ec2_options;
 mod ec2_profile;
+mod extended_trigger;
 mod file;
 mod group;
 mod identity_provider;
@@ -18,6 +19,7 @@ mod maintenance_window;
 mod node;
 mod project;
 mod remote_store;
+mod rule;
 mod scaling_policy;
 mod schedule;
 mod secret;
@@ -47,14 +49,18 @@ pub use self::counter::{ClusterSelector, Counter, CounterSource, JmxCounter, Par
 pub use self::dashboard::Dashboard;
 pub use self::ec2_options::{Ec2DiskOptions, Ec2Options};
 pub use self::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile};
+pub use self::extended_trigger::{
+    Brakes, ExpressionTrigger, ExtendedTrigger, GiveUp, TriggerSource, TriggerView,
+};
 pub use self::file::File;
 pub use self::group::Group;
 pub use self::identity_provider::IdentityProvider;
 pub use self::jvm_profile::{JvmProfile, JvmTransport};
-pub use self::maintenance_window::{MaintenanceWindow, WindowPart, WindowScope};
+pub use self::maintenance_window::{MaintenanceWindow, RecurringWindow, WindowPart, WindowScope};
 pub use self::node::Node;
 pub use self::project::{GitSource, Project, SyncPolicy};
 pub use self::remote_store::RemoteStore;
+pub use self::rule::{RecordCounter, Rule, StoredRule};
 pub use self::scaling_policy::{ScalingChange, ScalingMeasure, ScalingPolicy, ScalingRule};
 pub use self::schedule::{Missed, Overlap, Schedule, Times};
 pub use self::secret::Secret;
@@ -69,23 +75,15 @@ pub const KIB: usize = 1 << 10;
 /// 1,024 KiB.
 pub const MIB: usize = 1 << 20;
 
-/// Declares [`Kind`] and [`Spec`]. Each line names the type of a kind's content, and how a `Spec` holds it.
+/// Declares [`Kind`]. Each is named like the type of its content.
 macro_rules! kinds {
-    ($($kind:ident($held:ty),)+) => {
+    ($($kind:ident,)+) => {
         /// A kind of configuration object.
         #[stored]
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
         #[allow(missing_docs, reason = "the names say it all")]
         pub enum Kind {
             $(#[since($kind::info().level)] $kind,)+
-        }
-
-        /// The content of an object, by kind.
-        #[stored]
-        #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-        #[allow(missing_docs, reason = "the names say it all")]
-        pub enum Spec {
-            $(#[since($kind::info().level)] $kind($held),)+
         }
 
         impl Kind {
@@ -99,20 +97,58 @@ macro_rules! kinds {
                 }
             }
         }
+    };
+}
+
+/// Declares [`Spec`]. Each line names the type of a content, and how a `Spec` holds it. A later form of a kind also names that.
+macro_rules! specs {
+    ($($form:ident($held:ty) $(of $kind:ident)?,)+) => {
+        /// The content of an object, by kind.
+        #[stored]
+        #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+        #[allow(missing_docs, reason = "the names say it all")]
+        pub enum Spec {
+            $(#[since($form::info().level)] $form($held),)+
+        }
 
         impl Spec {
             fn definition(&self) -> (Kind, &dyn ObjectContent) {
                 match self {
-                    $(Spec::$kind(content) => (Kind::$kind, content as &$kind),)+
+                    $(Spec::$form(content) => (specs!(@kind $($kind)? $form), content as &$form),)+
                 }
             }
         }
     };
+    (@kind $kind:ident $($form:ident)?) => { Kind::$kind };
 }
 
-// The order is part of the stored format: only append. Large contents are boxed, or shared so that writes and
-// runs don't copy their scripts.
+// The order of both lists is part of the stored format: only append.
 kinds! {
+    Cluster,
+    Node,
+    SshProfile,
+    Counter,
+    Trigger,
+    Action,
+    File,
+    Secret,
+    User,
+    Token,
+    MaintenanceWindow,
+    JvmProfile,
+    Ec2Profile,
+    ScalingPolicy,
+    Schedule,
+    Group,
+    IdentityProvider,
+    Project,
+    Dashboard,
+    RemoteStore,
+    BackupPlan,
+}
+
+// Large contents are boxed, or shared so that writes and runs don't copy their scripts.
+specs! {
     Cluster(Cluster),
     Node(Node),
     SshProfile(Box<SshProfile>),
@@ -134,6 +170,8 @@ kinds! {
     Dashboard(Arc<Dashboard>),
     RemoteStore(Arc<RemoteStore>),
     BackupPlan(Box<BackupPlan>),
+    ExtendedTrigger(Box<ExtendedTrigger>) of Trigger,
+    RecurringWindow(Box<RecurringWindow>) of MaintenanceWindow,
 }
 
 impl Kind {
@@ -192,6 +230,12 @@ pub trait ObjectContent: Any {
         Vec::new()
     }
 
+    /// For a later form of a kind: the part of it that the first form holds. [`Spec::get`] finds that, too.
+    #[doc(hidden)]
+    fn first_form(&self) -> Option<&dyn ObjectContent> {
+        None
+    }
+
     /// Adds the objects that its fields refer to, except for the secrets of credentials.
     fn refer(&self, _references: &mut References) {}
 
@@ -212,8 +256,8 @@ impl Spec {
 
     /// The content as its own type. `None` if it is of another kind.
     pub fn get<T: ObjectContent>(&self) -> Option<&T> {
-        let content: &dyn Any = self.content();
-        content.downcast_ref()
+        let content = self.content();
+        (content as &dyn Any).downcast_ref().or_else(|| (content.first_form()? as &dyn Any).downcast_ref())
     }
 
     /// The objects that it refers to, each with the pointer of the field.
@@ -265,7 +309,7 @@ mod tests {
 
     #[test]
     fn all_kinds_are_listed_in_the_order_of_their_variants() {
-        let kinds: Vec<Kind> = crate::testing::specs().iter().map(Spec::kind).collect();
+        let kinds: Vec<Kind> = crate::testing::specs().iter().take(Kind::ALL.len()).map(Spec::kind).collect();
         assert_eq!(kinds, Kind::ALL);
         assert!(Kind::ALL.is_sorted());
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
-use crate::level::FIRST;
+use crate::level::{ALERTS, FIRST};
 use crate::{DAY, KIB, Name, Notify, References, Step, ValidationErrors, stored};
 
 /// Conditions that must hold for some time, and the steps that are run then. `rscaler_decide::watch` explains how they
@@ -71,7 +71,12 @@ impl ObjectContent for Trigger {
         errors.require(
             self.per == Per::Trigger || self.aggregate == Aggregate::Each,
             "/per",
-            "one value over the cluster belongs to no node: `per: node` needs `aggregate: each`",
+            match self.per {
+                Per::Series => {
+                    "there is only one value over the cluster: `per: series` needs `aggregate: each`"
+                }
+                _ => "one value over the cluster belongs to no node: `per: node` needs `aggregate: each`",
+            },
         );
     }
 }
@@ -186,6 +191,9 @@ pub enum Per {
     Trigger,
     /// Each node fires by itself.
     Node,
+    /// Each series fires by itself.
+    #[since(ALERTS)]
+    Series,
 }
 
 /// What happens if a condition has no samples.

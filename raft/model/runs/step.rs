@@ -53,6 +53,9 @@ pub enum When {
     Failed,
     /// In both cases.
     Always,
+    /// Like [`When::Succeeded`], but only if the alert that started the run still fires.
+    #[since(crate::level::ALERTS)]
+    Firing,
 }
 
 /// The rule for the approval of a step.

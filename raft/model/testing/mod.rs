@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 pub mod access;
+pub mod alerts;
 mod counters;
 pub mod projects;
 
@@ -166,6 +167,7 @@ variants!(statuses: Status {
     Status::Firing => Status::Firing,
     Status::Recovered => Status::Recovered,
     Status::Failed => Status::Failed,
+    Status::Waiting => Status::Waiting,
 });
 variants!(occasions: Occasion {
     Occasion::Change => Occasion::Change,
@@ -174,6 +176,7 @@ variants!(occasions: Occasion {
     Occasion::Escalation => Occasion::Escalation,
     Occasion::Unwatched => Occasion::Unwatched,
     Occasion::Step => Occasion::Step,
+    Occasion::GaveUp => Occasion::GaveUp,
 });
 
 pub fn notification() -> Notification {
@@ -289,6 +292,7 @@ variants!(pub scopes: WindowScope {
     WindowScope::Node(_) => WindowScope::Node(name("web01")),
     WindowScope::Trigger(_) => WindowScope::Trigger(name("hot")),
     WindowScope::Labels(_) => WindowScope::Labels(LabelSelector(vec![("zone".to_string(), LabelCondition::Present)])),
+    WindowScope::Alerts(_) => WindowScope::Alerts("mountpoint=/var".parse().unwrap()),
 });
 variants!(pub window_parts: WindowPart {
     WindowPart::Messages => WindowPart::Messages,
@@ -335,6 +339,7 @@ variants!(pub sources: CounterSource {
     CounterSource::Query(_) => CounterSource::Query(QueryCounter { query: "up".to_string(), scope: QueryScope::All, default: Some(0.5) }),
     CounterSource::Peers(_) => CounterSource::Peers(metric_filter()),
     CounterSource::Jvm(_) => CounterSource::Jvm(Box::new(counters::jvm_counter())),
+    CounterSource::Record(_) => CounterSource::Record(Box::new(RecordCounter { metric: "a:b".to_string(), rule: alerts::rule() })),
 });
 variants!(pub vias: Via {
     Via::Peer => Via::Peer,
@@ -391,6 +396,7 @@ variants!(pub aggregates: Aggregate {
 variants!(pub pers: Per {
     Per::Trigger => Per::Trigger,
     Per::Node => Per::Node,
+    Per::Series => Per::Series,
 });
 variants!(pub no_data: NoData {
     NoData::Ignore => NoData::Ignore,
@@ -426,6 +432,7 @@ variants!(whens: When {
     When::Succeeded => When::Succeeded,
     When::Failed => When::Failed,
     When::Always => When::Always,
+    When::Firing => When::Firing,
 });
 variants!(times: Times {
     Times::Cron { .. } => Times::Cron { cron: "0 3 * * *".to_string(), time_zone: "UTC".to_string() },
@@ -624,6 +631,8 @@ variants!(pub specs: Spec {
         keep: 7,
         destination: backup_destinations().remove(1),
     })),
+    Spec::ExtendedTrigger(_) => Spec::ExtendedTrigger(Box::new(alerts::extended_trigger())),
+    Spec::RecurringWindow(_) => Spec::RecurringWindow(Box::new(alerts::recurring_window())),
 });
 variants!(pub backup_destinations: BackupDestination {
     BackupDestination::Directory(_) => BackupDestination::Directory(Some("/mnt/backups".to_string())),
@@ -915,6 +924,7 @@ variants!(pub subjects: Subject {
     Subject::Place { .. } => Subject::Place { node: name("web01"), jvm: Some("app".into()), instance: Some("0".into()) },
     Subject::Cluster { .. } => Subject::Cluster { condition: Some(1) },
     Subject::Silence { .. } => Subject::Silence { condition: 2, node: Some(name("web01")) },
+    Subject::Result { .. } => Subject::Result { id: 1 << 60, node: Some(name("web01")) },
 });
 variants!(pub held: Held {
     Held::Maintenance(_) => Held::Maintenance(name("night")),
@@ -1014,6 +1024,12 @@ pub fn family() -> Vec<Entry> {
         entries(
             "settings-with-series-limits",
             vec![PlaneSettings { series_max: Some(50_000), series_per_node: Some(700), ..settings().into() }],
+        ),
+        entries("trigger-source", alerts::trigger_sources()),
+        entries("settings-with-routes", vec![alerts::settings_with_routes()]),
+        entries(
+            "window-for-alerts",
+            vec![MaintenanceWindow { scope: scopes().remove(4), only: None, ..window_for_steps() }],
         ),
         entries("backup-destination", backup_destinations()),
         entries("ec2-address", addresses()),

@@ -102,7 +102,15 @@ impl State {
                 let what = &what[..what.floor_char_boundary(1024)];
                 (EventKind::CounterTried(counter.clone()), format!("counter `{counter}` was tried {what}"))
             }
+            Activity::DiskFilling { peer, seconds_left: u32::MAX } => {
+                self.note_filling_disk(*peer, None);
+                (
+                    EventKind::PeerChanged(*peer),
+                    format!("the disk of {} no longer fills up", self.peer_called(*peer)),
+                )
+            }
             Activity::DiskFilling { peer, seconds_left } => {
+                self.note_filling_disk(*peer, Some(Duration::from_secs(u64::from(*seconds_left))));
                 let left = in_words(Duration::from_secs(u64::from(*seconds_left)));
                 let message = format!(
                     "the disk of {} will be full in about {left}, and monitoring then stops: enlarge it, or lower `keep_bytes`",

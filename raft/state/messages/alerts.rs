@@ -1,5 +1,7 @@
-//! Decides when a trigger sends a message. An alert is what its receivers know about one alarm. From time to time, the alerts of a
-//! trigger are compared with its alarms, and the differences become one message. `notifications` sends it.
+//! Decides when a trigger sends a message. Each alert has a row with what the receivers know of it. From time to time, the rows of
+//! a trigger are compared with what fires, and the differences become a message: see `incidents`.
+//!
+//! Until all peers know [`ALERTS`], there is a row for each alarm, and not for each series.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,26 +9,28 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::incidents::Incident;
+use crate::State;
+use crate::tasks::shorten;
 use crate::triggers::Around;
-use crate::triggers::firing;
+use crate::triggers::firing::{self, DETAIL_BYTES_MAX};
 use crate::triggers::windows::WindowTarget;
-use crate::{Notice, State};
-use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
 use rscaler_decide::watch::AlarmKey;
+use rscaler_model::level::ALERTS;
 use rscaler_model::{
-    Acknowledgement, Detail, Elapsed, EventKind, Held, Kind, Name, Notification, Notify, Occasion, Origin,
-    Status, Timestamp, WindowPart, stored,
+    Alert, Detail, Elapsed, Name, Notify, Occasion, Subject, Timestamp, WindowPart, key_for, stored,
 };
 
 /// How often alerts are looked at without a reason. Maintenance windows end, and nodes and triggers are deleted, unannounced.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 /// Changes in this time count for flapping.
 const FLAPPING_WINDOW: Duration = Duration::from_secs(3600);
-/// An alarm flaps until it has not changed for this long.
+/// An alert flaps until it has not changed for this long.
 const CALM: Duration = Duration::from_secs(900);
 /// Once a tick has looked at this many alerts, the other triggers wait for the next one.
 const LOOKED_AT_MAX: usize = if cfg!(test) { 200 } else { 10_000 };
-const NOTE_BYTES_MAX: usize = 1024;
+/// With this many rows, a trigger that has some gets no more until there is room. Its receivers know that it fires.
+const ROWS_MAX: usize = 100_000;
 
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -36,10 +40,10 @@ pub(crate) enum Phase {
     Flapping,
 }
 
-/// An alarm that has fired within the last hour, or whose end has not been told.
+/// An alert that has fired within the last hour, or whose end has not been told.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Alert {
+pub(crate) struct AlertRow {
     /// Its last firing.
     pub(crate) detail: Detail,
     pub(crate) phase: Phase,
@@ -51,6 +55,20 @@ pub(crate) struct Alert {
     pub(crate) is_unwatched: bool,
     /// When it last fired and recovered, oldest first.
     pub(crate) changes: Vec<Elapsed>,
+    /// `None` in the row of an alarm.
+    #[since(ALERTS)]
+    pub(crate) series: Option<AlertSeries>,
+}
+
+/// What a row is about.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct AlertSeries {
+    pub(crate) subject: Subject,
+    /// As it was when it fired, or in the last message.
+    pub(crate) alert: Arc<Alert>,
+    /// When it stopped firing.
+    pub(crate) ended: Option<Timestamp>,
 }
 
 /// How far the messages of a trigger with alerts have come.
@@ -61,27 +79,22 @@ pub(crate) struct Alerting {
     /// Since when there are news.
     pub(crate) news_since: Option<Elapsed>,
     pub(crate) incident: Option<Incident>,
+    /// When the trigger last lost alerts because it was changed.
+    #[since(ALERTS)]
+    pub(crate) edited: Option<Elapsed>,
 }
 
-/// The time from a first message until the one that says that nothing fires any more.
-#[stored(fields = 7)]
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Incident {
-    pub(crate) id: Timestamp,
-    pub(crate) cluster: Option<Name>,
-    /// When it began, or began to be unacknowledged again.
-    pub(crate) since: Elapsed,
-    pub(crate) last_message: Elapsed,
-    pub(crate) is_escalated: bool,
-    pub(crate) acknowledged: Option<Acknowledgement>,
-    /// All who have got a message. They hear of the end even if the trigger was changed or deleted.
-    pub(crate) receivers: BTreeSet<Name>,
+/// A row as it is now.
+pub(super) struct Seen {
+    key: AlarmKey,
+    pub(super) row: AlertRow,
+    /// Whether a window or another trigger keeps it from the receivers.
+    pub(super) is_silenced: bool,
+    /// Whether it fires at this moment, also if it flaps.
+    pub(super) fires: bool,
 }
 
-/// An alert as it is now, and whether it is kept from the receivers.
-type Seen = (AlarmKey, Alert, bool);
-
-impl Alert {
+impl AlertRow {
     fn change(&mut self, phase: Phase, now: Elapsed, flapping: u8) {
         self.changes.retain(|at| now.since(*at) < FLAPPING_WINDOW);
         self.changes.push(now);
@@ -95,53 +108,162 @@ impl Alert {
     }
 
     /// What a message would say that the receivers don't know.
-    fn news(&self, is_silenced: bool) -> Option<Phase> {
+    pub(super) fn news(&self, is_silenced: bool) -> Option<Phase> {
         match (self.told, self.phase) {
             (Phase::Ok, Phase::Ok) => self.has_fired.then_some(Phase::Ok),
             (_, Phase::Ok) => Some(Phase::Ok),
             (told, now) => (told != now && !is_silenced).then_some(now),
         }
     }
+
+    pub(super) fn alert(&self) -> Option<&Alert> {
+        self.series.as_ref().map(|series| &*series.alert)
+    }
+}
+
+/// The key of a subject's row.
+fn key_of(subject: &Subject) -> AlarmKey {
+    // The two common kinds need no hash.
+    match subject {
+        Subject::Series { condition, series } => Name::new(&format!("s{condition}-{:010}", series.0)).ok(),
+        Subject::Result { id, .. } => Name::new(&format!("r{id:016x}")).ok(),
+        _ => Some(key_for(subject)),
+    }
 }
 
 impl State {
-    pub(crate) fn raise_alert(&mut self, name: &Name, unit: &AlarmKey, detail: Detail) {
+    /// Called when a subject of a trigger has begun to fire, or has stopped.
+    pub(crate) fn subject_changed(&mut self, name: &Name, subject: &Subject, fires: bool) {
+        if !self.has_series_alerts() {
+            return;
+        }
+        if fires {
+            return self.raise_subject(name, subject);
+        }
+        let key = key_of(subject);
+        let Some(row) = self.messages.alerts.get(&(name.clone(), key.clone())) else { return };
+        let is_covered = |node: &Name| {
+            self.node(node).zip(self.any_trigger(name)).is_some_and(|(node, it)| it.covers(&node.cluster))
+        };
+        // Neither is a recovery. The next look finds out what has become of the alert.
+        if matches!(subject, Subject::Result { .. }) && self.is_first_evaluation(name) {
+            self.note_edit(name);
+        } else if row.detail.node.iter().all(is_covered) {
+            self.lower(name, &key);
+        }
+    }
+
+    fn raise_subject(&mut self, name: &Name, subject: &Subject) {
+        let key = key_of(subject);
+        let has_room = self.messages.alerts.len() < ROWS_MAX
+            || self.messages.alerts.contains(&(name.clone(), key.clone()))
+            || self.rows_of(name).next().is_none();
+        if self.notify_of(name).is_none() || !has_room {
+            return;
+        }
+        let Some(alert) = self.alert_of(name, subject) else { return };
+        let at = match self.phase_of(name, subject) {
+            rscaler_model::Phase::Firing { since, .. } | rscaler_model::Phase::Recovering { since, .. } => {
+                since
+            }
+            _ => self.globals.clock.wall,
+        };
+        let text = shorten(&alert.summary(), DETAIL_BYTES_MAX);
+        let series = self.series_of_subject(name, subject);
+        let detail = Detail { node: alert.node.clone(), text, at, series, run: None };
+        self.raise_alert(
+            name,
+            &key,
+            detail,
+            Some(AlertSeries { subject: subject.clone(), alert, ended: None }),
+        );
+    }
+
+    pub(crate) fn raise_alert(
+        &mut self,
+        name: &Name,
+        key: &AlarmKey,
+        mut detail: Detail,
+        series: Option<AlertSeries>,
+    ) {
         let Some(notify) = self.notify_of(name) else { return };
-        let key = (name.clone(), unit.clone());
-        let (phase, told, changes) = self
-            .messages
-            .alerts
-            .get(&key)
-            .map_or((Phase::Ok, Phase::Ok, Vec::new()), |old| (old.phase, old.told, old.changes.clone()));
-        let mut alert = Alert { detail, phase, told, has_fired: true, is_unwatched: false, changes };
-        alert.change(Phase::Firing, self.globals.clock.elapsed, notify.flapping);
-        self.messages.alerts.insert(key, alert);
+        let key = (name.clone(), key.clone());
+        let old = self.messages.alerts.get(&key);
+        let (phase, told, changes) =
+            old.map_or((Phase::Ok, Phase::Ok, Vec::new()), |old| (old.phase, old.told, old.changes.clone()));
+        // It has come back after its trigger was changed, and has never ended for the receivers.
+        let unbroken = old.filter(|old| series.is_some() && old.phase == Phase::Firing);
+        detail.at = unbroken.map_or(detail.at, |old| old.detail.at);
+        let mut row = AlertRow { detail, phase, told, has_fired: true, is_unwatched: false, changes, series };
+        if unbroken.is_none() {
+            row.change(Phase::Firing, self.globals.clock.elapsed, notify.flapping);
+        }
+        self.messages.alerts.insert(key, row);
         self.look_soon(name);
     }
 
+    /// Called when an alarm has recovered.
     pub(crate) fn lower_alert(&mut self, name: &Name, unit: &AlarmKey) {
-        let flapping = self.trigger(name).map_or(0, |trigger| trigger.notify.flapping);
-        if let Some(alert) = self.messages.alerts.get_mut(&(name.clone(), unit.clone())) {
-            alert.change(Phase::Ok, self.globals.clock.elapsed, flapping);
+        if self.messages.alerts.get(&(name.clone(), unit.clone())).is_some_and(|row| row.series.is_none()) {
+            self.lower(name, unit);
+        }
+    }
+
+    fn lower(&mut self, name: &Name, key: &AlarmKey) {
+        let (clock, flapping) =
+            (self.globals.clock, self.any_trigger(name).map_or(0, |it| it.notify.flapping));
+        if let Some(row) = self.messages.alerts.get_mut(&(name.clone(), key.clone())) {
+            row.change(Phase::Ok, clock.elapsed, flapping);
+            row.series.iter_mut().for_each(|series| series.ended = Some(clock.wall));
             self.look_soon(name);
         }
     }
 
+    /// Called when a trigger has lost alerts because it was changed. They get some time to come back.
+    pub(crate) fn note_edit(&mut self, name: &Name) {
+        let now = self.globals.clock.elapsed;
+        if self.has_series_alerts()
+            && let Some(alerting) = self.messages.alerting.get_mut(name)
+        {
+            alerting.edited = Some(now);
+        }
+    }
+
+    /// Whether a trigger that was changed may still find the alerts that it had before.
+    fn is_settling(&self, name: &Name, edited: Option<Elapsed>) -> bool {
+        let Some((edited, trigger)) = edited.zip(self.any_trigger(name).filter(|it| it.enabled)) else {
+            return false;
+        };
+        let counters = trigger
+            .conditions
+            .into_iter()
+            .flat_map(|it| &it.conditions)
+            .filter_map(|it| self.counter(&it.counter));
+        let interval = counters.map(|it| it.interval).chain(trigger.expression.map(|it| it.interval)).max();
+        let unevaluated_for = interval.unwrap_or_default() * rscaler_decide::hold::FRESH_INTERVALS;
+        let time = self.globals.clock.elapsed.since(edited);
+        let is_pending = || self.phases_of(name).any(|(_, phase)| !phase.is_active());
+        let has_failed = trigger.expression.is_some() && !self.has_evaluated(name);
+        time < unevaluated_for || has_failed || time < unevaluated_for + trigger.hold && is_pending()
+    }
+
     /// `None` if the trigger has no receivers.
     fn notify_of(&self, name: &Name) -> Option<&Notify> {
-        let notify = &self.trigger(name)?.notify;
-        (!self.receivers(notify.to.as_deref()).is_empty() || notify.escalate.is_some()).then_some(notify)
+        let notify = self.any_trigger(name)?.notify;
+        let has_receivers = !self.receivers(notify.to.as_deref()).is_empty() || notify.escalate.is_some();
+        (has_receivers || self.is_built_in(name)).then_some(notify)
+    }
+
+    pub(super) fn rows_of(&self, name: &Name) -> impl Iterator<Item = (&AlarmKey, &Arc<AlertRow>)> + use<'_> {
+        let name = name.clone();
+        let rows = self.messages.alerts.range((name.clone(), None)..);
+        rows.take_while(move |((trigger, _), _)| *trigger == name).map(|((_, key), row)| (key, row))
     }
 
     /// Called when a trigger may have got receivers. They should hear of what fires already.
     pub(crate) fn receivers_changed(&mut self, name: &Name) {
-        let has_alarms = self
-            .triggers
-            .alarms()
-            .range((name.clone(), None)..)
-            .next()
-            .is_some_and(|((trigger, _), _)| trigger == name);
-        if has_alarms && self.notify_of(name).is_some() {
+        let first = self.triggers.alarms().range((name.clone(), None)..).next();
+        if first.is_some_and(|((trigger, _), _)| trigger == name) && self.notify_of(name).is_some() {
             self.look_soon(name);
         }
     }
@@ -149,6 +271,15 @@ impl State {
     fn raise_missing_alerts(&mut self, name: &Name) {
         if self.notify_of(name).is_none() || self.triggers.forgetting().get(name).is_some() {
             return;
+        }
+        if self.has_series_alerts() {
+            self.split_rows_of_alarms(name);
+            let is_missing =
+                |subject: &Subject| !self.messages.alerts.contains(&(name.clone(), key_of(subject)));
+            let firing =
+                self.phases_of(name).filter(|(subject, phase)| phase.is_active() && is_missing(subject));
+            let missing: Vec<_> = firing.take(LOOKED_AT_MAX).map(|(subject, _)| subject.clone()).collect();
+            return missing.iter().for_each(|subject| self.raise_subject(name, subject));
         }
         let alarms = self
             .triggers
@@ -168,7 +299,32 @@ impl State {
                 }
             });
         for detail in missing.collect::<Vec<_>>() {
-            self.raise_alert(name, &detail.node.clone(), detail);
+            self.raise_alert(name, &detail.node.clone(), detail, None);
+        }
+    }
+
+    /// Replaces the row of an alarm, which an earlier release has made, by one for each of its series. That is no news.
+    fn split_rows_of_alarms(&mut self, name: &Name) {
+        let Some(watch) = self.working_watch(name) else { return };
+        let of_alarms = self.rows_of(name).filter(|(_, row)| row.series.is_none() && row.phase != Phase::Ok);
+        let split = |(unit, row): (&AlarmKey, &Arc<AlertRow>)| {
+            (unit.clone(), Arc::clone(row), Vec::from_iter(watch.active_of(unit).cloned()))
+        };
+        for (unit, old, subjects) in of_alarms.map(split).filter(|it| !it.2.is_empty()).collect::<Vec<_>>() {
+            self.messages.alerts.remove(&(name.clone(), unit));
+            for subject in subjects {
+                let key = (name.clone(), key_of(&subject));
+                if !self.messages.alerts.contains(&key) {
+                    self.raise_subject(name, &subject);
+                    if let Some(row) = self.messages.alerts.get_mut(&key) {
+                        *row = AlertRow {
+                            detail: row.detail.clone(),
+                            series: row.series.take(),
+                            ..AlertRow::clone(&old)
+                        };
+                    }
+                }
+            }
         }
     }
 
@@ -181,33 +337,6 @@ impl State {
                 self.messages.alerting.get_mut(name).into_iter().for_each(|row| row.next_look = Elapsed(0))
             }
         }
-    }
-
-    pub(crate) fn acknowledge(&mut self, origin: &Origin, name: &Name, note: &str) -> Outcome {
-        if note.len() > NOTE_BYTES_MAX {
-            return Err(Rejection::new(RejectionKind::Invalid, "a note takes at most 1024 bytes"));
-        }
-        let Some(incident) = self.messages.alerting.get_mut(name).and_then(|row| row.incident.as_mut())
-        else {
-            return Err(match self.trigger(name) {
-                Some(_) => Rejection::conflict(format!(
-                    "trigger `{name}` has sent no message about anything that still fires"
-                )),
-                None => Rejection::not_found("trigger", name),
-            });
-        };
-        let (by, at) = (origin.actor.clone(), self.globals.clock.wall);
-        incident.acknowledged = Some(Acknowledgement { by, at, note: note.to_string() });
-        let note = if note.is_empty() { String::new() } else { format!(": {note}") };
-        let message = format!("trigger `{name}` was acknowledged{note}");
-        self.record(origin.clone(), EventKind::TriggerAcknowledged(name.clone()), message);
-        self.notify(Notice::Trigger(name.clone()));
-        Ok(Reply::Done)
-    }
-
-    /// `None` if the trigger has reported nothing that still fires. Otherwise, who has acknowledged that.
-    pub fn acknowledgement(&self, trigger: &Name) -> Option<Option<&Acknowledgement>> {
-        Some(self.messages.alerting.get(trigger)?.incident.as_ref()?.acknowledged.as_ref())
     }
 
     pub(crate) fn send_alerts(&mut self) {
@@ -232,12 +361,17 @@ impl State {
             self.adopt_incident(name, incident);
         }
         let now = self.globals.clock.elapsed;
-        let notify = self.trigger(name).map(|trigger| trigger.notify.clone()).unwrap_or_default();
-        let mut alerts = self.alerts_now(name, &notify);
-        let has_news = alerts.iter().any(|(_, alert, is_silenced)| alert.news(*is_silenced).is_some());
+        let notify = self.any_trigger(name).map(|trigger| trigger.notify.clone()).unwrap_or_default();
+        row.edited = row.edited.filter(|_| self.is_settling(name, row.edited));
+        let mut alerts = self.alerts_now(name, &notify, row.edited.is_some());
+        let has_news = alerts.iter().any(|it| it.row.news(it.is_silenced).is_some())
+            || row
+                .incident
+                .as_ref()
+                .is_some_and(|it| self.is_anybody_misinformed(name, &notify, it, &alerts));
         row.news_since = has_news.then(|| row.news_since.unwrap_or(now));
         let news_due = row.news_since.map(|since| since + notify.group_wait);
-        let lasts = alerts.iter().any(|(_, alert, is_silenced)| alert.phase == Phase::Firing && !is_silenced);
+        let lasts = alerts.iter().any(|it| it.fires && !it.is_silenced);
         let reminder =
             row.incident.as_ref().filter(|_| lasts).and_then(|incident| incident.reminder(&notify, now));
         if let Some(occasion) = reminder.or(news_due.filter(|due| *due <= now).map(|_| Occasion::Change)) {
@@ -245,174 +379,110 @@ impl State {
         }
         row.next_look =
             news_due.filter(|due| *due > now).unwrap_or(now + LOOK_INTERVAL).min(now + LOOK_INTERVAL);
-        let (count, mut kept) = (alerts.len(), 0);
-        for (unit, alert, _) in alerts {
-            let key = (name.clone(), unit);
-            let is_over = alert.phase == Phase::Ok && alert.news(false).is_none();
-            if is_over && (notify.flapping == 0 || alert.unchanged_for(now) >= FLAPPING_WINDOW) {
-                self.messages.alerts.remove(&key);
-                continue;
-            }
-            kept += 1;
-            if self.messages.alerts.get(&key).is_none_or(|old| **old != alert) {
-                self.messages.alerts.insert(key, alert);
-            }
-        }
-        match kept {
+        let count = alerts.len();
+        match self.store_rows(name, &notify, alerts) {
             0 => drop(self.messages.alerting.remove(name)),
             _ => drop(self.messages.alerting.insert(name.clone(), row)),
         }
         count
     }
 
-    fn alerts_now(&self, name: &Name, notify: &Notify) -> Vec<Seen> {
-        let (now, around) = (self.globals.clock.elapsed, Around::new(self));
-        let is_raised = |trigger: &Name, unit: &AlarmKey| {
-            self.triggers.alarms().get(&(trigger.clone(), unit.clone())).is_some_and(|alarm| alarm.raised)
-        };
-        // Whoever mutes the cause does not want to hear of its effects instead.
-        let explains = |trigger: &Name, unit: &AlarmKey| {
-            let alarm = self.triggers.alarms().get(&(trigger.clone(), unit.clone()));
-            alarm.is_some_and(|alarm| alarm.raised || matches!(alarm.held, Some(Held::Maintenance(_))))
-        };
-        let cluster = self.trigger(name).map(|trigger| &trigger.cluster);
-        let is_explained = notify.depends_on.iter().any(|other| explains(other, &None));
-        let rows = self
-            .messages
-            .alerts
-            .range((name.clone(), None)..)
-            .take_while(|((trigger, _), _)| trigger == name);
-        let seen = |((_, unit), alert): (&(Name, AlarmKey), &Arc<Alert>)| {
-            let mut alert = (**alert).clone();
-            if alert.phase != Phase::Flapping || cluster.is_none() || alert.unchanged_for(now) >= CALM {
-                if alert.phase == Phase::Flapping {
-                    alert.changes.clear();
-                }
-                let phase = if is_raised(name, unit) { Phase::Firing } else { Phase::Ok };
-                alert.is_unwatched |= (alert.phase, phase) == (Phase::Firing, Phase::Ok);
-                alert.phase = phase;
+    /// The alert of a row with its present value. A trigger with conditions keeps the labels that it had at the firing, because
+    /// they identify the alert in an Alertmanager.
+    pub(super) fn present_alert(&self, name: &Name, series: &AlertSeries) -> Option<Arc<Alert>> {
+        let mut alert = self.alert_of(name, &series.subject)?;
+        if !matches!(series.subject, Subject::Result { .. }) {
+            Arc::make_mut(&mut alert).labels.clone_from(&series.alert.labels);
+        }
+        Some(alert)
+    }
+
+    /// Returns how many rows are kept.
+    fn store_rows(&mut self, name: &Name, notify: &Notify, alerts: Vec<Seen>) -> usize {
+        let now = self.globals.clock.elapsed;
+        let is_crowded = alerts.len() > 2 * Alert::PER_TRIGGER_MAX && self.has_series_alerts();
+        let mut kept = 0;
+        for Seen { key, row, .. } in alerts {
+            let key = (name.clone(), key);
+            let is_over = row.phase == Phase::Ok && row.news(false).is_none();
+            let may_flap = notify.flapping > 0 && row.unchanged_for(now) < FLAPPING_WINDOW;
+            let ended = row.series.as_ref().and_then(|series| series.ended);
+            if is_over
+                && (is_crowded || !may_flap && !ended.is_some_and(|at| self.is_end_announced(name, at)))
+            {
+                self.messages.alerts.remove(&key);
+                continue;
             }
-            let is_silenced = is_explained
-                || notify.depends_on.iter().any(|other| explains(other, unit))
-                || self.is_muted(name, unit, &mut alert, &around);
-            alert.has_fired &= !is_silenced && alert.told == Phase::Ok;
-            (unit.clone(), alert, is_silenced)
+            kept += 1;
+            if self.messages.alerts.get(&key).is_none_or(|old| **old != row) {
+                self.messages.alerts.insert(key, row);
+            }
+        }
+        kept
+    }
+
+    fn alerts_now(&self, name: &Name, notify: &Notify, is_settling: bool) -> Vec<Seen> {
+        let (clock, around) = (self.globals.clock, Around::new(self));
+        let causes = self.causes(&notify.depends_on);
+        let exists = self.any_trigger(name).is_some();
+        let seen = |(key, row): (&AlarmKey, &Arc<AlertRow>)| {
+            let mut row = AlertRow::clone(row);
+            let mut fires = match &row.series {
+                Some(series) => self.phase_of(name, &series.subject).is_active(),
+                None => self.triggers.alarms().get(&(name.clone(), key.clone())).is_some_and(|it| it.raised),
+            };
+            fires |= is_settling
+                && row.phase != Phase::Ok
+                && row.series.as_ref().is_none_or(|it| it.ended.is_none());
+            if row.phase != Phase::Flapping || !exists || row.unchanged_for(clock.elapsed) >= CALM {
+                if row.phase == Phase::Flapping {
+                    row.changes.clear();
+                }
+                let phase = if fires { Phase::Firing } else { Phase::Ok };
+                row.is_unwatched |= (row.phase, phase) == (Phase::Firing, Phase::Ok);
+                row.phase = phase;
+            }
+            if let Some(series) = &mut row.series {
+                series.ended = series.ended.or(Some(clock.wall)).filter(|_| !fires);
+                // The labels of the trigger may have changed, and mutes and routes go by them.
+                let present = matches!(series.subject, Subject::Result { .. })
+                    .then(|| self.identify(name, &series.subject));
+                if let Some(present) = present.flatten().filter(|it| it.labels != series.alert.labels) {
+                    series.alert = present;
+                }
+            }
+            let is_silenced = causes.explain(key, &row) || self.is_muted(name, key, &mut row, &around);
+            row.has_fired &= !is_silenced && row.told == Phase::Ok;
+            let fires = fires && (row.phase == Phase::Firing || row.series.is_some());
+            Seen { key: key.clone(), row, is_silenced, fires }
         };
-        rows.map(seen).collect()
+        self.rows_of(name).map(seen).collect()
     }
 
     /// Whether a maintenance window keeps an alert from the receivers. If an alarm of the whole cluster began on a muted
-    /// node, and fires on another one too, the alert is changed to name that one.
-    fn is_muted(&self, name: &Name, unit: &AlarmKey, alert: &mut Alert, around: &Around<'_>) -> bool {
+    /// node, and fires on another one too, its row is changed to name that one.
+    fn is_muted(&self, name: &Name, unit: &AlarmKey, row: &mut AlertRow, around: &Around<'_>) -> bool {
+        let windows = around.windows();
+        if let Some(alert) = row.alert() {
+            return windows.of_part(WindowPart::Messages, WindowTarget::of_alert(name, alert)).is_some();
+        }
         let Some(trigger) = self.trigger(name) else { return false };
-        let (windows, about) =
-            (around.windows(), WindowTarget { trigger: Some(name), cluster: &trigger.cluster, node: None });
+        let about =
+            WindowTarget { trigger: Some(name), cluster: Some(&trigger.cluster), ..WindowTarget::default() };
         let is_loud = |node: Option<&Name>| {
             windows.of_part(WindowPart::Messages, WindowTarget { node, ..about }).is_none()
         };
         if !is_loud(unit.as_ref()) {
             return true;
         }
-        if !windows.holds_only_messages(WindowTarget { node: alert.detail.node.as_ref(), ..about }) {
+        if !windows.holds_only_messages(WindowTarget { node: row.detail.node.as_ref(), ..about }) {
             return false;
         }
-        let waits = self.triggers.watched().get(name).is_none_or(|row| row.waits);
-        let watch = self.triggers.watching().watches.get(name).filter(|_| !waits);
+        let watch = self.working_watch(name);
         let Some((node, evidence)) = watch.and_then(|watch| watch.first_firing(unit, is_loud, around)) else {
             return true;
         };
-        alert.detail = firing::detail(trigger, node, &evidence, self.globals.clock.wall, None);
+        row.detail = firing::detail(trigger, node, &evidence, self.globals.clock.wall, None);
         false
-    }
-
-    /// Sends one message about all alerts of a trigger, and notes that they are told.
-    fn send_alert(
-        &mut self,
-        name: &Name,
-        notify: &Notify,
-        occasion: Occasion,
-        row: &mut Alerting,
-        alerts: &mut [Seen],
-    ) {
-        let clock = self.globals.clock;
-        let is_first = row.incident.is_none();
-        let mut incident = row.incident.take().unwrap_or(Incident {
-            id: clock.wall,
-            cluster: self.trigger(name).map(|trigger| trigger.cluster.clone()),
-            since: clock.elapsed,
-            last_message: clock.elapsed,
-            is_escalated: false,
-            acknowledged: None,
-            receivers: BTreeSet::new(),
-        });
-        let mut message = Notification::new(
-            (Kind::Trigger, name.clone()),
-            incident.cluster.clone(),
-            Status::Firing,
-            incident.id,
-        );
-        // Details are given of what is new, and then of what else fires.
-        let (mut new, mut old) = (Vec::new(), Vec::new());
-        let is_unwatched = alerts.iter().any(|(_, alert, _)| alert.is_unwatched && alert.told != Phase::Ok);
-        for (_, alert, is_silenced) in alerts {
-            let (node, news) = (alert.detail.node.as_ref(), alert.news(*is_silenced));
-            match news {
-                Some(Phase::Ok) => message.recovered.add(node),
-                Some(Phase::Flapping) => message.flapping.add(node),
-                // Whoever acknowledged did not know of this one.
-                Some(Phase::Firing) if incident.acknowledged.take().is_some() => {
-                    incident.since = clock.elapsed
-                }
-                Some(Phase::Firing) | None => {}
-            }
-            (alert.told, alert.has_fired) = (news.unwrap_or(alert.told), false);
-            if alert.told != Phase::Ok {
-                message.firing.add(node);
-            }
-            match news {
-                Some(_) => new.push(&alert.detail),
-                None if alert.told != Phase::Ok => old.push(&alert.detail),
-                None => {}
-            }
-        }
-        message.details = new.into_iter().chain(old).take(Notification::DETAILS_MAX).cloned().collect();
-        message.occasion = match message.firing.count {
-            0 if is_unwatched => Occasion::Unwatched,
-            0 if is_first => Occasion::Brief,
-            _ => occasion,
-        };
-        incident.last_message = clock.elapsed;
-        incident.is_escalated |= occasion == Occasion::Escalation;
-        let further =
-            notify.escalate.iter().filter(|_| incident.is_escalated).flat_map(|escalation| &escalation.to);
-        let mut receivers: BTreeSet<Name> =
-            self.receivers(notify.to.as_deref()).iter().chain(further).cloned().collect();
-        incident.receivers.retain(|action| self.object(Kind::Action, action).is_some());
-        if is_first || message.firing.count > 0 {
-            incident.receivers.extend(receivers.iter().cloned());
-        }
-        if message.firing.count == 0 {
-            (message.status, receivers) = (Status::Recovered, incident.receivers);
-        } else {
-            row.incident = Some(incident);
-        }
-        row.news_since = None;
-        self.send(message, &receivers);
-        self.notify(Notice::Trigger(name.clone()));
-    }
-}
-
-impl Incident {
-    /// Why a message is due although nothing has changed.
-    fn reminder(&self, notify: &Notify, now: Elapsed) -> Option<Occasion> {
-        let escalates =
-            notify.escalate.as_ref().is_some_and(|escalation| now.since(self.since) >= escalation.after);
-        if self.acknowledged.is_some() {
-            None
-        } else if escalates && !self.is_escalated {
-            Some(Occasion::Escalation)
-        } else {
-            notify.repeat.filter(|repeat| now.since(self.last_message) >= *repeat).map(|_| Occasion::Repeat)
-        }
     }
 }

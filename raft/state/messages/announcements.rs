@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::alerts::{Incident, Phase};
+use super::alerts::{AlertRow, Phase};
+use super::incidents::Incident;
 use crate::State;
 use rscaler_model::{
-    Action, ActionKind, Elapsed, Kind, Name, Notification, PeerId, Preset, Spec, Status, Timestamp, stored,
+    Action, ActionKind, Alert, Elapsed, Kind, Name, Notification, PeerId, Preset, Spec, Status, Subject,
+    Timestamp, stored,
 };
 
 /// How long a recovery is sent again. Alertmanager's documentation asks for this.
@@ -41,6 +43,20 @@ pub struct Resending {
     pub announcements: Vec<Arc<Announcement>>,
 }
 
+/// An alert as an Alertmanager is to have it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct AnnouncedAlert {
+    /// With its present value, if it fires.
+    pub alert: Arc<Alert>,
+    /// When it began to fire.
+    pub since: Timestamp,
+    /// When it has ended.
+    pub ended: Option<Timestamp>,
+    /// False if it comes from a comparison of samples.
+    pub is_of_expression: bool,
+}
+
 fn key_of(message: &Notification) -> (Name, u64) {
     (message.source.1.clone(), message.incident.0.cast_unsigned())
 }
@@ -55,7 +71,7 @@ impl State {
 
     /// Called for each message, with all its receivers.
     pub(crate) fn announce(&mut self, message: &Notification, receivers: &BTreeSet<Name>) {
-        if self.tracks_deliveries() && message.status != Status::Failed {
+        if self.tracks_deliveries() && message.status.is_of_incident() {
             let trigger = self.object(Kind::Trigger, &message.source.1);
             let labels = trigger.map(|object| object.meta.labels.clone()).unwrap_or_default();
             self.keep_announcement(message.clone(), receivers, labels);
@@ -72,12 +88,7 @@ impl State {
         {
             return;
         }
-        let alerts = self
-            .messages
-            .alerts
-            .range((trigger.clone(), None)..)
-            .take_while(|((name, _), _)| name == trigger);
-        for (_, alert) in alerts.filter(|(_, alert)| alert.told != Phase::Ok) {
+        for (_, alert) in self.rows_of(trigger).filter(|(_, alert)| alert.told != Phase::Ok) {
             message.firing.add(alert.detail.node.as_ref());
             if message.details.len() < Notification::DETAILS_MAX {
                 message.details.push(alert.detail.clone());
@@ -142,6 +153,44 @@ impl State {
         }
     }
 
+    /// Whether Alertmanagers may still have to hear that an alert of a trigger has ended at this time.
+    pub(super) fn is_end_announced(&self, trigger: &Name, ended: Timestamp) -> bool {
+        let mut announcements =
+            self.messages.announcements.range((trigger.clone(), 0)..=(trigger.clone(), u64::MAX));
+        self.globals.clock.wall.since(ended) < RECOVERY_KEPT && announcements.next().is_some()
+    }
+
+    /// The alerts of a trigger that an Alertmanager has been told of, and those that have ended lately. `None` while an
+    /// alarm from before the upgrade stands for them.
+    #[doc(hidden)]
+    pub fn announced_alerts(&self, trigger: &Name, receiver: &Name) -> Option<Vec<AnnouncedAlert>> {
+        if !self.has_series_alerts()
+            || self.rows_of(trigger).any(|(_, row)| row.series.is_none() && row.told != Phase::Ok)
+        {
+            return None;
+        }
+        let announced = |row: &Arc<AlertRow>| {
+            let series =
+                row.series.as_ref().filter(|it| self.concerns(receiver, trigger, Some(&it.alert)))?;
+            let is_known = match series.ended {
+                Some(ended) => self.globals.clock.wall.since(ended) < RECOVERY_KEPT || row.told != Phase::Ok,
+                None => row.told != Phase::Ok,
+            };
+            let present =
+                (is_known && series.ended.is_none()).then(|| self.present_alert(trigger, series)).flatten();
+            let alert =
+                present.filter(|it| it.value().is_some()).unwrap_or_else(|| Arc::clone(&series.alert));
+            let is_of_expression = matches!(series.subject, Subject::Result { .. });
+            is_known.then_some(AnnouncedAlert {
+                alert,
+                since: row.detail.at,
+                ended: series.ended,
+                is_of_expression,
+            })
+        };
+        Some(self.rows_of(trigger).filter_map(|(_, row)| announced(row)).collect())
+    }
+
     /// What Alertmanagers were told about the incident of a message about a trigger.
     pub fn announcement_of(&self, message: &Notification) -> Option<&Arc<Announcement>> {
         self.messages.announcements.get(&key_of(message))
@@ -155,6 +204,14 @@ impl State {
             let unsent = move |name| Some((name, row.at, self.sender_of(self.alertmanager(name)?).err()?));
             row.receivers.iter().filter_map(unsent)
         })
+    }
+
+    /// The webhook of the setting `heartbeat`, if it is the job of `peer` to call it.
+    #[doc(hidden)]
+    pub fn heartbeat_of(&self, peer: PeerId) -> Option<(Name, Arc<Action>)> {
+        let name = self.globals.settings.heartbeat.as_ref().filter(|_| !self.is_plane_paused())?;
+        let Spec::Action(action) = &self.object(Kind::Action, name)?.spec else { return None };
+        (self.sender_of(action) == Ok(peer)).then(|| (name.clone(), Arc::clone(action)))
     }
 
     /// What `peer` has to send again, by action. Each action is the job of the first peer that takes work and has its `peer_labels`.

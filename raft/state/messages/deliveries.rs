@@ -158,6 +158,10 @@ impl State {
         }
     }
 
+    pub(crate) fn refusals(&self) -> impl Iterator<Item = (&Name, &Refusal)> {
+        self.messages.refusals.iter().map(|(name, refusal)| (name, &**refusal))
+    }
+
     /// Whether the last thing that an action has sent was not taken.
     pub fn is_refusing(&self, receiver: &Name) -> bool {
         self.messages.refusals.contains(receiver)

@@ -2,7 +2,10 @@
 
 pub(super) mod alerts;
 pub(super) mod announcements;
+mod causes;
 pub(super) mod deliveries;
+pub(super) mod gathered;
+pub(super) mod incidents;
 pub(super) mod notifications;
 mod tables;
 
@@ -10,5 +13,9 @@ mod tables;
 mod alerts_test;
 #[cfg(test)]
 mod deliveries_test;
+#[cfg(test)]
+mod last_word_test;
+#[cfg(test)]
+mod series_test;
 
 pub(super) use tables::Tables;

@@ -5,32 +5,17 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use crate::State;
-use crate::tasks::shorten;
+use crate::runs::alerts::RunAlerts;
 use rscaler_model::{
-    Action, Actor, Cause, Detail, Elapsed, EventKind, Kind, Name, Notification, Occasion, OnFailure, Retry,
-    RetryOn, Run, RunId, RunState, Schedule, Scope, SeriesKey, Status, Target, Task, TaskId, Timestamp,
-    stored,
+    Action, Actor, Cause, Detail, EventKind, Kind, Name, Notification, Occasion, OnFailure, Retry, RetryOn,
+    Run, RunId, RunState, Scope, SeriesKey, Status, Target, Task, TaskId, Timestamp,
 };
 
-/// How long failed runs are gathered for one message.
-const FAILURES_WAIT: Duration = Duration::from_secs(60);
 /// So many messages can wait for one that is not delivered.
 const WAITING_MAX: usize = 5;
 /// Why a message was cancelled.
 const REPLACED: &str = "a newer message has replaced it";
-/// The most messages about failures that one tick sends.
-const SENT_MAX: usize = if cfg!(test) { 4 } else { 100 };
-
-/// Failed runs that have not been told yet.
-#[stored(fields = 2)]
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Failures {
-    pub(crate) due: Elapsed,
-    pub(crate) message: Notification,
-}
 
 impl State {
     /// The actions that an object names, or else those of the settings.
@@ -38,40 +23,26 @@ impl State {
         own.unwrap_or(&self.settings().notify)
     }
 
-    fn receivers_of(&self, (kind, name): &(Kind, Name)) -> &[Name] {
-        self.receivers(match kind {
-            Kind::Trigger => self.trigger(name).and_then(|trigger| trigger.notify.to.as_deref()),
-            _ => self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>()?.notify.as_deref()),
-        })
-    }
-
-    /// Starts a run for each receiver. The caller has to call [`State::dispatch`].
-    pub(crate) fn send(&mut self, message: Notification, receivers: &BTreeSet<Name>) {
-        self.announce(&message, receivers);
-        let message = Arc::new(message);
-        let (source, cluster) = (&message.source, &message.cluster);
-        for receiver in receivers {
-            let line = (source.clone(), receiver.clone());
-            self.make_room_in(&line, message.status);
-            let cause = Cause::Notification(Arc::clone(&message));
-            let run = self.plan_named(receiver, &Target::Nowhere, OnFailure::Stop).and_then(|step| {
-                let step = step.part(Arc::new(persistent(step.action())), &Target::Nowhere, false);
-                self.create_run(cause, Scope { cluster: cluster.clone(), node: None }, vec![step], None)
-            });
-            match run {
-                Ok(run) if self.runs.open().contains(&run) => {
-                    self.messages.open_runs.entry(line).or_default().insert(run);
-                }
-                Ok(_) => {}
-                Err(why) => {
-                    let text = format!("`{receiver}` was not told that {}: {}", message.title(), why.message);
-                    self.record(
-                        Actor::System,
-                        EventKind::NotificationDropped(source.0, source.1.clone()),
-                        text,
-                    );
-                    self.note_dropped(receiver);
-                }
+    /// Starts the run that sends a message to a receiver. The caller has to call [`State::dispatch`].
+    pub(super) fn send_to(&mut self, receiver: &Name, message: Arc<Notification>, alerts: Option<RunAlerts>) {
+        let (kind, name) = message.source.clone();
+        let line = (message.source.clone(), receiver.clone());
+        self.make_room_in(&line, message.status);
+        let cause = Cause::Notification(Arc::clone(&message));
+        let scope = Scope { cluster: message.cluster.clone(), node: None };
+        let run = self.plan_named(receiver, &Target::Nowhere, OnFailure::Stop).and_then(|step| {
+            let step = step.part(Arc::new(persistent(step.action())), &Target::Nowhere, false);
+            self.create_run_for(alerts, cause, scope, vec![step], None)
+        });
+        match run {
+            Ok(run) if self.runs.open().contains(&run) => {
+                self.messages.open_runs.entry(line).or_default().insert(run);
+            }
+            Ok(_) => {}
+            Err(why) => {
+                let text = format!("`{receiver}` was not told that {}: {}", message.title(), why.message);
+                self.record(Actor::System, EventKind::NotificationDropped(kind, name), text);
+                self.note_dropped(receiver);
             }
         }
     }
@@ -81,7 +52,7 @@ impl State {
         let Some(runs) = self.messages.open_runs.get(line).filter(|runs| runs.len() > WAITING_MAX) else {
             return;
         };
-        let is_alike = |id: &&RunId| matches!(self.run(**id).map(|run| &run.cause), Some(Cause::Notification(old)) if (old.status == Status::Failed) == (status == Status::Failed));
+        let is_alike = |id: &&RunId| matches!(self.run(**id).map(|run| &run.cause), Some(Cause::Notification(old)) if old.status.is_of_incident() == status.is_of_incident());
         let Some(id) = runs.iter().skip(1).find(is_alike).copied() else { return };
         self.drop_run(id, REPLACED);
     }
@@ -96,38 +67,10 @@ impl State {
     /// Called when a run has ended: starts the message that has waited for it, or gathers its failure for one.
     pub(crate) fn notify_after(&mut self, id: RunId) {
         let Some(run) = self.runs.by_id().get(&id).map(Arc::clone) else { return };
-        let source = match &run.cause {
-            Cause::Notification(_) => return self.start_next_message(&run),
-            Cause::Trigger { trigger, .. } => (Kind::Trigger, trigger.clone()),
-            Cause::Schedule { schedule, .. } => (Kind::Schedule, schedule.clone()),
-            Cause::Scaling { cluster, .. } => (Kind::Cluster, cluster.clone()),
-            Cause::Person(_) | Cause::Execute { .. } | Cause::ExecuteSchedule { .. } => return,
-        };
-        if run.state != RunState::Failed
-            || self.receivers_of(&source).is_empty()
-            || self.is_failure_muted(&run)
-        {
-            return;
-        }
-        let clock = self.globals.clock;
-        if self.messages.failures.get(&source).is_none() {
-            let message =
-                Notification::new(source.clone(), run.scope.cluster.clone(), Status::Failed, clock.wall);
-            self.messages
-                .failures
-                .insert(source.clone(), Failures { due: clock.elapsed + FAILURES_WAIT, message });
-        }
-        let Some(Failures { message, .. }) = self.messages.failures.get_mut(&source) else { return };
-        message.failures += 1;
-        if message.details.len() < Notification::DETAILS_MAX {
-            let text = shorten(run.reason.as_deref().unwrap_or_default(), 500);
-            message.details.push(Detail {
-                node: run.scope.node.clone(),
-                text,
-                at: clock.wall,
-                series: None,
-                run: Some(id),
-            });
+        if matches!(run.cause, Cause::Notification(_)) {
+            self.start_next_message(&run);
+        } else if run.state == RunState::Failed {
+            self.tell_of_failure(&run);
         }
     }
 
@@ -169,16 +112,6 @@ impl State {
         }
     }
 
-    pub(crate) fn send_failures(&mut self) {
-        let due =
-            self.messages.failures.iter().filter(|(_, failures)| failures.due <= self.globals.clock.elapsed);
-        for failures in due.take(SENT_MAX).map(|(_, failures)| Arc::clone(failures)).collect::<Vec<_>>() {
-            let source = &failures.message.source;
-            self.messages.failures.remove(source);
-            self.send(failures.message.clone(), &self.receivers_of(source).iter().cloned().collect());
-        }
-    }
-
     /// What a task that sends a message has to tell. `None` if no trigger and no failure is behind it.
     pub fn notification_of(&self, task: &Task) -> Option<Arc<Notification>> {
         let run = self.run(task.run)?;
@@ -202,7 +135,17 @@ impl State {
                         Some(run.id),
                     )
                 };
-                message.details.extend(self.trigger(trigger).map(detail));
+                let of_alert = || {
+                    let text = self.alerts_of_run(run).0.first()?.alert.summary();
+                    Some(Detail {
+                        node: run.scope.node.clone(),
+                        text,
+                        at: run.created,
+                        series: None,
+                        run: Some(run.id),
+                    })
+                };
+                message.details.extend(self.trigger(trigger).map(detail).or_else(of_alert));
                 Some(Arc::new(message))
             }
             _ => None,

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{Kind, Name, RunId};
 
-use super::alerts::Alert;
+use super::alerts::AlertRow;
 use super::alerts::Alerting;
 use super::announcements::Announcement;
 use super::deliveries::Refusal;
-use super::notifications::Failures;
+use super::gathered::Failures;
 use super::notifications::Line;
 use crate::storage::prefix;
 use crate::storage::table::Table;
@@ -16,12 +16,14 @@ use crate::storage::topic::tables;
 
 tables! {
     stored {
-        /// What the receivers of each trigger know about its alarms.
-        alerts: Table<(Name, Option<Name>), Alert> = Table::new(prefix::ALERTS),
+        /// What the receivers of each trigger know about its alerts.
+        alerts: Table<(Name, Option<Name>), AlertRow> = Table::new(prefix::ALERTS),
         /// Triggers that have alerts.
         alerting: Table<Name, Alerting> = Table::new(prefix::ALERTING),
         /// Failed runs that wait for their message, by what started them.
         failures: Table<(Kind, Name), Failures> = Table::new(prefix::FAILURES),
+        /// The same for approvals that wait and repairs that were given up, by the name of their source, and its kind and the topic.
+        gathered: Table<(Name, String), Failures> = Table::new(prefix::GATHERED),
         /// Actions whose last message was not taken.
         refusals: Table<Name, Refusal> = Table::new(prefix::REFUSALS),
         /// What Alertmanagers were told, by trigger and incident.

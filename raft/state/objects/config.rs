@@ -375,7 +375,7 @@ impl State {
                     "remote-store `{name}` gets counter `{counter}`, whose new type can't be forwarded"
                 )));
             }
-            if let Spec::Trigger(trigger) = &object.spec
+            if let Some(trigger) = object.spec.get::<Trigger>()
                 && let Some(why) = (trigger.conditions.iter().filter(|it| counters.contains(&it.counter)))
                     .find_map(|it| validate::why_unreadable(draft, &it.counter, &trigger.cluster))
             {
@@ -500,7 +500,7 @@ impl State {
             Spec::Action(action) => {
                 self.objects.plans_of_actions.insert(name.clone(), PlanId::of(action));
             }
-            Spec::Trigger(trigger) => {
+            spec if let Some(trigger) = spec.get::<Trigger>() => {
                 let of_cluster = self.objects.triggers_of.entry(trigger.cluster.clone()).or_default();
                 of_cluster.insert(name.clone());
                 for condition in &trigger.conditions {
@@ -541,7 +541,7 @@ impl State {
             Spec::Action(_) => {
                 self.objects.plans_of_actions.remove(name);
             }
-            Spec::Trigger(trigger) => {
+            spec if let Some(trigger) = spec.get::<Trigger>() => {
                 if let Some(of_cluster) = self.objects.triggers_of.get_mut(&trigger.cluster) {
                     of_cluster.remove(name);
                     if of_cluster.is_empty() {
@@ -583,7 +583,7 @@ impl State {
         self.spec(Kind::Counter, name)?.get()
     }
 
-    /// The trigger of this name, without its metadata; `None` if there is none.
+    /// The trigger of this name, without its metadata; `None` if there is none, or if it has an expression.
     pub fn trigger(&self, name: &Name) -> Option<&Trigger> {
         self.spec(Kind::Trigger, name)?.get()
     }

@@ -71,6 +71,14 @@ impl State {
         {
             errors.fail("/notify", format!("there is no action `{unknown}`"));
         }
+        receivers::check_routes(|action| self.spec(Kind::Action, action), wanted, &mut errors);
+        let is_label =
+            |(name, value): (&String, &String)| (1..=63).contains(&name.len()) && value.len() <= 255;
+        errors.require(
+            wanted.external_labels.len() <= 16 && wanted.external_labels.iter().all(is_label),
+            "/external_labels",
+            "at most 16; a name takes 1 to 63 bytes, a value up to 255",
+        );
         let is_url =
             |url: &String| url.len() <= 255 && (url.starts_with("https://") || url.starts_with("http://"));
         errors.require(
@@ -101,7 +109,7 @@ impl State {
             self.delay_deletions(origin, wanted);
             self.store_settings(wanted.clone());
             if before.basic.notify.is_empty() && !settings.notify.is_empty() {
-                let triggers: Vec<_> = self.objects_of(Kind::Trigger).map(|(name, _)| name.clone()).collect();
+                let triggers: Vec<_> = self.triggers.watched().iter().map(|(name, _)| name.clone()).collect();
                 triggers.iter().for_each(|trigger| self.receivers_changed(trigger));
             }
             self.globals.settings_version += 1;

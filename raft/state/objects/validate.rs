@@ -16,7 +16,7 @@ pub(crate) use self::steps::steps_of_others;
 pub(crate) use self::trigger::why_unreadable;
 use super::config::Draft;
 use rscaler_command::FieldError;
-use rscaler_model::{BackupPlan, Credential, Kind, Name, Object, Spec, ValidationErrors};
+use rscaler_model::{BackupPlan, Credential, Kind, Name, Object, Spec, ValidationErrors, When};
 
 /// The largest credential that is sealed in its object; a private key takes some 3 KiB.
 const CREDENTIAL_BYTES_MAX: usize = 64 << 10;
@@ -61,12 +61,15 @@ pub(crate) fn object(
                 errors.fail("/jump", why);
             }
         }
-        Spec::Trigger(trigger) => {
-            trigger::check(draft, trigger, &mut errors);
-            receivers::check_trigger(draft, name, trigger, &mut errors);
+        spec if let Some(trigger) = spec.trigger() => {
+            trigger::check(draft, name, trigger, &mut errors);
+            receivers::check_trigger(draft, name, trigger.notify, &mut errors);
         }
         Spec::Schedule(schedule) => {
             steps::check(draft, &schedule.steps, &mut errors);
+            if let Some(position) = schedule.steps.iter().position(|step| step.options.when == When::Firing) {
+                errors.fail(&format!("/steps/{position}/when"), "`firing` is for the steps of a trigger");
+            }
             let notify = schedule.notify.as_deref().unwrap_or_default();
             receivers::check(|action| draft.spec(Kind::Action, action), notify, "/notify", &mut errors);
         }

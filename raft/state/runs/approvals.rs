@@ -22,6 +22,7 @@ impl State {
         let message = format!("step {} of run {id} needs approval within {}", index + 1, in_words(within));
         self.record(Actor::System, EventKind::RunChanged(id), message);
         self.notify(Notice::Run(id));
+        self.tell_of_approval(id, within);
     }
 
     pub(crate) fn decide_step(&mut self, origin: &Origin, id: RunId, index: u32, approved: bool) -> Outcome {

@@ -2,7 +2,7 @@
 
 use crate::State;
 use crate::triggers::firing;
-use rscaler_model::{Actor, Argument, Arguments, Cause, Run, Task};
+use rscaler_model::{Actor, Alert, Argument, Arguments, Cause, Run, Task};
 
 /// How many retries of retries still know what started the first run.
 const RETRIES_FOLLOWED: usize = 32;
@@ -23,8 +23,28 @@ impl State {
 
     /// A retry acts for the same reason as the run that it repeats.
     pub(crate) fn first_cause<'a>(&'a self, run: &'a Run) -> &'a Cause {
+        &self.first_run(run).cause
+    }
+
+    pub(super) fn first_run<'a>(&'a self, run: &'a Run) -> &'a Run {
         let repeated = std::iter::successors(Some(run), |run| self.run(run.retry_of?).map(|run| &**run));
-        &repeated.take(RETRIES_FOLLOWED).last().unwrap_or(run).cause
+        repeated.take(RETRIES_FOLLOWED).last().unwrap_or(run)
+    }
+
+    /// A variable `RSCALER_LABEL_name` for each label of the alert that a task repairs.
+    #[doc(hidden)]
+    pub fn labels_for(&self, task: &Task) -> Vec<(String, String)> {
+        let variable = |(name, value): (&String, &String)| {
+            let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+            (format!("RSCALER_LABEL_{name}"), value.replace('\0', ""))
+        };
+        let alert = self.run(task.run).and_then(|run| self.repaired_by(run));
+        alert.into_iter().flat_map(|alert| &alert.labels).map(variable).collect()
+    }
+
+    fn repaired_by<'a>(&'a self, run: &'a Run) -> Option<&'a Alert> {
+        let first = self.first_run(run);
+        first.cause.trigger().and_then(|_| self.alert_of_run(first.id))
     }
 
     /// The variables that tell a script where and why it runs.
@@ -55,7 +75,14 @@ impl State {
             }
             Cause::Person(_) | Cause::Scaling { .. } | Cause::Notification(_) => {}
         }
-        let Cause::Trigger { trigger, evidence } = cause else { return all };
+        let (trigger, evidence) = match cause {
+            Cause::Trigger { trigger, evidence } if !evidence.is_empty() => (trigger, evidence),
+            _ => {
+                let value = self.repaired_by(run).and_then(Alert::value);
+                all.extend(value.map(|value| ("RSCALER_VALUE", value.to_string())));
+                return all;
+            }
+        };
         let compared = match self.trigger(trigger) {
             Some(trigger) => firing::compared(trigger, evidence).first().copied(),
             None => evidence.last().map(|sample| (sample, None)),

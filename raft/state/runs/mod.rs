@@ -1,6 +1,9 @@
 //! Runs. Their steps are carried out in order, each on its targets.
 
+pub(super) mod alerts;
 pub(super) mod approvals;
+pub(super) mod brakes;
+mod by_hand;
 pub(super) mod context;
 pub(super) mod plans;
 pub(super) mod results;
@@ -27,12 +30,13 @@ pub(super) use tables::Tables;
 
 use super::{Notice, State};
 use crate::limits::STEPS_MAX;
+use alerts::RunAlerts;
 use plans::Planned;
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply, StartRun, What};
 use rscaler_model::{
     Action, ActionKind, Actor, Argument, Cause, Credential, Elapsed, EventKind, Kind, Name, OnFailure,
-    Origin, OutputTotals, Parameter, RemovePart, Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step,
-    StepState, StepTasks, Target, Task, TaskId, TaskState, ValidationErrors, When,
+    Origin, OutputTotals, Parameter, RemovePart, Run, RunId, RunOwner, RunState, RunStep, Scope, StepState,
+    StepTasks, Target, Task, TaskId, TaskState, ValidationErrors, When,
 };
 use shares::Budget;
 
@@ -91,48 +95,6 @@ impl State {
         action.all_parameters(|name| self.spec(Kind::Action, name)?.get())
     }
 
-    pub(super) fn execute_trigger(&mut self, origin: &Origin, name: &Name, node: Option<&Name>) -> Outcome {
-        let Some(Spec::Trigger(trigger)) = self.spec(Kind::Trigger, name) else {
-            return Err(Rejection::not_found("trigger", name));
-        };
-        let scope = Scope { cluster: Some(trigger.cluster.clone()), node: node.cloned() };
-        let steps = trigger.steps.clone();
-        if steps.is_empty() {
-            return Err(Rejection::conflict(format!("trigger `{name}` has no steps")));
-        }
-        match node {
-            Some(node) => self.check_is_of(node, &trigger.cluster)?,
-            None => self.check_needs_no_node(&steps)?,
-        }
-        let scope = self.checked_scope(scope)?;
-        let steps = self.plan_steps(&steps)?;
-        let cause = Cause::Execute { trigger: name.clone(), origin: origin.clone() };
-        let run = self.create_run(cause, scope, steps, None)?;
-        self.dispatch();
-        Ok(Reply::Run(run))
-    }
-
-    /// Refuses steps that act on the run's node. Called for a run that has none.
-    fn check_needs_no_node(&self, steps: &[Step]) -> Result<(), Rejection> {
-        let acts_on_node = |step: &Step| {
-            step.target.needs_run_node()
-                && matches!(self.spec(Kind::Action, &step.action), Some(Spec::Action(action)) if action.kind.content().needs_node())
-        };
-        let Some(position) = steps.iter().position(acts_on_node) else { return Ok(()) };
-        let target = match steps[position].target {
-            Target::Node => "node",
-            Target::OtherNodes => "other-nodes",
-            _ => "firing-node",
-        };
-        Err(wrong_node(format!("`{target}` needs a node: step {} acts there", position + 1)))
-    }
-
-    /// Refuses a node of another cluster than the trigger's.
-    fn check_is_of(&self, name: &Name, cluster: &Name) -> Result<(), Rejection> {
-        let Some(node) = self.node(name).filter(|node| node.cluster != *cluster) else { return Ok(()) };
-        Err(wrong_node(format!("`{name}` belongs to cluster `{}`, not to `{cluster}`", node.cluster)))
-    }
-
     pub(super) fn checked_scope(&self, mut scope: Scope) -> Result<Scope, Rejection> {
         if let Some(name) = &scope.node {
             let Some(node) = self.node(name) else { return Err(Rejection::not_found("node", name)) };
@@ -150,6 +112,18 @@ impl State {
     /// afterwards.
     pub(super) fn create_run(
         &mut self,
+        cause: Cause,
+        scope: Scope,
+        steps: Vec<Planned>,
+        retry_of: Option<RunId>,
+    ) -> Result<RunId, Rejection> {
+        self.create_run_for(None, cause, scope, steps, retry_of)
+    }
+
+    /// The same for a run that repairs alerts, or tells of them.
+    pub(super) fn create_run_for(
+        &mut self,
+        alerts: Option<RunAlerts>,
         cause: Cause,
         scope: Scope,
         steps: Vec<Planned>,
@@ -186,6 +160,9 @@ impl State {
             finished: None,
         };
         self.runs.by_id.insert(id, run);
+        if let Some(alerts) = alerts {
+            self.runs.alerts.insert(id, alerts);
+        }
         self.runs.open.insert(id);
         self.use_projects(id);
         self.runs.shares.add(&owner, Budget::Runs, 1);
@@ -210,7 +187,11 @@ impl State {
     pub(super) fn start_step(&mut self, id: RunId, index: u32) {
         let Some(run) = self.runs.by_id.get(&id).map(Arc::clone) else { return };
         let step = &run.steps[index as usize];
+        if self.brake_step(&run, index) {
+            return;
+        }
         if step.approval.as_ref().is_some_and(|approval| approval.decision.is_none()) {
+            self.runs.held.remove(&id);
             drop(run);
             return self.ask_for_approval(id, index);
         }
@@ -219,6 +200,7 @@ impl State {
         }
         let owner = run.cause.owner();
         if self.tasks_made >= TASKS_MADE_MAX || !self.runs.shares.has_room_for_tasks(&owner) {
+            self.runs.held.remove(&id);
             self.runs.shares.wait(&owner, id);
             drop(run);
             if let Some(run) = self.runs.by_id.get_mut(&id) {
@@ -240,6 +222,10 @@ impl State {
             Ok(targets) => targets,
             Err(why) => return self.fail_step(id, index, &why),
         };
+        if self.waits_for_slots(&run, index, targets.len()) {
+            return;
+        }
+        self.runs.held.remove(&id);
         self.tasks_made += targets.len();
         self.runs.shares.add(&owner, Budget::Tasks, targets.len() as u64);
         drop(run);
@@ -264,6 +250,7 @@ impl State {
 
     /// Ends a step that has no tasks.
     pub(super) fn fail_step(&mut self, id: RunId, index: u32, why: &str) {
+        self.runs.held.remove(&id);
         if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.current = index;
             run.steps[index as usize].state = StepState::Failed;
@@ -397,6 +384,7 @@ impl State {
     }
 
     fn end_step(&mut self, id: RunId, index: u32) {
+        self.free_slots(id, index);
         let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         let cancelled = run.cancel_requested;
         let step = &mut run.steps[index as usize];
@@ -482,7 +470,9 @@ impl State {
         };
         self.runs.open.remove(&id);
         self.runs.paused.remove(&id);
+        self.runs.held.remove(&id);
         self.runs.shares.take(&run.cause.owner(), Budget::Runs, 1);
+        self.trim_alerts_of(id);
         self.keep_run(id);
         self.record(Actor::System, EventKind::RunFinished(id), format!("run {id} {verdict}"));
         self.notify(Notice::Run(id));
@@ -597,12 +587,14 @@ impl State {
                 self.runs.shares.add(&run.cause.owner(), Budget::Runs, 1);
                 if run.steps.get(run.current as usize).is_some_and(|step| step.state == StepState::Waiting)
                     && !self.waits_for_message(run)
+                    && !self.runs.held.contains(id)
                 {
                     self.runs.shares.wait(&run.cause.owner(), *id);
                 }
             }
         }
         self.index_approvals();
+        self.index_slots();
         self.index_plans();
         self.index_history();
         self.index_tasks();
@@ -623,19 +615,13 @@ fn is_to_run(steps: &[RunStep], index: usize) -> bool {
         _ if step.is_inner => actions
             .next_back()
             .is_some_and(|parts| parts[0].state == StepState::Succeeded && !parts.iter().any(stops)),
-        When::Succeeded => {
+        When::Succeeded | When::Firing => {
             !actions.any(|parts| parts[0].on_failure == OnFailure::Stop && parts.iter().any(stops))
         }
         // There is nothing to undo after a step that was not allowed to run.
         When::Failed => earlier.iter().any(|step| has_failed(step) && !was_refused(step)),
         When::Always => true,
     }
-}
-
-fn wrong_node(detail: String) -> Rejection {
-    let message = format!("/node: {detail}");
-    let fields = vec![FieldError { document: 0, pointer: "/node".to_string(), detail }];
-    Rejection { kind: RejectionKind::Invalid, message, fields }
 }
 
 fn new_task(id: TaskId, run: RunId, step: u32, node: Option<Name>, now: rscaler_model::Timestamp) -> Task {

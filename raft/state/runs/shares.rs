@@ -174,6 +174,11 @@ impl Shares {
         Ok(())
     }
 
+    /// How many runs of an owner have not ended.
+    pub(crate) fn open_runs(&self, owner: &RunOwner) -> u64 {
+        self.owners.get(owner).map_or(0, |share| share.held.0[Budget::Runs as usize])
+    }
+
     /// Whether a step may begin. If there is room for one task, it may create one for each of its targets.
     pub(crate) fn has_room_for_tasks(&self, owner: &RunOwner) -> bool {
         self.full(owner, Budget::Tasks, 1).is_none()

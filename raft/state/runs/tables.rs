@@ -1,10 +1,12 @@
 //! The tables and indexes of runs. Only this folder can change them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rscaler_model::{Action, Elapsed, Name, PlanId, Run, RunId};
 
+use super::alerts::RunAlerts;
+use super::brakes::{Hold, Slots};
 use super::plans::PlanUses;
 use super::schedules::ScheduleProgress;
 use super::shares::{Budget, Shares};
@@ -18,10 +20,15 @@ tables! {
         plans: Table<PlanId, Action> = Table::sized(prefix::PLANS, 640),
         /// How far each schedule has come.
         schedules: Table<Name, ScheduleProgress> = Table::new(prefix::SCHEDULES),
+        alerts: Table<RunId, RunAlerts> = Table::sized(prefix::RUN_ALERTS, 64),
+        /// The runs of triggers whose next step is held back.
+        held: Table<RunId, Hold> = Table::new(prefix::HELD_RUNS),
     }
     derived {
         /// Runs that have not ended.
         open: BTreeSet<RunId>,
+        /// The runs of triggers that are in a step with a limit on its tasks.
+        limited: BTreeMap<Slots, BTreeSet<RunId>>,
         /// Runs that are paused.
         paused: BTreeSet<RunId>,
         /// Runs that wait for an approval, by when they stop waiting.
@@ -65,6 +72,7 @@ impl Tables {
 
     /// Deletes a run that has ended.
     pub(crate) fn forget(&mut self, id: RunId) -> Option<Arc<Run>> {
+        self.alerts.remove(&id);
         self.by_id.remove(&id)
     }
 
@@ -90,6 +98,6 @@ impl Tables {
 
     /// Measures runs and their plans: see [`Table::settle`].
     pub(crate) fn settle(&mut self) -> u64 {
-        self.by_id.settle() + self.plans.settle()
+        self.by_id.settle() + self.plans.settle() + self.alerts.settle()
     }
 }

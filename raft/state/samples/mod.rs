@@ -29,7 +29,7 @@ use rscaler_decide::watch::Watch;
 use rscaler_labels::is_stale;
 use rscaler_model::{
     Actor, CheckOutput, CheckStatus, ClusterSelector, Counter, CounterSource, EventKind, FailureKind, Kind,
-    Name,
+    Name, trigger_of_counter,
 };
 use rscaler_series::{At, Owner, PREFETCHED, QuotaExceeded, SeriesId, SeriesKey, SetAside, labelled};
 
@@ -145,6 +145,10 @@ impl State {
         if let Some(id) = self.series.id(key.parts()) {
             return Some(id);
         }
+        if let Some(trigger) = trigger_of_counter(&key.counter) {
+            let is_allowed = self.may_have_alerts(&trigger, key);
+            return is_allowed.then(|| self.series.make(at, key.parts(), client).ok()).flatten();
+        }
         let counter = Name::new(&key.counter).ok()?;
         if !self.may_have(self.counter(&counter)?, key) {
             return None;
@@ -209,7 +213,7 @@ impl State {
             }
             Owner::None => match counter.source {
                 CounterSource::RemoteWrite(_) => counter.clusters.contains(&ClusterSelector::All),
-                CounterSource::Peers(_) => true,
+                CounterSource::Peers(_) | CounterSource::Record(_) => true,
                 _ => false,
             },
         };
@@ -219,6 +223,24 @@ impl State {
             !key.is_labelled() && key.instance.as_ref().is_none_or(|it| it.len() <= INSTANCE_BYTES_MAX)
         };
         is_covered && fits
+    }
+
+    /// Whether a trigger can have a series of `ALERTS` with this key.
+    fn may_have_alerts(&self, trigger: &Name, key: &SeriesKey) -> bool {
+        let Some(trigger) = self.any_trigger(trigger).filter(|it| it.expression.is_some()) else {
+            return false;
+        };
+        let is_covered = match key.parts().owner() {
+            Owner::Node(node) => Name::new(node)
+                .ok()
+                .and_then(|it| self.node(&it))
+                .is_some_and(|it| trigger.covers(&it.cluster)),
+            Owner::Cluster(cluster) => Name::new(cluster)
+                .is_ok_and(|it| trigger.covers(&it) && self.object(Kind::Cluster, &it).is_some()),
+            Owner::FormerNode(..) => false,
+            Owner::None => true,
+        };
+        is_covered && labelled::is_well_formed(key)
     }
 
     /// Notes in the status of counters that a quota was full, so that not all of their series were created. Does not repeat
@@ -300,8 +322,10 @@ impl State {
         if !self.keeps_samples_of_counters() {
             return Vec::new();
         }
-        let exists =
-            |counter: &str| Name::new(counter).is_ok_and(|it| self.object(Kind::Counter, &it).is_some());
+        let exists = |counter: &str| match trigger_of_counter(counter) {
+            Some(trigger) => self.object(Kind::Trigger, &trigger).is_some(),
+            None => Name::new(counter).is_ok_and(|it| self.object(Kind::Counter, &it).is_some()),
+        };
         let deleted = self.series.counters().filter(|it| &***it != SCALING_COUNTER && !exists(it));
         deleted.cloned().collect()
     }
@@ -371,7 +395,9 @@ impl State {
         }
     }
 
-    pub(super) fn has_unreachable_check(&self, node: &Name) -> bool {
+    /// Whether the last reading of one of its counters could not reach a node, or log in.
+    #[doc(hidden)]
+    pub fn has_unreachable_check(&self, node: &Name) -> bool {
         self.checks_of(node).any(|(_, status)| is_unreachable(status.failure.as_ref()))
     }
 

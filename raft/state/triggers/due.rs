@@ -1,4 +1,4 @@
-//! Triggers that fired when there was no room for another run. Their runs begin at later ticks, the oldest firing first.
+//! Triggers that fired when there was no room for another run, also because of their `at_once`. Their runs begin at later ticks, the oldest firing first.
 //!
 //! If an alarm fires again before its run has begun, only the latest firing gets a run. The cooldown is counted from the start
 //! of the run. No run begins during a maintenance window: the trigger is then held back as if it fired now, and fires when
@@ -9,12 +9,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::Around;
+use super::windows::{OpenWindows, WindowTarget};
 use crate::limits::DUE_RUNS_BYTES;
+use crate::runs::alerts::RunAlerts;
 use crate::{Notice, State};
 use rscaler_command::{Rejection, RejectionKind};
-use rscaler_decide::watch::{AlarmKey, Environment};
-use rscaler_model::{Actor, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope, stored};
+use rscaler_decide::watch::AlarmKey;
+use rscaler_model::{
+    Actor, Alert, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope, Subject, WindowPart, stored,
+};
 
 /// The most runs that one tick begins, or tries to begin.
 const BEGUN_MAX: usize = if cfg!(test) { 32 } else { 500 };
@@ -32,37 +35,86 @@ pub(crate) struct DueRun {
 }
 
 impl State {
-    /// Begins the run of a firing.
+    /// Begins the run of a firing. If the trigger has given up, its receivers are told.
     pub(crate) fn begin_run_of(&mut self, due: &DueRun) -> Result<RunId, Rejection> {
-        let Some(trigger) = self.trigger(&due.trigger) else {
+        let alert = self.alert_of_due(due);
+        if let Err(why) = self.check_brakes(due) {
+            if why.kind == RejectionKind::Conflict {
+                self.tell_given_up(&due.trigger, due.node.clone(), alert.as_deref(), &why.message);
+            }
+            return Err(why);
+        }
+        let Some(trigger) = self.any_trigger(&due.trigger) else {
             return Err(Rejection::not_found("trigger", &due.trigger));
         };
-        let scope = Scope { cluster: Some(trigger.cluster.clone()), node: due.node.clone() };
-        let steps = self.plan_steps(&trigger.steps)?;
+        let cluster = alert.as_ref().and_then(|it| it.cluster.as_ref()).or(trigger.only_cluster());
+        let scope = Scope { cluster: cluster.cloned(), node: due.node.clone() };
+        let steps = self.plan_steps(trigger.steps)?;
         let cause = Cause::Trigger { trigger: due.trigger.clone(), evidence: due.evidence.clone() };
-        let run = self.create_run(cause, scope, steps, None)?;
+        let alerts = self.has_series_alerts().then(|| RunAlerts::of_repair(due.unit.clone(), alert));
+        let run = self.create_run_for(alerts, cause, scope, steps, None)?;
+        self.count_repair(due);
         self.forget_due_run(&(due.trigger.clone(), due.unit.clone()));
         Ok(run)
     }
 
-    /// The maintenance window, if any, in which the run of a firing may not begin.
-    pub(crate) fn window_of_steps(&self, due: &DueRun) -> Option<Name> {
-        let cluster = &self.trigger(&due.trigger)?.cluster;
-        Around::new(self).steps_silenced(Some(&due.trigger), cluster, due.node.as_ref())
+    /// The alert that a run is for: the first of its alarm and node, but rather one whose steps no window holds back.
+    pub(super) fn alert_of_due(&self, due: &DueRun) -> Option<Arc<Alert>> {
+        let watch = self.triggers.watching.watches.get(&due.trigger).filter(|_| self.has_series_alerts())?;
+        let windows = OpenWindows::new(self);
+        let on_node = || watch.active_of(&due.unit).filter(|it| watch.node_of(it) == due.node.as_ref());
+        let is_free = |it: &&Subject| windows.of_subject(Some(WindowPart::Steps), &due.trigger, it).is_none();
+        self.alert_of(&due.trigger, on_node().find(is_free).or_else(|| on_node().next())?)
+    }
+
+    /// The maintenance window, if any, that holds back `part` of a firing or, without a part, all of it.
+    pub(crate) fn window_of_due(&self, due: &DueRun, part: Option<WindowPart>) -> Option<Name> {
+        let alert = self.alert_of_due(due);
+        let cluster = self.any_trigger(&due.trigger)?.only_cluster();
+        let about = match &alert {
+            Some(alert) => WindowTarget::of_alert(&due.trigger, alert),
+            None => {
+                WindowTarget { trigger: Some(&due.trigger), cluster, node: due.node.as_ref(), alert: None }
+            }
+        };
+        let windows = OpenWindows::new(self);
+        part.map_or_else(|| windows.of_firing(about), |part| windows.of_part(part, about)).cloned()
+    }
+
+    /// Whether an alarm has fired and not recovered.
+    pub(crate) fn is_raised(&self, trigger: &Name, unit: &AlarmKey) -> bool {
+        // Within an entry, the watch is ahead of the rows.
+        let alarm = match self.working_watch(trigger) {
+            Some(watch) => watch.alarm(unit),
+            None => self.triggers.alarms.get(&(trigger.clone(), unit.clone())).map(|alarm| &**alarm),
+        };
+        alarm.is_some_and(|alarm| alarm.raised)
+    }
+
+    /// Lets the steps of an alarm begin anew when `window` ends.
+    pub(crate) fn hold_steps(&mut self, trigger: &Name, unit: &AlarmKey, window: Name) {
+        if let Some(watch) = self.triggers.watching.watches.get_mut(trigger) {
+            watch.hold_steps(unit, window);
+        }
+        self.store_changes([trigger.clone()]);
     }
 
     /// Begins the run of a firing whose steps a maintenance window has held back until now.
     pub(crate) fn begin_held_run(&mut self, due: DueRun) {
-        if self.trigger(&due.trigger).is_none_or(|trigger| trigger.steps.is_empty()) {
+        if self.any_trigger(&due.trigger).is_none_or(|trigger| trigger.steps.is_empty()) {
             return;
         }
-        let (run, now) = (self.begin_run_of(&due), self.globals.clock.wall);
+        let run = self.begin_run_of(&due);
         if run.as_ref().is_err_and(|why| why.kind == RejectionKind::TooMany) {
             self.keep_due_run(due.clone());
         }
+        self.record_late_run(&due, run);
+    }
+
+    fn record_late_run(&mut self, due: &DueRun, run: Result<RunId, Rejection>) {
         let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) else { return };
         match run {
-            Ok(run) => watch.record_late_run(&due.unit, run, now),
+            Ok(run) => watch.record_late_run(&due.unit, run, self.globals.clock.wall),
             Err(why) => watch.record_run(&due.unit, Err(why.message)),
         }
     }
@@ -136,32 +188,35 @@ impl State {
             return false;
         }
         let alarm = (due.trigger.clone(), due.unit.clone());
-        let has_steps = self.trigger(&due.trigger).is_some_and(|trigger| !trigger.steps.is_empty());
-        if !has_steps || due.node.as_ref().is_some_and(|node| self.node(node).is_none()) {
+        let is_wanted = self.any_trigger(&due.trigger).is_some_and(|trigger| {
+            // While it waited for other hosts, the cause may have passed.
+            let is_over = trigger.brakes.at_once.is_some() && !self.is_raised(&due.trigger, &due.unit);
+            !trigger.steps.is_empty() && !is_over
+        });
+        if !is_wanted || due.node.as_ref().is_some_and(|node| self.node(node).is_none()) {
             self.forget_due_run(&alarm);
             return true;
         }
-        let cluster = self.trigger(&due.trigger).map(|trigger| trigger.cluster.clone());
-        let window = cluster
-            .and_then(|cluster| Around::new(self).silenced(Some(&due.trigger), &cluster, due.node.as_ref()));
-        if let Some(window) = window {
+        if let Some(window) = self.window_of_due(&due, None) {
             self.forget_due_run(&alarm);
             let mut found = Vec::new();
             if let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) {
                 watch.hold_due(&due.unit, due.node.as_ref(), window, &mut found);
             }
             self.carry_out(found.into_iter().map(|found| (due.trigger.clone(), found)).collect());
-        } else if let Some(window) = self.window_of_steps(&due) {
+        } else if let Some(window) = self.window_of_due(&due, Some(WindowPart::Steps)) {
             self.forget_due_run(&alarm);
             if let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) {
                 watch.hold_steps(&due.unit, window);
             }
         } else {
-            let Ok(run) = self.begin_run_of(&due) else { return false };
-            let now = self.globals.clock.wall;
-            if let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) {
-                watch.record_late_run(&due.unit, run, now);
+            let has_given_up = self.check_brakes(&due).is_err_and(|why| why.kind == RejectionKind::Conflict);
+            let run = self.begin_run_of(&due);
+            if run.is_err() && !has_given_up {
+                return false;
             }
+            self.forget_due_run(&alarm);
+            self.record_late_run(&due, run);
         }
         self.notify(Notice::Trigger(due.trigger.clone()));
         self.store_changes([due.trigger.clone()]);

@@ -1,21 +1,20 @@
 //! The message of the event that records a firing. It has the values that were compared, and their thresholds.
 
+use crate::State;
 use crate::tasks::shorten;
 use rscaler_model::{
     Aggregate, Condition, Detail, Evidence, Matching, Name, RunId, Timestamp, Trigger, cluster_of_place,
+    rounded,
 };
 
+/// The longest text of a [`Detail`].
+pub(crate) const DETAIL_BYTES_MAX: usize = 500;
+
 /// Says that a trigger fired, why, and what followed: a run, or the reason why there is none.
-pub(crate) fn message(
-    name: &Name,
-    trigger: &Trigger,
-    node: Option<&Name>,
-    evidence: &[Evidence],
-    followed: &str,
-) -> String {
+pub(crate) fn message(name: &Name, node: Option<&Name>, why: &str, followed: &str) -> String {
     let on = node.map_or_else(String::new, |node| format!(" on node `{node}`"));
-    let why = Some(why(trigger, node, evidence)).filter(|why| !why.is_empty()).map(|why| format!(": {why}"));
-    format!("trigger `{name}` fired{on}{}; {followed}", why.unwrap_or_default())
+    let colon = if why.is_empty() { "" } else { ": " };
+    format!("trigger `{name}` fired{on}{colon}{why}; {followed}")
 }
 
 /// What a notification says about a firing.
@@ -26,13 +25,20 @@ pub(crate) fn detail(
     at: Timestamp,
     run: Option<RunId>,
 ) -> Detail {
-    let text = shorten(&why(trigger, node.as_ref(), evidence), 500);
+    let text = shorten(&why(trigger, node.as_ref(), evidence, None), DETAIL_BYTES_MAX);
     Detail { node, text, at, series: evidence.first().map(|sample| sample.series.clone()), run }
 }
 
-fn why(trigger: &Trigger, node: Option<&Name>, evidence: &[Evidence]) -> String {
-    let told =
-        compared(trigger, evidence).into_iter().map(|(one, condition)| tell(trigger, node, one, condition));
+/// The values that were compared. With a `state`, they are rounded and have the units of their counters.
+pub(crate) fn why(
+    trigger: &Trigger,
+    node: Option<&Name>,
+    evidence: &[Evidence],
+    state: Option<&State>,
+) -> String {
+    let told = compared(trigger, evidence)
+        .into_iter()
+        .map(|(one, condition)| tell(trigger, node, one, condition, state));
     told.collect::<Vec<_>>().join(" and ")
 }
 
@@ -61,7 +67,13 @@ fn is_met(condition: &Condition, one: &Evidence) -> bool {
         && one.value.is_some_and(|value| condition.op.holds(value, condition.threshold))
 }
 
-fn tell(trigger: &Trigger, node: Option<&Name>, one: &Evidence, condition: Option<&Condition>) -> String {
+fn tell(
+    trigger: &Trigger,
+    node: Option<&Name>,
+    one: &Evidence,
+    condition: Option<&Condition>,
+    state: Option<&State>,
+) -> String {
     let series = &one.series;
     let place = match (&series.instance, node) {
         (Some(instance), _) => format!(" `{instance}`"),
@@ -78,5 +90,26 @@ fn tell(trigger: &Trigger, node: Option<&Name>, one: &Evidence, condition: Optio
         aggregate => format!("{} of ", aggregate.as_str()),
     };
     let bound = condition.map_or_else(String::new, |c| format!(", {} {}", c.op.as_str(), c.threshold));
+    let value = state.map_or(value.to_string(), |state| readable(state, trigger, one, value, condition));
     format!("{how}{}{place} is {value}{bound}", series.counter)
+}
+
+fn readable(
+    state: &State,
+    trigger: &Trigger,
+    one: &Evidence,
+    value: f64,
+    condition: Option<&Condition>,
+) -> String {
+    let short = rounded(value);
+    // Otherwise it could read "is 90, > 90".
+    let still_holds =
+        condition.is_none_or(|it| short.parse().is_ok_and(|short| it.op.holds(short, it.threshold)));
+    let number = if still_holds { short } else { value.to_string() };
+    let counter = Name::new(&one.series.counter).ok().and_then(|name| state.counter(&name));
+    match counter.map(|it| it.unit.as_str()).filter(|_| trigger.aggregate != Aggregate::Count) {
+        Some("%" | "percent") => format!("{number} %"),
+        Some(unit @ ("bytes" | "s" | "ms" | "seconds")) => format!("{number} {unit}"),
+        _ => number,
+    }
 }

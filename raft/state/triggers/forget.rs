@@ -46,6 +46,7 @@ impl State {
             all.alarms = all.alarms.max(before.alarms.clone());
         }
         self.triggers.forgetting.insert(trigger.clone(), all);
+        self.note_edit(trigger);
     }
 
     /// Deletes what triggers have to forget, up to `max` rows. Returns how much of `max` was used.
@@ -67,6 +68,10 @@ impl State {
             let subjects: Vec<_> = self.subjects_of(trigger, condition).take(left).cloned().collect();
             left -= subjects.len();
             for subject in subjects {
+                if let Subject::Result { id, .. } = subject {
+                    self.triggers.results.remove(&(trigger.clone(), id));
+                    self.triggers.settle_results();
+                }
                 self.triggers.tracked.remove(&(trigger.clone(), subject));
             }
         }
@@ -129,7 +134,10 @@ impl State {
             });
         let alone = self.triggers.tracked.range(series(0)..=series(u32::MAX));
         let silent = self.triggers.tracked.range(silent(condition)..silent(condition + 1));
-        alone.chain(of_several).chain(silent).map(|((_, subject), _)| subject)
+        let first_result = key(Subject::Result { id: 0, node: None });
+        let name = trigger.clone();
+        let results = self.triggers.tracked.range(first_result..).take_while(move |((of, _), _)| *of == name);
+        alone.chain(of_several).chain(silent).chain(results).map(|((_, subject), _)| subject)
     }
 }
 

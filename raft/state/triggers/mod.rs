@@ -6,16 +6,24 @@
 //! peer that restarts continues exactly where the others are. A sample changes a row only if its subject enters another
 //! phase or, if several series are evaluated together, a new second begins.
 
+pub(super) mod alerts;
+mod brakes;
 pub(super) mod due;
+pub(super) mod evaluations;
 pub(super) mod firing;
 pub(super) mod forget;
+pub(super) mod own_health;
 mod tables;
 pub(super) mod trigger_keys;
 pub(super) mod watches;
 pub(super) mod windows;
 
 #[cfg(test)]
+mod brakes_test;
+#[cfg(test)]
 mod due_test;
+#[cfg(test)]
+mod evaluations_test;
 #[cfg(test)]
 mod triggers_test;
 #[cfg(test)]
@@ -29,13 +37,14 @@ use std::time::Duration;
 pub(super) use tables::Tables;
 
 use super::{Notice, State};
+use crate::tasks::shorten;
 use due::DueRun;
 use forget::{ALL_CONDITIONS, AlarmsLeft};
 use rscaler_command::RejectionKind;
 use rscaler_decide::watch::{AlarmKey, Environment, Sample, TriggerEvent, Watch};
 use rscaler_model::{
-    Actor, CounterSource, EventKind, Evidence, Kind, Name, Object, SeriesId, Spec, Subject, Timestamp,
-    Trigger, TriggerReport, Watched, WindowPart,
+    Actor, CounterSource, EventKind, Evidence, Kind, Name, Object, Parse, Per, SeriesId, Spec, Subject,
+    Timestamp, Trigger, TriggerReport, TriggerView, Watched, WindowPart,
 };
 use watches::ChangedNodes;
 use windows::{OpenWindows, WindowTarget};
@@ -89,11 +98,39 @@ impl Environment for Around<'_> {
     }
 
     fn silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
-        self.windows().of_firing(WindowTarget { trigger, cluster, node }).cloned()
+        self.windows().of_firing(WindowTarget { trigger, cluster: Some(cluster), node, alert: None }).cloned()
     }
 
     fn steps_silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
-        self.windows().of_part(WindowPart::Steps, WindowTarget { trigger, cluster, node }).cloned()
+        self.windows()
+            .of_part(WindowPart::Steps, WindowTarget { trigger, cluster: Some(cluster), node, alert: None })
+            .cloned()
+    }
+
+    fn silences(
+        &self,
+        trigger: Option<&Name>,
+        cluster: &Name,
+        node: Option<&Name>,
+        subject: &Subject,
+    ) -> Option<Name> {
+        match trigger.filter(|_| self.state.has_series_alerts()) {
+            Some(trigger) => self.windows().of_subject(None, trigger, subject).cloned(),
+            None => self.silenced(trigger, cluster, node),
+        }
+    }
+
+    fn silences_steps(
+        &self,
+        trigger: Option<&Name>,
+        cluster: &Name,
+        node: Option<&Name>,
+        subject: &Subject,
+    ) -> Option<Name> {
+        match trigger.filter(|_| self.state.has_series_alerts()) {
+            Some(trigger) => self.windows().of_subject(Some(WindowPart::Steps), trigger, subject).cloned(),
+            None => self.steps_silenced(trigger, cluster, node),
+        }
     }
 
     fn windows_change(&self) -> Timestamp {
@@ -203,14 +240,15 @@ impl State {
         let (before, after) = (before.map(|object| &object.spec), after.map(|object| &object.spec));
         match key.0 {
             Kind::Trigger => {
-                let watched = |spec: Option<&Spec>| match spec {
-                    Some(Spec::Trigger(trigger)) if trigger.enabled => Some((**trigger).clone()),
-                    _ => None,
-                };
-                self.trigger_changed(&key.1, watched(before), watched(after));
+                let [before, after] =
+                    [before, after].map(|it| it.and_then(Spec::trigger).filter(|it| it.enabled));
+                self.trigger_changed(&key.1, before, after);
                 self.receivers_changed(&key.1);
             }
-            Kind::Counter => self.counter_changed(&key.1, before, after),
+            Kind::Counter => {
+                self.triggers.rules.remove(key);
+                self.counter_changed(&key.1, before, after);
+            }
             Kind::Node => {
                 let cluster = match before {
                     Some(Spec::Node(node)) => Some(node.cluster.clone()),
@@ -218,20 +256,32 @@ impl State {
                 };
                 self.triggers.watching.nodes.insert(key.1.clone(), cluster);
             }
-            Kind::MaintenanceWindow => self.triggers.watching.windows_changed = true,
+            Kind::MaintenanceWindow => {
+                // A window that is open stays so until the leader has planned it anew.
+                if !matches!(after, Some(Spec::RecurringWindow(_))) {
+                    self.triggers.openings.remove(&key.1);
+                }
+                self.triggers.watching.windows_changed = true;
+            }
             _ => {}
         }
     }
 
     /// If a trigger watches something else than before, it starts from the beginning. Only the cooldown of its last firing
     /// continues.
-    fn trigger_changed(&mut self, name: &Name, before: Option<Trigger>, after: Option<Trigger>) {
+    fn trigger_changed(
+        &mut self,
+        name: &Name,
+        before: Option<TriggerView<'_>>,
+        after: Option<TriggerView<'_>>,
+    ) {
         self.triggers.watching.stale.insert(name.clone());
-        if let (Some(before), Some(after)) = (&before, &after)
-            && watches_the_same(before, after)
+        if let (Some(before), Some(after)) = (before, after)
+            && self.watches_the_same(before, after)
         {
             return;
         }
+        self.triggers.rules.remove(&(Kind::Trigger, name.clone()));
         if before.is_some() {
             let alarms = if after.is_some() { AlarmsLeft::Silenced(None) } else { AlarmsLeft::Deleted };
             self.start_forgetting(name, ALL_CONDITIONS, alarms);
@@ -245,9 +295,31 @@ impl State {
         self.notify(Notice::Trigger(name.clone()));
     }
 
+    /// Whether what was tracked for one version of a trigger is still valid for the other. A new threshold or expression then
+    /// decides about the alerts with the next sample or evaluation.
+    fn watches_the_same(&self, one: TriggerView<'_>, other: TriggerView<'_>) -> bool {
+        let (Some(one), Some(other)) = (one.conditions, other.conditions) else {
+            return one.expression.is_some() && other.expression.is_some() && one.per == other.per;
+        };
+        let read = |it: &Trigger| {
+            Vec::from_iter(it.conditions.iter().map(|it| (it.counter.clone(), it.instance.clone())))
+        };
+        let compares_the_same = match self.has_series_alerts() {
+            true => read(one) == read(other),
+            false => one.conditions == other.conditions && one.hold == other.hold,
+        };
+        compares_the_same
+            && one.cluster == other.cluster
+            && one.matching == other.matching
+            && one.aggregate == other.aggregate
+            && one.per == other.per
+            && one.no_data == other.no_data
+    }
+
     /// If a counter measures something else than before, triggers forget what they have tracked of it.
     fn counter_changed(&mut self, name: &Name, before: Option<&Spec>, after: Option<&Spec>) {
-        let anew = source(before) != source(after);
+        let anew = source(before) != source(after)
+            && !(self.has_series_alerts() && source(before).zip(source(after)).is_some_and(ends_old_series));
         if !anew && interval(before) == interval(after) {
             return;
         }
@@ -299,18 +371,22 @@ impl State {
             if let Some(row) = changes.row {
                 self.triggers.watched.insert(name.clone(), row);
             }
-            for (subject, tracked) in changes.subjects {
-                let key = (name.clone(), subject);
-                match tracked {
-                    Some(tracked) => drop(self.triggers.tracked.insert(key, tracked)),
-                    None => drop(self.triggers.tracked.remove(&key)),
-                }
-            }
             for (unit, alarm) in changes.alarms {
                 let key = (name.clone(), unit);
                 match alarm {
                     Some(alarm) => drop(self.triggers.alarms.insert(key, alarm)),
                     None => drop(self.triggers.alarms.remove(&key)),
+                }
+            }
+            for (subject, tracked) in changes.subjects {
+                let key = (name.clone(), subject.clone());
+                let before = match tracked {
+                    Some(tracked) => self.triggers.tracked.insert(key, tracked),
+                    None => self.triggers.tracked.remove(&key),
+                };
+                let fires = tracked.is_some_and(|it| it.phase.is_active());
+                if fires != before.is_some_and(|it| it.phase.is_active()) {
+                    self.subject_changed(&name, &subject, fires);
                 }
             }
         }
@@ -320,6 +396,10 @@ impl State {
     /// [`State::store_changes`] and [`State::dispatch`].
     pub(super) fn carry_out(&mut self, found: Vec<(Name, TriggerEvent)>) {
         for (name, event) in found {
+            // What the built-in triggers are about has events of its own.
+            if self.is_built_in(&name) {
+                continue;
+            }
             match event {
                 TriggerEvent::Fired { unit, node, at: _, evidence } => {
                     self.fire(&name, &unit, node, evidence)
@@ -336,7 +416,8 @@ impl State {
                 }
                 TriggerEvent::Recovered { unit, at: _ } => {
                     self.lower_alert(&name, &unit);
-                    let on = unit.map_or_else(String::new, |node| format!(" on node `{node}`"));
+                    let node = self.node_of_unit(&name, unit);
+                    let on = node.map_or_else(String::new, |node| format!(" on node `{node}`"));
                     let message = format!("trigger `{name}` recovered{on}");
                     self.record(Actor::System, EventKind::TriggerRecovered(name), message);
                 }
@@ -344,11 +425,20 @@ impl State {
         }
     }
 
+    /// The node of an alarm that has just recovered.
+    fn node_of_unit(&self, name: &Name, unit: AlarmKey) -> Option<Name> {
+        if self.any_trigger(name).is_none_or(|it| it.per != Per::Series) {
+            return unit;
+        }
+        self.triggers.watching.watches.get(name)?.node_of_recovered(&unit).cloned()
+    }
+
     fn fire(&mut self, name: &Name, unit: &AlarmKey, node: Option<Name>, evidence: Vec<Evidence>) {
-        let Some(trigger) = self.trigger(name).cloned() else { return };
+        let Some(trigger) = self.any_trigger(name) else { return };
+        let conditions = trigger.conditions.cloned();
         let due = DueRun { trigger: name.clone(), unit: unit.clone(), node, evidence };
         let has_steps = !trigger.steps.is_empty();
-        let window = has_steps.then(|| self.window_of_steps(&due)).flatten();
+        let window = has_steps.then(|| self.window_of_due(&due, Some(WindowPart::Steps))).flatten();
         let run = (has_steps && window.is_none()).then(|| self.begin_run_of(&due));
         let followed = match &run {
             None => match &window {
@@ -361,13 +451,25 @@ impl State {
             }
             Some(Err(why)) => format!("no run was started: {}", why.message),
         };
-        let message = firing::message(name, &trigger, due.node.as_ref(), &due.evidence, &followed);
+        let alert = self.alert_of_due(&due);
+        let why = match &conditions {
+            Some(trigger) => firing::why(
+                trigger,
+                due.node.as_ref(),
+                &due.evidence,
+                self.has_series_alerts().then_some(self),
+            ),
+            None => {
+                alert.as_ref().map(|it| shorten(&it.summary(), firing::DETAIL_BYTES_MAX)).unwrap_or_default()
+            }
+        };
+        let message = firing::message(name, due.node.as_ref(), &why, &followed);
         let started = run.clone().and_then(Result::ok);
-        self.raise_alert(
-            name,
-            unit,
-            firing::detail(&trigger, due.node, &due.evidence, self.globals.clock.wall, started),
-        );
+        // Subjects raise their own alerts. But one that has fired and recovered within this entry has left no trace.
+        if let Some(trigger) = conditions.filter(|_| alert.is_none()) {
+            let detail = firing::detail(&trigger, due.node, &due.evidence, self.globals.clock.wall, started);
+            self.raise_alert(name, unit, detail, None);
+        }
         let fired = EventKind::TriggerFired { trigger: name.clone(), run: started, evidence: due.evidence };
         self.record(Actor::System, fired, message);
         self.notify(Notice::Trigger(name.clone()));
@@ -399,12 +501,15 @@ impl State {
         name: &Name,
         report: impl Fn(&Watch, &Around<'_>) -> TriggerReport,
     ) -> Option<TriggerReport> {
-        let trigger = self.trigger(name)?;
-        let waits = self.triggers.watched.get(name).is_some_and(|row| row.waits);
-        Some(match self.triggers.watching.watches.get(name).filter(|_| !waits) {
-            Some(watch) => report(watch, &Around::new(self)),
-            None => TriggerReport::unwatched(trigger.enabled),
-        })
+        let trigger = self.spec(Kind::Trigger, name)?.trigger()?;
+        let Some(watch) = self.working_watch(name) else {
+            return Some(TriggerReport::unwatched(trigger.enabled));
+        };
+        let mut report = report(watch, &Around::new(self));
+        if trigger.expression.is_some() {
+            self.add_results_to(name, &mut report);
+        }
+        Some(report)
     }
 }
 
@@ -422,13 +527,14 @@ fn interval(counter: Option<&Spec>) -> Option<Duration> {
     }
 }
 
-/// Whether what was tracked for one version of a trigger is still valid for the other.
-fn watches_the_same(one: &Trigger, other: &Trigger) -> bool {
-    one.cluster == other.cluster
-        && one.conditions == other.conditions
-        && one.matching == other.matching
-        && one.hold == other.hold
-        && one.aggregate == other.aggregate
-        && one.per == other.per
-        && one.no_data == other.no_data
+/// Whether the next reading of a changed counter ends the series that it no longer has, so that triggers can keep the others.
+fn ends_old_series(sources: (&CounterSource, &CounterSource)) -> bool {
+    match sources {
+        (CounterSource::Query(_), CounterSource::Query(_)) => true,
+        (CounterSource::Ssh(_), CounterSource::Ssh(after)) => {
+            !matches!(after.parse, Parse::Nagios | Parse::Json)
+        }
+        (CounterSource::Jmx(_), CounterSource::Jmx(after)) => !after.rate,
+        _ => false,
+    }
 }

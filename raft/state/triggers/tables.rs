@@ -2,10 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rscaler_model::{Alarm, EventId, Name, Subject, SubjectState, Timestamp, Watched};
+use rscaler_model::{
+    Alarm, Alert, Elapsed, EventId, Kind, Name, PeerId, Subject, SubjectState, Timestamp, Watched,
+};
 
 use super::Watching;
 use super::due::DueRun;
+use super::evaluations::RuleProgress;
 use super::forget::Forgetting;
 use super::watches::NextPart;
 use crate::storage::prefix;
@@ -23,6 +26,16 @@ tables! {
         forgetting: Table<Name, Forgetting> = Table::new(prefix::FORGETTING),
         /// Firings whose run waits for room, in the order in which they fired.
         due_runs: Table<EventId, DueRun> = Table::sized(prefix::DUE_RUNS, 320),
+        /// The alerts of expressions, by trigger and id. Their phases are in `tracked`.
+        results: Table<(Name, u64), Alert> = Table::sized(prefix::RESULTS, 128),
+        /// The last evaluation with news of each rule.
+        rules: Table<(Kind, Name), RuleProgress> = Table::new(prefix::RULES),
+        /// When triggers with `give_up` have begun their last runs, in all or for a node.
+        repairs: Table<(Name, Option<Name>), Vec<Elapsed>> = Table::new(prefix::REPAIRS),
+        /// When each window that recurs opens and closes, now or next.
+        openings: Table<Name, (Timestamp, Timestamp)> = Table::new(prefix::OPENINGS),
+        /// When peers have reported that their disk fills up, and when it will be full.
+        filling_disks: Table<PeerId, (Timestamp, Timestamp)> = Table::new(prefix::FILLING_DISKS),
     }
     derived {
         /// The firing in `due_runs` of each alarm.
@@ -50,10 +63,6 @@ impl Tables {
         &self.forgetting
     }
 
-    pub(crate) fn watching(&self) -> &Watching {
-        &self.watching
-    }
-
     /// Lets a trigger start to watch again at this time.
     pub(crate) fn watch_from(&mut self, name: Name, now: Timestamp) {
         let Some(row) = self.watched.get_mut(&name) else { return };
@@ -62,6 +71,11 @@ impl Tables {
         let discarded = self.watching.watches.remove(&name);
         self.watching.discarded.extend(discarded);
         self.watching.stale.insert(name);
+    }
+
+    /// Measures the alerts of expressions: see [`Table::settle`].
+    pub(crate) fn settle_results(&mut self) -> u64 {
+        self.results.settle()
     }
 
     /// Measures the firings that wait: see [`Table::settle`].

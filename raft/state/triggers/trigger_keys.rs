@@ -51,6 +51,13 @@ fn read_maybe(bytes: &[u8]) -> Option<(Option<String>, &[u8])> {
     }
 }
 
+/// Reads the optional node that ends a key.
+fn read_last_node(bytes: &[u8]) -> Option<Option<Name>> {
+    let (node, rest) = read_maybe(bytes)?;
+    rest.is_empty().then_some(())?;
+    node.map(|node| Name::new(&node)).transpose().ok()
+}
+
 impl RowKey for (Name, Subject) {
     fn write(&self, out: &mut Vec<u8>) {
         self.0.write(out);
@@ -72,6 +79,11 @@ impl RowKey for (Name, Subject) {
             }
             Subject::Silence { condition, node } => {
                 out.extend_from_slice(&[3, *condition]);
+                write_maybe(node.as_ref().map(Name::as_str), out);
+            }
+            Subject::Result { id, node } => {
+                out.push(4);
+                out.extend_from_slice(&id.to_be_bytes());
                 write_maybe(node.as_ref().map(Name::as_str), out);
             }
         }
@@ -102,10 +114,11 @@ impl RowKey for (Name, Subject) {
             },
             3 => {
                 let (condition, rest) = rest.split_first()?;
-                let (node, rest) = read_maybe(rest)?;
-                rest.is_empty().then_some(())?;
-                let node = node.map(|node| Name::new(&node)).transpose().ok()?;
-                Subject::Silence { condition: *condition, node }
+                Subject::Silence { condition: *condition, node: read_last_node(rest)? }
+            }
+            4 => {
+                let (id, rest) = rest.split_first_chunk()?;
+                Subject::Result { id: u64::from_be_bytes(*id), node: read_last_node(rest)? }
             }
             _ => return None,
         };
@@ -162,6 +175,7 @@ mod tests {
             prop::option::of(0u8..16).prop_map(|condition| Subject::Cluster { condition }),
             (0u8..16, prop::option::of(name()))
                 .prop_map(|(condition, node)| Subject::Silence { condition, node }),
+            (any::<u64>(), prop::option::of(name())).prop_map(|(id, node)| Subject::Result { id, node }),
         ]
     }
 

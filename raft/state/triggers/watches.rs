@@ -14,7 +14,9 @@ use super::Watching;
 use crate::State;
 use rscaler_decide::watch::{Plan, Sample, TriggerEvent, Watch};
 use rscaler_model::level::PUSHED_LABELS;
-use rscaler_model::{Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place, stored};
+use rscaler_model::{
+    CounterSource, Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place, stored,
+};
 
 /// The most nodes, series and subjects that one entry adds to watches. Takes about 10 ms.
 const ROWS_MAX: usize = if cfg!(test) { 64 } else { 8_000 };
@@ -87,7 +89,9 @@ impl State {
             return;
         }
         let has_changed = |(name, _): &(&Name, _)| {
-            self.counter(name).is_some_and(|it| it.has_cluster_series(before) != it.has_cluster_series(level))
+            self.counter(name).is_some_and(|it| {
+                it.has_cluster_series(before) != it.has_cluster_series(level) || self.answers_for_all(name)
+            })
         };
         let readers =
             self.objects_of(Kind::Counter).filter(has_changed).flat_map(|(name, _)| self.triggers_on(name));
@@ -292,6 +296,12 @@ impl State {
         self.triggers.watching.watches.insert(name.clone(), watch);
     }
 
+    /// The watch of a trigger, unless it is still being built.
+    pub(crate) fn working_watch(&self, name: &Name) -> Option<&Watch> {
+        let works = self.triggers.watched.get(name).is_some_and(|row| !row.waits);
+        self.triggers.watching.watches.get(name).filter(|_| works)
+    }
+
     pub(crate) fn has_waiting_triggers(&self) -> bool {
         !self.triggers.watching.waiting.is_empty()
     }
@@ -337,7 +347,7 @@ impl State {
     fn empty_watch(&self, name: &Name) -> Option<Watch> {
         let row = Watched { waits: true, ..**self.triggers.watched.get(name)? };
         let mut watch = Watch::new(self.plan_of_watch(name)?, row, []);
-        let place = cluster_place(self.trigger(name)?.cluster.as_str());
+        let place = self.trigger(name).map(|it| cluster_place(it.cluster.as_str())).unwrap_or_default();
         for counter in self.counters_read_by(name) {
             let series = self.series.of_counter_on(counter.as_str(), &place);
             series.into_iter().for_each(|id| self.add_to(&mut watch, id));
@@ -345,12 +355,22 @@ impl State {
         Some(watch)
     }
 
+    /// Whether a counter is a query with a `default`. It has samples whenever it works, but not for each node.
+    fn answers_for_all(&self, counter: &Name) -> bool {
+        let source = self.counter(counter).map(|counter| &counter.source);
+        self.has_series_alerts() && matches!(source, Some(CounterSource::Query(it)) if it.default.is_some())
+    }
+
     fn plan_of_watch(&self, name: &Name) -> Option<Plan> {
+        if let Some(trigger) = self.any_trigger(name)?.expression {
+            return Some(Plan::of_results(trigger).named(name));
+        }
         let interval = |c: &Name| self.counter(c).map_or(INTERVAL_UNKNOWN, |counter| counter.interval);
         let mut counters =
             self.counters_read_by(name).into_iter().filter_map(|counter| self.counter(counter));
         let may_read_cluster = counters.any(|counter| counter.has_cluster_series(self.level_in_log()));
-        Some(Plan::new(self.trigger(name)?, interval).named(name).reading_cluster(may_read_cluster))
+        let plan = Plan::new(self.trigger(name)?, interval).named(name).reading_cluster(may_read_cluster);
+        Some(plan.answering_for_all(|counter| self.answers_for_all(counter)))
     }
 
     /// The nodes of a trigger's cluster from `from` on, each with when it was last changed.

@@ -1,7 +1,14 @@
 //! Which maintenance window holds back what.
 
-use crate::State;
-use rscaler_model::{Cause, Kind, MaintenanceWindow, Name, Run, Timestamp, WindowPart, WindowScope};
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+
+use crate::{Notice, State};
+use rscaler_command::{Outcome, Reply};
+use rscaler_model::{
+    Alert, Cause, Kind, MaintenanceWindow, Name, Object, Run, Spec, Subject, Timestamp, WindowPart,
+    WindowScope,
+};
 
 /// The maintenance windows that are open at the replicated wall clock.
 pub(crate) struct OpenWindows<'a> {
@@ -11,24 +18,35 @@ pub(crate) struct OpenWindows<'a> {
     pub(crate) change: Timestamp,
 }
 
-/// What a window may apply to: a cluster, and perhaps one of its triggers and one of its nodes.
-#[derive(Clone, Copy)]
+/// What a window may apply to.
+#[derive(Clone, Copy, Default)]
 pub(crate) struct WindowTarget<'a> {
     pub(crate) trigger: Option<&'a Name>,
-    pub(crate) cluster: &'a Name,
+    pub(crate) cluster: Option<&'a Name>,
     pub(crate) node: Option<&'a Name>,
+    pub(crate) alert: Option<&'a Alert>,
+}
+
+impl<'a> WindowTarget<'a> {
+    pub(crate) fn of_alert(trigger: &'a Name, alert: &'a Alert) -> WindowTarget<'a> {
+        let (cluster, node) = (alert.cluster.as_ref(), alert.node.as_ref());
+        WindowTarget { trigger: Some(trigger), cluster, node, alert: Some(alert) }
+    }
 }
 
 impl<'a> OpenWindows<'a> {
     pub(crate) fn new(state: &'a State) -> OpenWindows<'a> {
         let now = state.globals.clock.wall;
         let (mut open, mut change) = (Vec::new(), Timestamp(i64::MAX));
-        for (name, window) in state.maintenance_windows().filter(|(_, window)| now < window.to) {
-            if window.from <= now {
-                open.push((name, window));
-                change = change.min(window.to);
+        for (name, object) in state.objects_of(Kind::MaintenanceWindow) {
+            let Some((from, to)) = state.opening_of(name, object).filter(|(_, to)| now < *to) else {
+                continue;
+            };
+            if from <= now {
+                open.extend(object.spec.get().map(|window| (name, window)));
+                change = change.min(to);
             } else {
-                change = change.min(window.from);
+                change = change.min(from);
             }
         }
         OpenWindows { state, open, change }
@@ -44,32 +62,90 @@ impl<'a> OpenWindows<'a> {
         self.find(about, |only| only.is_none_or(|only| only == part))
     }
 
+    /// A window that holds back `part` for a subject of a trigger or, without a part, its whole firing.
+    pub(crate) fn of_subject(
+        &self,
+        part: Option<WindowPart>,
+        trigger: &Name,
+        subject: &Subject,
+    ) -> Option<&'a Name> {
+        // Most of the time none is open, and the labels need not be looked up.
+        self.open.first()?;
+        let alert = self.state.identify(trigger, subject)?;
+        self.find(WindowTarget::of_alert(trigger, &alert), |only| only.is_none() || only == part)
+    }
+
     /// Whether a window holds back the messages, and lets the steps run.
     pub(crate) fn holds_only_messages(&self, about: WindowTarget<'_>) -> bool {
         self.find(about, |only| only == Some(WindowPart::Messages)).is_some()
     }
 
     fn find(&self, about: WindowTarget<'_>, counts: impl Fn(Option<WindowPart>) -> bool) -> Option<&'a Name> {
+        let of_alert = LazyCell::new(|| about.alert.map(|alert| self.state.matched_labels(alert)));
         let covers = |window: &MaintenanceWindow| match &window.scope {
-            WindowScope::Cluster(name) => name == about.cluster,
+            WindowScope::Cluster(name) => Some(name) == about.cluster,
             WindowScope::Node(name) => Some(name) == about.node,
             WindowScope::Trigger(name) => Some(name) == about.trigger,
             WindowScope::Labels(labels) => {
                 let node = about.node.and_then(|node| self.state.object(Kind::Node, node));
                 node.is_some_and(|node| labels.matches(&node.meta.labels))
             }
+            WindowScope::Alerts(labels) => of_alert.as_ref().is_some_and(|it| labels.matches(it)),
         };
         self.open.iter().find(|(_, window)| counts(window.only) && covers(window)).map(|(name, _)| *name)
     }
 }
 
 impl State {
+    /// When a window opens and closes. For one that recurs, that is its present or next opening, if it is planned yet.
+    #[doc(hidden)]
+    pub fn opening_of(&self, name: &Name, object: &Object) -> Option<(Timestamp, Timestamp)> {
+        match &object.spec {
+            Spec::MaintenanceWindow(window) => Some((window.from, window.to)),
+            _ => self.triggers.openings.get(name).map(|times| **times),
+        }
+    }
+
+    pub(crate) fn plan_window(
+        &mut self,
+        name: &Name,
+        version: (u64, u64),
+        from: Timestamp,
+        to: Timestamp,
+    ) -> Outcome {
+        if self
+            .object(Kind::MaintenanceWindow, name)
+            .is_some_and(|it| (it.meta.uid, it.meta.version) == version)
+        {
+            self.triggers.openings.insert(name.clone(), (from, to));
+            self.triggers.watching.windows_changed = true;
+            self.notify(Notice::Object(Kind::MaintenanceWindow, name.clone()));
+        }
+        Ok(Reply::Done)
+    }
+
+    /// The labels by which windows and routes choose an alert: its own, those of its node, and its place.
+    #[doc(hidden)]
+    pub fn matched_labels(&self, alert: &Alert) -> BTreeMap<String, String> {
+        let node = alert.node.as_ref().and_then(|node| self.object(Kind::Node, node));
+        let mut labels = node.map(|node| node.meta.labels.clone()).unwrap_or_default();
+        labels.extend(alert.labels.clone());
+        // Rights for a window go by these two, so no other label may stand in for them.
+        for (name, value) in [("node", &alert.node), ("cluster", &alert.cluster)] {
+            labels.extend(value.as_ref().map(|value| (name.to_string(), value.to_string())));
+        }
+        labels
+    }
+
+    /// What a window may apply to in the run of a trigger that has fired.
+    pub(crate) fn window_target<'a>(&'a self, run: &'a Run) -> Option<WindowTarget<'a>> {
+        let Cause::Trigger { trigger, .. } = &run.cause else { return None };
+        let (cluster, node) = (run.scope.cluster.as_ref(), run.scope.node.as_ref());
+        Some(WindowTarget { trigger: Some(trigger), cluster, node, alert: self.alert_of_run(run.id) })
+    }
+
     /// Whether nobody is to hear that this run of a trigger has failed.
     pub(crate) fn is_failure_muted(&self, run: &Run) -> bool {
-        let (Cause::Trigger { trigger, .. }, Some(cluster)) = (&run.cause, &run.scope.cluster) else {
-            return false;
-        };
-        let about = WindowTarget { trigger: Some(trigger), cluster, node: run.scope.node.as_ref() };
-        OpenWindows::new(self).holds_only_messages(about)
+        self.window_target(run).is_some_and(|about| OpenWindows::new(self).holds_only_messages(about))
     }
 }

@@ -54,6 +54,10 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
             left_work + 60 * reports.len() as u64 + 4 * pieces.sum::<u64>()
         }
         Command::RunSchedules(due) => left_work + 30 * nodes + 100 * due.len() as u64,
+        Command::Evaluated(evaluations) => {
+            let rows: usize = evaluations.iter().map(|it| 1 + it.present.len() + it.absent.len()).sum();
+            left_work + 100 * rows as u64
+        }
         Command::CancelTask(_) => left_work,
         Command::DeleteSamples { series, .. } => left_work + series.len() as u64 / 8,
         Command::Project(_) => 50 + 5 * rscaler_model::ProjectVersion::PIECES_MAX as u64,
@@ -78,6 +82,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::CutSamples { .. }
         | Command::EndDeletionDelay
         | Command::Backup(_)
+        | Command::PlanWindow { .. }
         | Command::Resent { .. }
         | Command::ClusterReading { .. }
         | Command::RotateKeys

@@ -1,5 +1,6 @@
-//! Commands for readings, samples, triggers, messages and events.
+//! Commands for readings, samples, triggers, alerts, messages and events.
 
+pub(super) mod alerts;
 pub(super) mod checks;
 pub(super) mod counters;
 mod csv;
@@ -7,5 +8,6 @@ pub(super) mod events;
 pub(super) mod notifications;
 mod promql;
 pub(super) mod query;
+pub(super) mod rules;
 pub(super) mod samples;
 pub(super) mod triggers;

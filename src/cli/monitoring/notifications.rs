@@ -44,7 +44,7 @@ pub struct MuteArgs {
 
 #[derive(Args, Debug)]
 pub struct Muted {
-    /// A trigger, node/NAME, cluster/NAME, or labels of nodes such as zone=b
+    /// A trigger, node/NAME, cluster/NAME, or labels of nodes or alerts such as zone=b or mountpoint=/var
     #[arg(add = complete::names(Kind::Trigger))]
     what: String,
 }
@@ -95,7 +95,10 @@ pub(crate) async fn mute(client: &Client, format: Format, args: MuteArgs) -> Don
     }
     // The clock of the control plane may be a little behind.
     let from = Time(Timestamp(now.0 - 60_000));
-    let (field, value) = args.what.field()?;
+    let (mut field, value) = args.what.field()?;
+    if field == "node_labels" && !are_of_nodes(client, value).await? {
+        field = "alert_labels";
+    }
     let mut window = json!({field: value, "from": from, "to": to, "reason": args.reason});
     if let Some(only) = &args.only {
         window["only"] = json!(only);
@@ -106,10 +109,24 @@ pub(crate) async fn mute(client: &Client, format: Format, args: MuteArgs) -> Don
         None => "no messages and no steps",
     };
     let window: Value = client.put(Kind::MaintenanceWindow, &args.what.window()?, &window, None).await?;
+    if field == "alert_labels" && client.alerts(None, Some(value)).await.is_ok_and(|alerts| alerts.is_empty())
+    {
+        eprintln!("No node and no alert has these labels now. Alerts that come with them will be muted.");
+    }
     match format {
         Format::Table => output::say(&format!("{value} is muted until {}: {held}", moment(&to))),
         _ => output::object(format, &window),
     }
+}
+
+/// Whether each label that a selector asks for is one that some node has.
+async fn are_of_nodes(client: &Client, selector: &str) -> Result<bool, Failure> {
+    for (key, _) in selector.parse::<LabelSelector>().map_err(Failure::Usage)?.0 {
+        if client.list::<Value>(Kind::Node, Some(&key), 1).await?.is_empty() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 pub(crate) async fn unmute(client: &Client, what: Muted) -> Done {

@@ -1,10 +1,12 @@
 //! `trigger`: shows states, runs steps by hand, and tests triggers against stored samples.
 
+use std::path::PathBuf;
+
 use clap::Subcommand;
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
 use rscaler_types::{
     Acknowledge, Evidence, ExecuteTrigger, Kind, Name, RunState, Span, Standing, TestFiring, TestTrigger,
-    TriggerFiring, TriggerState, TriggerSubject,
+    TriggerFiring, TriggerState, TriggerStatus, TriggerSubject,
 };
 use serde::Serialize;
 use serde_json::Value;
@@ -46,11 +48,14 @@ pub enum TriggerCommand {
         #[arg(long, default_value = "")]
         note: String,
     },
-    /// Show when the trigger would have fired, according to past data
+    /// Show when the trigger would have fired, according to past data, or run test files of promtool
     Test {
         /// The trigger
-        #[arg(value_parser = values::name, add = complete::names(Kind::Trigger))]
-        name: Name,
+        #[arg(required_unless_present = "files", value_parser = values::name, add = complete::names(Kind::Trigger))]
+        name: Option<Name>,
+        /// Test files in the format of `promtool test rules`. They need no control plane
+        #[arg(short, long = "file", value_name = "FILE", num_args = 1.., conflicts_with_all = ["name", "since"])]
+        files: Vec<PathBuf>,
         /// How far back to look, such as 7d
         #[arg(long, default_value = "1d", value_name = "DURATION", value_parser = values::duration)]
         since: Span,
@@ -73,16 +78,16 @@ struct Listed {
     name: Name,
     cluster: Value,
     #[serde(flatten)]
-    state: TriggerState,
+    status: TriggerStatus,
 }
 
 const LISTED: &[Column<Listed>] = &[
     ("name", |listed| cell(&listed.name)),
     ("cluster", |listed| cell(&listed.cluster)),
-    ("state", |listed| state(&listed.state)),
-    ("since", |listed| ago(&listed.state.since)),
-    ("last run", |listed| last_run(&listed.state)),
-    ("enabled", |listed| cell(&listed.state.enabled)),
+    ("state", |listed| state(&listed.status.state)),
+    ("since", |listed| ago(&listed.status.state.since)),
+    ("last run", |listed| last_run(&listed.status.state)),
+    ("enabled", |listed| cell(&listed.status.state.enabled)),
 ];
 
 const TEST_FIRINGS: &[Column<TestFiring>] = &[
@@ -96,7 +101,7 @@ fn state(trigger: &TriggerState) -> String {
     if trigger.enabled { standing(trigger.state) } else { "disabled".to_string() }
 }
 
-fn standing(standing: Standing) -> String {
+pub(super) fn standing(standing: Standing) -> String {
     let text = cell(&standing);
     match standing {
         Standing::Firing => coloured(&text, 31),
@@ -167,22 +172,30 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
     match command {
         TriggerCommand::List => {
             let triggers: Vec<Value> = client.list(Kind::Trigger, None, ITEMS_MAX).await?;
-            let listed = |state: TriggerState| {
-                let trigger = triggers.iter().find(|trigger| trigger["name"] == state.trigger.as_str());
-                let cluster = trigger.map_or(Value::Null, |trigger| trigger["cluster"].clone());
-                Listed { name: state.trigger.clone(), cluster, state }
+            let listed = |status: TriggerStatus| {
+                let name = status.state.trigger.clone();
+                let trigger = triggers.iter().find(|trigger| trigger["name"] == name.as_str());
+                Listed { name, cluster: trigger.map_or(Value::Null, |it| kind::clusters(it).into()), status }
             };
-            let items: Vec<Listed> = client.trigger_states().await?.into_iter().map(listed).collect();
-            output::items(format, &items, LISTED)
+            let items: Vec<Listed> = client.trigger_statuses().await?.into_iter().map(listed).collect();
+            output::items(format, &items, LISTED)?;
+            for Listed { name, status, .. } in items.iter().filter(|_| format == Format::Table) {
+                status.problem.iter().for_each(|problem| eprintln!("{name}: {}", printable(problem)));
+            }
+            Ok(())
         }
         TriggerCommand::Show { name } => {
-            let shown = client.trigger_state(name.as_str()).await?;
+            let status = client.trigger_status(name.as_str()).await?;
             if format != Format::Table {
-                return output::object(format, &shown);
+                return output::object(format, &status);
             }
-            let trigger: Value = client.get(Kind::Trigger, name.as_str()).await?;
+            let (shown, trigger): (_, Value) =
+                (status.state, client.get(Kind::Trigger, name.as_str()).await?);
             output::say(&format!("{name}: {}", state(&shown)))?;
             output::say(&format!("  fires when {}", kind::condition(&trigger)))?;
+            if let Some(problem) = &status.problem {
+                output::say(&format!("  {}", coloured(&printable(problem), 33)))?;
+            }
             for firing in &shown.firings {
                 output::say(&format!("  {}", last_fired(firing)))?;
             }
@@ -213,6 +226,9 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                     run.id
                 ))?;
             }
+            if trigger["expr"].is_string() {
+                return super::alerts::print(format, &client.alerts(Some(name.as_str()), None).await?);
+            }
             output::items(format, &shown.subjects, SUBJECTS)
         }
         TriggerCommand::Execute { name, node } => {
@@ -240,7 +256,8 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                 _ => output::object(format, &state),
             }
         }
-        TriggerCommand::Test { name, since } => {
+        TriggerCommand::Test { name: None, files, .. } => super::rules::test(format, &files),
+        TriggerCommand::Test { name: Some(name), since, .. } => {
             let request = TestTrigger { since: Some(since), trigger: None };
             let test = client.test_trigger(name.as_str(), &request).await?;
             if format != Format::Table {

@@ -11,6 +11,7 @@ use crate::output::{Column, ago, cell, coloured, field, moment, printable, short
 const REASON_SHOWN_MAX: usize = 48;
 
 /// The most characters of a query or a URL in the table of counters.
+const CONDITION_SHOWN_MAX: usize = 100;
 const SOURCE_SHOWN_MAX: usize = 60;
 
 /// The fields that the control plane sets.
@@ -103,8 +104,8 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
         ],
         Kind::Trigger => &[
             ("name", name),
-            ("cluster", |i| field(i, "cluster")),
-            ("when", condition),
+            ("cluster", |i| printable(&clusters(i))),
+            ("when", |i| shortened(&condition(i), CONDITION_SHOWN_MAX)),
             ("enabled", |i| field(i, "enabled")),
         ],
         Kind::Dashboard => {
@@ -174,7 +175,16 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("cluster", |i| field(i, "cluster")),
             ("node", |i| field(i, "node")),
             ("trigger", |i| field(i, "trigger")),
-            ("labels", |i| field(i, "node_labels")),
+            ("labels", |i| {
+                field(i, if i["alert_labels"].is_null() { "node_labels" } else { "alert_labels" })
+            }),
+            ("recurs", |i| {
+                if i["cron"].is_null() {
+                    field(i, "cron")
+                } else {
+                    format!("{} for {}", field(i, "cron"), field(i, "for"))
+                }
+            }),
             ("from", |i| moment(&i["from"])),
             ("to", |i| moment(&i["to"])),
             ("holds back", |i| i["only"].as_str().unwrap_or("messages,steps").to_string()),
@@ -206,12 +216,19 @@ fn node_state(node: &Value) -> String {
 
 /// The query, the URL or the MBean of a counter, on one line.
 fn reads(counter: &Value) -> String {
-    let text = ["query", "url", "mbean"].iter().find_map(|name| counter[name].as_str()).unwrap_or("-");
+    let text =
+        ["query", "expr", "url", "mbean"].iter().find_map(|name| counter[name].as_str()).unwrap_or("-");
     shortened(&printable(&text.split_whitespace().collect::<Vec<_>>().join(" ")), SOURCE_SHOWN_MAX)
 }
 
 fn age(item: &Value) -> String {
     ago(&item["created"])
+}
+
+/// The clusters of a trigger, with commas between them.
+pub(crate) fn clusters(trigger: &Value) -> String {
+    let names = trigger["clusters"].as_array().into_iter().flatten().chain([&trigger["cluster"]]);
+    names.filter_map(Value::as_str).collect::<Vec<_>>().join(",")
 }
 
 /// The condition of a trigger: `load1 > 4 for 5m, or no data for 30s`.
@@ -225,6 +242,7 @@ pub(crate) fn condition(trigger: &Value) -> String {
     };
     let all: Vec<String> = trigger["when"].as_array().into_iter().flatten().map(one).collect();
     let mut text = all.join(if word("match") == "all" { " and " } else { " or " });
+    text += &printable(&word("expr").split_whitespace().collect::<Vec<_>>().join(" "));
     if !matches!(word("aggregate"), "" | "each") {
         text = format!("{} of {text}", word("aggregate"));
     }

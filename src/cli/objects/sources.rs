@@ -58,6 +58,11 @@ impl Sources {
         self.0.iter().flat_map(|source| &source.documents).map(Node::to_document).collect()
     }
 
+    /// The same with each scalar as the text that was typed, for the files of other tools.
+    pub(crate) fn texts(&self) -> Vec<Value> {
+        self.0.iter().flat_map(|source| &source.documents).map(Node::to_texts).collect()
+    }
+
     /// Replaces the positions of documents in an error of the API by file, line, object and field.
     pub(crate) fn explain(&self, failure: Failure) -> Failure {
         failure.naming(|pointer| self.place(pointer).unwrap_or_else(|| field_of(pointer)))

@@ -16,7 +16,7 @@ use crate::values;
 pub enum SettingsCommand {
     /// Show the settings
     Show,
-    /// Change settings, such as keep_raw=30d or keep_bytes=10GB
+    /// Change settings, such as keep_raw=30d, keep_bytes=10GB or routes.pager=severity=critical
     Set {
         /// The settings to change, as NAME=VALUE
         #[arg(required = true, value_name = "NAME=VALUE")]
@@ -62,6 +62,11 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                 let (name, value) = change.split_once('=').ok_or_else(|| {
                     Failure::Usage(format!("`{change}` has no value: write NAME=VALUE, such as keep_raw=30d"))
                 })?;
+                if let Some((map @ ("routes" | "external_labels"), key)) = name.split_once('.') {
+                    patch.entry(map).or_insert(Value::Null)[key] =
+                        Some(value).filter(|it| !it.is_empty()).into();
+                    continue;
+                }
                 let value = match name {
                     "notify" | "raw_only" => value.split(',').filter(|name| !name.is_empty()).collect(),
                     _ if value.is_empty() => Value::Null,

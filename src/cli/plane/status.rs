@@ -92,6 +92,12 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     if let Some(text) = steadiness.as_ref().and_then(disturbances) {
         output::say(&format!("\n{text}"))?;
     }
+    // The built-in triggers have no state of their own. An older peer has none of them.
+    let alerts = client.alerts(None, Some("alertname,!node,!instance")).await.unwrap_or_default();
+    for alert in alerts.iter().filter(|it| it.trigger.as_str().starts_with("rscaler.") && it.fired.is_some())
+    {
+        output::say(&format!("\n{}", output::coloured(&output::printable(&alert.summary), 33)))?;
+    }
     let names: Vec<&str> = firing.iter().map(|state| state.trigger.as_str()).collect();
     let firing = if names.is_empty() { "none".to_string() } else { names.join(", ") };
     output::say(&format!(

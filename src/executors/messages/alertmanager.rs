@@ -1,8 +1,10 @@
 //! Alerts for Prometheus' Alertmanager. It judges their times by its own clock, which may differ from ours by any amount.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use jiff::{SignedDuration, Timestamp};
+use rscaler_state::AnnouncedAlert;
+use rscaler_types::Time;
 use serde_json::{Value, json};
 
 use super::Refusal;
@@ -20,82 +22,177 @@ const WIDER_MARGINS: [SignedDuration; 4] = [
     SignedDuration::from_hours(100 * 365 * 24),
 ];
 
+/// The most alerts in one request.
+const BATCH_MAX: usize = 500;
+
 type Labels = BTreeMap<String, String>;
 
-/// Posts messages as alerts, and makes sure that those that have recovered are over.
+/// An alert as Alertmanager gets it.
+struct Posted<'a> {
+    message: &'a Message,
+    labels: Labels,
+    annotations: Labels,
+    times: Times,
+}
+
+#[derive(Clone, Copy)]
+enum Times {
+    /// It lasts for Alertmanager's `resolve_timeout`, by its own clock. It may say since when.
+    Open(Option<Timestamp>),
+    Between(Timestamp, Timestamp),
+    Over(Timestamp, Timestamp),
+}
+
+/// Posts the alerts of messages, and makes sure that those that have recovered are over.
 pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]) -> Result<String, Refusal> {
-    let alerts: Value = messages.iter().map(|message| alert(message, &labels(message), MARGIN)).collect();
-    let answer = receiver.post(PATH, id, alerts.to_string()).await?;
-    let recovered: Vec<&Message> = messages.iter().filter(|message| message.status == "recovered").collect();
+    let mut all: Vec<Posted<'_>> = messages.iter().flat_map(alerts).collect();
+    // An alert may have begun again while its end is still being told.
+    let open: HashSet<Labels> = all.iter().filter(|it| !it.is_over()).map(|it| it.labels.clone()).collect();
+    all.retain(|it| !it.is_over() || !open.contains(&it.labels));
+    let mut answer = "it has all alerts already".to_string();
+    for some in all.chunks_mut(BATCH_MAX) {
+        answer = match receiver.post(PATH, id, list(some, MARGIN).to_string()).await {
+            // Its clock is so far behind that the alerts would end before they begin.
+            Err(Refusal::Permanent(_)) if some.iter().any(|it| matches!(it.times, Times::Open(Some(_)))) => {
+                some.iter_mut()
+                    .filter(|it| matches!(it.times, Times::Open(_)))
+                    .for_each(|it| it.times = Times::Open(None));
+                receiver.post(PATH, id, list(some, MARGIN).to_string()).await?
+            }
+            answer => answer?,
+        };
+    }
+    all.retain(Posted::is_over);
+    // An earlier release may have left such an alert behind for a year.
+    let recovered = messages.iter().filter(|message| message.status == "recovered");
+    all.extend(
+        recovered
+            .map(|message| Posted { labels: own_labels(message), ..whole(message) })
+            .filter(|it| !open.contains(&it.labels)),
+    );
     for margin in WIDER_MARGINS {
-        let left = still_firing(receiver, &recovered).await;
-        if left.is_empty() {
-            break;
+        let listed = listed(receiver, &all).await;
+        all.retain(|it| listed.contains(&it.labels));
+        for some in all.chunks(BATCH_MAX) {
+            receiver.post(PATH, id, list(some, margin).to_string()).await?;
         }
-        let alerts: Value = left.iter().map(|(message, labels)| alert(message, labels, margin)).collect();
-        receiver.post(PATH, id, alerts.to_string()).await?;
     }
     Ok(answer)
 }
 
-/// The alerts of these messages that Alertmanager lists. That includes those without the trigger's labels, which an earlier release
-/// may have left behind for a year.
-async fn still_firing<'a>(receiver: &Receiver<'_>, messages: &[&'a Message]) -> Vec<(&'a Message, Labels)> {
-    if messages.is_empty() {
-        return Vec::new();
+/// The labels of what Alertmanager lists under the names of these alerts.
+async fn listed(receiver: &Receiver<'_>, alerts: &[Posted<'_>]) -> HashSet<Labels> {
+    let pattern = |name: &String| name.replace(|character: char| !character.is_ascii_alphanumeric(), ".");
+    let names: BTreeSet<String> =
+        alerts.iter().filter_map(|it| it.labels.get("alertname")).map(pattern).collect();
+    if names.is_empty() {
+        return HashSet::new();
     }
-    let keys: Vec<&str> = messages.iter().map(|message| message.key.as_str()).collect();
-    let filter = format!("key=~\"{}\"", keys.join("|"));
+    let filter = format!("alertname=~\"{}\"", Vec::from_iter(names).join("|"));
     let listed = receiver.look_up(PATH, &[("filter", filter.as_str())]).await.unwrap_or_default();
-    let ours = |alert: &Value| {
-        let found: Labels = serde_json::from_value(alert["labels"].clone()).ok()?;
-        let message =
-            messages.iter().find(|message| found == labels(message) || found == own_labels(message))?;
-        Some((*message, found))
+    listed
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|alert| serde_json::from_value(alert["labels"].clone()).ok())
+        .collect()
+}
+
+/// One for each series of a trigger, or else one for the whole message.
+fn alerts(message: &Message) -> Vec<Posted<'_>> {
+    let of_series = |AnnouncedAlert { alert, since, ended, is_of_expression, .. }: &AnnouncedAlert| {
+        let mut labels = valid(message.alert.external_labels.iter().chain(&alert.labels));
+        let mut annotations = valid(alert.annotations.iter());
+        // Those of an expression are as Prometheus sends them.
+        if !is_of_expression {
+            labels.insert("key".to_string(), message.key.clone());
+            let lines =
+                [message.description.clone(), alert.summary()].into_iter().filter(|line| !line.is_empty());
+            annotations.insert("description".to_string(), lines.collect::<Vec<_>>().join("\n"));
+        }
+        let time = |time: rscaler_model::Timestamp| Time::from(time).to_jiff();
+        let times =
+            ended.map_or(Times::Open(Some(time(*since))), |ended| Times::Over(time(*since), time(ended)));
+        Posted { message, labels, annotations, times }
     };
-    listed.as_array().into_iter().flatten().filter_map(ours).collect()
+    message
+        .alert
+        .series
+        .as_ref()
+        .map_or_else(|| vec![whole(message)], |series| series.iter().map(of_series).collect())
+}
+
+fn whole(message: &Message) -> Posted<'_> {
+    let at = message.at.to_jiff();
+    let lasting =
+        |hours| Times::Between(at, at.saturating_add(SignedDuration::from_hours(hours)).unwrap_or(at));
+    let times = match (message.status, message.occasion) {
+        ("recovered", _) => Times::Over(message.alert.since.to_jiff(), at),
+        (_, "heartbeat") => Times::Open(None),
+        ("firing", occasion) if occasion != "step" && message.alert.is_sent_again => Times::Open(None),
+        ("firing", occasion) if occasion != "step" => lasting(365 * 24),
+        _ => lasting(1),
+    };
+    let mut labels = valid(message.alert.external_labels.iter().chain(&message.alert.labels));
+    labels.extend(own_labels(message));
+    let annotations = [("summary", &message.title), ("description", &message.text)];
+    Posted {
+        message,
+        labels,
+        annotations: annotations.map(|(name, text)| (name.to_string(), text.clone())).into(),
+        times,
+    }
 }
 
 fn own_labels(message: &Message) -> Labels {
-    let name = message.trigger.as_ref().or(message.schedule.as_ref()).map_or("rscaler", |name| name.as_str());
+    let unnamed = if message.occasion == "heartbeat" { "Watchdog" } else { "rscaler" };
+    let name = message.trigger.as_ref().or(message.schedule.as_ref()).map_or(unnamed, |name| name.as_str());
     let cluster = message.cluster.as_ref().map(|cluster| ("cluster", cluster.as_str()));
     let all = [("alertname", name), ("key", message.key.as_str())].into_iter().chain(cluster);
     all.map(|(name, value)| (name.to_string(), value.to_string())).collect()
 }
 
 /// Alertmanager refuses an alert with a label that is not named like a variable, and drops labels that are empty.
-fn labels(message: &Message) -> Labels {
+fn valid<'a>(labels: impl Iterator<Item = (&'a String, &'a String)>) -> Labels {
     let valid = |name: &str| {
         let first = if name.starts_with(|first: char| first.is_ascii_digit()) { "_" } else { "" };
         format!("{first}{}", name.replace(|character: char| !character.is_ascii_alphanumeric(), "_"))
     };
-    let given = message.alert.labels.iter().filter(|(_, value)| !value.is_empty());
-    given.map(|(name, value)| (valid(name), value.clone())).chain(own_labels(message)).collect()
+    labels.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (valid(name), value.clone())).collect()
 }
 
 /// What [`send`] posts first for one message.
 pub(super) fn body(message: &Message) -> Value {
-    json!([alert(message, &labels(message), MARGIN)])
+    list(&alerts(message), MARGIN)
 }
 
-fn alert(message: &Message, labels: &Labels, margin: SignedDuration) -> Value {
-    let at = message.at.to_jiff();
-    let after = |time: SignedDuration| at.saturating_add(time).unwrap_or(at);
-    let times: Option<(Timestamp, Timestamp)> = match message.status {
-        "recovered" => Some((message.alert.since.to_jiff().min(after(-margin)), after(-margin))),
-        // Without times, it lasts for Alertmanager's `resolve_timeout`, by its own clock.
-        "firing" if message.occasion != "step" && message.alert.is_sent_again => None,
-        "firing" if message.occasion != "step" => Some((at, after(SignedDuration::from_hours(365 * 24)))),
-        _ => Some((at, after(SignedDuration::from_hours(1)))),
-    };
-    let mut alert =
-        json!({"labels": labels, "annotations": {"summary": message.title, "description": message.text}});
-    if let Some((start, end)) = times {
-        alert["startsAt"] = json!(start.to_string());
-        alert["endsAt"] = json!(end.to_string());
+fn list(alerts: &[Posted<'_>], margin: SignedDuration) -> Value {
+    alerts.iter().map(|alert| alert.to_json(margin)).collect()
+}
+
+impl Posted<'_> {
+    fn is_over(&self) -> bool {
+        matches!(self.times, Times::Over(..))
     }
-    if let Some(url) = &message.url {
-        alert["generatorURL"] = json!(url);
+
+    fn to_json(&self, margin: SignedDuration) -> Value {
+        let (start, end) = match self.times {
+            Times::Open(start) => (start, None),
+            Times::Between(start, end) => (Some(start), Some(end)),
+            Times::Over(start, end) => {
+                let end = end.saturating_sub(margin).unwrap_or(end);
+                (Some(start.min(end)), Some(end))
+            }
+        };
+        let mut alert = json!({"labels": self.labels, "annotations": self.annotations});
+        let optional = [
+            ("startsAt", start.map(|it| it.to_string())),
+            ("endsAt", end.map(|it| it.to_string())),
+            ("generatorURL", self.message.url.clone()),
+        ];
+        for (field, value) in optional.into_iter().filter_map(|(field, value)| Some((field, value?))) {
+            alert[field] = json!(value);
+        }
+        alert
     }
-    alert
 }

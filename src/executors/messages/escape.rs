@@ -9,10 +9,14 @@ const BREAK: char = '\u{200b}';
 
 /// The message with values that the service shows as they are. What a template writes itself keeps its meaning.
 pub(super) fn message(preset: Option<Preset>, mut message: Message) -> Message {
-    let Message { title, text: lines, description, labels, params, details, .. } = &mut message;
-    let of_details =
-        details.iter_mut().flat_map(|detail| detail.instance.iter_mut().chain([&mut detail.text]));
-    let values = labels.values_mut().chain(params.values_mut()).chain(of_details);
+    let Message { title, text: lines, description, labels, params, details, alerts, .. } = &mut message;
+    let of_details = details
+        .iter_mut()
+        .flat_map(|detail| detail.instance.iter_mut().chain([&mut detail.text, &mut detail.output]));
+    let of_alerts = alerts
+        .iter_mut()
+        .flat_map(|it| it.labels.values_mut().chain(it.annotations.values_mut()).chain([&mut it.summary]));
+    let values = labels.values_mut().chain(params.values_mut()).chain(of_details).chain(of_alerts);
     for value in values.chain([title, lines, description]) {
         *value = text(preset, value);
     }

@@ -3,9 +3,15 @@
 use std::collections::BTreeMap;
 
 use rscaler_model::{Kind, Name, Named, Notification, Occasion, Task, Timestamp};
-use rscaler_state::{Announcement, State};
+use rscaler_state::{AnnouncedAlert, Announcement, State};
 use rscaler_types::Time;
 use serde::Serialize;
+
+use super::alerts::{self, Alert, Severity};
+use super::failures;
+
+/// For how many alerts or failures the text has more than one line.
+const EXPLAINED_MAX: usize = 3;
 
 /// One message. Its fields are the variables of templates, and the body of a webhook without a preset.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -16,9 +22,9 @@ pub(super) struct Message {
     pub(super) incident: String,
     /// The same for all messages of which a later one replaces the earlier ones. Pagers keep one alert for each.
     pub(super) key: String,
-    /// `firing`, `recovered`, `failed`, or `info` if no trigger and no failure is behind it.
+    /// `firing`, `recovered`, `failed`, `waiting`, or `info` if no trigger and no failure is behind it.
     pub(super) status: &'static str,
-    /// `change`, `brief`, `repeat`, `escalation`, `unwatched` or `step`.
+    /// `change`, `brief`, `repeat`, `escalation`, `unwatched`, `step`, `gave-up` or `heartbeat`.
     pub(super) occasion: &'static str,
     /// One line that says the most important.
     pub(super) title: String,
@@ -44,6 +50,12 @@ pub(super) struct Message {
     pub(super) flapping: Hosts,
     /// The first few firings or failures.
     pub(super) details: Vec<Detail>,
+    /// The first 100 alerts: those that have begun or ended, and then the others that fire.
+    pub(super) alerts: Vec<Alert>,
+    /// How many more there are.
+    pub(super) alerts_left_out: u32,
+    /// The highest of the alerts' labels `severity`.
+    pub(super) severity: Option<Severity>,
     /// The run that sends it.
     pub(super) run: u64,
     /// The page of the trigger, schedule or run, if the settings have a `public_url`.
@@ -65,6 +77,13 @@ pub(super) struct AlertFacts {
     pub(super) labels: BTreeMap<String, String>,
     /// Whether Alertmanagers get it again while it lasts. Not before all peers are upgraded.
     pub(super) is_sent_again: bool,
+    /// Whether its trigger has an expression, or is built in.
+    pub(super) is_of_expression: bool,
+    /// For an Alertmanager: all alerts of the trigger, also those that the message does not list.
+    /// `None` if the message is one alert.
+    pub(super) series: Option<Vec<AnnouncedAlert>>,
+    /// The setting of this name.
+    pub(super) external_labels: BTreeMap<String, String>,
 }
 
 /// Some alarms of a trigger.
@@ -93,6 +112,10 @@ pub(super) struct Detail {
     pub(super) values: Vec<f64>,
     /// The run that the firing started, or that has failed.
     pub(super) run: Option<u64>,
+    /// For a run that has failed: the exit status of its command.
+    pub(super) exit_status: Option<i32>,
+    /// The last lines that this command has printed.
+    pub(super) output: String,
     /// The page of that run, or else of the host.
     pub(super) url: Option<String>,
 }
@@ -128,12 +151,42 @@ impl Message {
             ..Message::default()
         };
         if let Some(notification) = state.notification_of(task) {
+            let (listed, left_out) = state.alerts_of_run(run);
+            message.alerts = listed.iter().map(|it| Alert::new(it, message.at)).collect();
+            message.alerts_left_out = left_out;
             message.tell(state, &notification);
         } else {
             message.alert.is_test =
                 matches!(run.cause, rscaler_model::Cause::Person(_)) && run.steps.len() == 1;
         }
         Some(message)
+    }
+
+    /// What the setting `heartbeat` sends.
+    pub(super) fn heartbeat(state: &State) -> Message {
+        let at = state.clock().wall;
+        let (working, all) = (state.sessions().count(), state.peers().count());
+        Message {
+            id: format!("heartbeat-{}", at.0),
+            incident: "heartbeat".to_string(),
+            key: "rscaler-heartbeat".to_string(),
+            status: "info",
+            occasion: "heartbeat",
+            title: "rscaler is working".to_string(),
+            text: format!("{working} of {all} peers work."),
+            at: at.into(),
+            url: link(state, ""),
+            ..Message::default()
+        }
+    }
+
+    /// Adds what the Alertmanager `receiver` has to know of the trigger.
+    pub(super) fn add_series(&mut self, state: &State, receiver: &Name) {
+        let is_of_incident = ["firing", "recovered"].contains(&self.status) && self.occasion != "step";
+        if let Some(trigger) = self.trigger.as_ref().filter(|_| is_of_incident) {
+            self.alert.series = state.announced_alerts(trigger, receiver);
+        }
+        self.alert.external_labels = state.plane_settings().external_labels;
     }
 
     /// The last message of an incident, to be sent again without a run.
@@ -151,7 +204,7 @@ impl Message {
         message
     }
 
-    /// Writes the text anew, with at most so many names in each list of hosts.
+    /// Writes the text anew, with at most so many alerts, and names in each list of hosts.
     pub(super) fn name_at_most(&mut self, names_max: usize) {
         // Other messages have a text of their own.
         if self.status != "info" {
@@ -166,6 +219,7 @@ impl Message {
             rscaler_model::Status::Firing => "firing",
             rscaler_model::Status::Recovered => "recovered",
             rscaler_model::Status::Failed => "failed",
+            rscaler_model::Status::Waiting => "waiting",
         };
         self.occasion = match notification.occasion {
             Occasion::Change => "change",
@@ -174,9 +228,12 @@ impl Message {
             Occasion::Escalation => "escalation",
             Occasion::Unwatched => "unwatched",
             Occasion::Step => "step",
+            Occasion::GaveUp => "gave-up",
         };
         // No recovery closes these. With the key of an alert that somebody has acknowledged, they would page nobody.
-        let single = [self.status, self.occasion].into_iter().find(|word| ["failed", "step"].contains(word));
+        let single = [self.occasion, self.status]
+            .into_iter()
+            .find(|word| ["failed", "waiting", "gave-up", "step"].contains(word));
         self.key = match single {
             // The runs for hosts that fire together begin in the same millisecond, and a run may have several such steps.
             Some("step") => format!("rscaler-step-{kind}-{name}-{}", self.id),
@@ -186,8 +243,11 @@ impl Message {
         self.title = notification.title();
         self.trigger = (*kind == Kind::Trigger).then(|| name.clone());
         self.schedule = (*kind == Kind::Schedule).then(|| name.clone());
-        self.url = link(state, &format!("{kind}s/{name}"));
-        if let Some(object) = state.object(*kind, name) {
+        // A built-in trigger has no page of its own.
+        let object = state.object(*kind, name);
+        let is_built_in = object.is_none() && state.any_trigger(name).is_some();
+        self.url = link(state, &if is_built_in { String::new() } else { format!("{kind}s/{name}") });
+        if let Some(object) = object {
             (self.description, self.labels) = (object.meta.description.clone(), object.meta.labels.clone());
         }
         let labels = match single {
@@ -195,7 +255,20 @@ impl Message {
             None => state.announcement_of(notification).map(|told| told.labels.clone()).unwrap_or_default(),
         };
         let (since, is_sent_again) = (notification.incident.into(), state.tracks_deliveries());
-        self.alert = AlertFacts { is_test: false, since, labels, is_sent_again };
+        let is_of_expression =
+            *kind == Kind::Trigger && state.any_trigger(name).is_some_and(|it| it.expression.is_some());
+        self.alert = AlertFacts { since, labels, is_sent_again, is_of_expression, ..AlertFacts::default() };
+        let firing = || self.alerts.iter().filter(|it| it.status == "firing");
+        self.severity = firing().map(|it| Severity::of(&it.labels).unwrap_or(Severity::Critical)).max();
+        self.severity = self
+            .severity
+            .filter(|_| firing().any(|it| it.labels.contains_key("severity")))
+            .or(Severity::of(&self.labels));
+        // On a phone, the title may be all that is seen.
+        if let ([only], true, "firing") = (&self.alerts[..], is_of_expression, self.status) {
+            self.title =
+                format!("{}: {}", self.title, &only.summary[..only.summary.floor_char_boundary(200)]);
+        }
         let hosts = |named: &Named| Hosts { count: named.count, hosts: named.nodes.clone() };
         self.firing = hosts(&notification.firing);
         self.recovered = hosts(&notification.recovered);
@@ -216,6 +289,8 @@ impl Message {
                 outline(&state.samples_since(series, Timestamp(from)))
             }),
             run: detail.run.map(|run| run.0),
+            exit_status: None,
+            output: String::new(),
             url: detail
                 .run
                 .map(|run| format!("runs/{run}"))
@@ -223,6 +298,12 @@ impl Message {
                 .and_then(|path| link(state, &path)),
         };
         self.details = notification.details.iter().map(detail).collect();
+        for (shown, run) in
+            self.details.iter_mut().zip(&notification.details).filter(|_| self.status == "failed")
+        {
+            (shown.exit_status, shown.output) =
+                run.run.and_then(|run| failures::of_run(state, run)).unwrap_or_default();
+        }
         self.name_at_most(usize::MAX);
     }
 
@@ -245,15 +326,39 @@ impl Message {
                 _ => lines.push(format!("{label}: {names}")),
             }
         }
-        if self.recovered.count > 0 {
+        if self.status == "recovered" || self.recovered.count > 0 && self.alerts.is_empty() {
             lines.push("What was measured when it fired:".to_string());
         }
-        for Detail { host, text, at, run, .. } in &self.details {
-            let host = host.as_ref().map(|host| format!(" {host}")).unwrap_or_default();
-            let run = run.map(|run| format!(" (run {run})")).unwrap_or_default();
-            lines.push(format!("{}{host}: {text}{run}", at.to_jiff().strftime("%b %d %H:%M:%S UTC")));
-        }
+        let shown = self.details.len().max(self.alerts.len().min(names_max));
+        lines.extend((0..shown).flat_map(|position| self.lines_about(position)));
+        let more = self.alerts.len().saturating_sub(shown) + self.alerts_left_out as usize;
+        lines.extend((more > 0).then(|| format!("And {more} more alerts: see `rscaler alerts`")));
         lines
+    }
+
+    /// The first alerts are those of the details.
+    fn lines_about(&self, position: usize) -> Vec<String> {
+        let (detail, alert) = (self.details.get(position), self.alerts.get(position));
+        let (at, host, text) = match (detail, alert) {
+            (Some(detail), _) => (detail.at, &detail.host, detail.text.clone()),
+            (None, Some(alert)) => (alert.since, &alert.host, alerts::cut(&alert.summary)),
+            (None, None) => return Vec::new(),
+        };
+        let host = host.as_ref().map(|host| format!(" {host}")).unwrap_or_default();
+        let over = if self.status == "firing" && alert.is_some_and(|it| it.status == "recovered") {
+            "over: "
+        } else {
+            ""
+        };
+        let run = detail.and_then(|it| it.run).map(|run| format!(" (run {run})")).unwrap_or_default();
+        let first = format!("{}{host}: {over}{text}{run}", at.to_jiff().strftime("%b %d %H:%M:%S UTC"));
+        let of_alert =
+            alert.filter(|it| it.status == "firing" && self.alert.is_of_expression).map(Alert::further_lines);
+        let status = detail.and_then(|it| it.exit_status).map(|status| format!("exit status {status}"));
+        let printed = detail.into_iter().flat_map(|it| it.output.lines()).map(|line| format!("| {line}"));
+        let further =
+            of_alert.into_iter().flatten().chain(status).chain(printed).filter(|_| position < EXPLAINED_MAX);
+        [first].into_iter().chain(further.map(|line| format!("  {line}"))).collect()
     }
 }
 

@@ -1,8 +1,10 @@
 //! Sends messages, by mail and by webhooks.
 
 mod alertmanager;
+mod alerts;
 mod email;
 mod escape;
+mod failures;
 mod message;
 mod presets;
 mod receiver;

@@ -3,6 +3,7 @@
 use rscaler_model::{Preset, WebhookAction};
 use serde_json::{Value, json};
 
+use super::alerts::Severity;
 use super::message::Message;
 use super::{alertmanager, escape};
 
@@ -27,12 +28,17 @@ pub(super) fn post(action: &WebhookAction, message: &Message, token: Option<&str
             at("", json!({"text": format!("*{}*\n{}{link}", escaped(title), escaped(text))}))
         }
         Some(Preset::Mattermost) => {
-            let (text, url) = (text.replace('`', "'"), url.as_deref().unwrap_or_default());
+            let (title, text, url) =
+                (escaped(title), text.replace('`', "'"), url.as_deref().unwrap_or_default());
             at("", json!({"text": format!("**{title}**\n```\n{text}\n```\n{url}")}))
         }
         Some(Preset::Teams) => at("", teams(message)),
         Some(Preset::Pagerduty) => {
-            let severity = if message.status == "info" { "info" } else { "critical" };
+            let severity = message.severity.unwrap_or(if message.status == "info" {
+                Severity::Info
+            } else {
+                Severity::Critical
+            });
             let payload = json!({"summary": title, "source": source, "severity": severity, "custom_details": {"text": text}});
             let links = Vec::from_iter(url.iter().map(|url| json!({"href": url, "text": "Open in rscaler"})));
             let event = if is_over { "resolve" } else { "trigger" };
@@ -45,7 +51,15 @@ pub(super) fn post(action: &WebhookAction, message: &Message, token: Option<&str
         }
         Some(Preset::Opsgenie) => {
             let (title, description) = (cut(title, 130), escaped(&whole(message)));
-            let body = json!({"message": title, "alias": alert, "description": description, "entity": source, "source": "rscaler"});
+            let mut body = json!({"message": title, "alias": alert, "description": description, "entity": source, "source": "rscaler"});
+            if let Some(severity) = message.severity {
+                body["priority"] = json!(match severity {
+                    Severity::Critical => "P1",
+                    Severity::Error => "P2",
+                    Severity::Warning => "P3",
+                    Severity::Info => "P5",
+                });
+            }
             at("/v2/alerts", body)
         }
         Some(Preset::Telegram) => {
@@ -55,7 +69,7 @@ pub(super) fn post(action: &WebhookAction, message: &Message, token: Option<&str
     }
 }
 
-/// Services refuse or drop what is too long. So the text names fewer hosts, and only if that is not enough, its end is cut. The title
+/// Services refuse or drop what is too long. So the text names fewer hosts and alerts, and only if that is not enough, its end is cut. The title
 /// and the link stay.
 pub(super) fn fitted(preset: Option<Preset>, mut message: Message) -> Message {
     let fits = |message: &Message| {

@@ -1,4 +1,4 @@
-//! Sends alerts to Alertmanagers again while they last. The state says which peer does that for an action. The log only learns
+//! Sends alerts to Alertmanagers again while they last, and the heartbeat. The state says which peer does that for an action. The log only learns
 //! when it begins to fail, and when it works again.
 
 use std::time::Duration;
@@ -7,21 +7,24 @@ use futures::future::BoxFuture;
 use futures::future::join_all;
 use rscaler_command::Command;
 use rscaler_handle::Handle;
-use rscaler_model::{ActionKind, Actor, Name, WebhookAction};
-use rscaler_state::Resending;
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use rscaler_model::{Action, ActionKind, Actor, Name, WebhookAction};
+use rscaler_state::{Announcement, Resending, State};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::alertmanager;
 use super::message::Message;
+use super::presets::{self, Post};
 use super::receiver::Receiver;
+use super::template::{Syntax, fill_in_apart};
 use crate::OutputSink;
 
 /// With this, an alert outlasts the loss of a peer even if `resolve_timeout` is only a minute.
 const PERIOD: Duration = Duration::from_secs(15);
 /// How long one request may take, with the checks that follow it.
 const BATCH_TIME_MAX: Duration = Duration::from_secs(15);
+const HEARTBEAT_PERIOD: Duration = Duration::from_secs(60);
 const BATCH_ALERTS_MAX: usize = 50;
 
 /// Runs on each peer until `stop`.
@@ -35,8 +38,38 @@ pub fn run(handle: Handle, stop: CancellationToken) -> BoxFuture<'static, ()> {
                 round(&handle).await;
             }
         };
-        stop.run_until_cancelled(rounds).await;
+        stop.run_until_cancelled(futures::future::join(rounds, beat(&handle))).await;
     })
+}
+
+/// Calls the webhook of the setting `heartbeat` while that is this peer's job, and a majority agrees.
+async fn beat(handle: &Handle) {
+    loop {
+        let ours = || handle.read(|state| state.heartbeat_of(handle.local()));
+        let Some((name, action)) =
+            (if ours().is_some() && handle.linearize().await.is_ok() { ours() } else { None })
+        else {
+            sleep(Duration::from_secs(2)).await;
+            continue;
+        };
+        let (began, output) = (Instant::now(), OutputSink::new());
+        let sent = timeout(BATCH_TIME_MAX, send_heartbeat(handle, &action, &output)).await;
+        let failure = sent.unwrap_or(Err("the receiver has not answered in time".to_string())).err();
+        let pause = if failure.is_some() { PERIOD } else { HEARTBEAT_PERIOD };
+        report(handle, name, failure.map(|why| output.cleaned(&why))).await;
+        sleep_until(began + pause).await;
+    }
+}
+
+async fn send_heartbeat(handle: &Handle, action: &Action, output: &OutputSink) -> Result<(), String> {
+    let ActionKind::Webhook(webhook) = &action.kind else { return Ok(()) };
+    let (receiver, message) = (Receiver::new(handle, webhook, output)?, handle.read(Message::heartbeat));
+    let Post { path, body } = presets::post(webhook, &message, receiver.token.as_deref());
+    let body = match &webhook.body {
+        Some(template) => fill_in_apart(template, Syntax::Json, &message).await?,
+        None => body.to_string(),
+    };
+    receiver.post(&path, &message.id, body).await.map(drop).map_err(super::Refusal::into_reason)
 }
 
 async fn round(handle: &Handle) {
@@ -55,12 +88,17 @@ async fn resend(handle: &Handle, action: Name, resending: Resending) {
         return;
     }
     let output = OutputSink::new();
-    let failure = send(handle, webhook, &resending, &output).await.err().map(|why| output.cleaned(&why));
+    let failure =
+        send(handle, (&action, webhook), &resending, &output).await.err().map(|why| output.cleaned(&why));
+    report(handle, action, failure).await;
+}
+
+async fn report(handle: &Handle, action: Name, failure: Option<String>) {
     if failure.is_some() == handle.read(|state| state.is_refusing(&action)) {
         return;
     }
     if let Some(reason) = &failure {
-        warn!(%action, reason, "alerts could not be sent again");
+        warn!(%action, reason, "alerts or a heartbeat could not be sent");
     }
     if let Err(error) = handle.submit(Actor::Peer(handle.local()), Command::Resent { action, failure }).await
     {
@@ -70,14 +108,21 @@ async fn resend(handle: &Handle, action: Name, resending: Resending) {
 
 async fn send(
     handle: &Handle,
-    webhook: &WebhookAction,
+    (action, webhook): (&Name, &WebhookAction),
     resending: &Resending,
     output: &OutputSink,
 ) -> Result<(), String> {
     let receiver = Receiver::new(handle, webhook, output)?;
     for batch in resending.announcements.chunks(BATCH_ALERTS_MAX) {
-        let messages: Vec<Message> = handle
-            .read(|state| batch.iter().map(|announcement| Message::again(state, announcement)).collect());
+        let again = |state: &State, announcement: &Announcement| {
+            let mut message = Message::again(state, announcement);
+            message.add_series(state, action);
+            message
+        };
+        let mut messages: Vec<Message> =
+            batch.iter().map(|it| handle.read(|state| again(state, it))).collect();
+        // Each incident of a trigger would bring all its alerts.
+        messages.dedup_by(|later, earlier| later.alert.series.is_some() && later.trigger == earlier.trigger);
         let id = format!("again-{:016x}", rand::random::<u64>());
         let sent = timeout(BATCH_TIME_MAX, alertmanager::send(&receiver, &id, &messages)).await;
         sent.map_err(|_| "the receiver has not answered in time")?.map_err(super::Refusal::into_reason)?;

@@ -20,10 +20,14 @@ impl Executor<WebhookAction> for MessageExecutor {
 
 impl MessageExecutor {
     async fn post(&self, action: &WebhookAction, work: &Work) -> Result<String, Refusal> {
-        let message = presets::fitted(action.preset, self.message(work)?);
+        let mut message = presets::fitted(action.preset, self.message(work)?);
         let receiver = Receiver::new(&self.0, action, &work.output)?;
         let own = own_body(action, &message, work).await?;
         if action.preset == Some(Preset::Alertmanager) && own.is_none() {
+            self.0.read(|state| {
+                let step = state.run(work.task.run).and_then(|run| run.steps.get(work.task.step as usize));
+                step.iter().flat_map(|step| &step.action).for_each(|name| message.add_series(state, name));
+            });
             return alertmanager::send(&receiver, &message.id, std::slice::from_ref(&message)).await;
         }
         let Post { path, body } = presets::post(action, &message, receiver.token.as_deref());

@@ -10,6 +10,7 @@ use rscaler_command::{Activity, Command};
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, DAY};
 use rscaler_raft::engine::store::enough_bytes;
+use rscaler_state::State;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 
@@ -63,11 +64,23 @@ impl DiskTrend {
             if let Ok(Ok(spare_bytes)) = tokio::task::spawn_blocking(read).await {
                 self.add(spare_bytes);
             }
-            if let Some(left) = self.time_left().filter(|left| *left < NOTICE)
+            let left = self.time_left();
+            if let Some(left) = left.filter(|left| *left < NOTICE)
                 && told.is_none_or(|told| told.elapsed() >= DAY)
             {
                 told = Some(Instant::now());
+                warn!(
+                    hours_left = left.as_secs() / 3600,
+                    "the disk is filling up: enlarge it, or lower `keep_bytes`"
+                );
                 report(&handle, left).await;
+            }
+            // Well beyond the limit, so that the alert does not come and go.
+            if left.is_none_or(|left| left > NOTICE * 2)
+                && told.take().is_some()
+                && handle.read(State::has_series_alerts)
+            {
+                report(&handle, Duration::MAX).await;
             }
             sleep(EVERY).await;
         }
@@ -75,7 +88,6 @@ impl DiskTrend {
 }
 
 async fn report(handle: &Handle, left: Duration) {
-    warn!(hours_left = left.as_secs() / 3600, "the disk is filling up: enlarge it, or lower `keep_bytes`");
     let peer = handle.local();
     let seconds_left = u32::try_from(left.as_secs()).unwrap_or(u32::MAX);
     let event = Command::RecordActivity(Activity::DiskFilling { peer, seconds_left });

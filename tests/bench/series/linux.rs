@@ -24,25 +24,41 @@ use rscaler_test_support::prometheus::{Api, Server};
 const ROW: &str = "linux";
 const INTERVAL: &str = "15s";
 
+/// A control plane, and with `--compare` a Prometheus, that read the same hosts.
+pub(super) struct Race {
+    pub(super) plane: Plane,
+    /// It reads its rules from `rules.yml` beside the peers.
+    pub(super) rival: Option<Server>,
+    pub(super) hosts: light_hosts::LightHosts,
+    pub(super) _tasks: JoinSet<()>,
+}
+
+impl Race {
+    pub(super) async fn start(asked: &Asked, count: usize, table: &mut Table) -> Race {
+        let (hosts, mut tasks) = (light_hosts::start(count).await, JoinSet::new());
+        let ((expose, exposed), output) = (watch::channel(Arc::default()), hosts.linux_output.clone());
+        tasks.spawn(read_this_machine(output, expose));
+        let listener = light_hosts::listen();
+        let port = listener.local_addr().unwrap().port();
+        tasks.spawn(export(listener, exposed));
+
+        let plane = Plane::start(3).await;
+        let counter = json!({"kind": "counter", "name": "linux", "type": "linux", "interval": INTERVAL, "clusters": ["fleet"]});
+        define(&plane, count, hosts.port, vec![counter]).await;
+        let compares = asked.compare && Product::installed(ROW, table).contains(&Product::Prometheus);
+        let rival = if compares { Some(prometheus(&plane, count, port).await) } else { None };
+        for api in rival.iter().map(|server| &server.api).chain([&Api::of_peer(&plane, 0)]) {
+            api.until_found(&format!("sum(up) == {count}")).await;
+        }
+        checkpoint(&plane).await;
+        Race { plane, rival, hosts, _tasks: tasks }
+    }
+}
+
 pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let count = asked.hosts[0];
-    let (hosts, mut tasks) = (light_hosts::start(count).await, JoinSet::new());
-    let ((expose, exposed), output) = (watch::channel(Arc::default()), hosts.linux_output.clone());
-    tasks.spawn(read_this_machine(output, expose));
-    let listener = light_hosts::listen();
-    let port = listener.local_addr().unwrap().port();
-    tasks.spawn(export(listener, exposed));
-
-    let plane = Plane::start(3).await;
-    let counter = json!({"kind": "counter", "name": "linux", "type": "linux", "interval": INTERVAL, "clusters": ["fleet"]});
-    define(&plane, count, hosts.port, vec![counter]).await;
-    let compares = asked.compare && Product::installed(ROW, table).contains(&Product::Prometheus);
-    let rival = if compares { Some(prometheus(&plane, count, port).await) } else { None };
-    for api in rival.iter().map(|server| &server.api).chain([&Api::of_peer(&plane, 0)]) {
-        api.until_found(&format!("sum(up) == {count}")).await;
-    }
-    checkpoint(&plane).await;
-
+    let Race { plane, rival, hosts, _tasks } = Race::start(asked, count, table).await;
+    let compares = rival.is_some();
     let (pids, their_pids) = (plane.pids(), Vec::from_iter(rival.as_ref().map(Server::pid)));
     let (missed_before, term_before) = (missed(&plane).await, term(&plane).await);
     let read = async || {
@@ -112,7 +128,7 @@ async fn prometheus(plane: &Plane, count: usize, port: u16) -> Server {
     let job =
         json!({"job_name": "linux", "scrape_interval": INTERVAL, "static_configs": [{"targets": targets}]});
     let file = plane.path("prometheus.yml");
-    std::fs::write(&file, json!({"scrape_configs": [job]}).to_string()).unwrap();
+    std::fs::write(&file, json!({"scrape_configs": [job], "rule_files": ["rules.y*ml"]}).to_string()).unwrap();
     let arguments = "--storage.tsdb.path={dir} --web.listen-address={addr} --config.file=";
     Server::start("prometheus", &format!("{arguments}{}", file.display()), "/-/ready").await.unwrap()
 }

@@ -7,4 +7,5 @@ pub(crate) mod host;
 pub(crate) mod index;
 pub(crate) mod linux;
 pub(crate) mod million;
+pub(crate) mod rules;
 pub(crate) mod year;

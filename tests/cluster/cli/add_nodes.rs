@@ -31,18 +31,16 @@ async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
     let (ok, said) = add(&["--fingerprint", "SHA256:other"]);
     assert!(!ok && said.contains("none of those given"), "{said}");
     let (ok, said) = add(&["--triggers"]);
-    assert!(ok && said.contains("known already") && said.contains("trigger `host-down` created"), "{said}");
+    assert!(ok && said.contains("known already") && said.contains("triggers created: host-down, "), "{said}");
     Api::of_peer(&plane, 0).until_found("node_memory_MemTotal_bytes{node='box'} > 0").await;
-    for counter in ["down", "disk_used", "memory_used"] {
-        assert!(plane.cli_ok(&["counters", "try", counter]).contains("box"), "{counter}");
-    }
+    assert_eq!(plane.get("triggers/memory").await.unwrap()["depends_on"], json!(["host-down"]));
 
-    // Further hosts share the profile with this key, and known ones get triggers in their own cluster.
+    // Further hosts share the profile with this key, and the triggers cover a later cluster.
     let other = Host::start();
     plane.apply("{kind: cluster, name: db}");
     plane.send(reqwest::Method::PATCH, "nodes/box", Some(json!({"cluster": "db"}))).await.unwrap();
     let (ok, said) = add(&["--triggers"]);
-    assert!(ok && said.contains("trigger `"), "{said}");
+    assert!(ok && !said.contains("triggers created"), "{said}");
     let address = format!("{}@{}:{}", host.user(), other.address(), other.port());
     let said = plane.cli(&["nodes", "add", &address, "-i", key.to_str().unwrap()]).stderr;
     assert!(String::from_utf8_lossy(&said).contains(&format!("with ssh-profile `{}`", host.user())));

@@ -64,8 +64,9 @@ impl Services {
             let answer = reqwest::get(format!("http://{}/api/v2/alerts", self.alertmanager)).await;
             let alerts: Vec<Value> =
                 answer.map_err(|error| error.to_string())?.json().await.map_err(|error| error.to_string())?;
-            let labels = alerts.iter().map(|alert| &alert["labels"]);
-            if labels.eq(expected) { Ok(()) } else { Err(format!("{alerts:?}")) }
+            let mut labels: Vec<&Value> = alerts.iter().map(|alert| &alert["labels"]).collect();
+            labels.sort_by_key(|labels| labels.to_string());
+            if labels.into_iter().eq(expected) { Ok(()) } else { Err(format!("{alerts:?}")) }
         })
         .await;
     }
@@ -127,6 +128,7 @@ async fn an_alert_outlasts_a_restart_of_alertmanager_and_a_peer_and_ends_whateve
     let own = json!({"alertname": "hot", "cluster": "web", "key": "rscaler-trigger-hot"});
     let mut firing = [own.clone()];
     (firing[0]["severity"], firing[0]["on_call"]) = (json!("page"), json!("db"));
+    (firing[0]["node"], firing[0]["counter"]) = (json!("web01"), json!("load"));
     services.has_alerts(&firing).await;
     has_delivered(&plane, 1).await;
 
@@ -147,6 +149,28 @@ async fn an_alert_outlasts_a_restart_of_alertmanager_and_a_peer_and_ends_whateve
     push(&plane, 1.0).await;
     services.has_alerts(&[]).await;
     has_delivered(&plane, 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn alertmanager_has_one_alert_for_each_series_and_a_heartbeat_comes() {
+    let (services, plane) = (Services::start().await, Plane::start(1).await);
+    let _alertmanager = services.start_alertmanager();
+    services.has_alerts(&[]).await;
+    let documents = vec![
+        json!({"kind": "action", "name": "am", "type": "webhook", "preset": "alertmanager", "url": services.url}),
+        json!({"kind": "action", "name": "beat", "type": "webhook", "url": format!("{}/beat", services.url)}),
+        json!({"kind": "trigger", "name": "hot", "labels": {"alertname": "Hot"}, "interval": "1s", "notify": ["am"], "group_wait": "0s",
+            "expr": r#"load > 4 or label_replace(load > 8, "core", "0", "", "")"#}),
+    ];
+    apply_with_fleet(&plane, documents).await;
+    plane.cli_ok(&["settings", "set", "external_labels.site=eu", "heartbeat=beat"]);
+    let first = json!({"alertname": "Hot", "cluster": "web", "node": "web01", "site": "eu"});
+    let second = json!({"alertname": "Hot", "cluster": "web", "core": "0", "node": "web01", "site": "eu"});
+    for (value, alerts) in [(5.0, vec![first.clone()]), (9.0, vec![second, first.clone()]), (5.0, vec![first]), (1.0, vec![])] {
+        push(&plane, value).await;
+        services.has_alerts(&alerts).await;
+    }
+    assert_eq!(services.received(1, "/beat", "/body/occasion").await[0], "heartbeat");
 }
 
 #[tokio::test(flavor = "multi_thread")]

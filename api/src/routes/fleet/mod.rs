@@ -9,6 +9,7 @@ pub(super) mod host_lists;
 pub(super) mod jvms;
 pub(super) mod node_states;
 pub(super) mod nodes;
+mod offered_triggers;
 pub(super) mod scaling;
 pub(super) mod scaling_replay;
 pub(super) mod suggestions;

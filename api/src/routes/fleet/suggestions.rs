@@ -6,6 +6,7 @@ use rscaler_state::State;
 use rscaler_types::{List, ResourceRef, Suggestion};
 use serde_json::{Value, json};
 
+use super::offered_triggers::{HOST_DOWN, OF_HOSTS, OF_JVMS, Offer};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -13,94 +14,11 @@ use crate::routes::reply;
 /// The label by which a suggested trigger is found again, whatever was changed in it.
 const LABEL: &str = "suggestion";
 
-/// A trigger with the query counter that it reads.
-struct Alert {
-    id: &'static str,
-    title: &'static str,
-    description: &'static str,
-    counter: &'static str,
-    /// `$job` stands for the name of the counter of type `linux` or `jvm`.
-    query: &'static str,
-    /// The value of a series that has ended. Without it, the trigger would go on firing for a JVM that was removed.
-    default: Option<f64>,
-    unit: &'static str,
-    above: f64,
-    recover: f64,
-    hold: &'static str,
-}
-
-const ALERTS: [Alert; 3] = [
-    Alert {
-        id: "host-down",
-        title: "Host down",
-        description: "A host has not answered over SSH for 2 minutes.",
-        counter: "down",
-        query: r#"1 - max by (node) (up{job="$job"})"#,
-        default: None,
-        unit: "",
-        above: 0.0,
-        recover: 0.0,
-        hold: "2m",
-    },
-    Alert {
-        id: "disk-filling",
-        title: "Disk filling",
-        description: "A file system that can be written has been more than 90 % full for 5 minutes.",
-        counter: "disk_used",
-        // As `df` computes it. One value for each host, so that the trigger recovers if a full disk is unmounted.
-        query: "100 * max by (node) ((node_filesystem_size_bytes - node_filesystem_free_bytes) / (node_filesystem_size_bytes \
-                - node_filesystem_free_bytes + node_filesystem_avail_bytes > 0) unless node_filesystem_readonly == 1)",
-        default: None,
-        unit: "%",
-        above: 90.0,
-        recover: 85.0,
-        hold: "5m",
-    },
-    Alert {
-        id: "memory",
-        title: "Memory running out",
-        description: "More than 90 % of a host's memory has been in use for 5 minutes.",
-        counter: "memory_used",
-        query: "100 * max by (node) (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes)",
-        default: None,
-        unit: "%",
-        above: 90.0,
-        recover: 85.0,
-        hold: "5m",
-    },
-];
-
-const JVM_ALERTS: [Alert; 2] = [
-    Alert {
-        id: "jvm-down",
-        title: "JVM down",
-        description: "A JVM has not answered over JMX for 2 minutes.",
-        counter: "jvm_down",
-        query: r#"1 - max by (node, instance) (up{job="$job"})"#,
-        default: Some(0.0),
-        unit: "",
-        above: 0.0,
-        recover: 0.0,
-        hold: "2m",
-    },
-    Alert {
-        id: "jvm-heap",
-        title: "Heap running out",
-        description: "More than 90 % of a JVM's heap has been in use for 5 minutes.",
-        counter: "jvm_heap_used",
-        query: r#"100 * max by (node, instance) (jvm_memory_used_bytes{area="heap"} / (jvm_memory_max_bytes{area="heap"} > 0))"#,
-        default: Some(0.0),
-        unit: "%",
-        above: 90.0,
-        recover: 85.0,
-        hold: "5m",
-    },
-];
-
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/suggestions", Access::VIEWER.somewhere(), "Suggests counters and triggers", list)
-            .describe("The triggers read what the suggestions `linux` and `jvm` collect. They notify the receivers of the settings.")
+            .describe("The triggers read what the suggestions `linux` and `jvm` collect. They notify the receivers of the settings. For an admin of \
+                 everything they watch all clusters. If you apply `host-down` with others, put its name into their `depends_on`.")
             .query("cluster", "The cluster to watch, which need not exist yet. Without it, only `peers` is suggested.")
             .pages()
             .answers::<List<Suggestion>>(200, "One page of the list."),
@@ -117,7 +35,13 @@ async fn list(request: Request) -> Answer {
             caller.need_to_see(state, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
             // Others' clusters must not begin to be read because somebody adds a host.
             let is_alone = state.objects_of(Kind::Cluster).all(|(name, _)| name == cluster);
-            items = Suggester { state, cluster, covers_all: is_alone && caller.has(ADMINISTER) }.all();
+            items = Suggester {
+                state,
+                cluster,
+                covers_all: is_alone && caller.has(ADMINISTER),
+                is_admin: caller.has(ADMINISTER),
+            }
+            .all();
         }
         items.push(peers(state));
         Ok::<_, rscaler_types::Problem>(items)
@@ -144,27 +68,43 @@ struct Suggester<'a> {
     cluster: &'a Name,
     /// Whether new counters are for all clusters, also later ones.
     covers_all: bool,
+    /// Whether new triggers can be.
+    is_admin: bool,
 }
 
 impl Suggester<'_> {
     fn all(&self) -> Vec<Suggestion> {
-        // With a counter that drops one of these, a trigger would never fire.
-        let words = ALERTS.iter().flat_map(|it| it.query.split(|c: char| !c.is_alphanumeric() && c != '_'));
-        let read = words.filter(|word| word.starts_with("node_"));
-        let is_linux = |source: &CounterSource| match source {
-            CounterSource::Linux(linux) => read.clone().all(|metric| linux.filter.accepts(metric)),
-            _ => false,
+        // With a counter that drops one of these, the most needed triggers would never fire.
+        let read = [
+            "node_filesystem_size_bytes",
+            "node_filesystem_free_bytes",
+            "node_filesystem_avail_bytes",
+            "node_memory_MemAvailable_bytes",
+            "node_memory_MemTotal_bytes",
+        ];
+        let is_linux = |source: &CounterSource| matches!(source, CounterSource::Linux(it) if read.iter().all(|metric| it.filter.accepts(metric)));
+        let (job, document) = self.counter(
+            "linux",
+            is_linux,
+            json!({"type": "linux", "interval": "10s", "collect": ["vmstat"]}),
+        );
+        let stored = Name::new(&job).ok().and_then(|name| self.state.counter(&name));
+        let is_collected = |group: &str| match stored.map(|it| &it.source) {
+            Some(CounterSource::Linux(linux)) => linux.collect.iter().any(|it| it == group || it == "all"),
+            _ => true,
         };
-        let (job, document) = self.counter("linux", is_linux, json!({"type": "linux", "interval": "10s"}));
         let linux =
             suggestion("linux", "Linux metrics", "CPU, memory, disks and network, read over SSH.", document);
-        let alerts =
-            ALERTS.iter().map(|it| suggestion(it.id, it.title, it.description, self.alert(it, &job)));
-        [linux].into_iter().chain(alerts).chain(self.jvm()).collect()
+        let offers = OF_HOSTS.iter().filter(|it| it.group.is_none_or(is_collected));
+        [linux]
+            .into_iter()
+            .chain(offers.map(|it| self.trigger(it, &job, "jvm")))
+            .chain(self.jvm(&job))
+            .collect()
     }
 
     /// Nothing for a cluster without JVMs.
-    fn jvm(&self) -> Vec<Suggestion> {
+    fn jvm(&self, linux: &str) -> Vec<Suggestion> {
         let mut nodes = self.state.nodes_of(self.cluster).filter_map(|name| self.state.node(name));
         if nodes.all(|node| node.jvms.is_empty()) {
             return Vec::new();
@@ -172,38 +112,48 @@ impl Suggester<'_> {
         let reads_all = |source: &CounterSource| matches!(source, CounterSource::Jvm(it) if it.jvms.is_empty() && it.filter.accepts("jvm_memory_used_bytes"));
         let (job, document) = self.counter("jvm", reads_all, json!({"type": "jvm", "interval": "15s"}));
         let about = "Memory, garbage collection, threads and Tomcat, read over JMX.";
-        let alerts =
-            JVM_ALERTS.iter().map(|it| suggestion(it.id, it.title, it.description, self.alert(it, &job)));
-        [suggestion("jvm", "JVM metrics", about, document)].into_iter().chain(alerts).collect()
+        let triggers = OF_JVMS.iter().map(|it| self.trigger(it, linux, &job));
+        [suggestion("jvm", "JVM metrics", about, document)].into_iter().chain(triggers).collect()
     }
 
-    fn alert(&self, alert: &Alert, job: &str) -> Vec<Value> {
-        let is_present = self.state.objects_of(Kind::Trigger).any(|(name, object)| {
-            object.meta.labels.get(LABEL).is_some_and(|id| id == alert.id)
-                && self.state.trigger(name).is_some_and(|trigger| trigger.cluster == *self.cluster)
-        });
-        if is_present {
-            return Vec::new();
+    /// The triggers that were made from an offer, each with whether it watches the cluster.
+    fn made_of(&self, id: &str) -> impl Iterator<Item = (&Name, bool)> {
+        let made = self
+            .state
+            .objects_of(Kind::Trigger)
+            .filter(move |(_, it)| it.meta.labels.get(LABEL).is_some_and(|it| it == id));
+        made.map(|(name, object)| (name, object.spec.trigger().is_some_and(|it| it.covers(self.cluster))))
+    }
+
+    /// `linux` and `jvm` are the names of the counters.
+    fn trigger(&self, offer: &Offer, linux: &str, jvm: &str) -> Suggestion {
+        if self.made_of(offer.id).any(|(_, covers)| covers) {
+            return suggestion(offer.id, offer.title, offer.description, None);
         }
-        let query = alert.query.replace("$job", job);
-        let is_same =
-            |source: &CounterSource| matches!(source, CounterSource::Query(it) if it.query == query);
-        let mut fields = json!({"type": "query", "query": query, "unit": alert.unit, "interval": "30s"});
-        if let Some(default) = alert.default {
-            fields["default"] = json!(default);
-        }
-        let (counter, document) = self.counter(alert.counter, is_same, fields);
-        let trigger = json!({
+        // Other clusters may have theirs already, and must not get each message twice.
+        let covers_all = self.is_admin && self.made_of(offer.id).next().is_none();
+        let wanted = if covers_all { offer.id.to_string() } else { format!("{}-{}", offer.id, self.cluster) };
+        let name = free_name(self.state, Kind::Trigger, &wanted);
+        let fill = |text: &str| {
+            text.replace("$linux", &jobs("linux", linux))
+                .replace("$jvm", &jobs("jvm", jvm))
+                .replace("$name", &name)
+        };
+        let mut trigger = json!({
             "kind": "trigger",
-            "name": free_name(self.state, Kind::Trigger, &self.own_name(alert.id)),
-            "description": alert.description,
-            "labels": {LABEL: alert.id},
-            "cluster": self.cluster,
-            "when": [{"counter": counter, "op": ">", "threshold": alert.above, "recover": alert.recover}],
-            "for": alert.hold,
-            "per": "node",
+            "name": name,
+            "description": offer.description,
+            "labels": {LABEL: offer.id, "severity": offer.severity},
+            "expr": fill(offer.expr),
+            "clusters": [if covers_all { "*" } else { self.cluster.as_str() }],
+            "interval": offer.interval,
+            "for": offer.hold,
+            "annotations": {"summary": fill(offer.summary)},
         });
-        document.into_iter().chain([trigger]).collect()
+        if let Some((host_down, _)) = self.made_of(HOST_DOWN).find(|(_, covers)| *covers) {
+            trigger["depends_on"] = json!([host_down]);
+        }
+        suggestion(offer.id, offer.title, offer.description, Some(trigger))
     }
 
     /// The name of a fitting counter on the cluster, and its document if it has to be made.
@@ -228,6 +178,12 @@ impl Suggester<'_> {
     fn own_name(&self, wanted: &str) -> String {
         if self.covers_all { wanted.to_string() } else { format!("{wanted}-{}", self.cluster) }
     }
+}
+
+/// A pattern for the name of a counter, and for those that later clusters are offered.
+fn jobs(usual: &str, present: &str) -> String {
+    let is_usual = present.strip_prefix(usual).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'));
+    if is_usual { format!("{usual}(-.*)?") } else { format!("{present}|{usual}(-.*)?") }
 }
 
 fn suggestion(

@@ -2,6 +2,7 @@
 
 mod form;
 mod json;
+mod rules;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,7 +43,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let time =
         ("time", "The time of the evaluation: RFC 3339, or seconds since the Unix epoch. Default: now.");
     let step = ("step", "The time between two evaluations: a duration such as `1m`, or seconds.");
-    let all: [(&str, &str, Parameters<'_>, Handler); 9] = [
+    let all: [(&str, &str, Parameters<'_>, Handler); 10] = [
         ("query", "Evaluates a PromQL expression at one time", &[expression, time, timeout], |it| {
             Box::pin(instant(it))
         }),
@@ -69,9 +70,18 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         ("status/buildinfo", "Tells which version of Prometheus's API this is", &[], |it| {
             Box::pin(build_info(it))
         }),
-        ("rules", "Lists no rules: triggers take their place", &[], |_| {
-            Box::pin(nothing(json!({"groups": []})))
-        }),
+        (
+            "rules",
+            "Lists the triggers with an expression and the recording rules, by group",
+            &[
+                ("type", "Only `alert` or `record`."),
+                ("rule_name[]", "Only rules of this name. May be given several times."),
+                ("rule_group[]", "Only this group. May be given several times."),
+                ("exclude_alerts", "`true` leaves out the alerts of each rule."),
+            ],
+            |it| Box::pin(rules::rules(it)),
+        ),
+        ("alerts", "Lists the alerts that fire or are pending", &[], |it| Box::pin(rules::alerts(it))),
         ("query_exemplars", "Lists no exemplars: none are stored", &[], |_| Box::pin(nothing(json!([])))),
     ];
     let both = |(path, summary, parameters, handler): (&str, &str, Parameters<'_>, Handler)| {
@@ -267,6 +277,11 @@ pub(super) fn querier_for(request: &Request, deadline: Instant) -> Result<(Queri
                     Owner::Cluster(name) => {
                         caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, name.clone()))
                     }
+                    Owner::Rule(clusters) => clusters.iter().all(|it| {
+                        it.name().is_some_and(|it| {
+                            caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, it.clone()))
+                        })
+                    }),
                     Owner::Nobody => false,
                 }
         });

@@ -12,8 +12,8 @@ use crate::routes::endpoint::Endpoint;
 use rscaler_types::Problem;
 use rscaler_types::{
     Action, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File, IdentityProvider,
-    JvmProfile, MaintenanceWindow, Node, Resource, ScalingPolicy, Schedule, Secret, SshProfile, Token,
-    Trigger, User, read_document,
+    JvmProfile, Node, Resource, ScalingPolicy, Schedule, Secret, SshProfile, Token, TriggerDocument, User,
+    WindowDocument, read_document,
 };
 
 /// The functions of a type of [`Document`], for code that only knows the kind.
@@ -48,7 +48,7 @@ impl DocumentType {
             Kind::SshProfile => Self::new::<SshProfile>(Connections, "SSH profile", "SSH profiles"),
             Kind::JvmProfile => Self::new::<JvmProfile>(Connections, "JVM profile", "JVM profiles"),
             Kind::Counter => Self::new::<Counter>(Monitoring, "counter", "Counters"),
-            Kind::Trigger => Self::new::<Trigger>(Automation, "trigger", "Triggers"),
+            Kind::Trigger => Self::new::<TriggerDocument>(Automation, "trigger", "Triggers"),
             Kind::Schedule => Self::new::<Schedule>(Automation, "schedule", "Schedules"),
             Kind::Action => Self::new::<Action>(Automation, "action", "Actions"),
             Kind::Project => Self::new::<rscaler_types::Project>(Automation, "project", "Projects"),
@@ -68,7 +68,7 @@ impl DocumentType {
                 Self::new::<IdentityProvider>(Access, "identity provider", "Identity providers")
             }
             Kind::MaintenanceWindow => {
-                Self::new::<MaintenanceWindow>(Automation, "maintenance window", "Maintenance windows")
+                Self::new::<WindowDocument>(Automation, "maintenance window", "Maintenance windows")
             }
             Kind::Ec2Profile => Self::new::<Ec2Profile>(Connections, "EC2 profile", "EC2 profiles"),
             Kind::ScalingPolicy => {
@@ -114,12 +114,11 @@ fn read<T: Document>(body: Value) -> Result<Draft<Fields>, Vec<FieldError>> {
 }
 
 fn render<T: Document>(name: &Name, object: &Object, detail: Detail) -> Result<Value, Problem> {
-    let content = object.spec.get::<T::Content>();
-    let content =
-        content.ok_or_else(|| Problem::internal(&"an object is of another kind than its document"))?;
-    let shown = match detail {
-        Detail::Whole => T::show(content),
-        Detail::Summary => T::summarize(content),
+    let show = match detail {
+        Detail::Whole => T::show,
+        Detail::Summary => T::summarize,
     };
+    let shown = T::look_at(&object.spec, show);
+    let shown = shown.ok_or_else(|| Problem::internal(&"an object is of another kind than its document"))?;
     serde_json::to_value(Resource::new(name, &object.meta, shown)).map_err(|error| Problem::internal(&error))
 }

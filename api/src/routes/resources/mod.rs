@@ -129,8 +129,9 @@ async fn list<T: Document>(request: Request) -> Answer {
             .filter(|(name, object)| !caller::is_login(object) || caller::caller(state, name).is_some())
             .filter(|(_, object)| selector.matches(&object.meta.labels))
             .filter(|(_, object)| {
-                let content = object.spec.get::<T::Content>();
-                content.is_some_and(|it| filters.iter().all(|(passes, wanted)| passes(it, state, wanted)))
+                let passes_all =
+                    |it: &T::Content| filters.iter().all(|(passes, wanted)| passes(it, state, wanted));
+                filters.is_empty() || T::look_at(&object.spec, passes_all) == Some(true)
             })
             .filter(|(name, _)| caller.sees(state, &ResourceRef::Object(T::KIND, (*name).clone())))
             .take(limit + 1)

@@ -141,13 +141,7 @@ async fn list_runs(request: Request) -> Answer {
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
         (page.found.into_iter().map(|run| RunRows::new(state, run)).collect::<Vec<_>>(), page.next)
     });
-    let items: Vec<Run> = found
-        .into_iter()
-        .map(|found| Run {
-            projects: found.projects,
-            ..Run::new(&found.run, &found.actions, found.asking, found.clock)
-        })
-        .collect();
+    let items: Vec<Run> = found.into_iter().map(|found| found.show(Run::new)).collect();
     reply::ok(&List { items, next: next.map(|id| id.to_string()) })
 }
 
@@ -165,15 +159,40 @@ struct RunRows {
     clock: rscaler_model::Clock,
     actions: Vec<Option<Arc<rscaler_model::Action>>>,
     projects: Vec<UsedProject>,
+    /// The summary of the alert that it repairs.
+    alert: Option<String>,
 }
 
 impl RunRows {
+    fn show(
+        self,
+        convert: fn(
+            &rscaler_model::Run,
+            &[Option<Arc<rscaler_model::Action>>],
+            u32,
+            rscaler_model::Clock,
+        ) -> Run,
+    ) -> Run {
+        let mut run =
+            Run { projects: self.projects, ..convert(&self.run, &self.actions, self.asking, self.clock) };
+        run.cause.reason = run.cause.reason.or(self.alert);
+        run
+    }
+
     fn new(state: &State, run: &Arc<rscaler_model::Run>) -> RunRows {
         let actions = run.steps.iter().map(|step| state.plan(&step.plan).cloned()).collect();
         let asking = u32::try_from(state.questions_in(run.id)).unwrap_or(u32::MAX);
         let projects =
             state.used_versions(run.id).into_iter().map(|(name, used)| UsedProject::new(name, &used));
-        RunRows { run: Arc::clone(run), asking, clock: state.clock(), actions, projects: projects.collect() }
+        let alert = run.cause.trigger().and(state.alerts_of_run(run).0.first()).map(|it| it.alert.summary());
+        RunRows {
+            run: Arc::clone(run),
+            asking,
+            clock: state.clock(),
+            actions,
+            projects: projects.collect(),
+            alert,
+        }
     }
 }
 
@@ -186,10 +205,7 @@ async fn show_run(request: Request) -> Answer {
 fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
     let found = request.ctx.handle().read(|state| state.run(id).map(|run| RunRows::new(state, run)));
     let found = found.ok_or_else(|| Problem::not_found("run", id))?;
-    Ok(Run {
-        projects: found.projects,
-        ..Run::in_full(&found.run, &found.actions, found.asking, found.clock)
-    })
+    Ok(found.show(Run::in_full))
 }
 
 async fn cancel_run(mut request: Request) -> Answer {

@@ -18,6 +18,43 @@ use crate::routes::prometheus::problem;
 /// A week has a step for each minute.
 const STEPS_MAX: i64 = 10_500;
 
+/// The results of an expression at each step of a time range.
+pub(super) struct Evaluated {
+    pub(super) step_ms: i64,
+    pub(super) series: Vec<(Labels, Samples)>,
+    pub(super) samples_read: u64,
+}
+
+/// Evaluates an expression once in each `interval`, or less often if these are too many. Blocks.
+pub(super) fn evaluate_past(
+    querier: &Querier,
+    expr: &str,
+    interval: Duration,
+    begin: Timestamp,
+    to: Timestamp,
+) -> Result<Evaluated, Problem> {
+    let query = Query::parse(expr).map_err(problem)?;
+    let evaluate = |begin: i64| {
+        let length = to.0 - begin;
+        let step_ms = (interval.as_millis() as i64).max(length / STEPS_MAX + 1);
+        // The last step is now, so that the test tells whether it would fire now.
+        let answer = query
+            .range(querier, begin + length % step_ms, to.0, step_ms, &querier.options())
+            .map_err(problem)?;
+        let series = if let Value::Matrix(found) = answer.value { found } else { Vec::new() };
+        Ok(Evaluated { step_ms, series, samples_read: answer.samples_read })
+    };
+    let whole = evaluate(begin.0)?;
+    // A young fleet has only a short past, for which finer steps are possible.
+    let first = whole
+        .series
+        .iter()
+        .filter_map(|(_, samples)| samples.times.first())
+        .min()
+        .map(|first| first - whole.step_ms);
+    first.filter(|first| *first > begin.0.midpoint(to.0)).map_or(Ok(whole), evaluate)
+}
+
 /// A query counter in one cluster, during the time of a test.
 pub(super) struct ComputedPast {
     pub(super) name: Name,
@@ -40,22 +77,8 @@ impl ComputedPast {
         let querier = querier.without(&self.name);
         let querier =
             if self.query.scope == QueryScope::Cluster { querier.within(&self.cluster) } else { querier };
-        let query = Query::parse(&self.query.query).map_err(problem)?;
-        let evaluate = |begin: i64| {
-            let length = self.to.0 - begin;
-            let step = (self.counter.interval.as_millis() as i64).max(length / STEPS_MAX + 1);
-            // The last step is now, so that the test tells whether it would fire now.
-            let answer = query.range(&querier, begin + length % step, self.to.0, step, &querier.options());
-            let Value::Matrix(found) = answer.map_err(problem)?.value else { return Ok((step, Vec::new())) };
-            Ok::<_, Problem>((step, found))
-        };
-        let (mut step, mut found) = evaluate(self.begin.0)?;
-        // A young fleet has only a short past, for which finer steps are possible.
-        let first =
-            found.iter().filter_map(|(_, samples)| samples.times.first()).min().map(|first| first - step);
-        if let Some(first) = first.filter(|first| *first > self.begin.0.midpoint(self.to.0)) {
-            (step, found) = evaluate(first)?;
-        }
+        let Evaluated { step_ms: step, series: found, .. } =
+            evaluate_past(&querier, &self.query.query, self.counter.interval, self.begin, self.to)?;
         let (mut all, mut count) = (Vec::new(), 0);
         for (labels, samples) in found {
             let points = points(&samples, step, self.to.0, self.query.default);

@@ -1,14 +1,16 @@
 //! Additional routes of triggers: their state, tests, and running them by hand.
 
+pub(super) mod alerts;
 mod computed_past;
 pub(super) mod deliveries;
+mod expression_past;
 pub(super) mod replay;
 mod tested;
 
 use std::sync::Arc;
 
-use rscaler_command::Command;
-use rscaler_model::{Data, Held, Kind, Name, SeriesKey, Subject, SubjectReport, TriggerReport};
+use rscaler_command::{Command, RuleHealth};
+use rscaler_model::{Data, Held, Kind, Name, Per, SeriesKey, Subject, SubjectReport, TriggerReport};
 use rscaler_state::State;
 use utoipa::openapi::Required;
 
@@ -21,7 +23,7 @@ use rscaler_access::Access;
 use rscaler_types::ResourceRef;
 use rscaler_types::{
     Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TriggerFiring, TriggerState,
-    TriggerSubject, TriggerTest,
+    TriggerStatus, TriggerSubject, TriggerTest,
 };
 
 /// A page of states ends early once it names this many nodes.
@@ -30,13 +32,13 @@ const PAGE_NODES_MAX: usize = 50_000;
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/triggers/{name}/state", Access::VIEWER.of(Kind::Trigger), "Shows the state of a trigger", state)
-            .answers::<TriggerState>(200, "Its state, its last firings, and everything that it watches."),
+            .answers::<TriggerStatus>(200, "Its state, its last firings, and everything that it watches."),
         Endpoint::get("/api/v1/trigger-states", Access::VIEWER.somewhere(), "Lists the states of all triggers", states)
             .describe("Sorted by name. Of each trigger, only subjects that are not `ok` are included, at most 50; `more_nodes` has the nodes of the others.")
             .pages()
-            .query("cluster", "Only triggers of this cluster.")
+            .query("cluster", "Only triggers that watch this cluster.")
             .query("state", "Only triggers in this state: `firing`, `no-data`, `recovering`, `pending`, `waiting`, `ok`.")
-            .answers::<List<TriggerState>>(200, "One page of the list."),
+            .answers::<List<TriggerStatus>>(200, "One page of the list."),
         Endpoint::post("/api/v1/triggers/{name}/execute", Access::OPERATOR.of(Kind::Trigger), "Runs the steps of a trigger now", execute)
             .describe("Regardless of its conditions, its cooldown and maintenance windows.")
             .body_as::<ExecuteTrigger>(&["application/json"], Required::False)
@@ -44,7 +46,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR.of(Kind::Trigger), "Says that somebody takes care of a firing", acknowledge)
             .describe("The trigger then neither repeats its message nor escalates, until it fires for another node.")
             .body_as::<Acknowledge>(&["application/json"], Required::False)
-            .answers::<TriggerState>(200, "Its state."),
+            .answers::<TriggerStatus>(200, "Its state."),
         Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER.somewhere(), "Tests when a trigger would have fired", replay::test)
             .describe(
                 "Evaluates stored samples in the same way as new ones. It changes nothing and runs no actions. With `trigger` in \
@@ -99,7 +101,7 @@ async fn states(request: Request) -> Answer {
     let caller = request.caller()?;
     let names: Vec<Name> = request.ctx.handle().read(|state| {
         let is_of =
-            |name: &Name, cluster: &Name| state.trigger(name).is_some_and(|one| one.cluster == *cluster);
+            |name: &Name, cluster: &Name| state.any_trigger(name).is_some_and(|it| it.covers(cluster));
         let triggers = state.objects_of(Kind::Trigger).map(|(name, _)| name);
         let triggers = triggers.filter(|name| after.as_ref().is_none_or(|after| *name > after));
         let triggers =
@@ -127,7 +129,7 @@ async fn states(request: Request) -> Answer {
             limit = items.len();
         }
     }
-    reply::page(items, limit, |last| last.trigger.to_string())
+    reply::page(items, limit, |last| last.state.trigger.to_string())
 }
 
 /// The state of a trigger, and the runs that it started if they are still stored. Collected while the state is locked,
@@ -138,19 +140,34 @@ struct TriggerRows {
     runs: Vec<Option<Arc<rscaler_model::Run>>>,
     /// See [`State::acknowledgement`].
     acknowledged: Option<Option<Acknowledgement>>,
+    problem: Option<String>,
+    is_per_series: bool,
 }
 
 impl TriggerRows {
     fn new(state: &State, name: &Name, report: TriggerReport) -> TriggerRows {
         let runs = report.alarms.iter().map(|one| state.run(one.alarm.run?).cloned()).collect();
-        TriggerRows { report, runs, acknowledged: state.acknowledgement(name).map(|one| one.map(Into::into)) }
+        let acknowledged = state.acknowledgement(name).map(|one| one.map(Into::into));
+        let problem = state.rule_progress(Kind::Trigger, name).and_then(|it| match &it.health {
+            RuleHealth::Ok => None,
+            RuleHealth::Unmatched(what) => {
+                Some(format!("its expression matches no stored series: there is no {what}"))
+            }
+            RuleHealth::Failed(why) => Some(format!("its expression fails: {why}")),
+        });
+        let is_per_series = state.any_trigger(name).is_some_and(|it| it.per == Per::Series);
+        TriggerRows { report, runs, acknowledged, problem, is_per_series }
     }
 }
 
-fn show(trigger: Name, TriggerRows { report, runs, acknowledged }: TriggerRows) -> TriggerState {
+fn show(
+    trigger: Name,
+    TriggerRows { report, runs, acknowledged, problem, is_per_series }: TriggerRows,
+) -> TriggerStatus {
     let firing =
         |(report, run): (rscaler_model::AlarmReport, Option<Arc<rscaler_model::Run>>)| TriggerFiring {
-            node: report.node,
+            // With `per: series`, an alarm that has recovered no longer knows its node.
+            node: report.node.or_else(|| run.as_ref().filter(|_| is_per_series)?.scope.node.clone()),
             active: report.alarm.raised,
             fired: report.alarm.fired.map(Into::into),
             run: report.alarm.run.map(|run| run.0),
@@ -167,7 +184,7 @@ fn show(trigger: Name, TriggerRows { report, runs, acknowledged }: TriggerRows) 
         Some(subject) if report.data == Data::Missing => subject.at,
         _ => report.phase.since(),
     };
-    TriggerState {
+    let state = TriggerState {
         trigger,
         enabled: report.enabled,
         state: report.standing().into(),
@@ -179,14 +196,15 @@ fn show(trigger: Name, TriggerRows { report, runs, acknowledged }: TriggerRows) 
         more_nodes: report.more_nodes.into_iter().map(|(node, standing)| (node, standing.into())).collect(),
         notified: acknowledged.is_some(),
         acknowledged: acknowledged.flatten(),
-    }
+    };
+    TriggerStatus::new(state, problem)
 }
 
 fn subject(report: SubjectReport) -> TriggerSubject {
     let condition = match &report.subject {
         Subject::Series { condition, .. } | Subject::Silence { condition, .. } => Some(*condition),
         Subject::Cluster { condition } => *condition,
-        Subject::Place { .. } => None,
+        Subject::Place { .. } | Subject::Result { .. } => None,
     };
     let state = report.standing().into();
     let series = report.series.as_ref();
@@ -197,7 +215,7 @@ fn subject(report: SubjectReport) -> TriggerSubject {
     };
     TriggerSubject {
         node: report.node,
-        counter: series.map(|key: &SeriesKey| key.counter.to_string()),
+        counter: series.filter(|_| condition.is_some()).map(|key: &SeriesKey| key.counter.to_string()),
         jvm: jvm.as_deref().map(str::to_string),
         instance: instance.as_deref().map(str::to_string),
         condition,

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 use rscaler_decide::replay;
 use rscaler_decide::replay::Stay;
 use rscaler_decide::rolled::{Kept, replay_kept_stays};
-use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesKey, Timestamp};
+use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesKey, Timestamp, TriggerSource};
 use rscaler_series::{Agg, Limits, Query, Selector};
 use rscaler_state::State;
 
 use super::computed_past::ComputedPast;
+use super::expression_past;
 use super::tested::{TestRequest, Tested};
 use crate::context::Context;
 use crate::limits::fair::FairPermit;
@@ -38,6 +39,12 @@ pub(crate) async fn test(mut request: Request) -> Answer {
         return Err(Problem::field("/since", "longer than zero, at most 366d"));
     }
     let Tested { trigger, computed } = Tested::read(&request, &name, body)?;
+    let trigger = match trigger {
+        TriggerSource::Conditions(trigger) => trigger,
+        TriggerSource::Expression(trigger) => {
+            return expression_past::test(&request, name, trigger, since).await;
+        }
+    };
     let (caller, cluster) = (request.caller()?, ResourceRef::Object(Kind::Cluster, trigger.cluster.clone()));
     request.ctx.handle().read(|state| caller.need_for(state, VIEW, &cluster))?;
     let to = request.ctx.now();

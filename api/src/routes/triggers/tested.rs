@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rscaler_command::{Change, Expect};
-use rscaler_model::{Counter, CounterSource, Kind, Name, Spec, Trigger};
-use rscaler_types::{Document, Draft, FieldError, Problem, Span, read_document};
+use rscaler_model::{Counter, CounterSource, ExtendedTrigger, Kind, Name, Spec, TriggerSource, TriggerView};
+use rscaler_types::{Document, Draft, FieldError, Problem, Span, TriggerDocument, read_document};
 use serde::Deserialize;
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -33,7 +33,7 @@ pub(super) struct TestRequest {
 }
 
 pub(super) struct Tested {
-    pub(super) trigger: Trigger,
+    pub(super) trigger: TriggerSource,
     /// The counters of the request that the trigger reads.
     pub(super) computed: BTreeMap<Name, Arc<Counter>>,
 }
@@ -65,24 +65,24 @@ impl Tested {
             });
         }
         let trigger = if let Some(document) = &body.trigger {
-            let Draft { labels, description, spec, .. } =
-                draft::<rscaler_types::Trigger>(document, "/trigger")?;
-            let trigger = Trigger::try_from(spec).map_err(|errors| under("/trigger", errors))?;
-            let spec = Spec::Trigger(Box::new(trigger.clone()));
+            let Draft { labels, description, spec, .. } = draft::<TriggerDocument>(document, "/trigger")?;
+            let trigger = ExtendedTrigger::try_from(spec).map_err(|errors| under("/trigger", errors))?;
+            let spec = Spec::from(trigger.clone());
             changes.push(Change::Put { name: name.clone(), spec, labels, description, expect: Expect::Any });
             trigger
         } else {
             request
                 .ctx
                 .handle()
-                .read(|state| state.trigger(name).cloned())
+                .read(|state| TriggerDocument::look_at(state.spec(Kind::Trigger, name)?, Clone::clone))
                 .ok_or_else(|| missing(Kind::Trigger, name))?
         };
         if !changes.is_empty() {
             check(request, &changes, body.counters.len())?;
         }
-        computed.retain(|name, _| trigger.conditions.iter().any(|condition| condition.counter == *name));
-        Ok(Tested { trigger, computed })
+        let conditions = TriggerView::from(&trigger).conditions.map_or(&[][..], |it| &it.conditions);
+        computed.retain(|name, _| conditions.iter().any(|condition| condition.counter == *name));
+        Ok(Tested { trigger: trigger.source, computed })
     }
 }
 

@@ -7,7 +7,7 @@ mod relabel;
 use std::fmt;
 use std::sync::Arc;
 
-use rscaler_model::{ClusterSelector, Kind, Name, Spec};
+use rscaler_model::{ClusterSelector, Kind, Spec};
 use serde::de::{self, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
@@ -18,7 +18,8 @@ use utoipa::{PartialSchema, ToSchema};
 use self::exporters::{Linux, PeersCounter, RemoteWrite, Scrape};
 use self::first_forms::CounterSource;
 use self::jvm::JvmCounter;
-use self::query::QueryCounter;
+use self::query::{QueryCounter, RecordCounter};
+use super::rule::{cluster_selectors, show_clusters};
 use crate::documents::typed::Typed;
 use crate::{Document, FieldError, Fields, Filter, Span, Text};
 
@@ -47,6 +48,8 @@ pub enum Source {
     RemoteWrite(RemoteWrite),
     /// Computes values from other series with PromQL.
     Query(QueryCounter),
+    /// A recording rule: stores the results of a PromQL expression as a metric, with all their labels.
+    Record(Box<RecordCounter>),
     /// Stores the metrics of the control plane itself.
     Peers(PeersCounter),
 }
@@ -102,7 +105,7 @@ pub struct CounterOptions {
     /// The unit to show beside the value, such as `bytes`, `%` or `load`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,
-    /// The clusters on whose nodes the counter is read. `*` means all clusters, which is the default for `remote-write`. `peers` has none.
+    /// The clusters on whose nodes the counter is read. `*` means all clusters, which is the default for `remote-write` and `record`. `peers` has none.
     pub clusters: Vec<String>,
 }
 
@@ -248,6 +251,7 @@ impl From<Source> for rscaler_model::CounterSource {
             Source::Scrape(scrape) => rscaler_model::CounterSource::Scrape(Box::new((*scrape).into())),
             Source::RemoteWrite(sent) => rscaler_model::CounterSource::RemoteWrite(sent.into()),
             Source::Query(query) => rscaler_model::CounterSource::Query(query.into()),
+            Source::Record(record) => rscaler_model::CounterSource::Record(Box::new((*record).into())),
             Source::Peers(peers) => rscaler_model::CounterSource::Peers(peers.into()),
         }
     }
@@ -269,6 +273,7 @@ impl From<&rscaler_model::CounterSource> for Source {
             rscaler_model::CounterSource::Scrape(scrape) => Source::Scrape(Box::new((&**scrape).into())),
             rscaler_model::CounterSource::RemoteWrite(sent) => Source::RemoteWrite(sent.into()),
             rscaler_model::CounterSource::Query(query) => Source::Query(query.into()),
+            rscaler_model::CounterSource::Record(record) => Source::Record(Box::new((&**record).into())),
             rscaler_model::CounterSource::Peers(filter) => Source::Peers(filter.into()),
         }
     }
@@ -292,14 +297,18 @@ impl Document for Counter {
             rscaler_model::CounterSource::Scrape(_) => wanted == "scrape",
             rscaler_model::CounterSource::RemoteWrite(_) => wanted == "remote-write",
             rscaler_model::CounterSource::Query(_) => wanted == "query",
+            rscaler_model::CounterSource::Record(_) => wanted == "record",
             rscaler_model::CounterSource::Peers(_) => wanted == "peers",
         }),
     ];
     type Content = rscaler_model::Counter;
 
     fn read(mut fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
-        if fields.get("type").is_some_and(|name| name == "remote-write") {
+        if fields.get("type").is_some_and(|name| name == "remote-write" || name == "record") {
             fields.entry("clusters").or_insert_with(|| vec!["*"].into());
+        }
+        if fields.get("type").is_some_and(|name| name == "record") {
+            fields.entry("timeout").or_insert_with(|| "30s".into());
         }
         if fields.get("type").is_some_and(|name| name == "peers") {
             fields.entry("clusters").or_insert_with(|| Value::Array(Vec::new()));
@@ -314,15 +323,11 @@ impl Document for Counter {
     }
 
     fn show(counter: &rscaler_model::Counter) -> Self {
-        let clusters = counter.clusters.iter().map(|selector| match selector {
-            ClusterSelector::All => "*".to_string(),
-            ClusterSelector::Named(name) => name.to_string(),
-        });
         let options = CounterOptions {
             interval: Some(counter.interval.into()),
             timeout: counter.timeout.into(),
             unit: counter.unit.clone(),
-            clusters: clusters.collect(),
+            clusters: show_clusters(&counter.clusters),
         };
         Typed { of: (&counter.source).into(), rest: options }
     }
@@ -336,20 +341,10 @@ impl TryFrom<Counter> for rscaler_model::Counter {
         let mut errors = match &source {
             Source::Linux(linux) => linux.errors(),
             Source::Query(query) => query.errors(),
+            Source::Record(record) => record.errors(),
             _ => Vec::new(),
         };
-        let mut clusters = Vec::new();
-        for (position, text) in options.clusters.iter().enumerate() {
-            match text.as_str() {
-                "*" => clusters.push(ClusterSelector::All),
-                name => match Name::new(name) {
-                    Ok(name) => clusters.push(ClusterSelector::Named(name)),
-                    Err(error) => {
-                        errors.push(FieldError::new(format!("/clusters/{position}"), error.to_string()))
-                    }
-                },
-            }
-        }
+        let clusters = cluster_selectors(&options.clusters, &mut errors);
         let is_sent = matches!(source, Source::Push(_) | Source::RemoteWrite(_));
         let usual_interval = Span::secs(if is_sent { 60 } else { 10 });
         let counter = rscaler_model::Counter {

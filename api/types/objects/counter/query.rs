@@ -4,8 +4,9 @@ use rscaler_promql::{Query, ValueType};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::FieldError;
 use crate::documents::variants::same_variants;
+use crate::objects::rule::is_zero;
+use crate::{FieldError, Span};
 
 /// A counter whose samples are the results of a PromQL expression.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -39,25 +40,75 @@ same_variants! {
     QueryScope { Cluster, All }
 }
 
+/// A recording rule: it stores the results of a PromQL expression with their labels and those of the counter.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecordCounter {
+    /// The name that the results get.
+    #[schema(example = "instance:load1:avg")]
+    metric: String,
+    /// The expression. It is evaluated once, over the series of all the counter's clusters.
+    #[schema(example = "avg by (instance) (node_load1)")]
+    expr: String,
+    /// The recording rules and triggers of a group are evaluated one after the other, if they have the same interval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    group: Option<String>,
+    /// Its place in the order of its `group`.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    position: u32,
+    /// How far in the past it is evaluated, for samples that arrive late.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    query_offset: Option<Span>,
+    /// It fails if it has more results than this. Empty: 100000.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    limit: Option<u32>,
+}
+
+impl RecordCounter {
+    pub(super) fn errors(&self) -> Vec<FieldError> {
+        Vec::from_iter(expression_error("/expr", &self.expr))
+    }
+}
+
+impl From<RecordCounter> for rscaler_model::RecordCounter {
+    fn from(RecordCounter { metric, expr, group, position, query_offset, limit }: RecordCounter) -> Self {
+        let offset = query_offset.unwrap_or_default().into();
+        rscaler_model::RecordCounter {
+            metric,
+            rule: rscaler_model::Rule { expr, group, position, offset, limit },
+        }
+    }
+}
+
+impl From<&rscaler_model::RecordCounter> for RecordCounter {
+    fn from(counter: &rscaler_model::RecordCounter) -> Self {
+        let rscaler_model::Rule { expr, group, position, offset, limit } = counter.rule.clone();
+        let query_offset = (!offset.is_zero()).then(|| offset.into());
+        RecordCounter { metric: counter.metric.clone(), expr, group, position, query_offset, limit }
+    }
+}
+
 impl QueryCounter {
     pub(super) fn errors(&self) -> Vec<FieldError> {
-        if let Some(variable) = grafana_variable(&self.query) {
-            let detail = format!(
-                "`{variable}` is a variable of Grafana: write an interval such as `1m`, and leave out matchers such as \
-                 `instance=\"$node\"`, or aggregate `by (node)`"
-            );
-            return vec![FieldError::new("/query", detail)];
-        }
-        let detail = match Query::parse(&self.query).map(|query| query.value_type()) {
-            Ok(ValueType::Vector | ValueType::Scalar) => return Vec::new(),
-            Ok(ValueType::Matrix) => {
-                "this gives a range of samples: put it into a function such as `rate()`".to_string()
-            }
-            Ok(ValueType::String) => "this gives a text, and a counter needs numbers".to_string(),
-            Err(error) => error.to_string(),
-        };
-        vec![FieldError::new("/query", detail)]
+        Vec::from_iter(expression_error("/query", &self.query))
     }
+}
+
+/// Why the expression at `pointer` gives no numbers.
+pub(crate) fn expression_error(pointer: &str, expression: &str) -> Option<FieldError> {
+    let detail = match Query::parse(expression).map(|query| query.value_type()) {
+        _ if let Some(variable) = grafana_variable(expression) => format!(
+            "`{variable}` is a variable of Grafana: write an interval such as `1m`, and leave out matchers such as \
+             `instance=\"$node\"`, or aggregate `by (node)`"
+        ),
+        Ok(ValueType::Vector | ValueType::Scalar) => return None,
+        Ok(ValueType::Matrix) => {
+            "this gives a range of samples: put it into a function such as `rate()`".to_string()
+        }
+        Ok(ValueType::String) => "this gives a text, and numbers are needed".to_string(),
+        Err(error) => error.to_string(),
+    };
+    Some(FieldError::new(pointer, detail))
 }
 
 /// An expression that was copied from a panel would be valid, and match nothing.

@@ -18,8 +18,8 @@ use self::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
 use self::filter::MetricFilter;
 use self::jvm::JvmCounter;
 use self::query::QueryCounter;
-use super::{Kind, KindInfo, Node, ObjectContent};
-use crate::level::{DASHBOARDS, FIRST, LABELS, PUSHED_LABELS, SERVICES};
+use super::{Kind, KindInfo, Node, ObjectContent, RecordCounter};
+use crate::level::{ALERTS, DASHBOARDS, FIRST, LABELS, PUSHED_LABELS, SERVICES};
 use crate::{DAY, KIB, Leveled, MIB, Name, References, ValidationErrors, Value, stored};
 
 /// Defines a value that is measured on nodes.
@@ -44,7 +44,10 @@ impl Counter {
     pub fn is_measured_on(&self, node: &Node) -> bool {
         let needs_no_reading = matches!(
             self.source,
-            CounterSource::Push | CounterSource::RemoteWrite(_) | CounterSource::Query(_)
+            CounterSource::Push
+                | CounterSource::RemoteWrite(_)
+                | CounterSource::Query(_)
+                | CounterSource::Record(_)
         );
         self.covers(&node.cluster) && (needs_no_reading || self.is_read_on(node))
     }
@@ -71,7 +74,9 @@ impl Counter {
     /// Whether it may have series of a whole cluster at this feature level.
     #[doc(hidden)]
     pub fn has_cluster_series(&self, level: u16) -> bool {
-        self.is_read_on_clusters() || self.source == CounterSource::Push && level >= PUSHED_LABELS
+        self.is_read_on_clusters()
+            || matches!(self.source, CounterSource::Record(_))
+            || self.source == CounterSource::Push && level >= PUSHED_LABELS
     }
 
     /// Whether peers read it also on nodes that have neither an SSH profile nor JVMs.
@@ -84,6 +89,7 @@ impl Counter {
         static ALL: LazyLock<MetricFilter> = LazyLock::new(MetricFilter::default);
         match &self.source {
             CounterSource::Ssh(ssh) if ssh.parse == Parse::Metrics => Some(&ALL),
+            CounterSource::Record(_) => Some(&ALL),
             CounterSource::Jvm(jvm) => Some(&jvm.filter),
             CounterSource::Linux(linux) => Some(&linux.filter),
             CounterSource::Scrape(scrape) => Some(&scrape.filter),
@@ -109,6 +115,7 @@ impl Counter {
             CounterSource::Push
             | CounterSource::RemoteWrite(_)
             | CounterSource::Query(_)
+            | CounterSource::Record(_)
             | CounterSource::Peers(_) => false,
         }
     }
@@ -153,6 +160,10 @@ impl ObjectContent for Counter {
             CounterSource::Scrape(scrape) => scrape.check(errors),
             CounterSource::RemoteWrite(remote_write) => remote_write.filter.check(errors),
             CounterSource::Query(query) => query.check(errors),
+            CounterSource::Record(record) => {
+                errors.require(!self.clusters.is_empty(), "/clusters", "name a cluster; `[\"*\"]` means all");
+                record.check(errors);
+            }
             CounterSource::Peers(filter) => {
                 errors.require(
                     self.clusters.is_empty(),
@@ -176,6 +187,15 @@ pub enum ClusterSelector {
 }
 
 impl ClusterSelector {
+    /// `None` for all clusters.
+    #[doc(hidden)]
+    pub fn name(&self) -> Option<&Name> {
+        match self {
+            ClusterSelector::All => None,
+            ClusterSelector::Named(name) => Some(name),
+        }
+    }
+
     /// Whether the selector covers `cluster`.
     pub fn covers(&self, cluster: &Name) -> bool {
         match self {
@@ -214,6 +234,10 @@ pub enum CounterSource {
     #[since(SERVICES)]
     #[doc(hidden)]
     Jvm(Box<JvmCounter>),
+    /// A recording rule.
+    #[since(ALERTS)]
+    #[doc(hidden)]
+    Record(Box<RecordCounter>),
 }
 
 /// A script whose output becomes samples.

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::super::config::Draft;
 use rscaler_command::Rejection;
-use rscaler_model::{Action, Kind, Name, Notification, Spec, Trigger, ValidationErrors};
+use rscaler_model::{
+    Action, ActionKind, Kind, Name, Notification, Notify, PlaneSettings, Preset, Spec, ValidationErrors,
+};
 
 /// Checks the list of actions at `pointer`.
 pub(crate) fn check<'a>(
@@ -28,17 +30,12 @@ pub(crate) fn check<'a>(
     }
 }
 
-pub(super) fn check_trigger(
-    draft: &Draft<'_>,
-    name: &Name,
-    trigger: &Trigger,
-    errors: &mut ValidationErrors,
-) {
-    for (pointer, actions) in trigger.notify.receivers() {
+pub(super) fn check_trigger(draft: &Draft<'_>, name: &Name, notify: &Notify, errors: &mut ValidationErrors) {
+    for (pointer, actions) in notify.receivers() {
         check(|action| draft.spec(Kind::Action, action), actions, pointer, errors);
     }
     // Triggers that depend on each other would all be silent.
-    let (mut seen, mut next) = (BTreeSet::new(), Vec::from_iter(&trigger.notify.depends_on));
+    let (mut seen, mut next) = (BTreeSet::new(), Vec::from_iter(&notify.depends_on));
     while let Some(other) = next.pop() {
         if other == name {
             return errors.fail("/depends_on", "these triggers depend on this one");
@@ -47,7 +44,7 @@ pub(super) fn check_trigger(
             return errors.fail("/depends_on", "at most 64 triggers, with those that they depend on");
         }
         if let (true, Some(other)) =
-            (seen.insert(other), draft.spec(Kind::Trigger, other).and_then(Spec::get::<Trigger>))
+            (seen.insert(other), draft.spec(Kind::Trigger, other).and_then(Spec::trigger))
         {
             next.extend(&other.notify.depends_on);
         }
@@ -61,7 +58,32 @@ pub(crate) fn check_default(draft: &Draft<'_>) -> Result<(), Rejection> {
         errors.fail("/notify", format!("they need action `{gone}`"));
     }
     check(|action| draft.spec(Kind::Action, action), actions, "/notify", &mut errors);
-    errors.found.first().map_or(Ok(()), |(_, detail)| {
-        Err(Rejection::conflict(format!("change `notify` in the settings first: {detail}")))
+    check_routes(|action| draft.spec(Kind::Action, action), &draft.state().globals.settings, &mut errors);
+    errors.found.first().map_or(Ok(()), |(pointer, detail)| {
+        Err(Rejection::conflict(format!("change `{}` in the settings first: {detail}", &pointer[1..])))
     })
+}
+
+/// Checks the settings `routes` and `heartbeat`.
+pub(crate) fn check_routes<'a>(
+    find: impl Fn(&Name) -> Option<&'a Spec>,
+    settings: &PlaneSettings,
+    errors: &mut ValidationErrors,
+) {
+    let kind_of = |name: &Name| Some(&find(name)?.get::<Action>()?.kind);
+    errors.require(settings.routes.len() <= 100, "/routes", "at most 100 receivers");
+    for (name, selector) in settings.routes.iter().take(100) {
+        if !kind_of(name).is_some_and(|kind| kind.content().is_message()) {
+            errors.fail("/routes", format!("it needs an action `{name}` of type email or webhook"));
+        }
+        let fits = !selector.0.is_empty() && selector.to_string().len() <= 1024;
+        errors.require(fits, "/routes", "give conditions such as `severity=critical`, in at most 1024 bytes");
+    }
+    let can_beat = |kind: &ActionKind| matches!(kind, ActionKind::Webhook(it) if matches!(it.preset, None | Some(Preset::Alertmanager)) && it.body.is_none());
+    if let Some(name) = settings.heartbeat.as_ref().filter(|name| !kind_of(name).is_some_and(can_beat)) {
+        let detail = format!(
+            "it needs an action `{name}` of type webhook without a `body`, and with no preset but `alertmanager`"
+        );
+        errors.fail("/heartbeat", detail);
+    }
 }

@@ -13,5 +13,5 @@ pub(super) fn check(draft: &Draft<'_>, store: &RemoteStore, errors: &mut Validat
 /// Also true if there is no such counter, which is another mistake.
 pub(crate) fn can_be_forwarded(draft: &Draft<'_>, counter: &Name) -> bool {
     let Some(Spec::Counter(counter)) = draft.spec(Kind::Counter, counter) else { return true };
-    counter.is_labelled() && !matches!(counter.source, CounterSource::Peers(_))
+    counter.is_labelled() && !matches!(counter.source, CounterSource::Peers(_) | CounterSource::Record(_))
 }

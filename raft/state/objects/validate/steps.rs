@@ -67,7 +67,7 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
     for (name, object) in users {
         let mut errors = ValidationErrors::default();
         let steps = match &object.spec {
-            Spec::Trigger(trigger) => &trigger.steps[..],
+            spec if let Some(trigger) = spec.trigger() => trigger.steps,
             Spec::Schedule(schedule) => &schedule.steps,
             Spec::ScalingPolicy(policy) => {
                 super::scaling_policy::check_parameters(draft, policy, &mut errors);

@@ -1,9 +1,24 @@
 use super::super::config::Draft;
+use crate::triggers::own_health;
 use rscaler_model::level::BARE_TRIGGERS;
-use rscaler_model::{Aggregate, Kind, Name, Spec, Trigger, ValidationErrors};
+use rscaler_model::{Aggregate, Kind, Name, Spec, Trigger, TriggerView, ValidationErrors};
 
 /// Checks the conditions and steps of a trigger, together with their counters and actions.
-pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut ValidationErrors) {
+pub(super) fn check(draft: &Draft<'_>, name: &Name, trigger: TriggerView<'_>, errors: &mut ValidationErrors) {
+    let state = draft.state();
+    let is_taken = state.has_series_alerts() && own_health::trigger(name).is_some();
+    errors.require(
+        !is_taken || state.object(Kind::Trigger, name).is_some(),
+        "/name",
+        "a built-in trigger has this name",
+    );
+    if let Some(trigger) = trigger.conditions {
+        check_conditions(draft, trigger, errors);
+    }
+    super::steps::check(draft, trigger.steps, errors);
+}
+
+fn check_conditions(draft: &Draft<'_>, trigger: &Trigger, errors: &mut ValidationErrors) {
     // As long as an older peer applies the same entry, all must refuse it as that one does, with the errors in the same order.
     if draft.state().check_level(BARE_TRIGGERS).is_ok() {
         errors.found.retain(|(_, detail)| detail != Trigger::STEPS_NEEDED);
@@ -39,7 +54,6 @@ pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut Validatio
             );
         }
     }
-    super::steps::check(draft, &trigger.steps, errors);
 }
 
 /// Why the triggers and the policy of a cluster can't read a counter. `None` if they can, or if there is no such counter.

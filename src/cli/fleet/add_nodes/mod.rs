@@ -160,11 +160,24 @@ async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool
     for trigger in documents.iter_mut().filter(|it| is_trigger(it) && !args.notify.is_empty()) {
         trigger["notify"] = json!(args.notify);
     }
+    // A host that is down then sends one message.
+    let is_host_down = |document: &serde_json::Value| document["labels"]["suggestion"] == "host-down";
+    if let Some(host_down) = documents.iter().find(|it| is_host_down(it)).map(|it| it["name"].clone()) {
+        documents
+            .iter_mut()
+            .filter(|it| is_trigger(it) && !is_host_down(it))
+            .for_each(|it| it["depends_on"] = json!([host_down]));
+    }
     if !documents.is_empty() {
         client.apply_values(&documents, &ApplyOptions::default()).await?;
     }
-    for document in &documents {
+    for document in documents.iter().filter(|it| !is_trigger(it)) {
         eprintln!("{} `{}` created", field(document, "kind"), field(document, "name"));
+    }
+    let triggers: Vec<String> =
+        documents.iter().filter(|it| is_trigger(it)).map(|it| field(it, "name")).collect();
+    if !triggers.is_empty() {
+        eprintln!("triggers created: {}", triggers.join(", "));
     }
     if documents.iter().any(is_trigger) && args.notify.is_empty() {
         eprintln!(
@@ -177,7 +190,15 @@ async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool
         );
     }
     if !offered.is_empty() {
-        eprintln!("Repeat this with --triggers to be told of: {}.", offered.join(", "));
+        let more = Some(offered.len().saturating_sub(3))
+            .filter(|more| *more > 0)
+            .map(|more| format!(", and {more} more"));
+        offered.truncate(3);
+        eprintln!(
+            "Repeat this with --triggers to be told of: {}{}.",
+            offered.join(", "),
+            more.unwrap_or_default()
+        );
     }
     Ok(())
 }

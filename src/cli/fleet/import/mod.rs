@@ -24,7 +24,7 @@ pub enum ImportCommand {
     AnsibleInventory(hosts::AnsibleArgs),
     /// Print the hosts of a list or a CSV file as documents for `rscaler apply`, and on standard error what was left out
     Hosts(hosts::ListArgs),
-    /// Print the alerting rules of Prometheus as counters and triggers for `rscaler apply`, and on standard error what differs
+    /// Print the rules of Prometheus as triggers and counters for `rscaler apply`, and on standard error what differs
     PrometheusRules(prometheus::RulesArgs),
     /// Print dashboards of Grafana as documents for `rscaler apply`, and on standard error what was left out
     Grafana(grafana::GrafanaArgs),

@@ -27,6 +27,7 @@ pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding>
     }
     let results = [
         ("receivers", check_receivers(client).await),
+        ("triggers", check_triggers(client).await),
         ("checks", check_readings(client).await),
         ("java", check_need_for_java(client, abilities).await),
         ("python", check_need_for_python(client, abilities).await),
@@ -85,6 +86,49 @@ async fn check_receivers(client: &Client) -> Result<Vec<Finding>, Error> {
             format!("nobody is told when these triggers fire: {}", some_of(&silent)),
             "give them `notify`, or name an action of type email or webhook for all: `rscaler settings set notify=ACTION`",
         ));
+    }
+    if !has_default && !receivers.is_empty() {
+        let message = "nobody is told of a lost peer, a filling disk or a failed backup";
+        findings.push(Finding::skipped("receivers", message).advise("`rscaler settings set notify=ACTION`"));
+    }
+    Ok(findings)
+}
+
+async fn check_triggers(client: &Client) -> Result<Vec<Finding>, Error> {
+    const CHECK: &str = "triggers";
+    let triggers: Vec<Value> = client.list(Kind::Trigger, None, ITEMS_MAX).await?;
+    let enabled = triggers.iter().filter(|trigger| trigger["enabled"] != false);
+    let watched: Vec<&Value> = enabled
+        .flat_map(|it| it["clusters"].as_array().into_iter().flatten().chain([&it["cluster"]]))
+        .collect();
+    let mut unwatched = Vec::new();
+    for cluster in
+        names(client, Kind::Cluster, |it| !watched.iter().any(|name| *name == "*" || **name == it["name"]))
+            .await?
+    {
+        let filter = CheckFilter { cluster: Name::new(&cluster).ok(), ..CheckFilter::default() };
+        unwatched.extend((!client.search_checks(&filter, 1).await?.is_empty()).then_some(cluster));
+    }
+    let mut findings = Vec::new();
+    if !unwatched.is_empty() {
+        let advice = "`rscaler nodes add HOST --cluster NAME --triggers` adds the usual ones, also for a host that is known";
+        findings.push(Finding::warning(
+            CHECK,
+            format!("no trigger watches these clusters: {}", some_of(&unwatched)),
+            advice,
+        ));
+    }
+    let statuses = client.trigger_statuses().await?;
+    let blind: Vec<String> =
+        statuses.iter().filter(|it| it.problem.is_some()).map(|it| it.state.trigger.to_string()).collect();
+    if !blind.is_empty() {
+        let message =
+            format!("the expressions of these triggers fail, or match no stored series: {}", some_of(&blind));
+        findings.push(Finding::warning(CHECK, message, "`rscaler trigger list` says why"));
+    }
+    if findings.is_empty() {
+        findings
+            .push(Finding::ok(CHECK, "each cluster that is read has triggers, and their expressions work"));
     }
     Ok(findings)
 }

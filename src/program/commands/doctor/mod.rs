@@ -20,7 +20,7 @@ use rscaler_cli::output;
 use rscaler_cli::output::{Format, coloured, printable};
 
 /// The checks, in the order in which they are shown.
-const CHECKS: [&str; 16] = [
+const CHECKS: [&str; 17] = [
     "peers",
     "steadiness",
     "service",
@@ -35,6 +35,7 @@ const CHECKS: [&str; 16] = [
     "python",
     "confinement",
     "receivers",
+    "triggers",
     "forwarding",
     "checks",
 ];

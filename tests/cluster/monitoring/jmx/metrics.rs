@@ -76,8 +76,7 @@ async fn a_tomcat_needs_one_line() {
     let of =
         |id: &str| suggested["items"].as_array().unwrap().iter().find(|it| it["id"] == id).unwrap().clone();
     assert_eq!(of("jvm")["present"], true);
-    plane.apply(&of("jvm-down")["documents"].to_string().replace("30s", "1s"));
-    api.until_found("jvm_down == 0").await;
+    plane.apply(&of("jvm-down")["documents"].to_string().replace("15s", "1s"));
     tomcat.kill();
-    api.until_found("jvm_down == 1").await;
+    api.until_found(r#"ALERTS{alertname="jvm-down"}"#).await;
 }

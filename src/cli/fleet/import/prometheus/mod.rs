@@ -1,10 +1,9 @@
-//! `import prometheus-rules`. [`rules`] reads the files, [`inline`] puts recording rules into the expressions that use them, and
-//! [`convert`](mod@convert) makes a counter and triggers of each alerting rule, with the names that [`names`] chooses.
+//! `import prometheus-rules`. [`convert`](mod@convert) makes a trigger of each alerting rule and a counter of each recording rule, with
+//! the names that [`names`] chooses. [`stored`] compares their metrics with those of the control plane.
 
 mod convert;
-mod inline;
 mod names;
-mod rules;
+mod stored;
 
 use std::path::PathBuf;
 
@@ -16,6 +15,7 @@ use serde_json::Value;
 use self::names::Existing;
 use super::documents::Titles;
 use crate::failure::{Done, Failure};
+use crate::monitoring::rules::file::{self, Files};
 use crate::objects::sources::Sources;
 use crate::output::{self, Format};
 use crate::{complete, values};
@@ -28,23 +28,47 @@ pub struct RulesArgs {
     /// Rule files, documents of the kind PrometheusRule, or directories with such files; `-` is standard input
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// The clusters to watch, with commas between them. Each gets a trigger for each rule
-    #[arg(long = "cluster", required = true, value_name = "CLUSTERS", value_delimiter = ',')]
+    /// The clusters whose series the rules see, with commas between them [default: all series]
+    #[arg(long = "cluster", value_name = "CLUSTERS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Cluster))]
     clusters: Vec<Name>,
-    /// The actions of type email or webhook that send the messages, with commas between them
-    #[arg(long, required = true, value_name = "ACTIONS", value_delimiter = ',')]
+    /// The actions of type email or webhook that send the messages, with commas between them [default: those of the settings]
+    #[arg(long, value_name = "ACTIONS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
     notify: Vec<Name>,
     /// How often rules are evaluated whose group has no `interval`
     #[arg(long, default_value = "1m", value_name = "DURATION", value_parser = values::duration)]
     interval: Span,
-    /// Let the rules see all series, also those that belong to no cluster, and not only those of their cluster
+    /// Read the job TO where the rules ask for the job FROM, such as node=linux
+    #[arg(long = "job", value_name = "FROM=TO", value_parser = job_names)]
+    jobs: Vec<(String, String)>,
+    /// How long a trigger gathers alerts for one message. An Alertmanager does that itself, so give it 0s [default: 30s]
+    #[arg(long, value_name = "DURATION", value_parser = values::duration)]
+    group_wait: Option<Span>,
+    /// Let the rules see all series, also with --cluster
     #[arg(long)]
     all_series: bool,
-    /// Do not ask the control plane which names are taken
+    /// Do not ask the control plane which names are taken, and which metrics it has
     #[arg(long)]
     offline: bool,
+}
+
+fn job_names(text: &str) -> Result<(String, String), String> {
+    let is_plain = |name: &str| !name.is_empty() && !name.contains(['"', '\'', '`', '\\', '\n']);
+    let names = text.split_once('=').filter(|(from, to)| is_plain(from) && is_plain(to));
+    names
+        .map(|(from, to)| (from.to_string(), to.to_string()))
+        .ok_or("write two names of jobs, such as node=linux".to_string())
+}
+
+fn read(args: &RulesArgs) -> Result<Files, Failure> {
+    let mut files = file::read(&Sources::read(&args.files)?);
+    for rule in &mut files.rules {
+        for (from, to) in &args.jobs {
+            rule.definition.expr = rscaler_rules::map_job(&rule.definition.expr, from, to);
+        }
+    }
+    Ok(files)
 }
 
 pub(super) async fn run(
@@ -52,24 +76,26 @@ pub(super) async fn run(
     format: Format,
     args: &RulesArgs,
 ) -> Done {
-    let files = rules::read(&Sources::read(&args.files)?);
-    let (existing, unasked) = match (!args.offline).then(connect) {
+    let files = read(args)?;
+    let (existing, unmatched, unasked) = match (!args.offline).then(connect) {
         Some(Ok(client)) => {
             let hint = "\n  with --offline, the import does not ask which names are taken";
-            (existing(&client).await.map_err(|failure| failure.and(hint))?, false)
+            let existing = existing(&client).await.map_err(|failure| failure.and(hint))?;
+            (existing, stored::unmatched(&client, &files.rules).await, false)
         }
-        None | Some(Err(Failure::Usage(_))) => (Existing::new(), true),
+        None | Some(Err(Failure::Usage(_))) => (Existing::new(), Vec::new(), true),
         Some(Err(failure)) => return Err(failure),
     };
-    let import = convert::convert(&files, args, &existing);
+    let mut import = convert::convert(&files, args, &existing);
+    import.differences.extend(unmatched);
     if import.documents.is_empty() {
         eprint!("{}", output::printable(&import.report(&TITLES)));
-        return Err(Failure::Failed("there is no alerting rule that can be converted".to_string()));
+        return Err(Failure::Failed("there is no rule that can be converted".to_string()));
     }
     import.print(format, &TITLES)?;
     if unasked {
         eprintln!(
-            "No control plane was asked which names are taken: `rscaler apply --dry-run` shows what would be replaced."
+            "No control plane was asked which metrics it has, and which names are taken: `rscaler apply --dry-run` shows what would be replaced."
         );
     }
     Ok(())

@@ -1,5 +1,5 @@
-//! The metric that has the labels of each node, to be joined with other series. It is not stored: at all times it shows what
-//! the nodes have now.
+//! Metrics that are made from the state, to be joined with other series. They are not stored: at all times they show what is so
+//! now. No pattern finds them, so that they are in no list of stored metrics.
 
 use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_model::{Kind, Name, Node};
@@ -7,19 +7,48 @@ use rscaler_promql::{Rollup, Samples, SeriesSet, StorageError};
 
 use crate::{Owner, Querier};
 
-const METRIC: &str = "rscaler_node_labels";
+/// Has the labels of each node.
+const NODE_LABELS: &str = "rscaler_node_labels";
+/// Has the reason for each counter whose last reading on a node has failed.
+const CHECK_FAILURE: &str = "rscaler_check_failure";
+const FAILURES_MAX: usize = 20_000;
 const SPACING_MS: i64 = 60_000;
 /// Before this many samples, one rollup stands for all.
 const SAMPLES_MAX: i64 = 1440;
 
-/// Whether a selector names the metric. No pattern finds it, so that it is in no list of stored metrics.
-pub(crate) fn is_selected(matchers: &[Matcher]) -> bool {
-    matchers.iter().any(|it| it.name() == NAME && it.exact() == Some(METRIC))
-}
-
 impl Querier {
-    /// The series of the nodes that match, and that the caller may see.
-    pub(crate) fn node_labels(&self, matchers: &[Matcher]) -> Result<Vec<Labels>, StorageError> {
+    /// The series that match, as far as the caller may see them. `None` if the selector names no such metric.
+    pub(crate) fn unstored(&self, matchers: &[Matcher]) -> Result<Option<Vec<Labels>>, StorageError> {
+        let exact = |name: &str| matchers.iter().filter(|it| it.name() == name).find_map(Matcher::exact);
+        let mut all = match exact(NAME) {
+            Some(NODE_LABELS) => self.node_labels()?,
+            Some(CHECK_FAILURE) => {
+                self.check_failures(exact("node").and_then(|node| Name::new(node).ok()))?
+            }
+            _ => return Ok(None),
+        };
+        all.retain(|labels| matchers.iter().all(|it| it.matches(labels.get(it.name()))));
+        Ok(Some(all))
+    }
+
+    fn check_failures(&self, only: Option<Name>) -> Result<Vec<Labels>, StorageError> {
+        self.step(|state| {
+            let failures = state.troubled_checks_after(only.as_ref(), None).take(FAILURES_MAX);
+            let failures = failures.filter_map(|((node, counter), status)| {
+                let (cluster, (_, reason)) = (&state.node(node)?.cluster, status.failure.as_ref()?);
+                let place = [("node", node), ("cluster", cluster), ("job", counter)]
+                    .map(|(name, it)| (name, it.as_str()));
+                let is_shown =
+                    state.is_measured(node, counter) && (self.sees)(state, Owner::Node(node, cluster));
+                is_shown.then(|| {
+                    Labels::new(place.into_iter().chain([(NAME, CHECK_FAILURE), ("reason", reason)]))
+                })
+            });
+            failures.collect()
+        })
+    }
+
+    fn node_labels(&self) -> Result<Vec<Labels>, StorageError> {
         let names: Vec<Name> =
             self.step(|state| state.objects_of(Kind::Node).map(|(name, _)| name.clone()).collect())?;
         let mut all = Vec::new();
@@ -34,7 +63,6 @@ impl Querier {
                 all.extend(visible);
             })?;
         }
-        all.retain(|labels: &Labels| matchers.iter().all(|it| it.matches(labels.get(it.name()))));
         Ok(all)
     }
 }
@@ -48,7 +76,7 @@ fn labels<'a>(
     let name = |key: &str| format!("label_{}", key.replace(|c: char| !c.is_ascii_alphanumeric(), "_"));
     let own: Vec<_> = own.into_iter().map(|(key, value)| (name(key), value.as_str())).collect();
     let own = own.iter().map(|(name, value)| (name.as_str(), *value));
-    Labels::new(own.chain([(NAME, METRIC), ("node", node.as_str()), ("cluster", cluster.as_str())]))
+    Labels::new(own.chain([(NAME, NODE_LABELS), ("node", node.as_str()), ("cluster", cluster.as_str())]))
 }
 
 /// Series that are 1 during the whole selected time.

@@ -1,3 +1,5 @@
+//! The conditions of triggers, and the first form of their documents.
+
 use std::fmt;
 
 use rscaler_model::{Kind, Name, Spec};
@@ -10,64 +12,45 @@ use utoipa::{PartialSchema, ToSchema};
 use crate::documents::variants::same_variants;
 use crate::{Document, FieldError, Fields, Filter, Span, Step, Target};
 
-/// Runs actions when the values of counters cross thresholds for some time.
+/// A trigger with conditions, as it was first released. Programs name all its fields to build it, so it can't get more.
+#[allow(missing_docs, reason = "the fields are those of the documents")]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Trigger {
-    /// The cluster whose nodes it watches.
     #[schema(value_type = String, example = "web")]
     pub cluster: Name,
-    /// What is compared with which threshold: 1 to 16 conditions.
     pub when: Vec<Condition>,
-    /// With several conditions: whether one of them is enough (`any`) or all must hold at the same time (`all`).
     #[serde(default, rename = "match")]
     pub matching: Match,
-    /// How long the conditions must hold before it fires. `0s` fires at the first value; a longer time ignores short peaks. Time
-    /// without data does not count.
     #[serde(default, rename = "for")]
     #[schema(default = "0s")]
     pub hold: Span,
-    /// What is compared: the value of each node by itself (`each`), or one value over the whole cluster, such as its average (`avg`).
     #[serde(default)]
     pub aggregate: Aggregate,
-    /// Whether it fires once for the whole cluster (`trigger`), or for each node by itself (`node`). Empty: for each node if a step
-    /// acts on the node that fired, or if it has no steps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per: Option<Per>,
-    /// How long it waits after it has fired until it may fire again.
     #[serde(default)]
     #[schema(default = "0s")]
     pub cooldown: Span,
-    /// What happens if a node sends no values: nothing (`ignore`), or it fires after a time that you choose (`fire_after`).
     #[serde(default)]
     pub no_data: NoData,
-    /// Turn this off to stop the trigger without deleting it.
     #[serde(default = "yes")]
     #[schema(default = true)]
     pub enabled: bool,
-    /// The actions that run when it fires, one after the other: up to 64.
     #[serde(default)]
     pub steps: Vec<Step>,
-    /// Actions of type email or webhook that send a message when it fires, when it recovers, and when its runs fail. Absent: those of the
-    /// settings. An empty list: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub notify: Option<Vec<Name>>,
-    /// How long it gathers news for one message, at most 1h. Empty: 1m if it fires for each node or has `depends_on`, otherwise 0s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group_wait: Option<Span>,
-    /// The time after which it sends a message again, while it fires and nobody has acknowledged that. Empty: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeat: Option<Span>,
-    /// Whom else it tells if nobody acknowledges.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub escalate: Option<Escalation>,
-    /// Other triggers. While one of them fires for a node, or for its whole cluster, this one sends no message about it. Its steps still run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub depends_on: Vec<Name>,
-    /// After this many firings and recoveries in an hour, it says once that it flaps, and then nothing until it has been calm for 15 minutes.
-    /// 0: never. Empty: 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flapping: Option<u8>,
 }
@@ -83,14 +66,14 @@ pub struct Escalation {
     pub to: Vec<Name>,
 }
 
-const FLAPPING: u8 = 6;
+pub(super) const FLAPPING: u8 = 6;
 
 /// The usual `group_wait`. Other nodes, or a trigger that it depends on, may be about to fire.
 fn group_wait(per: rscaler_model::Per, depends_on: &[Name]) -> Span {
-    Span::secs(if per == rscaler_model::Per::Node || !depends_on.is_empty() { 60 } else { 0 })
+    Span::secs(if per != rscaler_model::Per::Trigger || !depends_on.is_empty() { 60 } else { 0 })
 }
 
-fn yes() -> bool {
+pub(super) fn yes() -> bool {
     true
 }
 
@@ -226,7 +209,7 @@ pub enum Aggregate {
     Count,
 }
 
-/// Whether a trigger fires once for the whole cluster (`trigger`) or separately for each node (`node`).
+/// Whether the steps of a trigger run once for all its alerts (`trigger`), for each node (`node`), or for each alert (`series`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Per {
@@ -234,6 +217,8 @@ pub enum Per {
     Trigger,
     /// Separately for each node.
     Node,
+    /// Separately for each series.
+    Series,
 }
 
 /// What a trigger does if samples are missing: `ignore` or `{fire_after: 3m}`.
@@ -306,7 +291,7 @@ impl ToSchema for NoData {}
 same_variants! {
     Operator { Greater, GreaterOrEqual, Less, LessOrEqual, Equal, NotEqual }
     Aggregate { Each, Avg, Min, Max, Sum, Count }
-    Per { Trigger, Node }
+    Per { Trigger, Node, Series }
 }
 
 impl Trigger {

@@ -2,10 +2,13 @@
 
 #![allow(clippy::unwrap_used, clippy::new_without_default, missing_docs)]
 
+mod rules;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use self::rules::{braked, expression};
 use super::{State, StateDigest};
 use rscaler_command::{
     Change, Command, Ending, EndingResult, Expect, Outcome, Progress, Proposal, Rejection, Reply, RetryRun,

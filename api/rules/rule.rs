@@ -1,0 +1,245 @@
+//! One rule, from its definition to its results.
+
+use std::cell::{Cell, OnceCell};
+use std::collections::{BTreeMap, HashSet};
+
+use rscaler_labels::{Labels, Matcher, NAME};
+use rscaler_promql::{Error, Query, SeriesSet, Storage, StorageError, Value};
+
+use crate::{Context, Template};
+
+/// The most bytes of one annotation. The rest is cut.
+const ANNOTATION_BYTES_MAX: usize = 4096;
+
+/// An alerting or a recording rule, as it is written.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Definition {
+    /// The name of its alerts, or of the metric that it records.
+    pub name: String,
+    /// False for a recording rule.
+    pub is_alert: bool,
+    /// PromQL.
+    pub expr: String,
+    /// Set on each result. In an alerting rule they are templates.
+    pub labels: BTreeMap<String, String>,
+    /// Templates.
+    pub annotations: BTreeMap<String, String>,
+    /// How far in the past it is evaluated.
+    pub offset_ms: i64,
+    /// With more results, it fails.
+    pub limit: Option<usize>,
+}
+
+/// A rule that is ready to be evaluated.
+#[derive(Debug)]
+pub struct Rule {
+    definition: Definition,
+    query: Query,
+    /// The labels that are templates.
+    labels: Vec<(String, Template)>,
+    annotations: Vec<(String, Template)>,
+}
+
+/// One result of a rule.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Series {
+    /// With those of the rule, and `alertname` or the name of the recorded metric.
+    pub labels: Labels,
+    /// What tells an alert from the others of its rule. It stays the same if a fixed label of the rule is changed.
+    pub identity: Labels,
+    /// The value of the expression.
+    pub value: f64,
+    /// As the expression has given them.
+    own_labels: Labels,
+}
+
+/// What an evaluation has found.
+#[derive(Debug)]
+pub struct Results {
+    /// No two have the same labels.
+    pub series: Vec<Series>,
+    /// If there are none, and the expression finds no series of its metrics and jobs at all: the first of these selectors.
+    pub unmatched: Option<String>,
+}
+
+impl Rule {
+    /// # Errors
+    /// What is wrong with the expression or a template.
+    pub fn new(definition: Definition) -> Result<Rule, String> {
+        let query = Query::parse(&definition.expr).map_err(|error| error.to_string())?;
+        let parse = |what: &str, (name, text): (&String, &String)| {
+            Ok((name.clone(), Template::parse(text).map_err(|why| format!("the {what} `{name}`: {why}"))?))
+        };
+        let templates =
+            definition.labels.iter().filter(|(_, text)| definition.is_alert && text.contains("{{"));
+        let labels = templates.map(|it| parse("label", it)).collect::<Result<_, String>>()?;
+        let annotations =
+            definition.annotations.iter().map(|it| parse("annotation", it)).collect::<Result<_, String>>()?;
+        Ok(Rule { definition, query, labels, annotations })
+    }
+
+    /// What it was made of.
+    pub fn definition(&self) -> &Definition {
+        &self.definition
+    }
+
+    /// Evaluates the expression and the labels.
+    ///
+    /// # Errors
+    /// The query fails, there are more results than `most` or than its limit, or two have the same labels.
+    pub fn evaluate(&self, context: &Context<'_>, most: usize) -> Result<Results, String> {
+        let storage =
+            Observed { storage: context.storage, has_matched: Cell::new(false), unmatched: OnceCell::new() };
+        let answer = self.query.instant(&storage, context.at_ms - self.definition.offset_ms, context.options);
+        let found = match answer.map_err(in_words)?.value {
+            Value::Vector(_, found) => found,
+            Value::Scalar(_, value) => vec![(Labels::default(), value)],
+            _ => return Err("it gives neither a number nor a value for each series".to_string()),
+        };
+        let most = self.definition.limit.map_or(most, |limit| limit.min(most));
+        if found.len() > most {
+            return Err(format!("it has {} results, and may have {most}: aggregate them", found.len()));
+        }
+        let series: Vec<Series> =
+            found.into_iter().map(|(labels, value)| self.series(context, labels, value)).collect();
+        let mut seen = HashSet::with_capacity(series.len());
+        if let Some(twin) = series.iter().find(|it| !seen.insert(&it.labels)) {
+            return Err(format!(
+                "several results have the same labels once those of the rule are set: {}",
+                twin.labels
+            ));
+        }
+        let unmatched =
+            storage.unmatched.into_inner().filter(|_| series.is_empty() && !storage.has_matched.get());
+        Ok(Results { series, unmatched })
+    }
+
+    fn series(&self, context: &Context<'_>, own_labels: Labels, value: f64) -> Series {
+        let Definition { name, is_alert, labels: fixed, .. } = &self.definition;
+        let filled: Vec<_> =
+            self.labels.iter().map(|(name, it)| (name, it.expand(context, &own_labels, value))).collect();
+        let filled = || filled.iter().map(|(name, text)| (name.as_str(), text.as_str()));
+        let unnamed = || own_labels.iter().filter(|(name, _)| *name != NAME);
+        let fixed = fixed.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let name = (if *is_alert { "alertname" } else { NAME }, name.as_str());
+        let labels = Labels::new(unnamed().chain(fixed).chain(filled()).chain([name]));
+        // A label of the series that the rule replaces no longer tells it apart.
+        let kept =
+            unnamed().filter(|(name, _)| *name != "alertname" && !self.definition.labels.contains_key(*name));
+        let identity = if *is_alert { Labels::new(kept.chain(filled())) } else { Labels::default() };
+        Series { labels, identity, value, own_labels }
+    }
+
+    /// Fills in the annotations for a result. As in Prometheus, one that fails says so in its text.
+    pub fn annotations(&self, context: &Context<'_>, series: &Series) -> BTreeMap<String, String> {
+        let fill = |(name, template): &(String, Template)| {
+            let mut text = template.expand(context, &series.own_labels, series.value);
+            text.truncate(text.floor_char_boundary(ANNOTATION_BYTES_MAX));
+            (name.clone(), text)
+        };
+        self.annotations.iter().map(fill).collect()
+    }
+}
+
+fn in_words(error: Error) -> String {
+    match error {
+        Error::Timeout => "it takes too long: let it read fewer series, or a shorter range".to_string(),
+        other => other.to_string(),
+    }
+}
+
+/// Notes whether the selectors of a query find anything.
+struct Observed<'a> {
+    storage: &'a dyn Storage,
+    has_matched: Cell<bool>,
+    unmatched: OnceCell<String>,
+}
+
+impl Storage for Observed<'_> {
+    fn select(
+        &self,
+        matchers: &[Matcher],
+        from_ms: i64,
+        to_ms: i64,
+        series_max: usize,
+    ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
+        let found = self.storage.select(matchers, from_ms, to_ms, series_max)?;
+        if self.has_matched.get() {
+            return Ok(found);
+        }
+        // It is usual that no series has `code="500"`, but not that none has the metric or the job.
+        let wider: Vec<Matcher> =
+            matchers.iter().filter(|it| [NAME, "job"].contains(&it.name())).cloned().collect();
+        let metric = wider.iter().find(|it| it.name() == NAME).and_then(Matcher::exact);
+        let has_any =
+            || self.storage.select(&wider, from_ms, to_ms, 0).map_or(true, |it| !it.labels().is_empty());
+        match metric.filter(|metric| *metric != "ALERTS") {
+            Some(metric) if found.labels().is_empty() && !has_any() => {
+                let job = wider
+                    .iter()
+                    .find(|it| it.name() == "job")
+                    .map(|it| format!(" with the job `{}`", it.value()));
+                self.unmatched.get_or_init(|| format!("`{metric}`{}", job.unwrap_or_default()));
+            }
+            _ => self.has_matched.set(true),
+        }
+        Ok(found)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_promql::{Memory, Options};
+
+    use super::*;
+
+    fn evaluate(expr: &str, labels: &[(&str, &str)]) -> Result<Results, String> {
+        let mut storage = Memory::default();
+        for (mount, value) in [("/a", 93.0), ("/b", 97.0)] {
+            storage.add(Labels::new([(NAME, "disk"), ("job", "linux"), ("mount", mount)]), [(0, value)]);
+        }
+        let labels = labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+        let definition = Definition {
+            name: "Full".into(),
+            is_alert: true,
+            expr: expr.into(),
+            labels,
+            ..Definition::default()
+        };
+        let (options, external_labels) = (&Options::default(), &BTreeMap::new());
+        Rule::new(definition)?
+            .evaluate(&Context { storage: &storage, options, at_ms: 0, external_labels, external_url: "" }, 2)
+    }
+
+    #[test]
+    fn an_alert_has_the_labels_of_its_series_and_its_rule_but_keeps_its_identity_if_a_fixed_one_changes() {
+        let first = |severity| {
+            evaluate("disk > 95", &[("severity", severity), ("at", "{{ $labels.mount }}")])
+                .unwrap()
+                .series
+                .remove(0)
+        };
+        assert_eq!(
+            first("page").labels.to_string(),
+            r#"{alertname="Full", at="/b", job="linux", mount="/b", severity="page"}"#
+        );
+        assert_eq!(first("page").identity, first("info").identity);
+    }
+
+    #[test]
+    fn too_many_results_or_twins_are_a_failure() {
+        assert!(evaluate("disk or vector(1)", &[]).unwrap_err().contains("3 results, and may have 2"));
+        assert!(evaluate("disk", &[("mount", "all")]).unwrap_err().contains("the same labels"));
+    }
+
+    #[test]
+    fn only_a_missing_metric_or_job_counts_as_unmatched() {
+        let unmatched = |expr| evaluate(expr, &[]).unwrap().unmatched;
+        assert_eq!(unmatched(r#"disk{job="node"} > 90"#).as_deref(), Some("`disk` with the job `node`"));
+        assert_eq!(
+            [r#"disk{mount="/c"}"#, "disk > 99", "absent(dsk)", "dsk and disk"].map(unmatched),
+            [None, None, None, None]
+        );
+    }
+}

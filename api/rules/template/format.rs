@@ -1,0 +1,163 @@
+//! Go's `printf`.
+
+use std::fmt::{self, Write};
+
+use super::TEXT_BYTES_MAX;
+use super::value::Value;
+
+/// The greatest width and precision.
+const DIGITS_MAX: usize = 1000;
+
+/// A text that refuses to grow beyond the limit.
+#[derive(Default)]
+pub(super) struct Bounded(pub(super) String);
+
+impl Bounded {
+    pub(super) fn add(&mut self, part: impl fmt::Display) -> Result<(), String> {
+        write!(self, "{part}").map_err(|_| "its text is longer than 64 KiB".to_string())
+    }
+}
+
+impl Write for Bounded {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        (self.0.len() + text.len() <= TEXT_BYTES_MAX).then(|| self.0.push_str(text)).ok_or(fmt::Error)
+    }
+}
+
+/// What stands between `%` and the verb.
+struct Spec<'a> {
+    flags: &'a str,
+    width: usize,
+    precision: Option<usize>,
+}
+
+pub(super) fn printf(format: &str, arguments: &[Value]) -> Result<String, String> {
+    let (mut out, mut rest, mut next, mut is_reordered) = (Bounded::default(), format, 0, false);
+    while let Some((text, after)) = rest.split_once('%') {
+        out.add(text)?;
+        rest = after;
+        let flags = take_while(&mut rest, |c| "+-# 0".contains(c));
+        let number =
+            |rest: &mut &str| take_while(rest, |c| c.is_ascii_digit()).parse().unwrap_or(0).min(DIGITS_MAX);
+        let width = number(&mut rest);
+        let precision = (!take_while(&mut rest, |c| c == '.').is_empty()).then(|| number(&mut rest));
+        if let Some((index, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
+            (next, rest, is_reordered) = (index.parse::<usize>().unwrap_or(0).wrapping_sub(1), after, true);
+        }
+        let mut chars = rest.chars();
+        match (chars.next(), arguments.get(next)) {
+            (None, _) => out.add("%!(NOVERB)")?,
+            (Some('%'), _) => out.add('%')?,
+            (Some(verb), None) => out.add(format_args!("%!{verb}(MISSING)"))?,
+            (Some(verb), Some(value)) => {
+                out.add(one(&Spec { flags, width, precision }, verb, value)?)?;
+                next += 1;
+            }
+        }
+        rest = chars.as_str();
+    }
+    out.add(rest)?;
+    let extra = arguments.get(next..).filter(|it| !it.is_empty() && !is_reordered);
+    for (position, value) in extra.into_iter().flatten().enumerate() {
+        out.add(format_args!(
+            "{}{}={value}",
+            if position == 0 { "%!(EXTRA " } else { ", " },
+            value.type_name()
+        ))?;
+    }
+    out.add(if extra.is_some() { ")" } else { "" })?;
+    Ok(out.0)
+}
+
+fn take_while<'a>(rest: &mut &'a str, is_taken: impl Fn(char) -> bool) -> &'a str {
+    let taken;
+    (taken, *rest) = rest.split_at(rest.find(|c| !is_taken(c)).unwrap_or(rest.len()));
+    taken
+}
+
+fn one(spec: &Spec<'_>, verb: char, value: &Value) -> Result<String, String> {
+    let digits = spec.precision.unwrap_or(6);
+    let mut plain = Bounded::default();
+    plain.add(value)?;
+    let text = match (verb, value) {
+        ('v' | 'g' | 'G' | 'f' | 'F' | 'e' | 'E', Value::Float(it)) if !it.is_finite() => general(*it, None),
+        ('f' | 'F', Value::Float(it)) => format!("{it:.digits$}"),
+        ('e' | 'E', Value::Float(it)) => go_exponent(&format!("{it:.digits$e}")),
+        ('v' | 'g' | 'G', Value::Float(it)) => general(*it, spec.precision),
+        ('d' | 'v', Value::Int(it)) => it.to_string(),
+        ('x' | 'X', Value::Int(it)) => format!("{it:x}"),
+        ('x' | 'X', Value::Text(it)) => it.bytes().map(|byte| format!("{byte:02x}")).collect(),
+        ('o', Value::Int(it)) => format!("{it:o}"),
+        ('b', Value::Int(it)) => format!("{it:b}"),
+        ('c', Value::Int(it)) => {
+            u32::try_from(*it).ok().and_then(char::from_u32).unwrap_or('\u{fffd}').to_string()
+        }
+        ('q', Value::Text(it)) => quoted(it),
+        ('s' | 'v', Value::Text(it)) => it.chars().take(spec.precision.unwrap_or(usize::MAX)).collect(),
+        ('T', _) => value.type_name().to_string(),
+        ('v', _) | ('t', Value::Bool(_)) => plain.0,
+        ('s', Value::Labels(_) | Value::Map(_) | Value::Time(_) | Value::Duration(_)) => plain.0,
+        _ => return Ok(format!("%!{verb}({}={})", value.type_name(), plain.0)),
+    };
+    let text = if "EGX".contains(verb) && !text.contains(['I', 'N']) { text.to_uppercase() } else { text };
+    Ok(padded(spec, text, matches!(value, Value::Int(_) | Value::Float(_))))
+}
+
+fn padded(spec: &Spec<'_>, mut text: String, is_number: bool) -> String {
+    let sign = ['+', ' '].into_iter().find(|flag| spec.flags.contains(*flag));
+    if let Some(sign) = sign.filter(|_| is_number && !text.starts_with(['-', '+'])) {
+        text.insert(0, sign);
+    }
+    let missing = spec.width.saturating_sub(text.chars().count());
+    if spec.flags.contains('-') {
+        text.push_str(&" ".repeat(missing));
+    } else if spec.flags.contains('0') {
+        text.insert_str(usize::from(is_number && text.starts_with(['-', '+', ' '])), &"0".repeat(missing));
+    } else {
+        text.insert_str(0, &" ".repeat(missing));
+    }
+    text
+}
+
+/// As `%g`, with so many significant digits, or with as many as it takes.
+pub(super) fn general(value: f64, precision: Option<usize>) -> String {
+    if !value.is_finite() {
+        return if value.is_nan() {
+            "NaN"
+        } else if value > 0.0 {
+            "+Inf"
+        } else {
+            "-Inf"
+        }
+        .to_string();
+    }
+    let precision = precision.map(|digits| digits.max(1));
+    let scientific = precision.map_or(format!("{value:e}"), |digits| format!("{value:.*e}", digits - 1));
+    let (digits, exponent) = scientific.split_once('e').unwrap_or_default();
+    let digits =
+        if digits.contains('.') { digits.trim_end_matches('0').trim_end_matches('.') } else { digits };
+    let exponent: i64 = exponent.parse().unwrap_or(0);
+    // Without a precision, Go changes to an exponent at the same size as with its default of 6.
+    if exponent < -4 || exponent >= precision.map_or(6, |digits| digits as i64) {
+        return go_exponent(&format!("{digits}e{exponent}"));
+    }
+    let decimals = digits.split_once('.').map_or(0, |(_, it)| it.len()) as i64 - exponent;
+    format!("{value:.*}", decimals.max(0) as usize)
+}
+
+/// Go writes the sign of an exponent, and at least two digits.
+fn go_exponent(text: &str) -> String {
+    let (digits, exponent) = text.split_once('e').unwrap_or_default();
+    let (sign, exponent) = exponent.strip_prefix('-').map_or(('+', exponent), |rest| ('-', rest));
+    format!("{digits}e{sign}{exponent:0>2}")
+}
+
+/// As `%q`, which PromQL reads back.
+fn quoted(text: &str) -> String {
+    let escaped = |c: char| match c {
+        '"' | '\\' | '\n' | '\r' | '\t' => c.escape_default().to_string(),
+        _ if c.is_ascii_control() => format!("\\x{:02x}", c as u32),
+        _ => c.to_string(),
+    };
+    format!("\"{}\"", text.chars().map(escaped).collect::<String>())
+}

@@ -1,0 +1,268 @@
+//! The functions of Go's templates and those that Prometheus adds, except for the three that `run` has: `and`, `or` and `query`.
+
+use std::cell::RefCell;
+use std::cmp::Ordering;
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::rc::Rc;
+
+use regex::Regex;
+
+use super::format::{Bounded, printf};
+use super::humanize;
+use super::value::Value;
+use crate::Context;
+
+pub(super) const NAMES: [&str; 46] = [
+    "and",
+    "or",
+    "not",
+    "len",
+    "index",
+    "slice",
+    "eq",
+    "ne",
+    "lt",
+    "le",
+    "gt",
+    "ge",
+    "print",
+    "println",
+    "printf",
+    "html",
+    "urlquery",
+    "query",
+    "first",
+    "label",
+    "value",
+    "strvalue",
+    "sortByLabel",
+    "args",
+    "match",
+    "reReplaceAll",
+    "safeHtml",
+    "title",
+    "toUpper",
+    "toLower",
+    "stripPort",
+    "stripDomain",
+    "graphLink",
+    "tableLink",
+    "humanize",
+    "humanize1024",
+    "humanizeDuration",
+    "humanizePercentage",
+    "humanizeTimestamp",
+    "toTime",
+    "toDuration",
+    "parseDuration",
+    "externalURL",
+    "pathPrefix",
+    "now",
+    "urlQueryEscape",
+];
+/// How many compiled patterns a thread keeps.
+const PATTERNS_MAX: usize = 16;
+
+pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Result<Value, String> {
+    let is = |left: &Value, right: &Value, wanted: &[Ordering]| {
+        Ok::<_, String>(left.compare(right)?.is_some_and(|order| wanted.contains(&order)))
+    };
+    Ok(match (name, arguments) {
+        ("not", [value]) => Value::Bool(!value.is_true()),
+        ("len", [value]) => Value::Int(value.len()? as i64),
+        ("index", [value, keys @ ..]) => keys.iter().try_fold(value.clone(), |it, key| index(&it, key))?,
+        ("slice", [value, bounds @ ..]) => slice(value, bounds)?,
+        ("eq", [left, others @ ..]) => Value::Bool(
+            others.iter().try_fold(false, |any, it| is(left, it, &[Ordering::Equal]).map(|is| any || is))?,
+        ),
+        ("ne", [left, right]) => Value::Bool(!is(left, right, &[Ordering::Equal])?),
+        ("lt", [left, right]) => Value::Bool(is(left, right, &[Ordering::Less])?),
+        ("le", [left, right]) => Value::Bool(is(left, right, &[Ordering::Less, Ordering::Equal])?),
+        ("gt", [left, right]) => Value::Bool(is(left, right, &[Ordering::Greater])?),
+        ("ge", [left, right]) => Value::Bool(is(left, right, &[Ordering::Greater, Ordering::Equal])?),
+        ("print", all) => print(all, false)?.into(),
+        ("println", all) => (print(all, true)? + "\n").into(),
+        ("printf", [format, rest @ ..]) => printf(format.text()?, rest)?.into(),
+        ("html", all) => html(&print(all, false)?).into(),
+        ("urlquery" | "urlQueryEscape", all) => query_escaped(&print(all, false)?).into(),
+        ("first", [Value::Samples(samples)]) => samples
+            .first()
+            .map(|it| Value::Sample(it.0.clone(), it.1))
+            .ok_or("`first` got a query without results")?,
+        ("label", [name, Value::Sample(labels, _)]) => labels.get(name.text()?).into(),
+        ("value", [Value::Sample(_, value)]) => Value::Float(*value),
+        ("strvalue", [Value::Sample(labels, _)]) => labels.get("__value__").into(),
+        ("sortByLabel", [name, Value::Samples(samples)]) => {
+            let (name, mut samples) = (name.text()?, samples.to_vec());
+            samples.sort_by(|one, other| one.0.get(name).cmp(other.0.get(name)));
+            Value::Samples(samples.into())
+        }
+        ("args", all) => args(all)?,
+        ("match", [pattern, text]) => Value::Bool(compiled(pattern.text()?)?.is_match(text.text()?)),
+        ("reReplaceAll", [pattern, with, text]) => {
+            replace_all(pattern.text()?, with.text()?, text.text()?)?.into()
+        }
+        ("humanize", [value]) => humanize::metric(value.number()?).into(),
+        ("humanize1024", [value]) => humanize::binary(value.number()?).into(),
+        ("humanizeDuration", [value]) => humanize::duration(value.number()?).into(),
+        ("humanizePercentage", [value]) => humanize::percentage(value.number()?).into(),
+        ("humanizeTimestamp", [value]) if !value.number()?.is_finite() => {
+            humanize::metric(value.number()?).into()
+        }
+        ("humanizeTimestamp", [value]) => humanize::time(humanize::to_time(value.number()?)?).into(),
+        ("toTime", [value]) => Value::Time(humanize::to_time(value.number()?)?),
+        ("toDuration", [value]) => Value::Duration(value.number()?),
+        ("now", []) => Value::Float(context.at_ms as f64 / 1000.0),
+        ("externalURL", []) => context.external_url.into(),
+        ("pathPrefix", []) => {
+            let after_scheme = context.external_url.split_once("://").unwrap_or_default().1;
+            after_scheme.find('/').map_or("", |at| &after_scheme[at..]).into()
+        }
+        (_, [Value::Text(text)]) if let Some(result) = of_text(name, text) => result?,
+        _ => {
+            let types: Vec<_> = arguments.iter().map(Value::type_name).collect();
+            return Err(format!("`{name}` does not take the arguments ({})", types.join(", ")));
+        }
+    })
+}
+
+/// `None` if the function does not take one text.
+fn of_text(name: &str, text: &str) -> Option<Result<Value, String>> {
+    let link = |tab: u8| format!("/graph?g0.expr={}&g0.tab={tab}", query_escaped(text));
+    let text = match name {
+        "safeHtml" => text.to_string(),
+        "title" => title(text),
+        "toUpper" => text.to_uppercase(),
+        "toLower" => text.to_lowercase(),
+        "stripPort" => split_port(text).map_or(text, |(host, _)| host).to_string(),
+        "stripDomain" => strip_domain(text),
+        "graphLink" => link(0),
+        "tableLink" => link(1),
+        "parseDuration" => {
+            let (sign, digits) = text.strip_prefix('-').map_or((1.0, text), |rest| (-1.0, rest));
+            let ms = rscaler_promql::parse_duration_ms(digits)
+                .ok_or_else(|| format!("`{text:.40}` is no duration"));
+            return Some(ms.map(|ms| Value::Float(sign * ms as f64 / 1000.0)));
+        }
+        _ => return None,
+    };
+    Some(Ok(text.into()))
+}
+
+fn index(value: &Value, key: &Value) -> Result<Value, String> {
+    match (value, key) {
+        (Value::Labels(_) | Value::Map(_), Value::Text(name)) => value.field(name, &[]),
+        (Value::Samples(samples), Value::Int(at)) => {
+            let sample = usize::try_from(*at).ok().and_then(|at| samples.get(at));
+            sample
+                .map(|it| Value::Sample(it.0.clone(), it.1))
+                .ok_or_else(|| format!("there is no result {at}"))
+        }
+        _ => Err(format!("{} has no index of type {}", value.type_name(), key.type_name())),
+    }
+}
+
+fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
+    let bound =
+        |at: usize, default| bounds.get(at).map_or(Ok(default), |it| it.number().map(|it| it as usize));
+    let range = bound(0, 0)?..bound(1, value.len()?)?;
+    let part = match value {
+        Value::Text(text) => text.get(range).map(Value::from),
+        Value::Samples(samples) => samples.get(range).map(|it| Value::Samples(it.into())),
+        other => return Err(other.is_no("list")),
+    };
+    part.ok_or_else(|| "`slice` reaches beyond the end".to_string())
+}
+
+fn args(all: &[Value]) -> Result<Value, String> {
+    if all
+        .iter()
+        .any(|it| matches!(it, Value::Map(map) if map.values().any(|it| matches!(it, Value::Map(_)))))
+    {
+        return Err("`args` is nested too deeply".to_string());
+    }
+    Ok(Value::Map(Rc::new(all.iter().enumerate().map(|(at, it)| (format!("arg{at}"), it.clone())).collect())))
+}
+
+/// Unless it `always_spaces`, a blank comes only between two values that are no texts.
+fn print(all: &[Value], always_spaces: bool) -> Result<String, String> {
+    let mut out = Bounded::default();
+    for (position, value) in all.iter().enumerate() {
+        let is_text = |it: &Value| matches!(it, Value::Text(_));
+        let has_blank = position > 0 && (always_spaces || !is_text(value) && !is_text(&all[position - 1]));
+        out.add(format_args!("{}{value}", if has_blank { " " } else { "" }))?;
+    }
+    Ok(out.0)
+}
+
+fn compiled(pattern: &str) -> Result<Rc<Regex>, String> {
+    thread_local! {
+        static KNOWN: RefCell<HashMap<String, Rc<Regex>>> = RefCell::default();
+    }
+    KNOWN.with_borrow_mut(|known| {
+        if let Some(regex) = known.get(pattern) {
+            return Ok(Rc::clone(regex));
+        }
+        if known.len() == PATTERNS_MAX {
+            known.clear();
+        }
+        let regex = Rc::new(rscaler_labels::unanchored(pattern).map_err(|why| why.to_string())?);
+        known.insert(pattern.to_string(), Rc::clone(&regex));
+        Ok(regex)
+    })
+}
+
+fn replace_all(pattern: &str, with: &str, text: &str) -> Result<String, String> {
+    if with.matches('$').count() > 64 {
+        return Err("a replacement may name 64 groups".to_string());
+    }
+    let (mut out, mut done) = (Bounded::default(), 0);
+    for captures in compiled(pattern)?.captures_iter(text) {
+        let (whole, mut replacement) = (captures.get_match(), String::new());
+        captures.expand(with, &mut replacement);
+        out.add(format_args!("{}{replacement}", &text[done..whole.start()]))?;
+        done = whole.end();
+    }
+    out.add(&text[done..])?;
+    Ok(out.0)
+}
+
+fn title(text: &str) -> String {
+    let mut is_first = true;
+    let capital = |c: char| {
+        let begins_word = std::mem::replace(&mut is_first, !c.is_alphanumeric() && c != '_');
+        if begins_word { c.to_uppercase().to_string() } else { c.to_string() }
+    };
+    text.chars().map(capital).collect()
+}
+
+fn split_port(text: &str) -> Option<(&str, &str)> {
+    let (host, port) = text.rsplit_once(':')?;
+    let in_brackets = host.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
+    Some((in_brackets.or((!host.contains([':', '[', ']'])).then_some(host))?, port))
+}
+
+fn strip_domain(text: &str) -> String {
+    let (host, port) = split_port(text).unwrap_or((text, ""));
+    let first = host.split('.').next().unwrap_or_default();
+    match port {
+        _ if host.parse::<IpAddr>().is_ok() => text.to_string(),
+        "" => first.to_string(),
+        port => format!("{first}:{port}"),
+    }
+}
+
+fn query_escaped(text: &str) -> String {
+    let escaped = |byte: u8| match byte {
+        b' ' => "+".to_string(),
+        _ if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) => char::from(byte).to_string(),
+        _ => format!("%{byte:02X}"),
+    };
+    text.bytes().map(escaped).collect()
+}
+
+fn html(text: &str) -> String {
+    let pairs = [('&', "&amp;"), ('<', "&lt;"), ('>', "&gt;"), ('"', "&#34;"), ('\'', "&#39;")];
+    pairs.into_iter().fold(text.to_string(), |text, (special, entity)| text.replace(special, entity))
+}

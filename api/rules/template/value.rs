@@ -1,0 +1,173 @@
+//! The values in a template, and how Go prints and compares them.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::rc::Rc;
+
+use jiff::Timestamp;
+use rscaler_labels::Labels;
+
+use super::{format, humanize};
+
+#[derive(Clone, Debug)]
+pub(super) enum Value {
+    Nil,
+    Bool(bool),
+    Int(i64),
+    Float(f64),
+    Text(Rc<str>),
+    /// A missing key gives the empty text.
+    Labels(Labels),
+    /// One result of `query`, with the fields `Labels` and `Value`.
+    Sample(Labels, f64),
+    Samples(Rc<[(Labels, f64)]>),
+    /// The fields of the alert, or what `args` makes. Its values are no such maps, so printing it is bounded.
+    Map(Rc<BTreeMap<String, Value>>),
+    Time(Timestamp),
+    /// In seconds.
+    Duration(f64),
+}
+
+impl<T: Into<Rc<str>>> From<T> for Value {
+    fn from(text: T) -> Value {
+        Value::Text(text.into())
+    }
+}
+
+impl Value {
+    pub(super) fn is_true(&self) -> bool {
+        match self {
+            Value::Nil => false,
+            Value::Bool(it) => *it,
+            Value::Int(it) => *it != 0,
+            Value::Float(it) | Value::Duration(it) => *it != 0.0,
+            Value::Sample(..) | Value::Time(_) => true,
+            other => other.len().is_ok_and(|len| len > 0),
+        }
+    }
+
+    /// The name of its type in Go.
+    pub(super) fn type_name(&self) -> &'static str {
+        match self {
+            Value::Nil => "nil",
+            Value::Bool(_) => "bool",
+            Value::Int(_) => "int",
+            Value::Float(_) => "float64",
+            Value::Text(_) => "string",
+            Value::Labels(_) | Value::Map(_) => "map",
+            Value::Sample(..) => "sample",
+            Value::Samples(_) => "queryResult",
+            Value::Time(_) => "time.Time",
+            Value::Duration(_) => "time.Duration",
+        }
+    }
+
+    pub(super) fn len(&self) -> Result<usize, String> {
+        match self {
+            Value::Text(text) => Ok(text.len()),
+            Value::Labels(labels) => Ok(labels.iter().count()),
+            Value::Samples(samples) => Ok(samples.len()),
+            Value::Map(map) => Ok(map.len()),
+            other => Err(other.is_no("list")),
+        }
+    }
+
+    pub(super) fn text(&self) -> Result<&str, String> {
+        if let Value::Text(text) = self { Ok(text) } else { Err(self.is_no("text")) }
+    }
+
+    /// A text counts if it is a number.
+    pub(super) fn number(&self) -> Result<f64, String> {
+        match self {
+            Value::Int(it) => Ok(*it as f64),
+            Value::Float(it) | Value::Duration(it) => Ok(*it),
+            Value::Text(text) => text.parse().map_err(|_| format!("`{text:.40}` is no number")),
+            other => Err(other.is_no("number")),
+        }
+    }
+
+    pub(super) fn is_no(&self, what: &str) -> String {
+        format!("a value of type {} is no {what}", self.type_name())
+    }
+
+    /// A field, or what a method returns for these arguments.
+    pub(super) fn field(&self, name: &str, arguments: &[Value]) -> Result<Value, String> {
+        Ok(match (self, name, arguments) {
+            (Value::Labels(labels), _, []) => labels.get(name).into(),
+            (Value::Map(map), _, []) => map.get(name).cloned().unwrap_or(Value::Nil),
+            (Value::Sample(labels, _), "Labels", []) => Value::Labels(labels.clone()),
+            (Value::Sample(_, value), "Value", []) => Value::Float(*value),
+            (Value::Time(time), "Format", [layout]) => humanize::time_as(*time, layout.text()?).into(),
+            (Value::Time(time), "Unix", []) => Value::Int(time.as_second()),
+            (Value::Time(time), "UnixMilli", []) => Value::Int(time.as_millisecond()),
+            (Value::Time(_), "UTC", []) => self.clone(),
+            (Value::Time(time), "Add", [by]) => {
+                let seconds = if let Value::Int(nanos) = by { *nanos as f64 / 1e9 } else { by.number()? };
+                Value::Time(humanize::to_time(time.as_duration().as_secs_f64() + seconds)?)
+            }
+            (Value::Time(_) | Value::Duration(_), "String", []) => self.to_string().into(),
+            (Value::Duration(seconds), "Seconds", []) => Value::Float(*seconds),
+            (Value::Duration(seconds), "Minutes", []) => Value::Float(seconds / 60.0),
+            (Value::Duration(seconds), "Hours", []) => Value::Float(seconds / 3600.0),
+            _ => return Err(format!("a value of type {} has no field `{name}`", self.type_name())),
+        })
+    }
+
+    /// The keys and values that `range` goes through.
+    pub(super) fn entries(&self) -> Result<Box<dyn Iterator<Item = (Value, Value)> + '_>, String> {
+        Ok(match self {
+            Value::Nil => Box::new(std::iter::empty()),
+            Value::Int(count) => Box::new((0..*count).map(|it| (Value::Int(it), Value::Int(it)))),
+            Value::Labels(labels) => Box::new(labels.iter().map(|(name, value)| (name.into(), value.into()))),
+            Value::Map(map) => {
+                Box::new(map.iter().map(|(name, value)| (name.as_str().into(), value.clone())))
+            }
+            Value::Samples(samples) => Box::new(
+                (0..).zip(samples.iter()).map(|(at, it)| (Value::Int(at), Value::Sample(it.0.clone(), it.1))),
+            ),
+            other => return Err(other.is_no("list")),
+        })
+    }
+
+    /// `None` if one of them is NaN. Go refuses to compare a float with a whole number; here that works.
+    pub(super) fn compare(&self, other: &Value) -> Result<Option<Ordering>, String> {
+        match (self, other) {
+            (Value::Text(one), Value::Text(other)) => Ok(Some(one.cmp(other))),
+            (Value::Bool(one), Value::Bool(other)) => Ok(Some(one.cmp(other))),
+            (Value::Nil, Value::Nil) => Ok(Some(Ordering::Equal)),
+            (Value::Nil, _) | (_, Value::Nil) => Ok(None),
+            (Value::Int(_) | Value::Float(_), Value::Int(_) | Value::Float(_)) => {
+                Ok(self.number()?.partial_cmp(&other.number()?))
+            }
+            _ => Err(format!("{} and {} can't be compared", self.type_name(), other.type_name())),
+        }
+    }
+}
+
+/// As `%v`.
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Value::Nil => f.write_str("<nil>"),
+            Value::Bool(it) => it.fmt(f),
+            Value::Int(it) => it.fmt(f),
+            Value::Float(it) => f.write_str(&format::general(*it, None)),
+            Value::Text(text) => f.write_str(text),
+            Value::Sample(labels, value) => {
+                write!(f, "{{{} {}}}", Value::Labels(labels.clone()), Value::Float(*value))
+            }
+            Value::Time(time) => f.write_str(&humanize::time(*time)),
+            Value::Duration(seconds) => f.write_str(&humanize::go_duration(*seconds)),
+            Value::Labels(_) | Value::Map(_) | Value::Samples(_) => {
+                let is_map = !matches!(self, Value::Samples(_));
+                f.write_str(if is_map { "map[" } else { "[" })?;
+                for (position, (key, value)) in self.entries().into_iter().flatten().enumerate() {
+                    f.write_str(if position == 0 { "" } else { " " })?;
+                    if is_map { write!(f, "{key}:{value}")? } else { value.fmt(f)? }
+                }
+                f.write_str("]")
+            }
+        }
+    }
+}

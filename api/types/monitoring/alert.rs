@@ -1,0 +1,71 @@
+//! Alerts: what is wrong now, and where.
+
+use std::collections::BTreeMap;
+
+use rscaler_model::{Name, Phase};
+use rscaler_state::ActiveAlert;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{Standing, Time};
+
+/// A trigger's condition that holds for one series.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct Alert {
+    /// Its trigger. The names of the built-in ones begin with `rscaler.`.
+    #[schema(value_type = String)]
+    pub trigger: Name,
+    /// `pending`, `firing`, or `recovering` while `keep_firing_for` or `recover` keeps it.
+    pub state: Standing,
+    /// The node that it is about.
+    #[schema(value_type = Option<String>)]
+    pub node: Option<Name>,
+    /// The cluster that it is about.
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// One line for people: the annotation `summary`, or else the value and the labels.
+    pub summary: String,
+    /// Those of its series and its trigger, and `alertname`.
+    pub labels: BTreeMap<String, String>,
+    /// The annotations of its trigger, filled in.
+    pub annotations: BTreeMap<String, String>,
+    /// Its present value. Absent if data is missing, or if it is no finite number.
+    pub value: Option<f64>,
+    /// Since when its condition holds.
+    pub since: Time,
+    /// When it began to fire.
+    pub fired: Option<Time>,
+    /// The maintenance window that holds back its messages.
+    #[schema(value_type = Option<String>)]
+    pub muted_by: Option<Name>,
+}
+
+impl Alert {
+    /// An alert of `trigger` as the API shows it.
+    pub fn new(
+        trigger: &Name,
+        ActiveAlert { phase, alert, .. }: &ActiveAlert,
+        muted_by: Option<Name>,
+    ) -> Alert {
+        let (since, fired) = match *phase {
+            Phase::Firing { held_since, since } | Phase::Recovering { held_since, since, .. } => {
+                (held_since, Some(since))
+            }
+            pending => (pending.since().unwrap_or_default(), None),
+        };
+        Alert {
+            trigger: trigger.clone(),
+            state: rscaler_model::Standing::new(*phase, rscaler_model::Data::Known).into(),
+            node: alert.node.clone(),
+            cluster: alert.cluster.clone(),
+            summary: alert.summary(),
+            labels: alert.labels.clone(),
+            annotations: alert.annotations.clone(),
+            value: alert.value().filter(|value| value.is_finite()),
+            since: since.into(),
+            fired: fired.map(Into::into),
+            muted_by,
+        }
+    }
+}

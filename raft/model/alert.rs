@@ -1,0 +1,119 @@
+//! Alerts: a trigger's condition holding for one series.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Name, stored};
+
+/// The label with the name of an alert.
+pub const ALERT_NAME: &str = "alertname";
+/// Begins the name of the counter that has a trigger's series of the metric `ALERTS`. It is no valid name.
+const ALERTS_COUNTER: &str = "~alerts/";
+
+/// What is wrong, and where.
+#[stored(fields = 5)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Alert {
+    /// Those of its series and its trigger, and [`ALERT_NAME`].
+    pub labels: BTreeMap<String, String>,
+    /// Texts for people, with their templates filled in.
+    pub annotations: BTreeMap<String, String>,
+    /// The bits of the value, so that NaN equals itself.
+    value: Option<u64>,
+    /// The node that it is about.
+    pub node: Option<Name>,
+    /// The cluster that it is about.
+    pub cluster: Option<Name>,
+}
+
+impl Alert {
+    /// The most bytes of all labels and annotations together.
+    pub const BYTES_MAX: usize = 16 << 10;
+    /// The most alerts of one trigger with an expression.
+    pub const PER_TRIGGER_MAX: usize = 20_000;
+
+    /// An alert without annotations and without a place.
+    pub fn new(labels: BTreeMap<String, String>, value: Option<f64>) -> Alert {
+        Alert { labels, value: value.map(f64::to_bits), ..Alert::default() }
+    }
+
+    /// `None` if it is about missing data.
+    pub fn value(&self) -> Option<f64> {
+        self.value.map(f64::from_bits)
+    }
+
+    /// The value of a label. It is empty if there is none.
+    pub fn label(&self, name: &str) -> &str {
+        self.labels.get(name).map_or("", String::as_str)
+    }
+
+    /// The bytes of its labels and annotations.
+    pub fn bytes(&self) -> usize {
+        self.labels.iter().chain(&self.annotations).map(|(name, text)| name.len() + text.len()).sum()
+    }
+
+    /// The labels that tell it from other alerts of its node, such as `device=sda, mountpoint=/var`.
+    pub fn own_labels(&self) -> String {
+        let node = self.node.as_ref().map(Name::as_str);
+        let is_own = |(name, value): &(&String, &String)| match name.as_str() {
+            ALERT_NAME | "severity" | "suggestion" => false,
+            "node" | "instance" => Some(value.as_str()) != node,
+            "cluster" | "job" => node.is_none(),
+            _ => true,
+        };
+        let pairs: Vec<_> =
+            self.labels.iter().filter(is_own).map(|(name, value)| format!("{name}={value}")).collect();
+        pairs.join(", ")
+    }
+
+    /// One line for people: its summary, or else its value and labels.
+    pub fn summary(&self) -> String {
+        let annotation = |name| self.annotations.get(name).filter(|text| !text.trim().is_empty());
+        if let Some(text) = ["summary", "description", "message"].into_iter().find_map(annotation) {
+            return text.split_whitespace().collect::<Vec<_>>().join(" ");
+        }
+        let value =
+            self.value().map_or("no data".to_string(), |value| format!("the value is {}", rounded(value)));
+        match self.own_labels() {
+            labels if labels.is_empty() => value,
+            labels => format!("{value} for {labels}"),
+        }
+    }
+}
+
+/// A number with four significant digits, or all that come before the point.
+pub fn rounded(value: f64) -> String {
+    if value.abs() >= 1e15 {
+        return format!("{value:.3e}");
+    }
+    let text = if value.abs() >= 1000.0 { format!("{value:.0}") } else { format!("{value:.3e}") };
+    text.parse::<f64>().map_or(text, |value| value.to_string())
+}
+
+/// A name that stands for `value` in the keys of rows.
+pub fn key_for(value: &impl Serialize) -> Name {
+    Name::new(&hex::encode(&rscaler_codec::fingerprint(value)[..10])).unwrap_or_else(|_| Name::first())
+}
+
+/// The counter that has the series of the metric `ALERTS` for a trigger.
+pub fn alerts_counter(trigger: &Name) -> String {
+    format!("{ALERTS_COUNTER}{trigger}")
+}
+
+/// The trigger, if `counter` is an [`alerts_counter`].
+pub fn trigger_of_counter(counter: &str) -> Option<Name> {
+    Name::new(counter.strip_prefix(ALERTS_COUNTER)?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_keep_four_digits() {
+        let values = [92.317_708_333, 0.000_123_456, 9.0, 123_456.7, -0.5, 1e300, f64::NAN];
+        assert_eq!(values.map(rounded), ["92.32", "0.0001235", "9", "123457", "-0.5", "1.000e300", "NaN"]);
+    }
+}

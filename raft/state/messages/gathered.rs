@@ -1,0 +1,167 @@
+//! Messages about runs that nobody watches: they have failed, wait for an approval, or were given up. Those that come within a short
+//! time are gathered into one.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::State;
+use crate::clock::in_words;
+use crate::tasks::shorten;
+use crate::triggers::firing::DETAIL_BYTES_MAX;
+use rscaler_model::level::ALERTS;
+use rscaler_model::{
+    Alert, Cause, Detail, Elapsed, Kind, Name, Notification, Occasion, Run, RunId, Schedule, Status, stored,
+};
+
+/// How long failed runs are gathered for one message.
+const FAILURES_WAIT: Duration = Duration::from_secs(60);
+/// The same for what needs a person now.
+const URGENT_WAIT: Duration = Duration::from_secs(10);
+/// The most such messages of each table that one tick sends.
+const SENT_MAX: usize = if cfg!(test) { 4 } else { 100 };
+
+/// A message that is being gathered.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Failures {
+    pub(crate) due: Elapsed,
+    pub(crate) message: Notification,
+    /// The receivers with a route that fits one of the things that it is about.
+    #[since(ALERTS)]
+    pub(crate) routed: BTreeSet<Name>,
+}
+
+/// The trigger, schedule or cluster that has started a run by itself.
+fn source_of(run: &Run) -> Option<(Kind, Name)> {
+    match &run.cause {
+        Cause::Trigger { trigger, .. } => Some((Kind::Trigger, trigger.clone())),
+        Cause::Schedule { schedule, .. } => Some((Kind::Schedule, schedule.clone())),
+        Cause::Scaling { cluster, .. } => Some((Kind::Cluster, cluster.clone())),
+        Cause::Notification(_) | Cause::Person(_) | Cause::Execute { .. } | Cause::ExecuteSchedule { .. } => {
+            None
+        }
+    }
+}
+
+impl State {
+    fn receivers_of(&self, (kind, name): &(Kind, Name)) -> &[Name] {
+        self.receivers(match kind {
+            Kind::Trigger => self.any_trigger(name).and_then(|trigger| trigger.notify.to.as_deref()),
+            _ => self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>()?.notify.as_deref()),
+        })
+    }
+
+    pub(super) fn tell_of_failure(&mut self, run: &Run) {
+        let text = run.reason.clone().unwrap_or_default();
+        self.gather_run(run, Status::Failed, &text);
+    }
+
+    /// Called when a step has begun to wait for its approval.
+    pub(crate) fn tell_of_approval(&mut self, id: RunId, within: Duration) {
+        let Some(run) = self.run(id).filter(|_| self.has_series_alerts()).map(Arc::clone) else { return };
+        let action = run.steps[run.current as usize].action.as_ref().map_or("", Name::as_str);
+        let because =
+            self.alert_of_run(id).map(|it| format!("{}. ", shorten(&it.summary(), DETAIL_BYTES_MAX / 2)));
+        let text = format!(
+            "{}Approve `{action}` within {}: `rscaler runs approve {id}`",
+            because.unwrap_or_default(),
+            in_words(within)
+        );
+        self.gather_run(&run, Status::Waiting, &text);
+    }
+
+    /// Called when an alert gets no run because of `give_up`.
+    pub(crate) fn tell_given_up(
+        &mut self,
+        trigger: &Name,
+        node: Option<Name>,
+        alert: Option<&Alert>,
+        why: &str,
+    ) {
+        let now = self.globals.clock.wall;
+        let cluster = self.any_trigger(trigger).and_then(|it| it.only_cluster()).cloned();
+        let blank = Notification::new((Kind::Trigger, trigger.clone()), cluster, Status::Failed, now);
+        let what =
+            alert.map(|it| format!("{}; ", shorten(&it.summary(), DETAIL_BYTES_MAX / 2))).unwrap_or_default();
+        let detail = Detail { node, text: format!("{what}{why}"), at: now, series: None, run: None };
+        self.gather(Notification { occasion: Occasion::GaveUp, ..blank }, detail, alert.cloned());
+    }
+
+    fn gather_run(&mut self, run: &Run, status: Status, text: &str) {
+        let Some(source) = source_of(run).filter(|_| !self.is_failure_muted(run)) else { return };
+        let now = self.globals.clock.wall;
+        // A message must not show the runs of one cluster to those who may see only another.
+        let is_of_many = source.0 == Kind::Trigger
+            && self.any_trigger(&source.1).is_some_and(|it| it.only_cluster().is_none());
+        let cluster = run.scope.cluster.clone().filter(|_| !is_of_many);
+        let text = shorten(text, DETAIL_BYTES_MAX);
+        let detail = Detail { node: run.scope.node.clone(), text, at: now, series: None, run: Some(run.id) };
+        self.gather(
+            Notification::new(source, cluster, status, now),
+            detail,
+            self.alert_of_run(run.id).cloned(),
+        );
+    }
+
+    /// Adds a detail to the message that is being gathered, which `blank` becomes if there is none.
+    fn gather(&mut self, blank: Notification, detail: Detail, alert: Option<Alert>) {
+        let (kind, name) = blank.source.clone();
+        if self.receivers_of(&blank.source).is_empty() {
+            return;
+        }
+        let alert = alert.unwrap_or_else(|| {
+            let mut alert = Alert::new(
+                self.object(kind, &name).map(|it| it.meta.labels.clone()).unwrap_or_default(),
+                None,
+            );
+            alert.node.clone_from(&detail.node);
+            alert.cluster.clone_from(&blank.cluster);
+            alert
+        });
+        let routed: Vec<Name> =
+            self.globals.settings.routes.keys().filter(|it| self.is_routed(it, &alert)).cloned().collect();
+        let now = self.globals.clock.elapsed;
+        let add = |known: Option<&Arc<Failures>>, wait| {
+            let first = || Failures { due: now + wait, message: blank.clone(), routed: BTreeSet::new() };
+            let mut row = known.map_or_else(first, |row| Failures::clone(row));
+            row.routed.extend(routed);
+            row.message.failures += 1;
+            if row.message.details.len() < Notification::DETAILS_MAX {
+                row.message.details.push(detail);
+            }
+            row
+        };
+        if (blank.status, blank.occasion) == (Status::Failed, Occasion::Change) {
+            let row = add(self.messages.failures.get(&blank.source), FAILURES_WAIT);
+            self.messages.failures.insert((kind, name), row);
+        } else {
+            let key = (
+                name,
+                format!("{kind} {}", if blank.status == Status::Waiting { "approval" } else { "gave-up" }),
+            );
+            let row = add(self.messages.gathered.get(&key), URGENT_WAIT);
+            self.messages.gathered.insert(key, row);
+        }
+    }
+
+    pub(crate) fn send_failures(&mut self) {
+        let now = self.globals.clock.elapsed;
+        let failures = self.messages.failures.iter().filter(|(_, row)| row.due <= now).take(SENT_MAX);
+        let failures: Vec<_> = failures.map(|(key, _)| key.clone()).collect();
+        let others = self.messages.gathered.iter().filter(|(_, row)| row.due <= now).take(SENT_MAX);
+        let others: Vec<_> = others.map(|(key, _)| key.clone()).collect();
+        let mut due: Vec<_> = failures.iter().filter_map(|key| self.messages.failures.remove(key)).collect();
+        due.extend(others.iter().filter_map(|key| self.messages.gathered.remove(key)));
+        for row in due {
+            let is_meant =
+                |to: &&Name| !self.globals.settings.routes.contains_key(*to) || row.routed.contains(*to);
+            let receivers: BTreeSet<Name> =
+                self.receivers_of(&row.message.source).iter().filter(is_meant).cloned().collect();
+            let message = Arc::new(row.message.clone());
+            receivers.iter().for_each(|receiver| self.send_to(receiver, Arc::clone(&message), None));
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! Holds back a step in the run of a trigger that has fired: during a mute, and while other runs of the trigger use up the
+//! `parallelism` of its action. Each tick looks at the held runs again, the oldest first.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::triggers::windows::OpenWindows;
+use crate::{Notice, State};
+use rscaler_model::{
+    ActionKind, Actor, Cause, EventKind, Name, Run, RunId, RunStep, StepState, When, WindowPart, stored,
+};
+
+/// Why the next step of a run has not begun.
+#[stored(variants = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Hold {
+    /// The maintenance window of this name.
+    Mute(Name),
+    Parallelism,
+}
+
+/// A trigger, and an action of one of its steps.
+pub(super) type Slots = (Name, Name);
+
+impl State {
+    /// Skips or holds a step, or drops its run, if the alert or a mute asks for that. Returns whether it has.
+    pub(super) fn brake_step(&mut self, run: &Run, index: u32) -> bool {
+        let (id, step) = (run.id, &run.steps[index as usize]);
+        let (Cause::Trigger { trigger, .. }, Some(alerts)) = (&run.cause, self.runs.alerts.get(&id)) else {
+            return false;
+        };
+        if step.is_inner {
+            return false;
+        }
+        let unit = alerts.unit.clone();
+        let fires = self.is_raised(trigger, &unit);
+        let has_acted = run.steps[..index as usize].iter().any(|step| self.has_acted(step));
+        let about = self.window_target(run);
+        let window = about.and_then(|it| OpenWindows::new(self).of_part(WindowPart::Steps, it)).cloned();
+        if !fires && !has_acted && self.runs.held.contains(&id) {
+            self.drop_run(id, "its alert has ended before its turn came");
+        } else if !fires && step.when == When::Firing {
+            self.skip_step(id, index);
+        } else if let Some(window) = window {
+            if has_acted {
+                self.hold_run(id, index, Hold::Mute(window));
+            } else {
+                // So it keeps no other host waiting.
+                let reason = format!(
+                    "maintenance window `{window}` has begun. A new run follows it, if the alert still fires"
+                );
+                self.drop_run(id, &reason);
+                self.hold_steps(trigger, &unit, window);
+            }
+        } else {
+            return false;
+        }
+        true
+    }
+
+    fn has_acted(&self, step: &RunStep) -> bool {
+        step.tasks.count > 0
+            && self.plan(&step.plan).is_some_and(|it| !matches!(it.kind, ActionKind::Pause(_)))
+    }
+
+    fn skip_step(&mut self, id: RunId, index: u32) {
+        self.runs.held.remove(&id);
+        if let Some(run) = self.runs.by_id.get_mut(&id) {
+            run.steps[index as usize].state = StepState::Skipped;
+        }
+        let message = format!("step {} of run {id} is skipped, because the alert no longer fires", index + 1);
+        self.record(Actor::System, EventKind::RunChanged(id), message);
+        self.start_next_step(id, index + 1);
+    }
+
+    /// Holds a step with so many `tasks` if the other runs of its trigger leave no room for them. Returns whether it has.
+    pub(super) fn waits_for_slots(&mut self, run: &Run, index: u32, tasks: usize) -> bool {
+        let Some((slots, limit)) = self.slots_of(run, index) else { return false };
+        let in_use = |id: &RunId| {
+            let other = self.run(*id)?;
+            let step = other.steps.get(other.current as usize)?;
+            Some(self.slots_of(other, other.current)?.1.min(step.tasks.count - step.ended))
+        };
+        let used: u32 = self.runs.limited.get(&slots).into_iter().flatten().filter_map(in_use).sum();
+        let is_full = used > 0 && used as usize + tasks.min(limit as usize) > limit as usize;
+        if is_full && self.has_series_alerts() {
+            self.hold_run(run.id, index, Hold::Parallelism);
+            return true;
+        }
+        self.runs.limited.entry(slots).or_default().insert(run.id);
+        false
+    }
+
+    /// What a step shares with other runs, and how many tasks of all of them may be active. `None` if it has no limit.
+    fn slots_of(&self, run: &Run, index: u32) -> Option<(Slots, u32)> {
+        let Cause::Trigger { trigger, .. } = &run.cause else { return None };
+        let step = run.steps.get(index as usize)?;
+        let spread = &self.plan(&step.plan)?.spread;
+        let limit = [spread.parallelism, spread.batch].into_iter().filter(|limit| *limit > 0).min()?;
+        Some(((trigger.clone(), step.action.clone()?), limit))
+    }
+
+    /// Called when a step has ended.
+    pub(super) fn free_slots(&mut self, id: RunId, index: u32) {
+        let Some((slots, _)) = self.run(id).and_then(|run| self.slots_of(run, index)) else { return };
+        let Some(runs) = self.runs.limited.get_mut(&slots) else { return };
+        runs.remove(&id);
+        if runs.is_empty() {
+            self.runs.limited.remove(&slots);
+        }
+    }
+
+    fn hold_run(&mut self, id: RunId, index: u32, hold: Hold) {
+        if self.runs.held.get(&id).is_some_and(|known| **known == hold) {
+            return;
+        }
+        let why = match &hold {
+            Hold::Mute(window) => format!("for the end of maintenance window `{window}`"),
+            Hold::Parallelism => {
+                "for other runs of its trigger, because of the action's `parallelism` or `batch`".to_string()
+            }
+        };
+        self.runs.held.insert(id, hold);
+        if let Some(run) = self.runs.by_id.get_mut(&id) {
+            run.current = index;
+        }
+        self.record(
+            Actor::System,
+            EventKind::RunChanged(id),
+            format!("step {} of run {id} waits {why}", index + 1),
+        );
+        self.notify(Notice::Run(id));
+    }
+
+    pub(crate) fn release_held_runs(&mut self) {
+        let held: Vec<_> = self.runs.held.iter().map(|(id, hold)| (*id, Arc::clone(hold))).collect();
+        let mut full = BTreeSet::new();
+        for (id, hold) in held {
+            let Some(run) = self.run(id) else { continue };
+            let index = run.current;
+            let slots = self.slots_of(run, index).map(|(slots, _)| slots);
+            if *hold == Hold::Parallelism && full.contains(&slots) {
+                continue;
+            }
+            self.start_step(id, index);
+            if self.runs.held.get(&id).is_some_and(|hold| **hold == Hold::Parallelism) {
+                full.insert(slots);
+            }
+        }
+    }
+
+    pub(super) fn index_slots(&mut self) {
+        let open = self.runs.open.iter().filter_map(|id| self.run(*id));
+        let is_running = |run: &&Arc<Run>| {
+            run.steps.get(run.current as usize).is_some_and(|it| it.state == StepState::Running)
+        };
+        let limited: Vec<_> = open
+            .filter(is_running)
+            .filter_map(|run| Some((self.slots_of(run, run.current)?.0, run.id)))
+            .collect();
+        for (slots, id) in limited {
+            self.runs.limited.entry(slots).or_default().insert(id);
+        }
+    }
+}

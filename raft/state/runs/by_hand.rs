@@ -1,0 +1,64 @@
+//! Runs the steps of a trigger because a person asks for it.
+
+use super::alerts::RunAlerts;
+use crate::State;
+use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
+use rscaler_model::{Cause, Kind, Name, Origin, Scope, Spec, Step, Target, TriggerView};
+
+impl State {
+    /// The steps get the labels of the first alert that fires on the node.
+    pub(crate) fn execute_trigger(&mut self, origin: &Origin, name: &Name, node: Option<&Name>) -> Outcome {
+        let Some(trigger) = self.spec(Kind::Trigger, name).and_then(Spec::trigger) else {
+            return Err(Rejection::not_found("trigger", name));
+        };
+        if trigger.steps.is_empty() {
+            return Err(Rejection::conflict(format!("trigger `{name}` has no steps")));
+        }
+        match node {
+            Some(node) => self.check_is_watched(node, trigger)?,
+            None => self.check_needs_no_node(trigger.steps)?,
+        }
+        let scope =
+            self.checked_scope(Scope { cluster: trigger.only_cluster().cloned(), node: node.cloned() })?;
+        let steps = self.plan_steps(trigger.steps)?;
+        let firing = self
+            .phases_of(name)
+            .find(|(it, phase)| phase.is_active() && self.node_of_subject(it).as_ref() == node);
+        let alert =
+            firing.filter(|_| self.has_series_alerts()).and_then(|(subject, _)| self.alert_of(name, subject));
+        let alerts = alert.map(|alert| RunAlerts::of_repair(None, Some(alert)));
+        let cause = Cause::Execute { trigger: name.clone(), origin: origin.clone() };
+        let run = self.create_run_for(alerts, cause, scope, steps, None)?;
+        self.dispatch();
+        Ok(Reply::Run(run))
+    }
+
+    /// Refuses steps that act on the run's node. Called for a run that has none.
+    fn check_needs_no_node(&self, steps: &[Step]) -> Result<(), Rejection> {
+        let acts_on_node = |step: &Step| {
+            step.target.needs_run_node()
+                && matches!(self.spec(Kind::Action, &step.action), Some(Spec::Action(action)) if action.kind.content().needs_node())
+        };
+        let Some(position) = steps.iter().position(acts_on_node) else { return Ok(()) };
+        let target = match steps[position].target {
+            Target::Node => "node",
+            Target::OtherNodes => "other-nodes",
+            _ => "firing-node",
+        };
+        Err(wrong_node(format!("`{target}` needs a node: step {} acts there", position + 1)))
+    }
+
+    /// Refuses a node of another cluster than the trigger's.
+    fn check_is_watched(&self, name: &Name, trigger: TriggerView<'_>) -> Result<(), Rejection> {
+        let Some(node) = self.node(name).filter(|node| !trigger.covers(&node.cluster)) else { return Ok(()) };
+        let watched: Vec<_> = trigger.clusters().flatten().map(Name::as_str).collect();
+        let watched = watched.join("`, `");
+        Err(wrong_node(format!("`{name}` belongs to cluster `{}`, not to `{watched}`", node.cluster)))
+    }
+}
+
+fn wrong_node(detail: String) -> Rejection {
+    let message = format!("/node: {detail}");
+    let fields = vec![FieldError { document: 0, pointer: "/node".to_string(), detail }];
+    Rejection { kind: RejectionKind::Invalid, message, fields }
+}

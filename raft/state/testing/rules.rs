@@ -1,0 +1,128 @@
+//! Triggers with an expression, and what a peer would report of them.
+
+use std::collections::BTreeMap;
+
+use super::*;
+use rscaler_command::{Evaluation, RuleHealth};
+
+/// Watches all clusters every ten seconds, and has neither steps nor receivers.
+pub fn expression(change: impl FnOnce(&mut ExpressionTrigger)) -> Spec {
+    let mut trigger = ExpressionTrigger {
+        rule: Rule { expr: "disk > 90".to_string(), ..Rule::default() },
+        clusters: vec![ClusterSelector::All],
+        interval: secs(10),
+        hold: Duration::ZERO,
+        keep_firing: Duration::ZERO,
+        annotations: BTreeMap::new(),
+        per: Per::Series,
+        cooldown: Duration::ZERO,
+        enabled: true,
+        steps: Vec::new(),
+        notify: Notify::default(),
+    };
+    change(&mut trigger);
+    ExtendedTrigger { source: TriggerSource::Expression(trigger), brakes: Brakes::default() }.into()
+}
+
+/// The same trigger with brakes.
+pub fn braked(trigger: Spec, brakes: Brakes) -> Spec {
+    let source = match trigger {
+        Spec::Trigger(trigger) => TriggerSource::Conditions(*trigger),
+        Spec::ExtendedTrigger(trigger) => trigger.source,
+        other => panic!("{other:?} is no trigger"),
+    };
+    ExtendedTrigger { source, brakes }.into()
+}
+
+impl Driver {
+    /// The evaluation of a trigger that has these results now. Labels are written as `node=web01 mountpoint=/var`.
+    pub fn evaluation(&self, trigger: &str, results: &[(&str, f64)]) -> Evaluation {
+        let trigger = name(trigger);
+        let result = |(text, value): &(&str, f64)| {
+            let pairs = text.split_whitespace().filter_map(|pair| pair.split_once('='));
+            let mut alert =
+                Alert::new(pairs.map(|(name, value)| (name.into(), value.into())).collect(), Some(*value));
+            alert.node = Name::new(alert.label("node")).ok().filter(|node| self.state.node(node).is_some());
+            alert.cluster = alert.node.as_ref().map(|node| self.state.node(node).unwrap().cluster.clone());
+            (u64::from_be_bytes(*rscaler_codec::fingerprint(text).first_chunk().unwrap()), Arc::new(alert))
+        };
+        let present: Vec<_> = results.iter().map(result).collect();
+        let known = self.state.phases_of(&trigger).filter_map(|(subject, _)| match subject {
+            Subject::Result { id, .. } => Some(*id),
+            _ => None,
+        });
+        let absent = known.filter(|id| present.iter().all(|(other, _)| other != id)).collect();
+        let meta = &self.state.object(Kind::Trigger, &trigger).unwrap().meta;
+        let (version, at) = ((meta.uid, meta.version), self.state.clock().wall);
+        Evaluation { rule: (Kind::Trigger, trigger), version, at, health: RuleHealth::Ok, present, absent }
+    }
+
+    /// Lets a second pass, and applies that evaluation.
+    pub fn evaluate(&mut self, trigger: &str, results: &[(&str, f64)]) {
+        self.pass(1000);
+        self.apply(Command::Evaluated(vec![self.evaluation(trigger, results)])).unwrap();
+    }
+
+    /// The same for an evaluation that fails.
+    pub fn fail_evaluation(&mut self, trigger: &str) {
+        self.pass(1000);
+        let health = RuleHealth::Failed("two series match".to_string());
+        let failed = Evaluation { health, absent: Vec::new(), ..self.evaluation(trigger, &[]) };
+        self.apply(Command::Evaluated(vec![failed])).unwrap();
+    }
+
+    /// Pushes samples of `load1` for now: node, instance, value.
+    pub fn push_instances(&mut self, samples: &[(&str, &str, f64)]) {
+        let at = self.state.clock().wall.0;
+        let key = |(node, instance, _): &(&str, &str, f64)| SeriesKey {
+            counter: "load1".into(),
+            node: (*node).into(),
+            jvm: None,
+            instance: Some((*instance).into()),
+        };
+        let rows = samples.iter().zip(0..).map(|(it, key)| SampleRow {
+            series: RowSeries::New(key),
+            at,
+            value: it.2,
+        });
+        let batch = SampleBatch {
+            source: SampleSource::Push,
+            keys: samples.iter().map(key).collect(),
+            rows: rows.collect(),
+        };
+        self.apply(Command::Samples(batch)).unwrap();
+    }
+
+    /// Lets time pass, and delivers the messages that are due. Returns each with its receiver and its run.
+    pub fn deliver(&mut self, seconds: u64) -> Vec<(Name, Arc<Notification>, RunId)> {
+        let mut all = Vec::new();
+        for _ in 0..seconds {
+            self.pass(1000);
+            let message = |task: &Arc<Task>| {
+                let run = self.state.run(task.run).filter(|_| task.executor.is_some())?;
+                let Cause::Notification(message) = &run.cause else { return None };
+                Some((task.id.0, (run.steps[0].action.clone()?, Arc::clone(message), run.id)))
+            };
+            for (task, message) in self.state.open_tasks().filter_map(message).collect::<Vec<_>>() {
+                self.carry_out(task, EndingResult::Succeeded);
+                all.push(message);
+            }
+        }
+        all
+    }
+
+    /// The same, each as `receiver: title: details`.
+    pub fn told(&mut self, seconds: u64) -> Vec<String> {
+        let text = |(to, message, _): (Name, Arc<Notification>, _)| {
+            let details: Vec<_> = message.details.iter().map(|detail| detail.text.as_str()).collect();
+            format!("{to}: {}: {}", message.title(), details.join(" | "))
+        };
+        self.deliver(seconds).into_iter().map(text).collect()
+    }
+
+    pub fn change_settings(&mut self, change: impl FnOnce(&mut PlaneSettings)) -> Outcome {
+        let mut settings = Box::new(self.state.plane_settings());
+        change(&mut settings);
+        self.apply(Command::PutSettings { settings, version: None })
+    }
+}

@@ -1,0 +1,145 @@
+//! The alerts of triggers. Each subject that is not ok has one, whether it compares samples or is the result of an expression.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::windows::{OpenWindows, WindowTarget};
+use super::{firing, own_health};
+use crate::State;
+use rscaler_model::level::ALERTS;
+use rscaler_model::{
+    ALERT_NAME, Alert, Kind, Name, Phase, SeriesId, SeriesKey, Subject, TriggerView, WindowPart,
+};
+
+/// An alert that is pending or fires.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct ActiveAlert {
+    /// Identifies it within its trigger.
+    pub subject: Subject,
+    /// Never [`Phase::Ok`].
+    pub phase: Phase,
+    /// With its present value.
+    pub alert: Arc<Alert>,
+}
+
+impl State {
+    /// Whether each series has its own alert, and runs have brakes. True once all peers know this.
+    #[doc(hidden)]
+    pub fn has_series_alerts(&self) -> bool {
+        self.level_in_log() >= ALERTS
+    }
+
+    /// The stored or built-in trigger of this name, in any form.
+    #[doc(hidden)]
+    pub fn any_trigger(&self, name: &Name) -> Option<TriggerView<'_>> {
+        match self.spec(Kind::Trigger, name) {
+            Some(spec) => spec.trigger(),
+            None => own_health::trigger(name).filter(|_| self.has_series_alerts()).map(Into::into),
+        }
+    }
+
+    /// The enabled triggers, and the built-in ones that have ever had an alert.
+    #[doc(hidden)]
+    pub fn watching_triggers(&self) -> impl Iterator<Item = &Name> {
+        self.triggers.watched.iter().map(|(name, _)| name)
+    }
+
+    /// The alerts of a trigger, in the order of their subjects.
+    #[doc(hidden)]
+    pub fn alerts_of<'a>(&'a self, trigger: &'a Name) -> impl Iterator<Item = ActiveAlert> + 'a {
+        self.phases_of(trigger).filter_map(move |(subject, phase)| {
+            Some(ActiveAlert { subject: subject.clone(), phase, alert: self.alert_of(trigger, subject)? })
+        })
+    }
+
+    /// The subjects of a trigger that are not ok.
+    pub(crate) fn phases_of(&self, trigger: &Name) -> impl Iterator<Item = (&Subject, Phase)> + use<'_> {
+        let first = Subject::Series { condition: 0, series: SeriesId(0) };
+        self.tracked_of(trigger, first).map(|(subject, tracked)| (subject, tracked.phase))
+    }
+
+    pub(crate) fn phase_of(&self, trigger: &Name, subject: &Subject) -> Phase {
+        self.triggers.tracked.get(&(trigger.clone(), subject.clone())).map_or(Phase::Ok, |it| it.phase)
+    }
+
+    /// The node that a subject is about.
+    pub(crate) fn node_of_subject(&self, subject: &Subject) -> Option<Name> {
+        match subject {
+            Subject::Series { series, .. } => Name::new(self.series.node(*series)?).ok(),
+            Subject::Place { node, .. } => Some(node.clone()),
+            Subject::Silence { node, .. } | Subject::Result { node, .. } => node.clone(),
+            Subject::Cluster { .. } => None,
+        }
+    }
+
+    /// The labels and the place of a subject's alert. Unlike [`State::alert_of`], this works while watches are updated.
+    pub(crate) fn identify(&self, name: &Name, subject: &Subject) -> Option<Arc<Alert>> {
+        if let Subject::Result { id, .. } = subject {
+            return self.triggers.results.get(&(name.clone(), *id)).cloned();
+        }
+        let object = self.object(Kind::Trigger, name)?;
+        let trigger = self.trigger(name)?;
+        let node = self.node_of_subject(subject);
+        let counter = |condition: u8| Some(trigger.conditions.get(usize::from(condition))?.counter.as_str());
+        let key = match subject {
+            Subject::Series { series, .. } => self.series.key(*series).map(SeriesKey::shown),
+            _ => None,
+        };
+        let (counter, jvm, instance) = match (subject, &key) {
+            (_, Some(key)) => (Some(&*key.counter), key.jvm.as_deref(), key.instance.as_deref()),
+            (Subject::Place { jvm, instance, .. }, _) => (None, jvm.as_deref(), instance.as_deref()),
+            (Subject::Silence { condition, .. } | Subject::Cluster { condition: Some(condition) }, _) => {
+                (counter(*condition), None, None)
+            }
+            _ => (None, None, None),
+        };
+        let own = [
+            (ALERT_NAME, Some(name.as_str())),
+            ("cluster", Some(trigger.cluster.as_str())),
+            ("node", node.as_ref().map(Name::as_str)),
+            ("counter", counter),
+            ("jvm", jvm),
+            ("instance", instance),
+            ("no_data", matches!(subject, Subject::Silence { .. }).then_some("true")),
+        ];
+        let mut labels: BTreeMap<_, _> = object.meta.labels.clone();
+        labels
+            .extend(own.into_iter().filter_map(|(name, value)| Some((name.to_string(), value?.to_string()))));
+        let mut alert = Alert::new(labels, None);
+        alert.node = node;
+        alert.cluster = Some(trigger.cluster.clone());
+        Some(Arc::new(alert))
+    }
+
+    /// The alert of a subject, with its present value.
+    pub(crate) fn alert_of(&self, name: &Name, subject: &Subject) -> Option<Arc<Alert>> {
+        let identity = self.identify(name, subject)?;
+        let Some((trigger, watch)) = self.trigger(name).zip(self.triggers.watching.watches.get(name)) else {
+            return Some(identity);
+        };
+        let evidence = watch.present_evidence(subject);
+        let value = firing::compared(trigger, &evidence).first().and_then(|(sample, _)| sample.value);
+        let identity = Arc::unwrap_or_clone(identity);
+        let summary = firing::why(trigger, identity.node.as_ref(), &evidence, Some(self));
+        let mut alert = Alert::new(identity.labels, value);
+        alert.annotations.insert("summary".to_string(), summary);
+        alert.node = identity.node;
+        alert.cluster = identity.cluster;
+        Some(Arc::new(alert))
+    }
+
+    /// The series whose graph a message shows for a subject.
+    pub(crate) fn series_of_subject(&self, name: &Name, subject: &Subject) -> Option<SeriesKey> {
+        let evidence = self.triggers.watching.watches.get(name)?.present_evidence(subject);
+        evidence.into_iter().next().map(|sample| sample.series)
+    }
+
+    /// For each of these alerts of a trigger, the maintenance window that holds back its messages.
+    #[doc(hidden)]
+    pub fn mutes_of<'a>(&self, trigger: &Name, alerts: impl Iterator<Item = &'a Alert>) -> Vec<Option<Name>> {
+        let windows = OpenWindows::new(self);
+        let window = |alert| windows.of_part(WindowPart::Messages, WindowTarget::of_alert(trigger, alert));
+        alerts.map(|alert| window(alert).cloned()).collect()
+    }
+}

@@ -1,0 +1,57 @@
+//! Whether a trigger may begin another run: `at_once` and `give_up`. `runs/brakes.rs` holds back the steps of runs that have begun.
+
+use super::due::DueRun;
+use crate::State;
+use crate::clock::in_words;
+use rscaler_command::Rejection;
+use rscaler_model::{GiveUp, Name, RunOwner};
+
+impl State {
+    /// # Errors
+    /// `TooMany` if the run has to wait, and a conflict if the trigger has given up.
+    pub(super) fn check_brakes(&self, due: &DueRun) -> Result<(), Rejection> {
+        let brakes = self.any_trigger(&due.trigger).map(|it| it.brakes).unwrap_or_default();
+        if let Some(give_up @ GiveUp { after, within, .. }) = brakes.give_up {
+            let now = self.globals.clock.elapsed;
+            let times =
+                self.triggers.repairs.get(&counted_as(due, give_up)).into_iter().flat_map(|it| it.iter());
+            if times.filter(|at| now.since(**at) < within).count() >= after as usize {
+                let runs = if after == 1 { "1 run".to_string() } else { format!("{after} runs") };
+                return Err(Rejection::conflict(format!(
+                    "it has given up after {runs} within {}",
+                    in_words(within)
+                )));
+            }
+        }
+        let open = self.runs.shares().open_runs(&RunOwner::Trigger(due.trigger.clone()));
+        match brakes.at_once {
+            Some(most) if open >= u64::from(most) => Err(State::too_many(format!("`at_once` is {most}"))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Counts a run that has begun.
+    pub(super) fn count_repair(&mut self, due: &DueRun) {
+        let Some(give_up) = self.any_trigger(&due.trigger).and_then(|it| it.brakes.give_up) else { return };
+        let key = counted_as(due, give_up);
+        let mut times = self.triggers.repairs.get(&key).map(|it| it.to_vec()).unwrap_or_default();
+        times.push(self.globals.clock.elapsed);
+        times.drain(..times.len().saturating_sub(give_up.after as usize));
+        self.triggers.repairs.insert(key, times);
+    }
+
+    pub(super) fn expire_repairs(&mut self) {
+        let now = self.globals.clock.elapsed;
+        let expired = self.triggers.repairs.iter().filter(|((trigger, _), times)| {
+            let give_up = self.any_trigger(trigger).and_then(|it| it.brakes.give_up);
+            give_up.zip(times.last()).is_none_or(|(give_up, last)| now.since(*last) >= give_up.within)
+        });
+        for key in expired.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            self.triggers.repairs.remove(&key);
+        }
+    }
+}
+
+fn counted_as(due: &DueRun, give_up: GiveUp) -> (Name, Option<Name>) {
+    (due.trigger.clone(), due.node.clone().filter(|_| give_up.is_per_node))
+}

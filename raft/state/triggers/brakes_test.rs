@@ -1,0 +1,134 @@
+//! What keeps a trigger from repairing too much.
+#![allow(clippy::unwrap_used)]
+use std::sync::Arc;
+
+use crate::testing::*;
+use rscaler_command::{Command, EndingResult};
+use rscaler_model::*;
+
+const NODES: [&str; 3] = ["web01", "web02", "web03"];
+
+/// A trigger `hot` with these steps for each node, which tells `tell`.
+fn driver(steps: Vec<Step>, brakes: Brakes) -> Driver {
+    let mut driver = Driver::with_peers(1);
+    driver.use_level();
+    driver.fleet(&NODES);
+    driver.put("tell", webhook());
+    driver.put("singly", Spec::Action(Arc::new(command(|action| action.spread.parallelism = 1))));
+    driver.put("grace", Spec::Action(Arc::new(pause(secs(5)))));
+    let notify = Notify { to: Some(vec![name("tell")]), ..Notify::default() };
+    driver
+        .put("hot", braked(trigger(|it| (it.per, it.steps, it.notify) = (Per::Node, steps, notify)), brakes));
+    driver
+}
+
+fn on_node(action: &str) -> Step {
+    step(action, Target::FiringNode, |_| ())
+}
+
+fn load(driver: &mut Driver, nodes: &[&str], value: f64) {
+    driver.pass(1000);
+    let at = driver.state.clock().wall.0 / 1000 - BEGIN;
+    driver.push(&nodes.iter().map(|node| (*node, at, value)).collect::<Vec<_>>());
+}
+
+/// Lets time pass, and ends the tasks of repairs that are open then. Returns their nodes.
+fn repair(driver: &mut Driver) -> Vec<String> {
+    driver.restart();
+    driver.pass(2000);
+    let is_repair =
+        |task: &&Arc<Task>| matches!(driver.state.run(task.run).unwrap().cause, Cause::Trigger { .. });
+    let open: Vec<_> =
+        driver.state.open_tasks().filter(is_repair).map(|it| (it.id.0, it.node.clone())).collect();
+    open.iter().for_each(|(task, _)| driver.carry_out(*task, EndingResult::Succeeded));
+    open.into_iter().map(|(_, node)| node.map_or("pause".to_string(), |it| it.to_string())).collect()
+}
+
+const NONE: [&str; 0] = [];
+
+#[test]
+fn hosts_take_turns_and_one_that_has_recovered_meanwhile_is_left_alone() {
+    let one_at_once = Brakes { at_once: Some(1), give_up: None };
+    for (action, brakes) in [("singly", Brakes::default()), ("tidy", one_at_once)] {
+        let mut driver = driver(vec![on_node(action)], brakes);
+        load(&mut driver, &NODES, 9.0);
+        load(&mut driver, &["web02"], 1.0);
+        assert_eq!(repair(&mut driver), ["web01"], "{action}");
+        assert_eq!(repair(&mut driver), ["web03"], "{action}");
+        assert_eq!(repair(&mut driver), NONE, "{action}");
+    }
+}
+
+#[test]
+fn a_trigger_gives_up_tells_a_person_and_repairs_again_after_the_period() {
+    for (is_per_node, of_other) in [(false, &NONE[..]), (true, &["web02"])] {
+        let give_up = Some(GiveUp { after: 2, within: secs(600), is_per_node });
+        let mut driver = driver(vec![on_node("tidy")], Brakes { at_once: None, give_up });
+        let round = |driver: &mut Driver, node| {
+            load(driver, &[node], 1.0);
+            load(driver, &[node], 9.0);
+            repair(driver)
+        };
+        assert_eq!([0; 3].map(|_| round(&mut driver, "web01").len()), [1, 1, 0]);
+        assert_eq!(round(&mut driver, "web02"), of_other);
+        let told = driver.told(30);
+        let said = "tell: hot has stopped its repairs, and needs a person: load1 is 9, > 4; it has given up after 2 runs within 10 minutes";
+        assert!(told.iter().any(|it| it.starts_with(said)), "{told:?}");
+        driver.pass(600_000);
+        assert_eq!(repair(&mut driver), NONE, "the alert was left to a person");
+        assert_eq!(round(&mut driver, "web01"), ["web01"]);
+    }
+}
+
+#[test]
+fn a_mute_holds_back_the_next_step_until_it_ends() {
+    for (first, again) in [(on_node("tidy"), &[][..]), (step("grace", Target::Nowhere, |_| ()), &["pause"])] {
+        let mut driver = driver(vec![first, on_node("singly")], Brakes::default());
+        load(&mut driver, &["web01"], 9.0);
+        driver.put("mute", window(WindowScope::Node(name("web01")), 0, 30));
+        assert_eq!(repair(&mut driver).len(), 1);
+        assert_eq!(repair(&mut driver), NONE);
+        driver.until(31);
+        for expected in again.iter().chain(&["web01"]) {
+            assert_eq!(repair(&mut driver), [*expected]);
+        }
+    }
+}
+
+#[test]
+fn a_step_can_ask_whether_the_alert_still_fires() {
+    let if_firing = step("singly", Target::FiringNode, |it| it.when = When::Firing);
+    let mut driver = driver(vec![on_node("tidy"), if_firing.clone()], Brakes::default());
+    load(&mut driver, &["web01", "web02"], 9.0);
+    load(&mut driver, &["web01"], 1.0);
+    assert_eq!(repair(&mut driver), ["web01", "web02"]);
+    assert_eq!(repair(&mut driver), ["web02"]);
+    assert_eq!(driver.run_state(RunId(1)), RunState::Succeeded);
+    let refused = driver.refused("nightly", schedule(|it| it.steps = vec![if_firing]));
+    assert!(refused.fields.iter().any(|it| it.pointer == "/steps/0/when"));
+}
+
+#[test]
+fn an_approval_is_announced_and_one_that_comes_after_the_recovery_can_start_nothing() {
+    let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
+    let asks = step("tidy", Target::FiringNode, |it| (it.approval, it.when) = (approval, When::Firing));
+    let mut driver = driver(vec![asks], Brakes::default());
+    load(&mut driver, &["web01"], 9.0);
+    let expected = "tell: A run of trigger hot waits for approval: load1 is 9, > 4. Approve `tidy` within 60 minutes: `rscaler runs approve 1`";
+    assert_eq!(driver.told(15).last().unwrap(), expected);
+    load(&mut driver, &["web01"], 1.0);
+    driver.apply(Command::DecideStep { run: RunId(1), step: 0, approved: true }).unwrap();
+    assert_eq!(repair(&mut driver), NONE);
+}
+
+#[test]
+fn a_trigger_with_conditions_can_repair_each_series() {
+    let mut driver = driver(Vec::new(), Brakes::default());
+    driver.put("hot", trigger(|it| it.per = Per::Series));
+    driver.pass(1000);
+    driver.push_instances(&[("web01", "/var", 9.0), ("web01", "/home", 9.0)]);
+    assert!(
+        driver.state.labels_for(driver.task(2)).contains(&("RSCALER_LABEL_instance".into(), "/home".into()))
+    );
+    assert_eq!(repair(&mut driver), ["web01", "web01"]);
+}

@@ -1,0 +1,194 @@
+//! Applies what peers have found by evaluating rules. No PromQL and no template runs here.
+//!
+//! An evaluation names only the results with news, so a quiet rule adds nothing to the log. If two peers evaluate a rule for
+//! the same time, only the first one counts.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::Around;
+use crate::limits::ALERTS_BYTES;
+use crate::tasks::shorten;
+use crate::{Notice, State};
+use rscaler_command::{Evaluation, Outcome, Reply, RuleHealth};
+use rscaler_decide::hold;
+use rscaler_model::{
+    Actor, Alert, Data, Kind, Name, Phase, SeriesKey, Subject, Timestamp, TriggerReport, stored,
+};
+
+/// How far the time of an evaluation may be ahead of the replicated clock.
+const AHEAD_MAX: Duration = Duration::from_secs(10);
+
+/// The last evaluation of a rule that had news.
+#[stored(fields = 6)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RuleProgress {
+    /// The uid and the version of the rule.
+    pub version: (u64, u64),
+    /// When that version was first evaluated without a failure.
+    pub(crate) first: Option<Timestamp>,
+    /// The time for which it was evaluated.
+    pub at: Timestamp,
+    pub(crate) by: Actor,
+    /// How that went.
+    pub health: RuleHealth,
+    /// Since when it has been like that.
+    pub since: Timestamp,
+}
+
+impl State {
+    pub(crate) fn take_evaluations(&mut self, actor: &Actor, evaluations: &[Evaluation]) -> Outcome {
+        self.check_not_paused()?;
+        let rows: usize = evaluations.iter().map(|it| it.present.len() + it.absent.len()).sum();
+        if rows.max(evaluations.len()) > Evaluation::ROWS_MAX {
+            return Err(State::too_many(format!(
+                "at most {} rules and alerts at once",
+                Evaluation::ROWS_MAX
+            )));
+        }
+        for evaluation in evaluations {
+            if self.note_progress(actor, evaluation) && evaluation.rule.0 == Kind::Trigger {
+                self.take_results(&evaluation.rule.1, evaluation.at, &evaluation.present, &evaluation.absent);
+            }
+        }
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    /// Returns whether the evaluation counts.
+    fn note_progress(&mut self, actor: &Actor, evaluation: &Evaluation) -> bool {
+        let Evaluation { rule, version, at, health, .. } = evaluation;
+        let latest = self.globals.clock.wall + AHEAD_MAX;
+        let is_current =
+            self.object(rule.0, &rule.1).is_some_and(|it| (it.meta.uid, it.meta.version) == *version);
+        let is_ready =
+            rule.0 == Kind::Counter || rule.0 == Kind::Trigger && self.working_watch(&rule.1).is_some();
+        // A time in the future is from before the clock was set back.
+        let last = self.triggers.rules.get(rule).filter(|last| last.at <= latest);
+        let is_newer = last.is_none_or(|last| last.at < *at || last.at == *at && last.by == *actor);
+        if !(is_current && is_ready && is_newer && *at <= latest) {
+            return false;
+        }
+        let health = match health {
+            RuleHealth::Ok => RuleHealth::Ok,
+            RuleHealth::Unmatched(text) => RuleHealth::Unmatched(shorten(text, RuleHealth::BYTES_MAX)),
+            RuleHealth::Failed(text) => RuleHealth::Failed(shorten(text, RuleHealth::BYTES_MAX)),
+        };
+        let is_alike = |last: &&Arc<RuleProgress>| {
+            std::mem::discriminant(&last.health) == std::mem::discriminant(&health)
+        };
+        let since = last.filter(is_alike).map_or(*at, |last| last.since);
+        let first = last.filter(|last| last.version == *version).and_then(|last| last.first);
+        let first = first.or((!matches!(health, RuleHealth::Failed(_))).then_some(*at));
+        let progress = RuleProgress { version: *version, first, at: *at, by: actor.clone(), health, since };
+        self.triggers.rules.insert(rule.clone(), progress);
+        if rule.0 == Kind::Trigger {
+            self.notify(Notice::Trigger(rule.1.clone()));
+        }
+        true
+    }
+
+    /// Moves on the alerts of a trigger that have a result at `at`, and those that have none.
+    pub(super) fn take_results(
+        &mut self,
+        name: &Name,
+        at: Timestamp,
+        present: &[(u64, Arc<Alert>)],
+        absent: &[u64],
+    ) {
+        let Some(trigger) = self.any_trigger(name).and_then(|it| it.expression) else { return };
+        let (hold, keep_firing) = (trigger.hold, trigger.keep_firing);
+        let mut rows = Vec::new();
+        for (id, alert) in present {
+            if self.may_keep(name, *id, alert) {
+                self.triggers.results.insert_shared((name.clone(), *id), Arc::clone(alert));
+                rows.push((*id, true));
+            }
+        }
+        rows.extend(
+            absent.iter().filter(|id| present.iter().all(|(other, _)| other != *id)).map(|id| (*id, false)),
+        );
+        let Some(mut watch) = self.triggers.watching.watches.remove(name) else { return };
+        let around = Around::new(self);
+        let (mut found, mut ended) = (Vec::new(), Vec::new());
+        for (id, is_present) in rows {
+            let Some(alert) = self.triggers.results.get(&(name.clone(), id)) else { continue };
+            let subject = Subject::Result { id, node: alert.node.clone() };
+            let phase =
+                hold::advance_result(self.phase_of(name, &subject), is_present, at, hold, keep_firing);
+            ended.extend((phase == Phase::Ok).then_some(id));
+            watch.set_phase(subject, phase, at, &around, &mut found);
+        }
+        self.triggers.watching.watches.insert(name.clone(), watch);
+        self.carry_out(found.into_iter().map(|event| (name.clone(), event)).collect());
+        self.store_changes([name.clone()]);
+        for id in ended {
+            self.triggers.results.remove(&(name.clone(), id));
+        }
+        self.triggers.settle_results();
+    }
+
+    /// The evaluating peer checks all this, too, and lets the rule fail. Steps must never reach a node of another cluster.
+    fn may_keep(&mut self, name: &Name, id: u64, alert: &Alert) -> bool {
+        let has_room = self.triggers.settle_results() < 2 * ALERTS_BYTES;
+        let known = self.triggers.results.get(&(name.clone(), id));
+        let is_covered = |cluster: &Name| self.any_trigger(name).is_some_and(|it| it.covers(cluster));
+        let is_in_place = alert.node.as_ref().is_none_or(|it| {
+            self.node(it).map(|it| &it.cluster) == alert.cluster.as_ref() && alert.cluster.is_some()
+        });
+        known.map_or(has_room, |known| known.node == alert.node)
+            && alert.bytes() <= Alert::BYTES_MAX
+            && alert.cluster.iter().all(is_covered)
+            && is_in_place
+    }
+
+    /// The last evaluation with news of the present version of a rule.
+    #[doc(hidden)]
+    pub fn rule_progress(&self, kind: Kind, name: &Name) -> Option<&Arc<RuleProgress>> {
+        let meta = &self.object(kind, name)?.meta;
+        self.triggers.rules.get(&(kind, name.clone())).filter(|it| it.version == (meta.uid, meta.version))
+    }
+
+    /// Whether the evaluation that is being applied is the first since the trigger was changed.
+    pub(crate) fn is_first_evaluation(&self, name: &Name) -> bool {
+        self.rule_progress(Kind::Trigger, name).is_some_and(|it| it.first == Some(it.at))
+    }
+
+    /// Whether the present version of a trigger has been evaluated without a failure.
+    pub(crate) fn has_evaluated(&self, name: &Name) -> bool {
+        self.rule_progress(Kind::Trigger, name).is_some_and(|it| it.first.is_some())
+    }
+
+    /// The bytes that the alerts of all expressions take.
+    #[doc(hidden)]
+    pub fn alert_bytes(&self) -> u64 {
+        self.triggers.results.bytes()
+    }
+
+    /// Adds to the report of a trigger with an expression what its watch does not know.
+    pub(super) fn add_results_to(&self, name: &Name, report: &mut TriggerReport) {
+        let progress = self.rule_progress(Kind::Trigger, name);
+        let hold = self.any_trigger(name).map(|it| it.hold).unwrap_or_default();
+        for one in &mut report.subjects {
+            let Some(alert) = self.identify(name, &one.subject) else { continue };
+            let node = alert.node.as_ref().map_or("", Name::as_str).into();
+            let instance = Some(alert.own_labels()).filter(|text| !text.is_empty()).map(Into::into);
+            one.series = Some(SeriesKey { counter: Arc::clone(name.as_arc()), node, jvm: None, instance });
+            one.value = alert.value().filter(|value| value.is_finite());
+            one.at = progress.map(|it| it.at);
+            if let Phase::Pending { since, .. } = one.phase {
+                one.held = self.globals.clock.wall.since(since).min(hold);
+            }
+        }
+        if !matches!(report.phase, Phase::Firing { .. }) {
+            report.data = match progress.map(|it| &it.health) {
+                None => Data::Awaited,
+                Some(RuleHealth::Ok) => Data::Known,
+                Some(RuleHealth::Unmatched(_) | RuleHealth::Failed(_)) => Data::Missing,
+            };
+        }
+    }
+}

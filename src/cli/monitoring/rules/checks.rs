@@ -1,0 +1,215 @@
+//! Runs one entry of a test file's `tests`.
+
+use std::collections::BTreeMap;
+
+use rscaler_labels::Labels;
+use rscaler_promql::{Query, expand_values, parse_selector};
+use rscaler_rules::Rule;
+use serde_json::Value;
+
+use super::file::{self, duration, list, other_fields, text, texts};
+use super::replay::Replay;
+
+const TEST_FIELDS: [&str; 8] = [
+    "name",
+    "interval",
+    "start_timestamp",
+    "input_series",
+    "alert_rule_test",
+    "promql_expr_test",
+    "external_labels",
+    "external_url",
+];
+const EVALUATIONS_MAX: i64 = 1_000_000;
+const SAMPLES_MAX: usize = 10_000_000;
+/// Sums may be added in another order than Prometheus does.
+const TOLERANCE: f64 = 1e-12;
+
+/// The JSON pointer of a check within its test, and what is wrong.
+type Checked = (String, Result<(), String>);
+
+/// # Errors
+/// The test can't be read, or a rule fails.
+pub(super) fn run(
+    test: &Value,
+    rules: &[(Rule, file::Rule)],
+    interval_ms: i64,
+) -> Result<Vec<Checked>, String> {
+    only_fields(test, &TEST_FIELDS)?;
+    let start_ms = start_ms(test)?;
+    let mut replay = Replay::new(rules, interval_ms);
+    replay.external_labels = texts(test, "external_labels")?;
+    replay.external_url = text(test, "external_url")?.unwrap_or_default();
+    let spacing_ms = duration(test, "interval")?.map_or(interval_ms, |it| it.0.as_millis() as i64);
+    for (labels, values) in input(test)? {
+        let samples = (0..).zip(values).filter_map(|(at, value)| Some((start_ms + at * spacing_ms, value?)));
+        replay.storage.add(labels, samples);
+    }
+    let (of_alerts, of_expressions) = (timed(test, "alert_rule_test")?, timed(test, "promql_expr_test")?);
+    let last = of_alerts
+        .iter()
+        .chain(&of_expressions)
+        .map(|(_, after_ms, _)| after_ms / interval_ms)
+        .max()
+        .unwrap_or(0);
+    if last > EVALUATIONS_MAX {
+        return Err(format!(
+            "it needs {last} evaluations, and may have {EVALUATIONS_MAX}: choose a longer `evaluation_interval`"
+        ));
+    }
+    let mut results = Vec::new();
+    for step in 0..=last {
+        replay.step(start_ms + step * interval_ms)?;
+        let due = of_alerts.iter().filter(|(_, after_ms, _)| after_ms / interval_ms == step);
+        results.extend(due.map(|(pointer, _, check)| (pointer.clone(), check_alerts(&replay, check))));
+    }
+    let checked = of_expressions
+        .into_iter()
+        .map(|(pointer, after_ms, check)| (pointer, check_expression(&replay, check, start_ms + after_ms)));
+    results.extend(checked);
+    Ok(results)
+}
+
+fn only_fields(object: &Value, known: &[&str]) -> Result<(), String> {
+    let unknown = other_fields(object, known).into_iter().next();
+    unknown.map_or(Ok(()), |unknown| {
+        Err(format!("`{unknown}` is no field here; there are {}", known.join(", ")))
+    })
+}
+
+fn items<'a>(object: &'a Value, field: &str) -> Result<&'a [Value], String> {
+    list(&object[field]).ok_or(format!("`{field}` must be a list"))
+}
+
+fn start_ms(test: &Value) -> Result<i64, String> {
+    let Some(start) = text(test, "start_timestamp")? else { return Ok(0) };
+    let time = start
+        .parse()
+        .ok()
+        .and_then(|seconds| jiff::Timestamp::from_second(seconds).ok())
+        .or(start.parse().ok());
+    Ok(time
+        .ok_or("`start_timestamp` must be Unix seconds, or a time such as 2026-02-03T04:05:06Z")?
+        .as_millisecond())
+}
+
+/// Of a series that is given twice, the last counts.
+fn input(test: &Value) -> Result<BTreeMap<Labels, Vec<Option<f64>>>, String> {
+    let (mut all, mut count) = (BTreeMap::new(), 0);
+    for series in items(test, "input_series")? {
+        only_fields(series, &["series", "values"])?;
+        let mut values = Vec::new();
+        for word in text(series, "values")?.unwrap_or_default().split_whitespace() {
+            let why = if word.contains("{{") {
+                "native histograms are not supported"
+            } else {
+                "write values such as `1 2+3x10 _x5 stale`"
+            };
+            values.extend(expand_values(word).ok_or_else(|| format!("`{word}`: {why}"))?);
+            if count + values.len() > SAMPLES_MAX {
+                return Err(format!("a test may have {SAMPLES_MAX} samples"));
+            }
+        }
+        count += values.len();
+        all.insert(series_labels(&text(series, "series")?.unwrap_or_default())?, values);
+    }
+    Ok(all)
+}
+
+fn series_labels(text: &str) -> Result<Labels, String> {
+    if text.chars().all(|it| it.is_whitespace() || "{}".contains(it)) {
+        return Ok(Labels::default());
+    }
+    let matchers = parse_selector(text).map_err(|error| format!("`{text}`: {error}"))?;
+    let pairs: Option<Vec<_>> = matchers.iter().map(|it| Some((it.name(), it.exact()?))).collect();
+    pairs.map(Labels::new).ok_or(format!("`{text}`: the labels of a series are written with `=`"))
+}
+
+/// The checks in a field, each with its pointer and its `eval_time` in ms.
+fn timed<'a>(test: &'a Value, field: &str) -> Result<Vec<(String, i64, &'a Value)>, String> {
+    let with_time = |(position, check)| {
+        Ok((
+            format!("/{field}/{position}"),
+            duration(check, "eval_time")?.unwrap_or_default().0.as_millis() as i64,
+            check,
+        ))
+    };
+    items(test, field)?.iter().enumerate().map(with_time).collect()
+}
+
+fn check_alerts(replay: &Replay<'_>, check: &Value) -> Result<(), String> {
+    only_fields(check, &["eval_time", "alertname", "exp_alerts"])?;
+    let name = text(check, "alertname")?.ok_or("this check needs `alertname`")?;
+    let as_labels = |map: BTreeMap<String, String>| {
+        Labels::new(map.iter().map(|(name, value)| (name.as_str(), value.as_str())))
+    };
+    let read = |alert: &Value| {
+        only_fields(alert, &["exp_labels", "exp_annotations"])?;
+        Ok((
+            as_labels(texts(alert, "exp_labels")?).with("alertname", &name),
+            as_labels(texts(alert, "exp_annotations")?),
+        ))
+    };
+    let mut expected = items(check, "exp_alerts")?.iter().map(read).collect::<Result<Vec<_>, String>>()?;
+    // As in promtool, an alert that does not exist does not fire.
+    let mut found = match replay.firing(&name) {
+        None if !expected.is_empty() => return Err(format!("{name}: no rule has this name")),
+        found => found.unwrap_or_default(),
+    };
+    expected.sort();
+    found.sort();
+    let show = |alerts: &[(Labels, Labels)]| {
+        alerts.iter().map(|(labels, annotations)| format!("{labels} {annotations}")).collect()
+    };
+    if expected == found { Ok(()) } else { Err(difference(&name, check, show(&expected), show(&found))) }
+}
+
+fn check_expression(replay: &Replay<'_>, check: &Value, at_ms: i64) -> Result<(), String> {
+    only_fields(check, &["eval_time", "expr", "exp_samples"])?;
+    let expr = text(check, "expr")?.ok_or("this check needs `expr`")?;
+    let read = |sample: &Value| {
+        only_fields(sample, &["labels", "value"])?;
+        let value = text(sample, "value")?.unwrap_or("0".to_string());
+        // YAML writes `.inf` and `.nan`.
+        let number = value
+            .parse()
+            .or(value.replacen('.', "", 1).parse())
+            .map_err(|_| format!("`{value}` is no number"))?;
+        Ok((series_labels(&text(sample, "labels")?.unwrap_or_default())?, number))
+    };
+    let mut expected =
+        items(check, "exp_samples")?.iter().map(read).collect::<Result<Vec<(Labels, f64)>, String>>()?;
+    let answer = Query::parse(&expr).and_then(|query| query.instant(&replay.storage, at_ms, &replay.options));
+    let mut found = match answer.map_err(|error| format!("{expr}: {error}"))?.value {
+        rscaler_promql::Value::Vector(_, found) => found,
+        rscaler_promql::Value::Scalar(_, value) => vec![(Labels::default(), value)],
+        _ => return Err(format!("{expr}: it gives neither a number nor a value for each series")),
+    };
+    expected.sort_by(|one, other| one.0.cmp(&other.0));
+    found.sort_by(|one, other| one.0.cmp(&other.0));
+    let is_near = |a: f64, b: f64| {
+        a == b || a.is_nan() && b.is_nan() || (a - b).abs() <= TOLERANCE * a.abs().min(b.abs())
+    };
+    if expected.len() == found.len()
+        && expected.iter().zip(&found).all(|(a, b)| a.0 == b.0 && is_near(a.1, b.1))
+    {
+        return Ok(());
+    }
+    let show = |samples: &[(Labels, f64)]| {
+        samples.iter().map(|(labels, value)| format!("{labels} {value}")).collect()
+    };
+    Err(difference(&expr, check, show(&expected), show(&found)))
+}
+
+fn difference(what: &str, check: &Value, expected: Vec<String>, found: Vec<String>) -> String {
+    let side = |lines: Vec<String>| {
+        if lines.is_empty() { "nothing".to_string() } else { lines.join("\n          ") }
+    };
+    format!(
+        "{} at {}\nexpected: {}\nfound:    {}",
+        what.trim(),
+        check["eval_time"].as_str().unwrap_or("0"),
+        side(expected),
+        side(found)
+    )
+}

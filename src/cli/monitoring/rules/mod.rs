@@ -1,0 +1,196 @@
+//! Rules in the files of Prometheus, and `trigger test -f`, which runs the test files of promtool without a control plane.
+
+mod checks;
+pub(crate) mod file;
+mod replay;
+
+use std::path::{Component, Path, PathBuf};
+
+use serde::Serialize;
+use serde_json::Value;
+use wildmatch::WildMatch;
+
+use self::file::{Rule, duration, list, other_fields};
+use crate::failure::{Done, Failure};
+use crate::objects::sources::Sources;
+use crate::output::{self, Format, coloured, printable};
+
+const FILE_FIELDS: [&str; 5] =
+    ["rule_files", "evaluation_interval", "group_eval_order", "fuzzy_compare", "tests"];
+
+/// The result of one test file.
+#[derive(Default, Serialize)]
+struct Report {
+    file: PathBuf,
+    /// How many checks have passed.
+    passed: usize,
+    /// Each check that has failed, and each test that could not run, with its line.
+    failures: Vec<String>,
+}
+
+/// Fails if a check does.
+pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
+    let mut reports = Vec::new();
+    for path in files {
+        let mut report = Report { file: path.clone(), ..Report::default() };
+        if let Err(why) = test_file(path, &mut report) {
+            report.failures.push(why);
+        }
+        if format == Format::Table {
+            let word =
+                if report.failures.is_empty() { coloured("ok    ", 32) } else { coloured("FAILED", 31) };
+            output::say(&format!("{word}  {}", path.display()))?;
+            for failure in &report.failures {
+                output::say(&format!("  {}", printable(failure).replace('\n', "\n    ")))?;
+            }
+        }
+        reports.push(report);
+    }
+    let passed: usize = reports.iter().map(|it| it.passed).sum();
+    let failed: usize = reports.iter().map(|it| it.failures.len()).sum();
+    match format {
+        Format::Table => output::say(&format!("{passed} checks passed, {failed} failed"))?,
+        _ => output::items(format, &reports, &[])?,
+    }
+    if failed == 0 { Ok(()) } else { Err(Failure::Status(1)) }
+}
+
+fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
+    let read =
+        |paths: &[PathBuf]| Sources::read(paths).map_err(|failure| failure.message().unwrap_or_default());
+    let sources = read(&[path.to_path_buf()])?;
+    let [document] = &sources.texts()[..] else {
+        return Err("a test file has one document, with `rule_files` and `tests`".into());
+    };
+    if let Some(unknown) = other_fields(document, &FILE_FIELDS).first() {
+        return Err(format!("`{unknown}` is no field of a test file; there are {}", FILE_FIELDS.join(", ")));
+    }
+    let names = |field: &str| {
+        let names =
+            list(&document[field]).and_then(|all| all.iter().map(Value::as_str).collect::<Option<Vec<_>>>());
+        names.ok_or(format!("`{field}` must be a list of names"))
+    };
+    let mut paths = Vec::new();
+    for pattern in names("rule_files")? {
+        let found = expand(&path.parent().unwrap_or(Path::new("")).join(pattern));
+        if found.is_empty() {
+            return Err(format!("`rule_files`: no file matches `{pattern}`"));
+        }
+        paths.extend(found);
+    }
+    let mut files = file::read_with_documents(&read(&paths)?);
+    if !files.left_out.is_empty() {
+        return Err(files.left_out.join("\n"));
+    }
+    let order = names("group_eval_order")?;
+    files.rules.sort_by_key(|rule| order.iter().position(|name| *name == rule.group));
+    let parse = |rule: Rule| {
+        Ok((
+            rscaler_rules::Rule::new(rule.definition.clone())
+                .map_err(|why| format!("{}: {why}", rule.place))?,
+            rule,
+        ))
+    };
+    let rules = files.rules.into_iter().map(parse).collect::<Result<Vec<_>, String>>()?;
+    let interval_ms = duration(document, "evaluation_interval")?
+        .map(|it| it.0.as_millis() as i64)
+        .filter(|it| *it > 0)
+        .unwrap_or(60_000);
+    let tests = list(&document["tests"]).ok_or("`tests` must be a list")?;
+    for (position, test) in tests.iter().enumerate() {
+        let place = |pointer: &str| sources.line(0, &format!("/tests/{position}{pointer}"));
+        match checks::run(test, &rules, interval_ms) {
+            Ok(results) => {
+                report.passed += results.iter().filter(|(_, result)| result.is_ok()).count();
+                let failed = results
+                    .into_iter()
+                    .filter_map(|(pointer, result)| Some(format!("{}: {}", place(&pointer), result.err()?)));
+                report.failures.extend(failed);
+            }
+            Err(why) => report.failures.push(format!("{}: {why}", place(""))),
+        }
+    }
+    Ok(())
+}
+
+/// The files that match a path with `*` and `?`, in the order of their names.
+fn expand(pattern: &Path) -> Vec<PathBuf> {
+    let step = |found: Vec<PathBuf>, part: Component<'_>| {
+        let Some(wild) = part.as_os_str().to_str().filter(|it| it.contains(['*', '?'])).map(WildMatch::new)
+        else {
+            return found.into_iter().map(|path| path.join(part)).collect();
+        };
+        let entries = found.iter().flat_map(|dir| {
+            let entries = std::fs::read_dir(Path::new(".").join(dir)).into_iter().flatten().flatten();
+            entries
+                .filter(|entry| wild.matches(&entry.file_name().to_string_lossy()))
+                .map(|entry| dir.join(entry.file_name()))
+        });
+        entries.collect()
+    };
+    let mut found: Vec<PathBuf> = pattern.components().fold(vec![PathBuf::new()], step);
+    found.retain(|path| path.is_file());
+    found.sort();
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    const RULES: &str = r#"
+groups:
+  - name: disks
+    rules:
+      - {record: "disk:percent", expr: disk * 100}
+      - alert: Full
+        expr: disk:percent > 90
+        for: 1m
+        keep_firing_for: 2m
+        labels: {version: 1.10}
+        annotations: {summary: "{{ $labels.mount }} is at {{ $value }} in {{ $externalLabels.site }}"}
+---
+{kind: trigger, name: many, expr: 'count(ALERTS{alertname="Full", alertstate="firing"}) > 0'}
+"#;
+
+    fn report(checks: &str) -> Report {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("disks.rules"), RULES).unwrap();
+        let input = r#"input_series: [{series: 'disk{mount="/a"}', values: 0.5 0.95x1 stale}]"#;
+        let test = format!(
+            "rule_files: ['*.rules']\ntests:\n  - external_labels: {{site: eu}}\n    {input}\n{checks}"
+        );
+        std::fs::write(dir.path().join("test.yml"), test).unwrap();
+        let mut report = Report::default();
+        test_file(&dir.path().join("test.yml"), &mut report).unwrap();
+        report
+    }
+
+    #[test]
+    fn rules_are_replayed_in_their_order_with_their_times() {
+        let report = report(
+            r#"    alert_rule_test:
+      - {eval_time: 119s, alertname: Full}
+      - &full {eval_time: 2m, alertname: Full, exp_alerts: [{exp_labels: {mount: /a, version: 1.10}, exp_annotations: {summary: /a is at 95 in eu}}]}
+      - {<<: *full, eval_time: 4m}
+      - {eval_time: 5m, alertname: Full, exp_alerts: []}
+      - {eval_time: 2m, alertname: many, exp_alerts: [{}]}
+    promql_expr_test:
+      - {eval_time: 1m, expr: "disk:percent", exp_samples: [{labels: 'disk:percent{mount="/a"}', value: 95}]}
+      - {eval_time: 3m, expr: "disk:percent"}
+"#,
+        );
+        assert_eq!((report.passed, report.failures), (7, Vec::new()));
+    }
+
+    #[test]
+    fn a_failure_has_its_line_and_both_sides() {
+        let failures = report("    alert_rule_test:\n      - {eval_time: 2m, alertname: Full}\n      - {eval_time: 2m, alertname: Ful, exp_alerts: [{}]}").failures;
+        assert!(
+            failures[0].contains("test.yml:6: Full at 2m") && failures[0].contains("/a is at 95"),
+            "{failures:?}"
+        );
+        assert!(failures[1].contains("no rule has this name"), "{failures:?}");
+    }
+}

@@ -1,0 +1,124 @@
+//! Evaluates rules over samples in memory, with the code that peers use.
+
+use std::collections::BTreeMap;
+
+use rscaler_decide::hold::advance_result;
+use rscaler_labels::{Labels, NAME, STALE};
+use rscaler_model::{Phase, Timestamp};
+use rscaler_promql::{Memory, Options};
+use rscaler_rules::{Context, Rule, Series};
+
+use super::file;
+
+/// An alert that is pending or fires.
+struct Active {
+    phase: Phase,
+    /// Its last result, and the time of that.
+    series: Series,
+    at_ms: i64,
+}
+
+pub(super) struct Replay<'a> {
+    pub(super) storage: Memory,
+    pub(super) options: Options,
+    pub(super) external_labels: BTreeMap<String, String>,
+    pub(super) external_url: String,
+    rules: &'a [(Rule, file::Rule)],
+    /// For each rule.
+    alerts: Vec<BTreeMap<Labels, Active>>,
+    /// The series that each rule has written last time.
+    written: Vec<BTreeMap<Labels, f64>>,
+}
+
+impl<'a> Replay<'a> {
+    pub(super) fn new(rules: &'a [(Rule, file::Rule)], interval_ms: i64) -> Replay<'a> {
+        Replay {
+            storage: Memory::default(),
+            options: Options { subquery_step_ms: interval_ms, ..Options::default() },
+            external_labels: BTreeMap::new(),
+            external_url: String::new(),
+            rules,
+            alerts: rules.iter().map(|_| BTreeMap::new()).collect(),
+            written: vec![BTreeMap::new(); rules.len()],
+        }
+    }
+
+    fn context(&self, at_ms: i64) -> Context<'_> {
+        let Replay { storage, options, external_labels, external_url, .. } = self;
+        Context { storage, options, at_ms, external_labels, external_url }
+    }
+
+    /// Evaluates all rules for one time.
+    ///
+    /// # Errors
+    /// A rule fails.
+    pub(super) fn step(&mut self, at_ms: i64) -> Result<(), String> {
+        for (position, (rule, source)) in self.rules.iter().enumerate() {
+            let results = rule.evaluate(&self.context(at_ms), usize::MAX);
+            let results = results.map_err(|why| format!("the rule at {} fails: {why}", source.place))?.series;
+            let values: BTreeMap<Labels, f64> = match source.definition.is_alert {
+                true => advance(&mut self.alerts[position], source, results, at_ms),
+                false => results.into_iter().map(|it| (it.labels, it.value)).collect(),
+            };
+            let ended = self.written[position]
+                .keys()
+                .filter(|it| !values.contains_key(it))
+                .map(|labels| (labels, &STALE));
+            for (labels, value) in ended.chain(&values) {
+                self.storage.add(labels.clone(), [(at_ms - source.definition.offset_ms, *value)]);
+            }
+            self.written[position] = values;
+        }
+        Ok(())
+    }
+
+    /// The labels and annotations of the alerts of this name that fire. `None` if no rule has the name.
+    pub(super) fn firing(&self, name: &str) -> Option<Vec<(Labels, Labels)>> {
+        let mut all = None;
+        for ((rule, _), alerts) in self
+            .rules
+            .iter()
+            .zip(&self.alerts)
+            .filter(|((it, _), _)| it.definition().is_alert && it.definition().name == name)
+        {
+            let show = |(labels, alert): (&Labels, &Active)| {
+                let annotations = rule.annotations(&self.context(alert.at_ms), &alert.series);
+                (
+                    labels.clone(),
+                    Labels::new(annotations.iter().map(|(name, text)| (name.as_str(), text.as_str()))),
+                )
+            };
+            all.get_or_insert_with(Vec::new)
+                .extend(alerts.iter().filter(|(_, it)| it.phase.is_active()).map(show));
+        }
+        all
+    }
+}
+
+/// Moves the alerts of a rule on, and returns its series of the metric `ALERTS`.
+fn advance(
+    alerts: &mut BTreeMap<Labels, Active>,
+    rule: &file::Rule,
+    results: Vec<Series>,
+    at_ms: i64,
+) -> BTreeMap<Labels, f64> {
+    for series in results {
+        let phase = alerts.get(&series.labels).map_or(Phase::Ok, |it| it.phase);
+        alerts.insert(series.labels.clone(), Active { phase, series, at_ms });
+    }
+    alerts.retain(|_, alert| {
+        alert.phase = advance_result(
+            alert.phase,
+            alert.at_ms == at_ms,
+            Timestamp(at_ms),
+            rule.hold.0,
+            rule.keep_firing_for.0,
+        );
+        alert.phase != Phase::Ok
+    });
+    let state = |alert: &Active| if alert.phase.is_active() { "firing" } else { "pending" };
+    alerts
+        .iter()
+        .map(|(labels, alert)| (labels.with(NAME, "ALERTS").with("alertstate", state(alert)), 1.0))
+        .collect()
+}

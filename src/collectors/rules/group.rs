@@ -1,0 +1,256 @@
+//! Evaluates the rules of a group one after the other, and enters what they find into the log.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures::future::join_all;
+use rscaler_command::{Command, Evaluation, RuleHealth};
+use rscaler_handle::Handle;
+use rscaler_labels::{Matcher, NAME};
+use rscaler_metrics::Metrics;
+use rscaler_model::{
+    Actor, Alert, ClusterSelector, Kind, Name, Object, StoredRule, Timestamp, alerts_counter,
+};
+use rscaler_querier::Querier;
+use rscaler_rules::{Context, Definition, Rule};
+use tokio::time::timeout;
+use tracing::debug;
+
+use super::alerts::{self, News};
+use super::series::{self, ALERTS, Rows};
+use crate::clusters::{Pace, SUBMIT_TIMEOUT, Turns, store};
+
+/// The most results of a recording rule.
+const RECORDED_MAX: usize = 100_000;
+/// How long a rule may wait for others.
+const WAIT_MAX: Duration = Duration::from_secs(60);
+/// A command gets no more alerts once they have this many bytes.
+const COMMAND_BYTES_MAX: usize = 256 << 10;
+
+/// What all evaluations on a peer share.
+pub(super) struct Evaluator {
+    pub(super) handle: Handle,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) turns: Turns,
+}
+
+/// One version of a rule, parsed.
+pub(super) struct Member {
+    kind: Kind,
+    name: Name,
+    object: Arc<Object>,
+    /// The counter that has its series.
+    counter: Arc<str>,
+    rule: Result<Rule, String>,
+    /// For each of its selectors, the matchers of the metric's name.
+    metrics: Vec<Vec<Matcher>>,
+}
+
+/// What one evaluation has found.
+struct Outcome {
+    health: RuleHealth,
+    news: News,
+    rows: Rows,
+}
+
+impl Member {
+    pub(super) fn new((kind, name, object): super::Found) -> Option<Member> {
+        let stored = StoredRule::of(&name, &object)?;
+        let rule = Rule::new(Definition {
+            name: stored.name.to_string(),
+            is_alert: stored.trigger.is_some(),
+            expr: stored.rule.expr.clone(),
+            labels: stored.series_labels(),
+            annotations: stored.trigger.map(|it| it.annotations.clone()).unwrap_or_default(),
+            offset_ms: stored.rule.offset.as_millis() as i64,
+            limit: stored.rule.limit.map(|limit| limit as usize),
+        });
+        let mut metrics = rscaler_promql::selectors(&stored.rule.expr).unwrap_or_default();
+        metrics.iter_mut().for_each(|matchers| matchers.retain(|it| it.name() == NAME));
+        let counter =
+            if kind == Kind::Trigger { alerts_counter(&name).into() } else { Arc::clone(name.as_arc()) };
+        Some(Member { kind, name, object, counter, rule, metrics })
+    }
+
+    pub(super) fn is(&self, object: &Object) -> bool {
+        self.version() == (object.meta.uid, object.meta.version)
+    }
+
+    fn version(&self) -> (u64, u64) {
+        (self.object.meta.uid, self.object.meta.version)
+    }
+
+    fn stored(&self) -> Option<StoredRule<'_>> {
+        StoredRule::of(&self.name, &self.object)
+    }
+
+    /// Whether it may read one of these metrics.
+    fn reads(&self, metrics: &BTreeSet<&str>) -> bool {
+        metrics
+            .iter()
+            .any(|metric| self.metrics.iter().any(|matchers| matchers.iter().all(|it| it.matches(metric))))
+    }
+
+    /// Blocks for at most the rule's timeout.
+    fn evaluate(&self, handle: &Handle, tick: Timestamp) -> Result<Outcome, String> {
+        let (stored, rule) = (self.stored().ok_or("it is no rule")?, self.rule.as_ref()?);
+        let querier =
+            Querier::new(handle.clone(), Instant::now() + stored.timeout, Arc::default(), |_, _| true);
+        let querier = querier.within_any(stored.clusters);
+        let (external_labels, url) = handle
+            .read(|state| (state.plane_settings().external_labels, state.settings().public_url.clone()));
+        let (options, external_url) = (&querier.options(), url.as_deref().unwrap_or_default());
+        let context = Context {
+            storage: &querier,
+            options,
+            at_ms: tick.0,
+            external_labels: &external_labels,
+            external_url,
+        };
+        let results = rule.evaluate(
+            &context,
+            if stored.trigger.is_some() { Alert::PER_TRIGGER_MAX } else { RECORDED_MAX },
+        )?;
+        let sampled = tick - stored.rule.offset;
+        let (news, rows) = match stored.trigger {
+            Some(trigger) => {
+                let (news, mut active) =
+                    alerts::compare(handle, (&self.name, trigger), rule, &context, &results.series)?;
+                active.retain(|(labels, _)| {
+                    handle.read(|state| !series::is_foreign(state, stored.clusters, labels))
+                });
+                (news, series::rows(handle, &self.counter, stored.clusters, sampled, &active)?)
+            }
+            None => {
+                let values: Vec<_> = results.series.into_iter().map(|it| (it.labels, it.value)).collect();
+                (News::default(), series::rows(handle, &self.counter, stored.clusters, sampled, &values)?)
+            }
+        };
+        Ok(Outcome { health: results.unmatched.map_or(RuleHealth::Ok, RuleHealth::Unmatched), news, rows })
+    }
+}
+
+impl Evaluator {
+    /// Evaluates the rules of a group for the time `tick`. A rule sees what those before it have recorded.
+    pub(super) async fn evaluate(&self, members: &[Arc<Member>], tick: Timestamp) {
+        let (mut waiting, mut unwritten) = (Vec::new(), BTreeSet::new());
+        for member in members {
+            if member.reads(&unwritten) {
+                join_all(
+                    waiting
+                        .drain(..)
+                        .map(|(member, outcome)| self.enter(member, outcome, tick, Pace::AtOnce)),
+                )
+                .await;
+                unwritten.clear();
+                if self.handle.linearize().await.is_err() {
+                    return;
+                }
+            }
+            let failed =
+                |why| Outcome { health: RuleHealth::Failed(why), news: News::default(), rows: Rows::new() };
+            let outcome = self.in_turn(member, tick).await.unwrap_or_else(failed);
+            if let Some(stored) = member.stored().filter(|_| !outcome.rows.is_empty()) {
+                unwritten.insert(if stored.trigger.is_some() { ALERTS } else { stored.name });
+            }
+            waiting.push((&**member, outcome));
+        }
+        join_all(
+            waiting.into_iter().map(|(member, outcome)| self.enter(member, outcome, tick, Pace::NextTick)),
+        )
+        .await;
+    }
+
+    async fn in_turn(&self, member: &Arc<Member>, tick: Timestamp) -> Result<Outcome, String> {
+        let cluster = member.stored().and_then(|it| it.clusters.first()).and_then(ClusterSelector::name);
+        let turn = timeout(WAIT_MAX, self.turns.acquire(cluster)).await.ok().flatten();
+        let turn =
+            turn.ok_or("it has waited a minute for other rules: give the slow ones a longer `interval`")?;
+        let (handle, member) = (self.handle.clone(), Arc::clone(member));
+        let evaluated = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            member.evaluate(&handle, tick)
+        });
+        evaluated.await.map_err(|_| "rscaler has a bug in this evaluation: see the peer's log")?
+    }
+
+    /// What can't be committed is found again by the next evaluation.
+    async fn enter(
+        &self,
+        member: &Member,
+        Outcome { mut health, news, rows }: Outcome,
+        tick: Timestamp,
+        pace: Pace,
+    ) {
+        if !self.handle.read(|state| state.object(member.kind, &member.name).is_some_and(|it| member.is(it)))
+        {
+            return;
+        }
+        if member.kind == Kind::Trigger {
+            self.report(member, health, news, tick).await;
+            store(&self.handle, &self.metrics, &rows, pace).await;
+        } else {
+            if let Some(quota) = store(&self.handle, &self.metrics, &rows, pace).await {
+                health = RuleHealth::Failed(format!("some of its results are not stored: {quota}"));
+            }
+            self.report(member, health, news, tick).await;
+        }
+    }
+
+    async fn report(
+        &self,
+        member: &Member,
+        health: RuleHealth,
+        News { present, absent }: News,
+        at: Timestamp,
+    ) {
+        let known = self.handle.read(|state| state.rule_progress(member.kind, &member.name).cloned());
+        // The text of a failure may change each time.
+        let is_known = known.is_some_and(|known| {
+            known.health == health
+                || std::mem::discriminant(&known.health) == std::mem::discriminant(&health)
+                    && at.since(known.at) < alerts::REFRESH
+        });
+        if is_known && present.is_empty() && absent.is_empty() {
+            return;
+        }
+        let rule = (member.kind, member.name.clone());
+        let blank = Evaluation {
+            rule,
+            version: member.version(),
+            at,
+            health,
+            present: Vec::new(),
+            absent: Vec::new(),
+        };
+        for part in split(blank, present, absent) {
+            let (actor, command) = (Actor::Peer(self.handle.local()), Command::Evaluated(vec![part]));
+            if let Err(error) = self.handle.submit_within(SUBMIT_TIMEOUT, None, actor, command).await {
+                return debug!(%error, rule = %member.name, "an evaluation could not be committed");
+            }
+        }
+    }
+}
+
+/// The parts that fit into a command each. Alerts begin before others end, so that a node that has both does not recover in between.
+fn split(blank: Evaluation, present: Vec<(u64, Arc<Alert>)>, absent: Vec<u64>) -> Vec<Evaluation> {
+    let (mut parts, mut part, mut bytes) = (Vec::new(), blank.clone(), 0);
+    for (id, alert) in present
+        .into_iter()
+        .map(|(id, alert)| (id, Some(alert)))
+        .chain(absent.into_iter().map(|id| (id, None)))
+    {
+        if part.present.len() + part.absent.len() == Evaluation::ROWS_MAX || bytes >= COMMAND_BYTES_MAX {
+            parts.push(std::mem::replace(&mut part, blank.clone()));
+            bytes = 0;
+        }
+        bytes += alert.as_ref().map_or(0, |alert| alert.bytes());
+        match alert {
+            Some(alert) => part.present.push((id, alert)),
+            None => part.absent.push(id),
+        }
+    }
+    parts.push(part);
+    parts
+}

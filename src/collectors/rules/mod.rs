@@ -1,0 +1,160 @@
+//! Evaluates recording rules and the expressions of triggers.
+//!
+//! ```text
+//!  state ---> [group]: in order, for one time ---> [alerts]: what is new ---> the log: `Evaluated`
+//!                                            \---> [series]: recorded results, and `ALERTS` ---> the log: samples
+//! ```
+//!
+//! Each peer works out from the sessions which groups are its own. It keeps nothing between two evaluations: the state says what
+//! is pending or fires, so another peer can go on at any time.
+
+mod alerts;
+mod group;
+mod series;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rscaler_handle::Handle;
+use rscaler_lease::Lease;
+use rscaler_metrics::Metrics;
+use rscaler_model::{Kind, Name, Object, StoredRule, Timestamp};
+use rscaler_state::State;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+use tracing::error;
+
+use self::group::{Evaluator, Member};
+use super::clock::Clock;
+use super::clusters::{PLAN_EVERY, Turns, responsible_peer};
+use super::schedule::Cadence;
+
+pub(super) struct Rules {
+    lease: Lease,
+    evaluator: Arc<Evaluator>,
+    own: BTreeMap<String, Scheduled>,
+    evaluations: JoinSet<()>,
+}
+
+struct Scheduled {
+    members: Arc<[Arc<Member>]>,
+    cadence: Cadence,
+    /// `None` if it is new here or was changed, and so is evaluated at once.
+    due_ms: Option<i64>,
+    last: Option<AbortHandle>,
+}
+
+/// A rule as the state has it.
+type Found = (Kind, Name, Arc<Object>);
+
+impl Rules {
+    pub(super) fn new(handle: Handle, lease: Lease, metrics: Arc<Metrics>) -> Rules {
+        let evaluator = Arc::new(Evaluator { handle, metrics, turns: Turns::default() });
+        Rules { lease, evaluator, own: BTreeMap::new(), evaluations: JoinSet::new() }
+    }
+
+    pub(super) async fn run(mut self, stop: CancellationToken) {
+        let (mut clock, mut plan_at) = (Clock::new(self.evaluator.handle.clone()), Instant::now());
+        loop {
+            if clock.was_set().is_some() {
+                self.own.values_mut().for_each(|scheduled| scheduled.due_ms = None);
+            }
+            if Instant::now() >= plan_at {
+                plan_at = Instant::now() + PLAN_EVERY;
+                self.replan();
+            }
+            while let Some(joined) = self.evaluations.try_join_next() {
+                if let Err(error) = joined {
+                    error!(%error, "an evaluation panicked");
+                }
+            }
+            let now = clock.now();
+            let mut pause = plan_at.saturating_duration_since(Instant::now());
+            // A peer that lags behind would end alerts for want of samples.
+            if self.lease.session().is_some() && clock.is_shared() {
+                self.begin_due(now.0);
+                let next = self.own.values().filter_map(|scheduled| scheduled.due_ms).min();
+                pause = pause.min(next.map_or(Duration::MAX, |next| Timestamp(next).since(now)));
+            }
+            if stop.run_until_cancelled(sleep(pause)).await.is_none() {
+                return;
+            }
+        }
+    }
+
+    fn replan(&mut self) {
+        let handle = &self.evaluator.handle;
+        let (all, peers): (_, Vec<_>) =
+            handle.read(|state| (stored_rules(state), state.sessions().map(|(peer, _)| peer).collect()));
+        let mut before = std::mem::take(&mut self.own);
+        for (key, (interval, rules)) in groups(all) {
+            if responsible_peer(&peers, &key) != Some(handle.local()) {
+                continue;
+            }
+            let is_same = |members: &[Arc<Member>]| {
+                members.len() == rules.len() && members.iter().zip(&rules).all(|(it, rule)| it.is(&rule.2))
+            };
+            let scheduled = match before.remove(&key) {
+                Some(known) if is_same(&known.members) => known,
+                known => {
+                    let members = rules.into_iter().filter_map(Member::new).map(Arc::new).collect();
+                    Scheduled {
+                        members,
+                        cadence: Cadence::new(interval, &key),
+                        due_ms: None,
+                        last: known.and_then(|it| it.last),
+                    }
+                }
+            };
+            self.own.insert(key, scheduled);
+        }
+    }
+
+    fn begin_due(&mut self, now_ms: i64) {
+        for scheduled in self.own.values_mut().filter(|it| it.due_ms.is_none_or(|due| due <= now_ms)) {
+            let is_busy = scheduled.last.as_ref().is_some_and(|last| !last.is_finished());
+            let tick = match scheduled.due_ms {
+                Some(_) => scheduled.cadence.last_due(now_ms),
+                None if is_busy => continue,
+                None => now_ms,
+            };
+            scheduled.due_ms = Some(scheduled.cadence.next_due(now_ms));
+            if is_busy {
+                self.evaluator.metrics.checks_overrun.inc();
+                continue;
+            }
+            let (evaluator, members) = (Arc::clone(&self.evaluator), Arc::clone(&scheduled.members));
+            let evaluation = async move { evaluator.evaluate(&members, Timestamp(tick)).await };
+            scheduled.last = Some(self.evaluations.spawn(evaluation));
+        }
+    }
+}
+
+fn stored_rules(state: &State) -> Vec<Found> {
+    let kinds = [Kind::Counter, Kind::Trigger].into_iter().filter(|_| !state.is_plane_paused());
+    let objects =
+        kinds.flat_map(|kind| state.objects_of(kind).map(move |(name, object)| (kind, name, object)));
+    let rules = objects.filter(|(_, name, object)| StoredRule::of(name, object).is_some());
+    rules.map(|(kind, name, object)| (kind, name.clone(), Arc::clone(object))).collect()
+}
+
+/// The rules that are evaluated together, in their order, with their interval. The clusters are part of the key, so that nobody
+/// can slow down the rules of others by naming their group.
+fn groups(mut all: Vec<Found>) -> BTreeMap<String, (Duration, Vec<Found>)> {
+    all.sort_by_key(|(_, name, object)| StoredRule::of(name, object).map(|it| it.rule.position));
+    let mut groups = BTreeMap::new();
+    for found in all {
+        let (kind, name, object) = &found;
+        let Some(StoredRule { rule, interval, clusters, .. }) = StoredRule::of(name, object) else {
+            continue;
+        };
+        let key = match &rule.group {
+            Some(group) => format!("group {interval:?} {clusters:?} {group}"),
+            None => format!("{kind} {name}"),
+        };
+        groups.entry(key).or_insert((interval, Vec::new())).1.push(found);
+    }
+    groups
+}

@@ -1,0 +1,119 @@
+//! Turns the results of a rule into samples that read back with exactly their labels.
+
+use std::sync::Arc;
+
+use rscaler_handle::Handle;
+use rscaler_labels::{Labels, NAME, STALE};
+use rscaler_model::{ClusterSelector, Kind, Name, SeriesId, Timestamp, cluster_place};
+use rscaler_series::KeyRef;
+use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_BYTES_MAX, TARGET_LABELS, write_set, write_target};
+use rscaler_state::State;
+
+use crate::outbox::Sample;
+use crate::read_result::Measured;
+
+/// The metric that has the alerts of all expressions.
+pub(super) const ALERTS: &str = "ALERTS";
+/// How many results are looked up while the state is locked.
+pub(super) const AT_ONCE: usize = 1024;
+
+/// Samples with their places.
+pub(super) type Rows = Vec<(Arc<str>, Sample)>;
+
+/// The samples of `counter` at the time `at`, and a stale marker for each of its series that has none.
+///
+/// # Errors
+/// A result can't be stored.
+pub(super) fn rows(
+    handle: &Handle,
+    counter: &Arc<str>,
+    clusters: &[ClusterSelector],
+    at: Timestamp,
+    values: &[(Labels, f64)],
+) -> Result<Rows, String> {
+    let (mut rows, mut present) = (Rows::with_capacity(values.len()), Vec::new());
+    for some in values.chunks(AT_ONCE) {
+        handle.read(|state| {
+            for (labels, value) in some {
+                let (place, target, set) = key(state, clusters, labels)?;
+                let id = state.series().id(KeyRef {
+                    counter,
+                    node: &place,
+                    jvm: Some(&target),
+                    instance: Some(&set),
+                });
+                present.extend(id);
+                let (jvm, instance) =
+                    if id.is_some() { (None, None) } else { (Some(target.into()), Some(set.into())) };
+                rows.push((
+                    place,
+                    Sample::of_counter(counter, at, Measured { jvm, instance, value: *value, at: None, id }),
+                ));
+            }
+            Ok::<_, String>(())
+        })?;
+    }
+    present.sort_unstable();
+    let mut others = handle.read(|state| state.series().of_counter(counter));
+    others.retain(|id| present.binary_search(id).is_err());
+    for some in others.chunks(AT_ONCE) {
+        let ended: Vec<SeriesId> =
+            handle.read(|state| some.iter().copied().filter(|id| is_live(state, *id, at)).collect());
+        let marker = |id| {
+            Sample::of_counter(counter, at, Measured { id: Some(id), value: STALE, ..Measured::default() })
+        };
+        rows.extend(ended.into_iter().map(|id| (Arc::default(), marker(id))));
+    }
+    Ok(rows)
+}
+
+fn is_live(state: &State, id: SeriesId, at: Timestamp) -> bool {
+    let store = state.series();
+    let is_ours =
+        store.key(id).is_some_and(|key| key.is_labelled() && !key.is_set_aside()) && !store.is_former(id);
+    is_ours && store.live_at(id).is_some_and(|last| last < at.0)
+}
+
+/// Whether the labels name a node or a cluster that the rule may not speak for. Triggers of others would act on such a series.
+pub(super) fn is_foreign(state: &State, clusters: &[ClusterSelector], labels: &Labels) -> bool {
+    let of_node =
+        Name::new(labels.get("node")).ok().and_then(|name| Some(state.node(&name)?.cluster.clone()));
+    let named =
+        Name::new(labels.get("cluster")).ok().filter(|name| state.object(Kind::Cluster, name).is_some());
+    [of_node, named].iter().flatten().any(|cluster| !clusters.iter().any(|it| it.covers(cluster)))
+}
+
+/// The place, the target and the label set of a result. It is stored at a node or a cluster only if it has the labels that it
+/// would get from there.
+fn key(
+    state: &State,
+    clusters: &[ClusterSelector],
+    labels: &Labels,
+) -> Result<(Arc<str>, String, String), String> {
+    if !clusters.contains(&ClusterSelector::All) && is_foreign(state, clusters, labels) {
+        return Err(format!("a result names a node or a cluster that is not among its `clusters`: {labels}"));
+    }
+    let cluster =
+        Name::new(labels.get("cluster")).ok().filter(|name| state.object(Kind::Cluster, name).is_some());
+    let node = Name::new(labels.get("node"))
+        .ok()
+        .filter(|name| state.node(name).is_some_and(|it| Some(&it.cluster) == cluster.as_ref()));
+    let place: Arc<str> = match (node, cluster) {
+        (Some(node), _) => Arc::clone(node.as_arc()),
+        (None, Some(cluster)) if labels.get("node").is_empty() => cluster_place(cluster.as_str()).into(),
+        _ => Arc::default(),
+    };
+    let is_implied = |name: &str| !place.is_empty() && ["node", "cluster"].contains(&name);
+    let kept = labels.iter().filter(|(name, _)| *name != NAME && !is_implied(name));
+    let (mut of_target, mut others): (Vec<_>, Vec<_>) =
+        kept.partition(|(name, _)| TARGET_LABELS.contains(name));
+    let (mut target, mut set) = (String::new(), String::new());
+    write_target(&mut of_target, &mut target);
+    write_set(labels.name(), &mut others, &mut set);
+    if target.len() > TARGET_BYTES_MAX || set.len() > SET_BYTES_MAX {
+        return Err(format!(
+            "the labels of a result may take {SET_BYTES_MAX} bytes, and `job` and `instance` {TARGET_BYTES_MAX}"
+        ));
+    }
+    Ok((place, target, set))
+}

@@ -1,0 +1,95 @@
+//! The alerts that a message lists.
+
+use std::collections::BTreeMap;
+
+use rscaler_model::Name;
+use rscaler_state::RunAlert;
+use rscaler_types::Time;
+use serde::Serialize;
+
+/// The most bytes of an annotation in the text of a message.
+const TEXT_BYTES_MAX: usize = 600;
+
+/// One series for which a trigger fires, or has fired.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Alert {
+    /// `firing` or `recovered`.
+    pub(super) status: &'static str,
+    /// The node that it is about.
+    pub(super) host: Option<Name>,
+    /// The cluster that it is about.
+    pub(super) cluster: Option<Name>,
+    /// One line for people.
+    pub(super) summary: String,
+    pub(super) labels: BTreeMap<String, String>,
+    pub(super) annotations: BTreeMap<String, String>,
+    /// Its present value, or the last one.
+    pub(super) value: Option<f64>,
+    /// When it began to fire.
+    pub(super) since: Time,
+    /// The labels that tell it from the other alerts of its host.
+    #[serde(skip)]
+    own_labels: String,
+}
+
+impl Alert {
+    pub(super) fn new(RunAlert { alert, since, fires, .. }: &RunAlert, now: Time) -> Alert {
+        Alert {
+            status: if *fires { "firing" } else { "recovered" },
+            host: alert.node.clone(),
+            cluster: alert.cluster.clone(),
+            summary: alert.summary(),
+            labels: alert.labels.clone(),
+            annotations: alert.annotations.clone(),
+            value: alert.value().filter(|value| value.is_finite()),
+            since: since.map_or(now, Time::from),
+            own_labels: alert.own_labels(),
+        }
+    }
+
+    /// What its summary does not say. Many public rules have the facts only in `description`, and some only in their labels.
+    pub(super) fn further_lines(&self) -> Vec<String> {
+        let one_line = |text: &String| text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let description =
+            ["description", "message"].iter().find_map(|name| self.annotations.get(*name)).map(one_line);
+        let description = description.filter(|text| !text.is_empty() && *text != self.summary);
+        let said = format!("{} {}", self.summary, description.as_deref().unwrap_or_default());
+        let is_said = |pair: &str| pair.split_once('=').is_some_and(|(_, value)| said.contains(value));
+        let labels =
+            Some(self.own_labels.clone()).filter(|all| !all.is_empty() && !all.split(", ").any(is_said));
+        let runbook = ["runbook_url", "runbook"].iter().find_map(|name| self.annotations.get(*name));
+        let runbook = runbook.map(|url| format!("Runbook: {}", one_line(url)));
+        description.into_iter().chain(labels).chain(runbook).map(|line| cut(&line)).collect()
+    }
+}
+
+pub(super) fn cut(text: &str) -> String {
+    let end = text.floor_char_boundary(TEXT_BYTES_MAX);
+    format!("{}{}", &text[..end], if end < text.len() { "…" } else { "" })
+}
+
+/// How urgent a message is, in the words of PagerDuty.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Severity {
+    Info,
+    Warning,
+    Error,
+    Critical,
+}
+
+impl Severity {
+    /// By the label `severity`. A word that is not known must not make an alert less urgent.
+    pub(super) fn of(labels: &BTreeMap<String, String>) -> Option<Severity> {
+        Some(match labels.get("severity")?.to_ascii_lowercase().as_str() {
+            "info" | "information" | "informational" | "notice" | "none" | "low" | "debug" | "p4" | "p5" => {
+                Severity::Info
+            }
+            "warning" | "warn" | "minor" | "medium" | "average" | "ticket" | "task" | "p3" => {
+                Severity::Warning
+            }
+            "error" | "major" | "high" | "p2" => Severity::Error,
+            _ => Severity::Critical,
+        })
+    }
+}

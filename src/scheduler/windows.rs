@@ -1,0 +1,115 @@
+//! Enters into the log when each maintenance window that recurs is open now, or next. Only the leader does this, because peers may
+//! know different rules for time zones.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rscaler_command::Command;
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Kind, Name, Object, RecurringWindow, Timestamp};
+use rscaler_types::cron::Calendar;
+use tokio::time::sleep;
+use tracing::warn;
+
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// How many openings that overlap are joined at a time.
+const JOINED_MAX: usize = 1000;
+
+/// A time in which a window is open.
+#[derive(PartialEq, Debug)]
+struct Opening {
+    from: Timestamp,
+    to: Timestamp,
+    /// When the next one has to be planned. That is before the end if more overlap than were joined.
+    until: Timestamp,
+}
+
+/// Never returns; cancel safe.
+pub(super) async fn run(handle: Handle) {
+    // The version of each window that was planned, when that was, and until when it holds.
+    let mut planned: BTreeMap<Name, ((u64, u64), std::ops::Range<Timestamp>)> = BTreeMap::new();
+    loop {
+        let (windows, now) = handle.read(|state| {
+            let windows = state
+                .objects_of(Kind::MaintenanceWindow)
+                .filter(|(_, it)| it.spec.get::<RecurringWindow>().is_some());
+            let windows: BTreeMap<Name, Arc<Object>> =
+                windows.map(|(name, it)| (name.clone(), Arc::clone(it))).collect();
+            (windows, state.clock().wall)
+        });
+        planned.retain(|name, (_, time)| windows.contains_key(name) && time.contains(&now));
+        for (name, object) in windows {
+            let version = (object.meta.uid, object.meta.version);
+            let window =
+                object.spec.get().filter(|_| planned.get(&name).is_none_or(|(known, _)| *known != version));
+            let Some(Opening { from, to, until }) = window.map(|window| opening(window, now)) else {
+                continue;
+            };
+            let is_known = handle.read(|state| state.opening_of(&name, &object)) == Some((from, to));
+            let command = Command::PlanWindow { window: name.clone(), version, from, to };
+            if !is_known && let Err(error) = handle.submit(Actor::System, command).await {
+                warn!(window = %name, %error, "the next opening of a window could not be entered yet");
+                break;
+            }
+            planned.insert(name, (version, now..until));
+            // The leader's ticks share this thread.
+            tokio::task::yield_now().await;
+        }
+        sleep(LOOK_EVERY).await;
+    }
+}
+
+/// The first opening that ends after `now`. If there is none, it is empty and lies in the past.
+fn opening(RecurringWindow { window, times, length }: &RecurringWindow, now: Timestamp) -> Opening {
+    let never = Opening { from: Timestamp(0), to: Timestamp(0), until: Timestamp(i64::MAX) };
+    let Ok(calendar) = Calendar::new(times) else { return never };
+    let mut starts = calendar.after(now.max(window.from) - *length);
+    let Some(first) = starts.next().filter(|first| now.max(*first) < window.to) else { return never };
+    // Of the starts that have passed, the last one reaches farthest.
+    let mut last = calendar.latest(first, now, 1).pop().unwrap_or(first);
+    let mut joined = 0;
+    for start in calendar.after(last).take(JOINED_MAX) {
+        if start > last + *length {
+            break;
+        }
+        (last, joined) = (start, joined + 1);
+    }
+    let to = window.to.min(last + *length);
+    Opening { from: first.max(window.from), to, until: if joined == JOINED_MAX { last.min(to) } else { to } }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_model::{MaintenanceWindow, Times, WindowScope};
+
+    use super::*;
+
+    const MINUTE: i64 = 60_000;
+
+    /// All times are minutes since the Unix epoch.
+    fn open(cron: &str, length: u64, bounds: (i64, i64), now: i64) -> [i64; 3] {
+        let (from, to, scope) =
+            (Timestamp(bounds.0 * MINUTE), Timestamp(bounds.1 * MINUTE), WindowScope::Cluster(Name::first()));
+        let window = MaintenanceWindow { scope, from, to, reason: String::new(), only: None };
+        let times = Times::Cron { cron: cron.to_string(), time_zone: "UTC".to_string() };
+        let found = opening(
+            &RecurringWindow { window, times, length: Duration::from_secs(length * 60) },
+            Timestamp(now * MINUTE),
+        );
+        [found.from, found.to, found.until].map(|time| time.0 / MINUTE)
+    }
+
+    #[test]
+    fn the_present_or_next_opening_is_found_within_the_bounds_and_overlapping_ones_are_joined() {
+        let ever = (0, 1 << 30);
+        assert_eq!(open("0 2 * * *", 60, ever, 1440), [1560, 1620, 1620]);
+        assert_eq!(open("0 2 * * *", 60, ever, 1600), [1560, 1620, 1620]);
+        assert_eq!(open("0 2 * * *", 60, ever, 1620), [3000, 3060, 3060]);
+        assert_eq!(open("0 2,3 * * *", 60, ever, 1440), [1560, 1680, 1680]);
+        assert_eq!(open("0 2 * * *", 60, (1570, 1590), 1440), [1570, 1590, 1590]);
+        assert_eq!(open("0 2 * * *", 60, (0, 1590), 1600)[..2], [0, 0]);
+        assert_eq!(open("* * * * *", 5, ever, 1440), [1436, 2445, 2440]);
+    }
+}
