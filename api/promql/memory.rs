@@ -69,18 +69,15 @@ impl SeriesSet for Selected<'_> {
     }
 }
 
-/// The most values that one word stands for.
-const REPEATS_MAX: usize = 1_000_000;
-
-/// The values that a word such as `1`, `_x3`, `stale` or `10+5x20` stands for. `None` in the list is a missing sample.
-pub fn expand_values(word: &str) -> Option<Vec<Option<f64>>> {
+/// The first `most` values that a word such as `1`, `_x3`, `stale` or `10+5x20` stands for. `None` in the list is a missing sample.
+pub fn expand_values(word: &str, most: usize) -> Option<Vec<Option<f64>>> {
     let (text, count) = match word.split_once('x') {
-        Some((text, count)) => (text, Some(count.parse().ok().filter(|count| *count <= REPEATS_MAX)?)),
+        Some((text, count)) => (text, Some(count.parse::<usize>().ok()?)),
         None => (word, None),
     };
-    let len = count.unwrap_or(0) + 1;
+    let len = count.unwrap_or(0).saturating_add(1).min(most);
     Some(match (text, text.parse().ok()) {
-        ("_", _) => vec![None; count.unwrap_or(1)],
+        ("_", _) => vec![None; count.unwrap_or(1).min(most)],
         ("stale", _) => vec![Some(STALE); len],
         #[cfg(test)]
         ("native", _) => vec![Some(NATIVE); len],

@@ -138,7 +138,7 @@ fn series(line: &str, start_ms: i64, step_ms: i64) -> (Labels, Points) {
 }
 
 fn expand(text: &str) -> Vec<Option<f64>> {
-    expand_values(text).expect(text)
+    expand_values(text, usize::MAX).expect(text)
 }
 
 struct Case<'a> {

@@ -26,13 +26,16 @@ impl JmxInvokeExecutor {
     }
 
     /// The JVM to use: the one that the action names, or the node's only one.
-    fn jvm(&self, node: &Name, action: &JmxInvokeAction) -> Result<Name, String> {
+    fn jvm(&self, node: &Name, action: &JmxInvokeAction, of_alert: Option<&str>) -> Result<Name, String> {
         let jvms = self.targets.jvms(node);
         match (&action.jvm, jvms.as_slice()) {
             (Some(jvm), _) if jvms.contains(jvm) => Ok(jvm.clone()),
             (Some(jvm), _) => Err(format!("node `{node}` has no JVM `{jvm}`")),
             (None, [one]) => Ok(one.clone()),
             (None, []) => Err(format!("node `{node}` has no JVM")),
+            (None, several) if let Some(jvm) = several.iter().find(|it| Some(it.as_str()) == of_alert) => {
+                Ok(jvm.clone())
+            }
             (None, several) => {
                 let names: Vec<&str> = several.iter().map(Name::as_str).collect();
                 Err(format!("node `{node}` has several JVMs: name one of {} as `jvm`", names.join(", ")))
@@ -42,7 +45,10 @@ impl JmxInvokeExecutor {
 
     async fn invoke(&self, node: &Name, action: &JmxInvokeAction, work: &Work) -> Result<String, Ending> {
         let wrong = |why: String| ending(EndingResult::Failed, None, why);
-        let jvm = self.jvm(node, action).map_err(wrong)?;
+        let labels = self.handle.read(|state| state.labels_for(&work.task));
+        let of_alert =
+            labels.iter().find(|(name, _)| name == "RSCALER_LABEL_jvm").map(|(_, jvm)| jvm.as_str());
+        let jvm = self.jvm(node, action, of_alert).map_err(wrong)?;
         let address = self.targets.address(node, &jvm).map_err(|error| wrong(error.to_string()))?;
         let text = |arg| rscaler_inventory::text(&self.handle, arg, |secret| work.output.hide(secret));
         let args = action.args.iter().map(text).collect::<Result<_, _>>();

@@ -72,6 +72,10 @@ fn todays_new_fields_and_variants_have_a_level_that_no_release_knows() {
         }
     }
     record("stored.txt", &today);
+    // Stored bytes have the name of a type only in the tags of its later fields, so one without these could be renamed.
+    let old_names: Vec<_> =
+        today.iter().filter_map(|it| Some(format!("Alert {}", it.strip_prefix("AlertRow ")?))).collect();
+    today.extend(old_names);
     let recorded: String =
         releases().flat_map(|release| fs::read_to_string(release.join("stored.txt"))).collect();
     let released: BTreeSet<_> = recorded.lines().map(str::to_string).collect();

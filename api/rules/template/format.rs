@@ -84,8 +84,13 @@ fn one(spec: &Spec<'_>, verb: char, value: &Value) -> Result<String, String> {
         ('f' | 'F', Value::Float(it)) => format!("{it:.digits$}"),
         ('e' | 'E', Value::Float(it)) => go_exponent(&format!("{it:.digits$e}")),
         ('v' | 'g' | 'G', Value::Float(it)) => general(*it, spec.precision),
-        ('d' | 'v', Value::Int(it)) => it.to_string(),
-        ('x' | 'X', Value::Int(it)) => format!("{it:x}"),
+        ('d' | 'v', Value::Int(it)) => {
+            signed(*it, format!("{:01$}", it.unsigned_abs(), spec.precision.unwrap_or(0)))
+        }
+        ('x' | 'X', Value::Int(it)) if spec.flags.contains('#') => {
+            signed(*it, format!("{:#x}", it.unsigned_abs()))
+        }
+        ('x' | 'X', Value::Int(it)) => signed(*it, format!("{:x}", it.unsigned_abs())),
         ('x' | 'X', Value::Text(it)) => it.bytes().map(|byte| format!("{byte:02x}")).collect(),
         ('o', Value::Int(it)) => format!("{it:o}"),
         ('b', Value::Int(it)) => format!("{it:b}"),
@@ -100,7 +105,13 @@ fn one(spec: &Spec<'_>, verb: char, value: &Value) -> Result<String, String> {
         _ => return Ok(format!("%!{verb}({}={})", value.type_name(), plain.0)),
     };
     let text = if "EGX".contains(verb) && !text.contains(['I', 'N']) { text.to_uppercase() } else { text };
-    Ok(padded(spec, text, matches!(value, Value::Int(_) | Value::Float(_))))
+    // With `v`, a plus asks for the names of fields.
+    let flags = &if verb == 'v' { spec.flags.replace('+', "") } else { spec.flags.to_string() };
+    Ok(padded(&Spec { flags, ..*spec }, text, matches!(value, Value::Int(_) | Value::Float(_))))
+}
+
+fn signed(number: i64, digits: String) -> String {
+    if number < 0 { format!("-{digits}") } else { digits }
 }
 
 fn padded(spec: &Spec<'_>, mut text: String, is_number: bool) -> String {

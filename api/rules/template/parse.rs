@@ -259,8 +259,10 @@ impl<'a> Parser<'a> {
         let text;
         (text, self.rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
         let digits = text.replace('_', "");
-        let whole =
-            digits.strip_prefix("0x").map_or_else(|| digits.parse(), |hex| i64::from_str_radix(hex, 16));
+        let whole = match digits.strip_prefix("0x") {
+            Some(hex) => i64::from_str_radix(hex, 16),
+            None => i64::from_str_radix(&digits, if digits.starts_with('0') { 8 } else { 10 }),
+        };
         whole
             .map(Term::Int)
             .or_else(|_| digits.parse().map(Term::Float))

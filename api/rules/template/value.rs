@@ -101,7 +101,23 @@ impl Value {
             (Value::Time(time), "Format", [layout]) => humanize::time_as(*time, layout.text()?).into(),
             (Value::Time(time), "Unix", []) => Value::Int(time.as_second()),
             (Value::Time(time), "UnixMilli", []) => Value::Int(time.as_millisecond()),
-            (Value::Time(_), "UTC", []) => self.clone(),
+            // All peers must give the same text, whatever their zones.
+            (Value::Time(_), "UTC" | "Local", []) => self.clone(),
+            (Value::Time(time), "Year" | "Day" | "Hour" | "Minute" | "Second", []) => {
+                let time = time.to_zoned(jiff::tz::TimeZone::UTC);
+                let parts = [
+                    ("Day", time.day()),
+                    ("Hour", time.hour()),
+                    ("Minute", time.minute()),
+                    ("Second", time.second()),
+                ];
+                Value::Int(
+                    parts
+                        .iter()
+                        .find(|(part, _)| *part == name)
+                        .map_or(time.year().into(), |(_, it)| (*it).into()),
+                )
+            }
             (Value::Time(time), "Add", [by]) => {
                 let seconds = if let Value::Int(nanos) = by { *nanos as f64 / 1e9 } else { by.number()? };
                 Value::Time(humanize::to_time(time.as_duration().as_secs_f64() + seconds)?)

@@ -270,7 +270,7 @@ async fn a_wrong_field_is_pointed_at() {
             "maintenance-windows",
             json!({"name": "x", "from": "2026-01-01T00:00:00Z", "to": "2026-01-02T00:00:00Z"}),
             "/cluster",
-            "give one of `cluster`, `node`, `trigger` and `node_labels`",
+            "give one of `cluster`, `node`, `trigger`, `node_labels` and `alert_labels`",
         ),
         (
             "maintenance-windows",

@@ -107,8 +107,11 @@ impl<'a> StoredRule<'a> {
     /// The labels that its results get: those of its object, except for the marks of the import and of suggestions.
     pub fn series_labels(&self) -> BTreeMap<String, String> {
         let mut labels = self.labels.clone();
-        labels.retain(|name, value| {
-            name != "suggestion" && (name != "rule_group" || self.rule.group.as_ref() != Some(value))
+        labels.retain(|name, value| match name.as_str() {
+            // An imported rule may have such a label of its own, and always has a group.
+            "suggestion" => self.rule.group.is_some(),
+            "rule_group" => self.rule.group.as_ref() != Some(value),
+            _ => true,
         });
         labels
     }

@@ -11,6 +11,7 @@ use crate::State;
 use crate::clock::in_words;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
+use crate::triggers::windows::{OpenWindows, WindowTarget};
 use rscaler_model::level::ALERTS;
 use rscaler_model::{
     Alert, Cause, Detail, Elapsed, Kind, Name, Notification, Occasion, Run, RunId, Schedule, Status, stored,
@@ -81,6 +82,11 @@ impl State {
         alert: Option<&Alert>,
         why: &str,
     ) {
+        if alert
+            .is_some_and(|it| OpenWindows::new(self).holds_only_messages(WindowTarget::of_alert(trigger, it)))
+        {
+            return;
+        }
         let now = self.globals.clock.wall;
         let cluster = self.any_trigger(trigger).and_then(|it| it.only_cluster()).cloned();
         let blank = Notification::new((Kind::Trigger, trigger.clone()), cluster, Status::Failed, now);
@@ -112,15 +118,7 @@ impl State {
         if self.receivers_of(&blank.source).is_empty() {
             return;
         }
-        let alert = alert.unwrap_or_else(|| {
-            let mut alert = Alert::new(
-                self.object(kind, &name).map(|it| it.meta.labels.clone()).unwrap_or_default(),
-                None,
-            );
-            alert.node.clone_from(&detail.node);
-            alert.cluster.clone_from(&blank.cluster);
-            alert
-        });
+        let alert = alert.unwrap_or_else(|| self.stand_in(&blank, &detail));
         let routed: Vec<Name> =
             self.globals.settings.routes.keys().filter(|it| self.is_routed(it, &alert)).cloned().collect();
         let now = self.globals.clock.elapsed;
@@ -160,8 +158,34 @@ impl State {
                 |to: &&Name| !self.globals.settings.routes.contains_key(*to) || row.routed.contains(*to);
             let receivers: BTreeSet<Name> =
                 self.receivers_of(&row.message.source).iter().filter(is_meant).cloned().collect();
-            let message = Arc::new(row.message.clone());
-            receivers.iter().for_each(|receiver| self.send_to(receiver, Arc::clone(&message), None));
+            for receiver in &receivers {
+                self.send_to(receiver, self.share_of(receiver, &row.message).into(), None);
+            }
         }
+    }
+
+    /// The message without the details that the route of a receiver keeps from it.
+    fn share_of(&self, receiver: &Name, whole: &Notification) -> Notification {
+        let is_routed = |detail: &Detail| match detail.run.and_then(|run| self.alert_of_run(run)) {
+            Some(alert) => self.is_routed(receiver, alert),
+            None if self.is_routed(receiver, &self.stand_in(whole, detail)) => true,
+            None => self
+                .alerts_of(&whole.source.1)
+                .any(|it| it.alert.node == detail.node && self.is_routed(receiver, &it.alert)),
+        };
+        let mut message = whole.clone();
+        message.details.retain(is_routed);
+        message.failures = (whole.failures - (whole.details.len() - message.details.len()) as u32).max(1);
+        message
+    }
+
+    /// What routes look at if no alert is behind a detail.
+    fn stand_in(&self, message: &Notification, detail: &Detail) -> Alert {
+        let (kind, name) = &message.source;
+        let mut alert =
+            Alert::new(self.object(*kind, name).map(|it| it.meta.labels.clone()).unwrap_or_default(), None);
+        alert.node.clone_from(&detail.node);
+        alert.cluster.clone_from(&message.cluster);
+        alert
     }
 }

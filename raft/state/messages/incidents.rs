@@ -14,7 +14,7 @@ use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
 use rscaler_model::{
     Acknowledgement, Alert, Elapsed, EventKind, Held, Kind, Name, Notification, Notify, Occasion, Origin,
-    Status, Timestamp, stored,
+    Per, RunId, Status, Timestamp, stored,
 };
 
 const NOTE_BYTES_MAX: usize = 1024;
@@ -294,7 +294,12 @@ impl State {
             return;
         };
         let Some(alarm) = watch.alarm(&watch.unit_of(&series.subject)) else { return };
-        row.detail.run = alarm.run.filter(|_| alarm.raised);
+        let is_of_other = |id: RunId| {
+            self.run(id).is_some_and(|run| run.created < row.detail.at)
+                && self.alert_of_run(id).is_some_and(|it| it.labels != series.alert.labels)
+        };
+        let comes_later = trigger.per != Per::Series && alarm.run.is_some_and(is_of_other);
+        row.detail.run = alarm.run.filter(|_| alarm.raised && !comes_later);
         let cooldown_left =
             alarm.fired.map(|fired| (fired + trigger.cooldown).since(self.globals.clock.wall));
         let note = match (&alarm.held, &alarm.refused) {
@@ -308,6 +313,9 @@ impl State {
                 format!("maintenance window `{window}` holds back its steps")
             }
             (None, Some(why)) if alarm.run.is_none() => format!("its steps have not begun: {why}"),
+            (None, _) if comes_later => {
+                "the steps ran for an earlier alert, and only `per: series` runs them for each".to_string()
+            }
             (None, _) => return,
         };
         row.detail.text = format!("{}; {note}", row.detail.text);

@@ -60,6 +60,7 @@ impl State {
     }
 
     pub(crate) fn expire_approvals(&mut self) {
+        self.withdraw_approvals();
         let now = self.globals.clock.elapsed;
         let over = self.runs.approvals.iter().take_while(|(deadline, _)| *deadline <= now).take(EXPIRED_MAX);
         for (deadline, id) in over.copied().collect::<Vec<_>>() {

@@ -21,6 +21,20 @@ pub(crate) enum Hold {
     Parallelism,
 }
 
+impl Hold {
+    fn in_words(&self) -> String {
+        match self {
+            Hold::Mute(window) => format!("for the end of maintenance window `{window}`"),
+            Hold::Parallelism => {
+                "for other runs of its trigger, because of the action's `parallelism` or `batch`".to_string()
+            }
+        }
+    }
+}
+
+/// The most approvals that one tick withdraws.
+const WITHDRAWN_MAX: usize = 500;
+
 /// A trigger, and an action of one of its steps.
 pub(super) type Slots = (Name, Name);
 
@@ -37,10 +51,12 @@ impl State {
         let unit = alerts.unit.clone();
         let fires = self.is_raised(trigger, &unit);
         let has_acted = run.steps[..index as usize].iter().any(|step| self.has_acted(step));
-        let about = self.window_target(run);
+        // What cleans up after earlier steps must not wait: it may start a service again.
+        let cleans_up = has_acted && matches!(step.when, When::Always | When::Failed);
+        let about = self.window_target(run).filter(|_| !cleans_up);
         let window = about.and_then(|it| OpenWindows::new(self).of_part(WindowPart::Steps, it)).cloned();
         if !fires && !has_acted && self.runs.held.contains(&id) {
-            self.drop_run(id, "its alert has ended before its turn came");
+            self.drop_repair(run, "its alert has ended before its turn came");
         } else if !fires && step.when == When::Firing {
             self.skip_step(id, index);
         } else if let Some(window) = window {
@@ -51,13 +67,42 @@ impl State {
                 let reason = format!(
                     "maintenance window `{window}` has begun. A new run follows it, if the alert still fires"
                 );
-                self.drop_run(id, &reason);
+                self.drop_repair(run, &reason);
                 self.hold_steps(trigger, &unit, window);
             }
         } else {
             return false;
         }
         true
+    }
+
+    /// Ends a run that has done nothing, so it does not count for `give_up`.
+    fn drop_repair(&mut self, run: &Run, reason: &str) {
+        self.uncount_repair(run);
+        self.drop_run(run.id, reason);
+    }
+
+    /// Skips the steps with `when: firing` that wait for an approval although their alerts have ended. They would hold up others.
+    pub(super) fn withdraw_approvals(&mut self) {
+        let is_needless = |id: &RunId| {
+            let (run, alerts) = (self.run(*id)?, self.runs.alerts.get(id)?);
+            let Cause::Trigger { trigger, .. } = &run.cause else { return None };
+            let is_over = run.steps.get(run.current as usize)?.when == When::Firing
+                && !self.is_raised(trigger, &alerts.unit);
+            is_over.then_some((*id, run.current))
+        };
+        let needless: Vec<_> =
+            self.runs.approvals.iter().filter_map(|(_, id)| is_needless(id)).take(WITHDRAWN_MAX).collect();
+        for (id, index) in needless {
+            self.stop_asking(id);
+            self.skip_step(id, index);
+        }
+    }
+
+    /// Why the next step of a run has not begun, if a brake holds it.
+    #[doc(hidden)]
+    pub fn why_held(&self, id: RunId) -> Option<String> {
+        Some(format!("step {} waits {}", self.run(id)?.current + 1, self.runs.held.get(&id)?.in_words()))
     }
 
     fn has_acted(&self, step: &RunStep) -> bool {
@@ -116,12 +161,7 @@ impl State {
         if self.runs.held.get(&id).is_some_and(|known| **known == hold) {
             return;
         }
-        let why = match &hold {
-            Hold::Mute(window) => format!("for the end of maintenance window `{window}`"),
-            Hold::Parallelism => {
-                "for other runs of its trigger, because of the action's `parallelism` or `batch`".to_string()
-            }
-        };
+        let why = hold.in_words();
         self.runs.held.insert(id, hold);
         if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.current = index;

@@ -3,7 +3,7 @@
 use super::alerts::RunAlerts;
 use crate::State;
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
-use rscaler_model::{Cause, Kind, Name, Origin, Scope, Spec, Step, Target, TriggerView};
+use rscaler_model::{ActionKind, Cause, Kind, Name, Origin, Scope, Spec, Step, Target, TriggerView, Value};
 
 impl State {
     /// The steps get the labels of the first alert that fires on the node.
@@ -26,11 +26,26 @@ impl State {
             .find(|(it, phase)| phase.is_active() && self.node_of_subject(it).as_ref() == node);
         let alert =
             firing.filter(|_| self.has_series_alerts()).and_then(|(subject, _)| self.alert_of(name, subject));
+        if alert.is_none()
+            && self.has_series_alerts()
+            && trigger.steps.iter().any(|step| self.reads_labels(step))
+        {
+            let place = node.map(|node| format!(" on `{node}`")).unwrap_or(" without a node".to_string());
+            return Err(Rejection::conflict(format!(
+                "its steps need the labels of an alert, and none of `{name}` fires{place}"
+            )));
+        }
         let alerts = alert.map(|alert| RunAlerts::of_repair(None, Some(alert)));
         let cause = Cause::Execute { trigger: name.clone(), origin: origin.clone() };
         let run = self.create_run_for(alerts, cause, scope, steps, None)?;
         self.dispatch();
         Ok(Reply::Run(run))
+    }
+
+    /// Whether the script of a step names a label. With an empty one, it might act on the wrong files.
+    fn reads_labels(&self, step: &Step) -> bool {
+        let Some(Spec::Action(action)) = self.spec(Kind::Action, &step.action) else { return false };
+        matches!(&action.kind, ActionKind::Command(it) if matches!(&it.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
     }
 
     /// Refuses steps that act on the run's node. Called for a run that has none.

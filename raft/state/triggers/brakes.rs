@@ -4,7 +4,7 @@ use super::due::DueRun;
 use crate::State;
 use crate::clock::in_words;
 use rscaler_command::Rejection;
-use rscaler_model::{GiveUp, Name, RunOwner};
+use rscaler_model::{GiveUp, Name, Run, RunOwner};
 
 impl State {
     /// # Errors
@@ -38,6 +38,16 @@ impl State {
         times.push(self.globals.clock.elapsed);
         times.drain(..times.len().saturating_sub(give_up.after as usize));
         self.triggers.repairs.insert(key, times);
+    }
+
+    /// Takes back the count of a run.
+    pub(crate) fn uncount_repair(&mut self, run: &Run) {
+        let Some(trigger) = run.cause.trigger() else { return };
+        let Some(give_up) = self.any_trigger(trigger).and_then(|it| it.brakes.give_up) else { return };
+        let key = (trigger.clone(), run.scope.node.clone().filter(|_| give_up.is_per_node));
+        if let Some(times) = self.triggers.repairs.get_mut(&key) {
+            times.pop();
+        }
     }
 
     pub(super) fn expire_repairs(&mut self) {

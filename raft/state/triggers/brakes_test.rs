@@ -132,3 +132,68 @@ fn a_trigger_with_conditions_can_repair_each_series() {
     );
     assert_eq!(repair(&mut driver), ["web01", "web01"]);
 }
+
+#[test]
+fn a_mute_lets_a_step_clean_up() {
+    let always = step("singly", Target::FiringNode, |it| it.when = When::Always);
+    let mut driver = driver(vec![on_node("tidy"), always, on_node("tidy")], Brakes::default());
+    load(&mut driver, &["web01"], 9.0);
+    driver.put("mute", window(WindowScope::Node(name("web01")), 0, 60));
+    assert_eq!([0; 3].map(|_| repair(&mut driver).len()), [1, 1, 0]);
+    assert_eq!(
+        driver.state.why_held(RunId(1)).unwrap(),
+        "step 3 waits for the end of maintenance window `mute`"
+    );
+}
+
+#[test]
+fn a_run_that_has_done_nothing_neither_holds_up_others_nor_counts() {
+    let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
+    let asks = step("tidy", Target::FiringNode, |it| (it.approval, it.when) = (approval, When::Firing));
+    let mut asking = driver(vec![asks], Brakes { at_once: Some(1), give_up: None });
+    load(&mut asking, &["web01", "web02"], 9.0);
+    load(&mut asking, &["web01"], 1.0);
+    assert!(asking.told(15).last().unwrap().contains(" | "), "web02 asks, too");
+
+    let give_up = Some(GiveUp { after: 1, within: secs(600), is_per_node: true });
+    let mut driver = driver(vec![on_node("singly")], Brakes { at_once: None, give_up });
+    load(&mut driver, &["web01", "web02"], 9.0);
+    load(&mut driver, &["web02"], 1.0);
+    assert_eq!([repair(&mut driver).len(), repair(&mut driver).len()], [1, 0]);
+    load(&mut driver, &["web02"], 9.0);
+    assert_eq!(repair(&mut driver), ["web02"]);
+}
+
+#[test]
+fn a_second_alert_of_a_host_does_not_claim_the_run_of_the_first() {
+    let mut driver = driver(vec![on_node("tidy")], Brakes::default());
+    driver.pass(1000);
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    driver.told(3);
+    driver.push_instances(&[("web01", "/b", 9.0)]);
+    let (_, message, _) = driver.deliver(3).remove(0);
+    assert_eq!([message.details[0].run, message.details[1].run], [None, Some(RunId(1))]);
+}
+
+#[test]
+fn a_failed_repair_is_told_by_the_routes_and_one_by_hand_needs_its_labels() {
+    let mut driver = driver(vec![on_node("tidy")], Brakes::default());
+    driver.change_settings(|it| it.routes = [(name("tell"), "node=web02".parse().unwrap())].into()).unwrap();
+    load(&mut driver, &["web01", "web02"], 9.0);
+    driver.pass(1000);
+    [1, 2].into_iter().for_each(|task| driver.carry_out(task, EndingResult::Failed));
+    let (_, message, _) = driver.deliver(70).pop().unwrap();
+    assert_eq!(
+        (message.failures, message.details.len(), &message.details[0].node),
+        (1, 1, &Some(name("web02")))
+    );
+
+    let script = |action: &mut Action| {
+        let ActionKind::Command(command) = &mut action.kind else { panic!() };
+        command.script = Value::Inline("rm -r $RSCALER_LABEL_instance/tmp".to_string());
+    };
+    driver.put("tidy", Spec::Action(Arc::new(command(script))));
+    let by_hand = |node| Command::ExecuteTrigger { trigger: name("hot"), node: Some(name(node)) };
+    assert!(driver.apply(by_hand("web03")).unwrap_err().message.contains("need the labels"));
+    driver.apply(by_hand("web01")).unwrap();
+}

@@ -92,13 +92,14 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     if let Some(text) = steadiness.as_ref().and_then(disturbances) {
         output::say(&format!("\n{text}"))?;
     }
-    // The built-in triggers have no state of their own. An older peer has none of them.
-    let alerts = client.alerts(None, Some("alertname,!node,!instance")).await.unwrap_or_default();
-    for alert in alerts.iter().filter(|it| it.trigger.as_str().starts_with("rscaler.") && it.fired.is_some())
-    {
+    // The built-in triggers have no state of their own, and who sees only some clusters sees none of a trigger for all.
+    let mut alerts = client.alerts(None, None).await.unwrap_or_default();
+    alerts.retain(|it| it.fired.is_some());
+    for alert in alerts.iter().filter(|it| it.trigger.as_str().starts_with("rscaler.")) {
         output::say(&format!("\n{}", output::coloured(&output::printable(&alert.summary), 33)))?;
     }
-    let names: Vec<&str> = firing.iter().map(|state| state.trigger.as_str()).collect();
+    let names = firing.iter().map(|state| &state.trigger).chain(alerts.iter().map(|alert| &alert.trigger));
+    let names = Vec::from_iter(names.map(|name| name.as_str()).collect::<std::collections::BTreeSet<_>>());
     let firing = if names.is_empty() { "none".to_string() } else { names.join(", ") };
     output::say(&format!(
         "\n{clusters} clusters, {nodes} nodes, {} runs going on, triggers firing: {firing}\n",

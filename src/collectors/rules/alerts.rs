@@ -1,6 +1,6 @@
 //! Compares the results of a trigger's expression with the alerts that the state has.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,6 +8,7 @@ use rscaler_decide::hold::advance_result;
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, NAME};
 use rscaler_model::{Alert, ClusterSelector, ExpressionTrigger, Kind, Name, Phase, Subject, Timestamp};
+use rscaler_promql::{Query, Value};
 use rscaler_querier::results::locate;
 use rscaler_rules::{Context, Rule, Series};
 use rscaler_state::limits::ALERTS_BYTES;
@@ -55,8 +56,8 @@ pub(super) fn compare(
         |phase, is_present| advance_result(phase, is_present, at, trigger.hold, trigger.keep_firing);
     let (mut news, mut active) = (News::default(), Vec::new());
     for (series, place) in results.iter().zip(places(handle, &trigger.clusters, results)) {
-        let id =
-            hash(&format!("{}\n{}", place.0.as_ref().map_or("", Name::as_str), series.identity.packed()));
+        let Some(place) = place else { continue };
+        let id = id_of(series, &place);
         let old = known.remove(&id);
         let before = old.as_ref().map_or(Phase::Ok, |it| it.phase);
         let phase = advance(before, true);
@@ -78,11 +79,7 @@ pub(super) fn compare(
             news.present.push((id, Arc::new(alert)));
         }
     }
-    let unmeasured = if known.is_empty() {
-        Vec::new()
-    } else {
-        handle.read(|state| unmeasured(state, (name, trigger), at, &known))
-    };
+    let unmeasured = unmeasured(handle, (name, trigger), context, &known);
     for (id, ActiveAlert { phase: before, alert, .. }) in &known {
         let phase = if unmeasured.binary_search(id).is_ok() { *before } else { advance(*before, false) };
         news.absent.extend((phase != *before).then_some(*id));
@@ -102,12 +99,24 @@ fn known_alerts(state: &State, name: &Name) -> BTreeMap<u64, ActiveAlert> {
     state.alerts_of(name).filter_map(with_id).collect()
 }
 
-fn places(handle: &Handle, clusters: &[ClusterSelector], results: &[Series]) -> Vec<Place> {
+/// An alert stays the same if its node moves to another cluster.
+fn id_of(series: &Series, (node, cluster): &Place) -> u64 {
+    let is_implied =
+        node.is_some() && cluster.as_ref().is_some_and(|it| it.as_str() == series.identity.get("cluster"));
+    let identity = series.identity.filter(|name| name != "cluster" || !is_implied);
+    hash(&format!("{}\n{}", node.as_ref().map_or("", Name::as_str), identity.packed()))
+}
+
+/// `None` for a result of a node that has left. A range still finds its samples for a while.
+fn places(handle: &Handle, clusters: &[ClusterSelector], results: &[Series]) -> Vec<Option<Place>> {
     let only = clusters.first().filter(|_| clusters.len() == 1).and_then(ClusterSelector::name);
-    let place = |state: &State, series: &Series| {
-        let (node, cluster) =
-            locate(state, &series.labels, |cluster| clusters.iter().any(|it| it.covers(cluster)));
-        (node, cluster.or_else(|| only.cloned()))
+    let place = |state: &State, Series { labels, .. }: &Series| {
+        let (node, cluster) = locate(state, labels, |cluster| clusters.iter().any(|it| it.covers(cluster)));
+        let is_named = |cluster: &Name| ["", cluster.as_str()].contains(&labels.get("cluster"));
+        let is_present = node.is_some() && cluster.as_ref().is_some_and(is_named);
+        let has_left = |name: Name| state.former_nodes_named(&name).any(|it| is_named(&it.cluster));
+        (is_present || !Name::new(labels.get("node")).is_ok_and(has_left))
+            .then(|| (node, cluster.or_else(|| only.cloned())))
     };
     let of_some =
         |some: &[Series]| handle.read(|state| some.iter().map(|it| place(state, it)).collect::<Vec<_>>());
@@ -135,23 +144,51 @@ fn alert(
 
 /// The ids of the firing alerts that have no result only because nothing was measured, ascending.
 fn unmeasured(
-    state: &State,
+    handle: &Handle,
     (name, trigger): (&Name, &ExpressionTrigger),
-    at: Timestamp,
+    context: &Context<'_>,
     gone: &BTreeMap<u64, ActiveAlert>,
 ) -> Vec<u64> {
-    let resumed = state.resumed_at();
-    let is_older = state.object(Kind::Trigger, name).is_some_and(|it| it.meta.updated < resumed);
-    let has_just_resumed = is_older && at.since(resumed) < GRACE_MAX.min(trigger.interval * GRACE_INTERVALS);
-    // With `depends_on`, a host that is down sends one message, and not also the recovery of all its alerts.
+    let mut firing = gone.iter().filter(|(_, it)| it.phase.is_active()).peekable();
+    if firing.peek().is_none() {
+        return Vec::new();
+    }
+    // With `depends_on`, a host or a JVM that is down sends one message, and not also the recovery of all its alerts.
     let causes = &trigger.notify.depends_on;
-    let explained = state.nodes_with_causes(causes);
-    let is_down =
-        |node: &Name| !causes.is_empty() && (explained.contains(node) || state.has_unreachable_check(node));
-    let is_unmeasured = |it: &ActiveAlert| {
-        it.phase.is_active() && (has_just_resumed || it.alert.node.as_ref().is_some_and(is_down))
-    };
-    gone.iter().filter(|(_, alert)| is_unmeasured(alert)).map(|(id, _)| *id).collect()
+    let silent = if causes.is_empty() { BTreeSet::new() } else { silent_targets(context) };
+    handle.read(|state| {
+        let resumed = state.resumed_at();
+        let is_older = state.object(Kind::Trigger, name).is_some_and(|it| it.meta.updated < resumed);
+        let has_just_resumed = is_older
+            && Timestamp(context.at_ms).since(resumed) < GRACE_MAX.min(trigger.interval * GRACE_INTERVALS);
+        let explained = state.nodes_with_causes(causes);
+        let is_down = |alert: &Alert| {
+            // What is read on the host itself has the name of its node as `instance`.
+            let instance =
+                Some(alert.label("instance")).filter(|it| !it.is_empty()).unwrap_or(alert.label("node"));
+            let is_silent = silent.contains(&(alert.label("node").to_string(), instance.to_string()));
+            is_silent
+                || alert
+                    .node
+                    .as_ref()
+                    .is_some_and(|node| explained.contains(node) || state.has_unreachable_check(node))
+        };
+        firing
+            .filter(|(_, it)| has_just_resumed || !causes.is_empty() && is_down(&it.alert))
+            .map(|(id, _)| *id)
+            .collect()
+    })
+}
+
+/// The labels `node` and `instance` of the targets whose last reading has failed.
+fn silent_targets(context: &Context<'_>) -> BTreeSet<(String, String)> {
+    let query = Query::parse("max by (node, instance) (up) == 0");
+    let answer = query.and_then(|query| query.instant(context.storage, context.at_ms, context.options));
+    let Ok(Value::Vector(_, found)) = answer.map(|it| it.value) else { return BTreeSet::new() };
+    found
+        .iter()
+        .map(|(labels, _)| (labels.get("node").to_string(), labels.get("instance").to_string()))
+        .collect()
 }
 
 fn sample<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>, phase: Phase) -> (Labels, f64) {

@@ -12,10 +12,10 @@ use super::message::Message;
 use super::receiver::Receiver;
 
 pub(super) const PATH: &str = "/api/v2/alerts";
-/// How far a recovery is dated back. An end that is still ahead by Alertmanager's clock resolves nothing.
-const MARGIN: SignedDuration = SignedDuration::from_mins(1);
-/// The margins that are tried next, as long as Alertmanager still lists the alert.
-const WIDER_MARGINS: [SignedDuration; 4] = [
+/// An end that is still ahead by Alertmanager's clock resolves nothing. So a recovery is dated back by these times, as long as it
+/// still lists the alert.
+const MARGINS: [SignedDuration; 5] = [
+    SignedDuration::from_mins(1),
     SignedDuration::from_mins(10),
     SignedDuration::from_hours(2),
     SignedDuration::from_hours(48),
@@ -51,13 +51,15 @@ pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]
     all.retain(|it| !it.is_over() || !open.contains(&it.labels));
     let mut answer = "it has all alerts already".to_string();
     for some in all.chunks_mut(BATCH_MAX) {
-        answer = match receiver.post(PATH, id, list(some, MARGIN).to_string()).await {
-            // Its clock is so far behind that the alerts would end before they begin.
-            Err(Refusal::Permanent(_)) if some.iter().any(|it| matches!(it.times, Times::Open(Some(_)))) => {
+        answer = match receiver.post(PATH, id, list(some, SignedDuration::ZERO).to_string()).await {
+            // Its clock may be so far behind that the alerts would end before they begin.
+            Err(Refusal::Permanent(_) | Refusal::Temporary(_))
+                if some.iter().any(|it| matches!(it.times, Times::Open(Some(_)))) =>
+            {
                 some.iter_mut()
                     .filter(|it| matches!(it.times, Times::Open(_)))
                     .for_each(|it| it.times = Times::Open(None));
-                receiver.post(PATH, id, list(some, MARGIN).to_string()).await?
+                receiver.post(PATH, id, list(some, SignedDuration::ZERO).to_string()).await?
             }
             answer => answer?,
         };
@@ -70,7 +72,7 @@ pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]
             .map(|message| Posted { labels: own_labels(message), ..whole(message) })
             .filter(|it| !open.contains(&it.labels)),
     );
-    for margin in WIDER_MARGINS {
+    for margin in MARGINS {
         let listed = listed(receiver, &all).await;
         all.retain(|it| listed.contains(&it.labels));
         for some in all.chunks(BATCH_MAX) {
@@ -163,7 +165,7 @@ fn valid<'a>(labels: impl Iterator<Item = (&'a String, &'a String)>) -> Labels {
 
 /// What [`send`] posts first for one message.
 pub(super) fn body(message: &Message) -> Value {
-    list(&alerts(message), MARGIN)
+    list(&alerts(message), SignedDuration::ZERO)
 }
 
 fn list(alerts: &[Posted<'_>], margin: SignedDuration) -> Value {

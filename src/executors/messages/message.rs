@@ -12,6 +12,7 @@ use super::failures;
 
 /// For how many alerts or failures the text has more than one line.
 const EXPLAINED_MAX: usize = 3;
+const TIME: &str = "%b %d %H:%M:%S UTC";
 
 /// One message. Its fields are the variables of templates, and the body of a webhook without a preset.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -265,9 +266,11 @@ impl Message {
             .filter(|_| firing().any(|it| it.labels.contains_key("severity")))
             .or(Severity::of(&self.labels));
         // On a phone, the title may be all that is seen.
-        if let ([only], true, "firing") = (&self.alerts[..], is_of_expression, self.status) {
+        if let Some(first) = firing().next().filter(|_| is_of_expression && self.status == "firing") {
+            let more = firing().count() - 1 + self.alerts_left_out as usize;
+            let more = if more > 0 { format!(", and {more} more") } else { String::new() };
             self.title =
-                format!("{}: {}", self.title, &only.summary[..only.summary.floor_char_boundary(200)]);
+                format!("{}: {}{more}", self.title, &first.summary[..first.summary.floor_char_boundary(200)]);
         }
         let hosts = |named: &Named| Hosts { count: named.count, hosts: named.nodes.clone() };
         self.firing = hosts(&notification.firing);
@@ -303,6 +306,10 @@ impl Message {
         {
             (shown.exit_status, shown.output) =
                 run.run.and_then(|run| failures::of_run(state, run)).unwrap_or_default();
+            if let Some(repaired) = run.run.and_then(|run| state.alerts_of_run(state.run(run)?).0.first()) {
+                shown.text =
+                    format!("{}; it ran because {}", shown.text, alerts::cut(&repaired.alert.summary()));
+            }
         }
         self.name_at_most(usize::MAX);
     }
@@ -327,7 +334,10 @@ impl Message {
             }
         }
         if self.status == "recovered" || self.recovered.count > 0 && self.alerts.is_empty() {
-            lines.push("What was measured when it fired:".to_string());
+            lines.push(format!(
+                "Over by {}. What was measured when it fired:",
+                self.at.to_jiff().strftime(TIME)
+            ));
         }
         let shown = self.details.len().max(self.alerts.len().min(names_max));
         lines.extend((0..shown).flat_map(|position| self.lines_about(position)));
@@ -351,7 +361,8 @@ impl Message {
             ""
         };
         let run = detail.and_then(|it| it.run).map(|run| format!(" (run {run})")).unwrap_or_default();
-        let first = format!("{}{host}: {over}{text}{run}", at.to_jiff().strftime("%b %d %H:%M:%S UTC"));
+        let since = if alert.is_some_and(|it| it.status == "firing") { "Since " } else { "" };
+        let first = format!("{since}{}{host}: {over}{text}{run}", at.to_jiff().strftime(TIME));
         let of_alert =
             alert.filter(|it| it.status == "firing" && self.alert.is_of_expression).map(Alert::further_lines);
         let status = detail.and_then(|it| it.exit_status).map(|status| format!("exit status {status}"));

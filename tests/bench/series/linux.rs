@@ -128,7 +128,8 @@ async fn prometheus(plane: &Plane, count: usize, port: u16) -> Server {
     let job =
         json!({"job_name": "linux", "scrape_interval": INTERVAL, "static_configs": [{"targets": targets}]});
     let file = plane.path("prometheus.yml");
-    std::fs::write(&file, json!({"scrape_configs": [job], "rule_files": ["rules.y*ml"]}).to_string()).unwrap();
+    std::fs::write(&file, json!({"scrape_configs": [job], "rule_files": ["rules.y*ml"]}).to_string())
+        .unwrap();
     let arguments = "--storage.tsdb.path={dir} --web.listen-address={addr} --config.file=";
     Server::start("prometheus", &format!("{arguments}{}", file.display()), "/-/ready").await.unwrap()
 }

@@ -40,10 +40,16 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let period = Duration::from_secs((asked.minutes * 4 / (asked.runs as u64 + 1)).max(1) * 15);
     // The percent of a core that both take, and the entries that the log gets each minute.
     let cost = async || {
-        let before = (Usage::of(&pids), Usage::of(&their_pids), metric(&plane, 0, "raft_applied_index").await);
+        let before =
+            (Usage::of(&pids), Usage::of(&their_pids), metric(&plane, 0, "raft_applied_index").await);
         tokio::time::sleep(period).await;
         let entries = (metric(&plane, 0, "raft_applied_index").await - before.2) * 60.0;
-        [Usage::of(&pids).since(before.0).cpu * 100.0, Usage::of(&their_pids).since(before.1).cpu * 100.0, entries].map(|it| it / period.as_secs_f64())
+        [
+            Usage::of(&pids).since(before.0).cpu * 100.0,
+            Usage::of(&their_pids).since(before.1).cpu * 100.0,
+            entries,
+        ]
+        .map(|it| it / period.as_secs_f64())
     };
     let without = cost().await;
     add_rules(&plane, rival.as_ref());
@@ -62,7 +68,13 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         table.note(ROW, &work("CPU of Prometheus for the rules"), &more(1), "% of a core");
         let ratios: Vec<f64> = more(0).iter().zip(more(1)).map(|(we, they)| we / they).collect();
         table.at_most(ROW, &work("our CPU to that of Prometheus"), &ratios, "×", 1.0);
-        table.at_most(ROW, &work("the same, with collecting"), &runs.iter().map(|it| it[0] / it[1]).collect::<Vec<_>>(), "×", 1.0);
+        table.at_most(
+            ROW,
+            &work("the same, with collecting"),
+            &runs.iter().map(|it| it[0] / it[1]).collect::<Vec<_>>(),
+            "×",
+            1.0,
+        );
     }
     drop(rival);
     storm(&plane, count, table).await;
@@ -77,7 +89,11 @@ fn add_rules(plane: &Plane, rival: Option<&Server>) {
     };
     let group = |first: usize| json!({"name": format!("g{first}"), "interval": "15s", "rules": (first..first + 10).map(rule).collect::<Value>()});
     let file = plane.path("rules.yml");
-    std::fs::write(&file, json!({"groups": (0..RULES).step_by(10).map(group).collect::<Value>()}).to_string()).unwrap();
+    std::fs::write(
+        &file,
+        json!({"groups": (0..RULES).step_by(10).map(group).collect::<Value>()}).to_string(),
+    )
+    .unwrap();
     plane.apply(&plane.cli_ok(&["import", "prometheus-rules", file.to_str().unwrap()]));
     if let Some(rival) = rival {
         kill_process(Pid::from_raw(rival.pid() as i32).unwrap(), Signal::HUP).unwrap();
@@ -100,6 +116,17 @@ async fn storm(plane: &Plane, hosts: usize, table: &mut Table) {
     plane.apply(&trigger("up < 0".to_string()).to_string());
     api.until_found("absent(ALERTS)").await;
     tokio::time::sleep(Duration::from_secs(10)).await;
-    table.note(ROW, &format!("{count} alerts at once: from saving their trigger until all fire"), &[took], "s");
-    table.at_most(ROW, &format!("{count} alerts begin and end: elections"), &[(term(plane).await - before) as f64], "", 0.0);
+    table.note(
+        ROW,
+        &format!("{count} alerts at once: from saving their trigger until all fire"),
+        &[took],
+        "s",
+    );
+    table.at_most(
+        ROW,
+        &format!("{count} alerts begin and end: elections"),
+        &[(term(plane).await - before) as f64],
+        "",
+        0.0,
+    );
 }

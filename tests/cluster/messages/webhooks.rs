@@ -166,7 +166,9 @@ async fn alertmanager_has_one_alert_for_each_series_and_a_heartbeat_comes() {
     plane.cli_ok(&["settings", "set", "external_labels.site=eu", "heartbeat=beat"]);
     let first = json!({"alertname": "Hot", "cluster": "web", "node": "web01", "site": "eu"});
     let second = json!({"alertname": "Hot", "cluster": "web", "core": "0", "node": "web01", "site": "eu"});
-    for (value, alerts) in [(5.0, vec![first.clone()]), (9.0, vec![second, first.clone()]), (5.0, vec![first]), (1.0, vec![])] {
+    for (value, alerts) in
+        [(5.0, vec![first.clone()]), (9.0, vec![second, first.clone()]), (5.0, vec![first]), (1.0, vec![])]
+    {
         push(&plane, value).await;
         services.has_alerts(&alerts).await;
     }

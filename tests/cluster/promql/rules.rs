@@ -60,8 +60,11 @@ fn import(plane: &Plane, rules: &Path, clusters: &str) -> (String, String) {
 /// Waits until exactly these alerts fire, each given as its node and its summary.
 async fn has_alerts(plane: &Plane, trigger: &str, expected: &[&str]) {
     until(&format!("{trigger} to fire for {expected:?}"), Duration::from_secs(30), || async {
-        let alerts = plane.get(&format!("alerts?trigger={trigger}&state=firing")).await.map_err(|error| error.1)?;
-        let line = |it: &Value| format!("{} {}", it["node"].as_str().unwrap_or("-"), it["summary"].as_str().unwrap());
+        let alerts =
+            plane.get(&format!("alerts?trigger={trigger}&state=firing")).await.map_err(|error| error.1)?;
+        let line = |it: &Value| {
+            format!("{} {}", it["node"].as_str().unwrap_or("-"), it["summary"].as_str().unwrap())
+        };
         let mut found: Vec<String> = alerts["items"].as_array().unwrap().iter().map(line).collect();
         found.sort();
         if found == expected { Ok(()) } else { Err(alerts) }
@@ -90,14 +93,27 @@ async fn imported_rules_record_fire_for_each_series_and_recover() {
     let (_, again) = import(&plane, &file, "web");
     assert_eq!(again.matches("unchanged").count(), 5, "{again}");
 
-    push(&plane, &[("web01", "/", 95, 0), ("web01", "/var", 93, 100), ("web02", "/", 10, 100), ("web02", "/tmp", 9, 9)]).await;
+    push(
+        &plane,
+        &[
+            ("web01", "/", 95, 0),
+            ("web01", "/var", 93, 100),
+            ("web02", "/", 10, 100),
+            ("web02", "/tmp", 9, 9),
+        ],
+    )
+    .await;
     has_alerts(&plane, "disk-full-page.web", &["web01 / is at +Inf%", "web01 /var is at 93%"]).await;
     has_alerts(&plane, "much-used.web", &["- the value is 207"]).await;
     has_alerts(&plane, "many.web", &["- the value is 2"]).await;
-    api.until_found(r#"disk:used:ratio{node="web02", cluster="web", instance="/", kind="local"} == 0.1"#).await;
+    api.until_found(r#"disk:used:ratio{node="web02", cluster="web", instance="/", kind="local"} == 0.1"#)
+        .await;
     let rules: Value = serde_json::from_str(&api.get("/api/v1/rules", &[]).await.unwrap()).unwrap();
     let rules = &rules["data"]["groups"][0]["rules"];
-    assert_eq!((&rules[0]["type"], &rules[1]["name"], &rules[1]["state"]), (&json!("recording"), &json!("DiskFull"), &json!("firing")));
+    assert_eq!(
+        (&rules[0]["type"], &rules[1]["name"], &rules[1]["state"]),
+        (&json!("recording"), &json!("DiskFull"), &json!("firing"))
+    );
     assert!(plane.cli_ok(&["alerts", "-l", "severity=page"]).contains("/var is at 93%"));
     assert!(plane.cli_ok(&["trigger", "show", "typo.web"]).contains("`usde`"));
 
@@ -107,7 +123,14 @@ async fn imported_rules_record_fire_for_each_series_and_recover() {
     has_alerts(&plane, "many.web", &[]).await;
     api.until_found(r#"count(ALERTS{alertname="DiskFull"}) == 1"#).await;
 
-    plane.send(reqwest::Method::PATCH, "triggers/disk-full-page.web", Some(json!({"expr": "used", "limit": 3}))).await.unwrap();
+    plane
+        .send(
+            reqwest::Method::PATCH,
+            "triggers/disk-full-page.web",
+            Some(json!({"expr": "used", "limit": 3})),
+        )
+        .await
+        .unwrap();
     let why = "- trigger disk-full-page.web finds no alerts, because its expression fails: it has 4 results, and may have 3: aggregate them";
     has_alerts(&plane, "rscaler.rule-fails", &[why]).await;
     has_alerts(&plane, "disk-full-page.web", &["web01 /var is at 97%"]).await;
@@ -117,11 +140,14 @@ async fn imported_rules_record_fire_for_each_series_and_recover() {
 async fn each_alert_is_repaired_once_and_one_at_a_time_whichever_peer_dies() {
     let (host, mut plane) = (Host::start(), Plane::start(3).await);
     let log = host.dir().join("repairs");
-    let script = format!(r#"echo "$RSCALER_LABEL_instance $RSCALER_VALUE" >> {0}; sleep 0.3; echo done >> {0}"#, log.display());
+    let script = format!(
+        r#"echo "$RSCALER_LABEL_instance $RSCALER_VALUE" >> {0}; sleep 0.3; echo done >> {0}"#,
+        log.display()
+    );
     let documents = [
         "kind: cluster\nname: web\n".to_string(),
         hosts::secret("key", &host.private_key()),
-        hosts::profile("ops", &host.user(), "private_key: {secret: key}"),
+        hosts::profile("ops", &host.user(), "key: {secret: key}"),
         hosts::node("web01", &host, "ops"),
     ];
     plane.apply(&documents.concat());
@@ -137,7 +163,14 @@ async fn each_alert_is_repaired_once_and_one_at_a_time_whichever_peer_dies() {
             continue;
         }
         // Each peer dies once while an alert is pending, so the one that evaluates does too.
-        let pending = || async { plane.get("alerts?trigger=full").await.ok().filter(|it| it["items"][position].is_object()).ok_or(()) };
+        let pending = || async {
+            plane
+                .get("alerts?trigger=full")
+                .await
+                .ok()
+                .filter(|it| it["items"][position].is_object())
+                .ok_or(())
+        };
         until("the alert to begin", STARTING, pending).await;
         plane.peers[position - 1].kill();
         until("the repairs to end", STARTING, || async {
@@ -160,9 +193,15 @@ async fn each_alert_is_repaired_once_and_one_at_a_time_whichever_peer_dies() {
 
 #[test]
 fn promtool_fills_in_templates_as_the_cases_say_and_both_run_the_same_test_file() {
-    let cases = include_str!("../../../api/rules/template/cases.txt").lines().map(|line| line.split_once(" => ").unwrap());
+    let cases = include_str!("../../../api/rules/template/cases.txt")
+        .lines()
+        .map(|line| line.split_once(" => ").unwrap());
     let side = |is_template: bool| -> Value {
-        cases.clone().enumerate().map(|(at, (template, text))| (format!("case{at}"), if is_template { template } else { text })).collect()
+        cases
+            .clone()
+            .enumerate()
+            .map(|(at, (template, text))| (format!("case{at}"), if is_template { template } else { text }))
+            .collect()
     };
     let series = |mount: &str, value: &str| json!({"series": format!(r#"disk{{instance="web01.example.com:9100", mount="{mount}"}}"#), "values": value});
     let alert = json!({"exp_labels": {"instance": "web01.example.com:9100", "mount": "/var"}, "exp_annotations": side(false)});
@@ -172,11 +211,24 @@ fn promtool_fills_in_templates_as_the_cases_say_and_both_run_the_same_test_file(
     let rules = json!({"groups": [{"name": "g", "rules": [{"alert": "A", "expr": "disk > 7", "annotations": side(true)}]}]});
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("rules.yml"), rules.to_string()).unwrap();
-    std::fs::write(dir.path().join("test.yml"), json!({"rule_files": ["rules.yml"], "tests": [test]}).to_string()).unwrap();
+    std::fs::write(
+        dir.path().join("test.yml"),
+        json!({"rule_files": ["rules.yml"], "tests": [test]}).to_string(),
+    )
+    .unwrap();
     let ours = (rscaler_test_support::plane::binary().to_path_buf(), &["trigger", "test", "-f"][..]);
     for (program, arguments) in [ours, (program("promtool"), &["test", "rules"])] {
-        let output = std::process::Command::new(program).args(arguments).arg("test.yml").current_dir(&dir).output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+        let output = std::process::Command::new(program)
+            .args(arguments)
+            .arg("test.yml")
+            .current_dir(&dir)
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success(),
+            "{}",
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+        );
     }
 }
 
@@ -194,4 +246,29 @@ async fn all_public_rules_are_converted_accepted_and_evaluated() {
         if rules.matches(r#""health":"ok""#).count() == 47 { Ok(()) } else { Err(rules) }
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_alert_outlasts_the_silence_of_its_target_and_ends_with_its_node() {
+    let plane = start().await;
+    plane.apply(
+        "[{kind: counter, name: up, type: push, clusters: [web]},
+          {kind: trigger, name: down, expr: up == 0, for: 1h, interval: 1h},
+          {kind: trigger, name: full, expr: 'used > 90 and up == 1', interval: 1s, depends_on: [down], annotations: {summary: full}},
+          {kind: trigger, name: was, expr: 'max_over_time(used[1h]) > 90', interval: 1s, annotations: {summary: was}}]",
+    );
+    let up = async |node, v| {
+        plane
+            .post("samples", json!({"samples": [{"counter": "up", "node": node, "instance": "app", "v": v}]}))
+            .await
+            .unwrap()
+    };
+    push(&plane, &[("web01", "app", 95, 100), ("web02", "app", 95, 100)]).await;
+    let _ = (up("web01", 1).await, up("web02", 1).await);
+    has_alerts(&plane, "full", &["web01 full", "web02 full"]).await;
+    up("web01", 0).await;
+    push(&plane, &[("web02", "app", 5, 100)]).await;
+    has_alerts(&plane, "full", &["web01 full"]).await;
+    plane.cli_ok(&["delete", "node", "web02"]);
+    has_alerts(&plane, "was", &["web01 was"]).await;
 }

@@ -97,8 +97,10 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         id: "disk-trend",
         title: "Disk full soon",
         description: "At the pace of the last hour, a file system that is half full will be full within 6 hours.",
-        expr: "node_filesystem_avail_bytes / (-deriv(node_filesystem_avail_bytes[1h]) > 0) < 6 * 3600\n  \
-               and node_filesystem_avail_bytes < node_filesystem_size_bytes / 2",
+        // Below a tenth, `disk-filling` tells it, unless this has done so already.
+        expr: r#"floor(node_filesystem_avail_bytes / (-deriv(node_filesystem_avail_bytes[1h]) > 0)) < 6 * 3600
+  and node_filesystem_avail_bytes < node_filesystem_size_bytes / 2
+  and on (node, mountpoint) (node_filesystem_avail_bytes > node_filesystem_size_bytes / 10 or ALERTS{alertname="$name", alertstate="firing"})"#,
         summary: concat!(
             "{{ $labels.mountpoint }} will be full in {{ $value | humanizeDuration }}",
             disk_left!()
@@ -167,7 +169,7 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         id: "clock",
         title: "Clock wrong",
         description: "The clock of a host has differed from that of the control plane by more than 20 seconds for 10 minutes.",
-        expr: "abs(node_time_seconds - timestamp(node_time_seconds)) > 20",
+        expr: "round(abs(node_time_seconds - timestamp(node_time_seconds))) > 20",
         summary: "the clock is wrong by {{ $value | humanizeDuration }}",
         hold: "10m",
         ..USUAL
@@ -177,7 +179,7 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         title: "Host rebooted",
         description: "A host that was known before has started within the last 10 minutes.",
         severity: "info",
-        expr: r#"node_time_seconds - node_boot_time_seconds < 600 and on (node) up{job=~"$linux"} offset 10m"#,
+        expr: r#"round(node_time_seconds - node_boot_time_seconds) < 600 and on (node) up{job=~"$linux"} offset 10m"#,
         summary: "it has started {{ $value | humanizeDuration }} ago",
         hold: "0s",
         ..USUAL
@@ -236,7 +238,7 @@ pub(super) const OF_JVMS: [Offer; 5] = [
         id: "jvm-gc",
         title: "JVM busy collecting garbage",
         description: "A JVM has spent more than 20 % of its time in pauses for garbage collection, for 5 minutes.",
-        expr: "100 * sum by (node, cluster, instance) (rate(jvm_gc_collection_seconds_sum[2m])) > 20",
+        expr: "100 * sum by (node, cluster, instance, jvm) (rate(jvm_gc_collection_seconds_sum[2m])) > 20",
         summary: r#"JVM {{ $labels.instance }} spends {{ printf "%.0f" $value }} % of its time collecting garbage"#,
         ..USUAL
     },

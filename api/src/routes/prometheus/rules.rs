@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rscaler_command::RuleHealth;
+use rscaler_labels::Matcher;
 use rscaler_model::{Kind, Name, Phase, StoredRule, Timestamp};
 use rscaler_state::ActiveAlert;
 use rscaler_types::{ResourceRef, Time};
@@ -14,6 +15,9 @@ use crate::request::Request;
 use crate::routes::endpoint::Answer;
 use crate::routes::reply;
 use crate::routes::triggers::alerts::{of_each_trigger, visible};
+
+/// Rules are in no file, but clients need one.
+const FILE: &str = "rscaler";
 
 pub(super) async fn alerts(request: Request) -> Answer {
     let caller = request.caller()?;
@@ -31,6 +35,8 @@ pub(super) async fn rules(mut request: Request) -> Answer {
         Some(_) => return Err(form::invalid("type", "give `alert` or `record`")),
     };
     let is_asked = |key, name: &str| form.all(key).next().is_none() || form.all(key).any(|it| it == name);
+    let selectors: Result<Vec<_>, _> = form.all("match[]").map(rscaler_promql::parse_selector).collect();
+    let selectors = selectors.map_err(|error| form::invalid("match[]", error.to_string()))?;
     let (caller, handle) = (request.caller()?, request.ctx.handle());
     let objects: Vec<_> = handle.read(|state| {
         let all = kinds
@@ -46,15 +52,29 @@ pub(super) async fn rules(mut request: Request) -> Answer {
     for (kind, name, object) in &objects {
         let Some(rule) = StoredRule::of(name, object) else { continue };
         let group = rule.rule.group.as_deref().unwrap_or(name.as_str());
-        if is_asked("rule_name[]", rule.name) && is_asked("rule_group[]", group) {
+        let labels = rule.series_labels();
+        let fits = |matchers: &Vec<Matcher>| {
+            matchers.iter().all(|it| it.matches(labels.get(it.name()).map_or("", String::as_str)))
+        };
+        let is_selected = selectors.is_empty() || selectors.iter().any(fits);
+        if is_selected
+            && is_asked("rule_name[]", rule.name)
+            && is_asked("rule_group[]", group)
+            && is_asked("file[]", FILE)
+        {
             let shown = show(&request, *kind, name, &rule, form.text("exclude_alerts") == Some("true"), now);
-            groups.entry((group, rule.interval)).or_default().push((rule.rule.position, shown?));
+            groups.entry((group, rule.interval)).or_default().push((
+                rule.rule.position,
+                rule.rule.limit,
+                shown?,
+            ));
         }
     }
     let groups = groups.into_iter().map(|((name, interval), mut rules)| {
-        rules.sort_by_key(|(position, _)| *position);
-        let rules: Vec<_> = rules.into_iter().map(|(_, rule)| rule).collect();
-        json!({"name": name, "file": "rscaler", "rules": rules, "interval": interval.as_secs(), "limit": 0,
+        rules.sort_by_key(|(position, ..)| *position);
+        let limit = rules.iter().filter_map(|(_, limit, _)| *limit).max().unwrap_or(0);
+        let rules: Vec<_> = rules.into_iter().map(|(.., rule)| rule).collect();
+        json!({"name": name, "file": FILE, "rules": rules, "interval": interval.as_secs(), "limit": limit,
             "evaluationTime": 0, "lastEvaluation": Time(now)})
     });
     reply::ok(&json!({"status": "success", "data": {"groups": Vec::from_iter(groups)}}))
@@ -77,7 +97,7 @@ fn show(
         )
     });
     let mut labels = rule.series_labels();
-    labels.remove(rscaler_model::ALERT_NAME);
+    labels.retain(|name, _| name != rscaler_model::ALERT_NAME || rule.trigger.is_none());
     let mut shown = json!({"name": rule.name, "query": rule.rule.expr, "labels": labels, "type": "recording", "health": "ok",
         "evaluationTime": 0, "lastEvaluation": Time(now)});
     match progress.as_ref().map(|it| &it.health) {

@@ -161,6 +161,7 @@ struct RunRows {
     projects: Vec<UsedProject>,
     /// The summary of the alert that it repairs.
     alert: Option<String>,
+    why_held: Option<String>,
 }
 
 impl RunRows {
@@ -176,6 +177,7 @@ impl RunRows {
         let mut run =
             Run { projects: self.projects, ..convert(&self.run, &self.actions, self.asking, self.clock) };
         run.cause.reason = run.cause.reason.or(self.alert);
+        run.reason = run.reason.or(self.why_held);
         run
     }
 
@@ -192,6 +194,7 @@ impl RunRows {
             actions,
             projects: projects.collect(),
             alert,
+            why_held: state.why_held(run.id),
         }
     }
 }

@@ -40,11 +40,6 @@ pub(super) fn run(
     let mut replay = Replay::new(rules, interval_ms);
     replay.external_labels = texts(test, "external_labels")?;
     replay.external_url = text(test, "external_url")?.unwrap_or_default();
-    let spacing_ms = duration(test, "interval")?.map_or(interval_ms, |it| it.0.as_millis() as i64);
-    for (labels, values) in input(test)? {
-        let samples = (0..).zip(values).filter_map(|(at, value)| Some((start_ms + at * spacing_ms, value?)));
-        replay.storage.add(labels, samples);
-    }
     let (of_alerts, of_expressions) = (timed(test, "alert_rule_test")?, timed(test, "promql_expr_test")?);
     let last = of_alerts
         .iter()
@@ -57,8 +52,19 @@ pub(super) fn run(
             "it needs {last} evaluations, and may have {EVALUATIONS_MAX}: choose a longer `evaluation_interval`"
         ));
     }
-    let mut results = Vec::new();
+    let spacing_ms = duration(test, "interval")?.map_or(interval_ms, |it| it.0.as_millis() as i64).max(1);
+    // How many values of a series are there at a step. As in promtool, no query sees later ones.
+    let arrived = |step: i64| (step * interval_ms / spacing_ms + 1) as usize;
+    let (input, mut results) = (input(test, arrived(last).min(SAMPLES_MAX + 1))?, Vec::new());
     for step in 0..=last {
+        let first = if step == 0 { 0 } else { arrived(step - 1) };
+        for (labels, values) in &input {
+            let new = values.iter().enumerate().take(arrived(step)).skip(first);
+            replay.storage.add(
+                labels.clone(),
+                new.filter_map(|(at, value)| Some((start_ms + at as i64 * spacing_ms, (*value)?))),
+            );
+        }
         replay.step(start_ms + step * interval_ms)?;
         let due = of_alerts.iter().filter(|(_, after_ms, _)| after_ms / interval_ms == step);
         results.extend(due.map(|(pointer, _, check)| (pointer.clone(), check_alerts(&replay, check))));
@@ -93,8 +99,8 @@ fn start_ms(test: &Value) -> Result<i64, String> {
         .as_millisecond())
 }
 
-/// Of a series that is given twice, the last counts.
-fn input(test: &Value) -> Result<BTreeMap<Labels, Vec<Option<f64>>>, String> {
+/// The first `most` values of each series. Of one that is given twice, the last counts.
+fn input(test: &Value, most: usize) -> Result<BTreeMap<Labels, Vec<Option<f64>>>, String> {
     let (mut all, mut count) = (BTreeMap::new(), 0);
     for series in items(test, "input_series")? {
         only_fields(series, &["series", "values"])?;
@@ -105,7 +111,8 @@ fn input(test: &Value) -> Result<BTreeMap<Labels, Vec<Option<f64>>>, String> {
             } else {
                 "write values such as `1 2+3x10 _x5 stale`"
             };
-            values.extend(expand_values(word).ok_or_else(|| format!("`{word}`: {why}"))?);
+            values
+                .extend(expand_values(word, most - values.len()).ok_or_else(|| format!("`{word}`: {why}"))?);
             if count + values.len() > SAMPLES_MAX {
                 return Err(format!("a test may have {SAMPLES_MAX} samples"));
             }
@@ -169,7 +176,7 @@ fn check_expression(replay: &Replay<'_>, check: &Value, at_ms: i64) -> Result<()
     let expr = text(check, "expr")?.ok_or("this check needs `expr`")?;
     let read = |sample: &Value| {
         only_fields(sample, &["labels", "value"])?;
-        let value = text(sample, "value")?.unwrap_or("0".to_string());
+        let value = text(sample, "value")?.unwrap_or("0".to_string()).replace('_', "");
         // YAML writes `.inf` and `.nan`.
         let number = value
             .parse()

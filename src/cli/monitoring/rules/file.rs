@@ -76,8 +76,11 @@ pub(super) fn read_with_documents(sources: &Sources) -> Files {
 /// The group and the rule that a document stands for.
 fn as_rule(document: &Value) -> (Value, Value) {
     let mut labels = document["labels"].as_object().cloned().unwrap_or_default();
-    labels
-        .retain(|name, value| name != "suggestion" && (name != "rule_group" || *value != document["group"]));
+    labels.retain(|name, value| match name.as_str() {
+        "suggestion" => !document["group"].is_null(),
+        "rule_group" => *value != document["group"],
+        _ => true,
+    });
     let group = Some(&document["group"]).filter(|it| !it.is_null()).unwrap_or(&document["name"]);
     let alert =
         Some(labels.get("alertname").unwrap_or(&document["name"])).filter(|_| document["kind"] == "trigger");
@@ -126,6 +129,15 @@ fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<R
         (None, Some(name)) => (name, false),
         _ => return Err("it needs either `alert` or `record`".to_string()),
     };
+    let of_alerts =
+        ["for", "keep_firing_for", "annotations"].into_iter().find(|field| !fields[field].is_null());
+    match of_alerts.filter(|_| !is_alert) {
+        Some(field) => return Err(format!("`{field}` is for alerting rules")),
+        None if !is_alert && name.contains(['{', '}']) => {
+            return Err("`record` is only a name: put the labels into `labels`".to_string());
+        }
+        None => {}
+    }
     let mut labels = texts(group, "labels")?;
     labels.extend(texts(fields, "labels")?);
     let limit = text(group, "limit")?

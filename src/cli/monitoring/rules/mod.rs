@@ -52,6 +52,11 @@ pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
         Format::Table => output::say(&format!("{passed} checks passed, {failed} failed"))?,
         _ => output::items(format, &reports, &[])?,
     }
+    if failed > 0 && format == Format::Table {
+        eprintln!(
+            "As in Prometheus 3, a sample that is exactly 5 minutes old, or at the very start of a range, is not seen."
+        );
+    }
     if failed == 0 { Ok(()) } else { Err(Failure::Status(1)) }
 }
 
@@ -72,13 +77,19 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
     };
     let mut paths = Vec::new();
     for pattern in names("rule_files")? {
-        let found = expand(&path.parent().unwrap_or(Path::new("")).join(pattern));
+        let mut found = expand(&path.parent().unwrap_or(Path::new("")).join(pattern));
         if found.is_empty() {
-            return Err(format!("`rule_files`: no file matches `{pattern}`"));
+            eprintln!("{}: warning: no file matches `{}`", path.display(), printable(pattern));
         }
+        found.retain(|it| !paths.contains(it));
         paths.extend(found);
     }
     let mut files = file::read_with_documents(&read(&paths)?);
+    let unknown = files
+        .rules
+        .iter()
+        .find_map(|rule| Some(format!("{}: `{}` is no field of a group", rule.place, rule.ignored.first()?)));
+    files.left_out.extend(unknown);
     if !files.left_out.is_empty() {
         return Err(files.left_out.join("\n"));
     }
@@ -143,7 +154,9 @@ mod tests {
 groups:
   - name: disks
     rules:
-      - {record: "disk:percent", expr: disk * 100}
+      - {record: "disk:percent", expr: disk * 100 > 90}
+      - {record: "disk:percent", expr: disk * 100 <= 90}
+      - {record: ahead, expr: disk offset -1m}
       - alert: Full
         expr: disk:percent > 90
         for: 1m
@@ -157,9 +170,9 @@ groups:
     fn report(checks: &str) -> Report {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("disks.rules"), RULES).unwrap();
-        let input = r#"input_series: [{series: 'disk{mount="/a"}', values: 0.5 0.95x1 stale}]"#;
+        let input = r#"input_series: [{series: 'disk{mount="/a"}', values: 0.5 0.95x1 stale _x90000000}]"#;
         let test = format!(
-            "rule_files: ['*.rules']\ntests:\n  - external_labels: {{site: eu}}\n    {input}\n{checks}"
+            "rule_files: ['*.rules', disks.rules]\ntests:\n  - external_labels: {{site: eu}}\n    {input}\n{checks}"
         );
         std::fs::write(dir.path().join("test.yml"), test).unwrap();
         let mut report = Report::default();
@@ -179,9 +192,10 @@ groups:
     promql_expr_test:
       - {eval_time: 1m, expr: "disk:percent", exp_samples: [{labels: 'disk:percent{mount="/a"}', value: 95}]}
       - {eval_time: 3m, expr: "disk:percent"}
+      - {eval_time: 0m, expr: "max(ahead) * 2000", exp_samples: [{labels: '{}', value: 1_000}]}
 "#,
         );
-        assert_eq!((report.passed, report.failures), (7, Vec::new()));
+        assert_eq!((report.passed, report.failures), (8, Vec::new()));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Evaluates rules over samples in memory, with the code that peers use.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_decide::hold::advance_result;
 use rscaler_labels::{Labels, NAME, STALE};
@@ -53,6 +53,8 @@ impl<'a> Replay<'a> {
     /// # Errors
     /// A rule fails.
     pub(super) fn step(&mut self, at_ms: i64) -> Result<(), String> {
+        // A series may pass from one rule to another, and then does not end.
+        let mut present = BTreeSet::new();
         for (position, (rule, source)) in self.rules.iter().enumerate() {
             let results = rule.evaluate(&self.context(at_ms), usize::MAX);
             let results = results.map_err(|why| format!("the rule at {} fails: {why}", source.place))?.series;
@@ -60,9 +62,10 @@ impl<'a> Replay<'a> {
                 true => advance(&mut self.alerts[position], source, results, at_ms),
                 false => results.into_iter().map(|it| (it.labels, it.value)).collect(),
             };
+            present.extend(values.keys().cloned());
             let ended = self.written[position]
                 .keys()
-                .filter(|it| !values.contains_key(it))
+                .filter(|it| !present.contains(*it))
                 .map(|labels| (labels, &STALE));
             for (labels, value) in ended.chain(&values) {
                 self.storage.add(labels.clone(), [(at_ms - source.definition.offset_ms, *value)]);

@@ -66,6 +66,15 @@ impl Converter<'_> {
         let kind = if definition.is_alert { Kind::Trigger } else { Kind::Counter };
         let (name, is_usual) = self.names.take(kind, rule)?;
         notes.extend((!is_usual).then(|| format!("the usual name is taken, so the {kind} is named {name}")));
+        if self.names.replaced(kind, &name).is_some_and(|old| old != definition.expr) {
+            let note = "these replace rules of the same name and group with another expression; if those are of other files, import all files together";
+            notes.insert(note.to_string());
+        }
+        if definition.labels.get(GROUP_LABEL) == Some(&rule.group) {
+            notes.insert(format!(
+                "the label `{GROUP_LABEL}` is not added to results while it equals the name of the group"
+            ));
+        }
         let clusters: BTreeSet<&str> = args.clusters.iter().map(Name::as_str).collect();
         let unless_zero = |time: Span| Some(time).filter(|it| !it.0.is_zero());
         let mut fields = json!({

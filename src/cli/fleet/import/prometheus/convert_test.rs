@@ -102,3 +102,18 @@ fn names_stay_apart_and_replace_only_what_the_same_rule_has_made() {
         "{report}"
     );
 }
+
+#[test]
+fn a_rule_keeps_its_name_when_a_namesake_is_put_before_it_and_another_expression_is_told() {
+    let made =
+        |group: &str, expr: &str| json!({"labels": {"alertname": "Burn"}, "group": group, "expr": expr});
+    let existing = Existing::from([
+        ((Kind::Trigger, "burn.web".to_string()), made("a", "up")),
+        ((Kind::Trigger, "burn.web-2".to_string()), made("b", "down")),
+    ]);
+    let groups =
+        ["new", "a", "b"].map(|name| json!({"name": name, "rules": [{"alert": "Burn", "expr": "up"}]}));
+    let (documents, report) = import(&json!({"groups": groups}).to_string(), &existing);
+    assert_eq!(names(&documents), ["burn.web-3", "burn.web", "burn.web-2"]);
+    assert!(report.contains("import all files together: Burn"), "{report}");
+}

@@ -11,6 +11,9 @@ use crate::monitoring::rules::file::Rule;
 pub(super) const ALERT_LABEL: &str = "alertname";
 pub(super) const GROUP_LABEL: &str = "rule_group";
 
+/// For each object of a rule's name, so many numbers are searched for its own. Deleted objects leave gaps.
+const NUMBERS_TRIED: usize = 16;
+
 /// The counters and triggers of the control plane, by kind and name.
 pub(super) type Existing = BTreeMap<(Kind, String), Value>;
 
@@ -55,25 +58,44 @@ impl<'a> Names<'a> {
     pub(super) fn take(&mut self, kind: Kind, rule: &Rule) -> Result<(Name, bool), String> {
         let wanted =
             words(rule).join("-") + &self.cluster.map(|cluster| format!(".{cluster}")).unwrap_or_default();
-        let is_of_other = |object: &Value| !is_made_of(object, rule);
-        let number = self.numbers.entry((kind, wanted.to_string())).or_default();
+        let key = |number: usize| {
+            (kind, fitted(if number == 1 { wanted.clone() } else { format!("{wanted}-{number}") }))
+        };
+        // A rule keeps its name even if others of the same name now come before it.
+        let namesakes =
+            self.existing.values().filter(|object| *rule_name(object) == *rule.definition.name).count();
+        let is_own = |key: &(Kind, String)| {
+            self.existing.get(key).is_some_and(|it| is_made_of(it, rule)) && !self.given.contains(key)
+        };
+        let own = (1..=namesakes * NUMBERS_TRIED).map(key).find(is_own);
         let mut is_usual = true;
-        loop {
-            *number += 1;
-            let name = if *number == 1 { wanted.to_string() } else { format!("{wanted}-{number}") };
-            let key = (kind, fitted(name));
-            let is_taken = self.existing.get(&key).is_some_and(is_of_other);
-            is_usual &= !is_taken;
-            if !is_taken && self.given.insert(key.clone()) {
-                return Ok((Name::new(&key.1).map_err(|error| error.to_string())?, is_usual));
+        let name = own.unwrap_or_else(|| {
+            let number = self.numbers.entry((kind, wanted.clone())).or_default();
+            loop {
+                *number += 1;
+                let is_taken = self.existing.contains_key(&key(*number));
+                is_usual &= !is_taken;
+                if !is_taken && !self.given.contains(&key(*number)) {
+                    return key(*number);
+                }
             }
-        }
+        });
+        self.given.insert(name.clone());
+        Ok((Name::new(&name.1).map_err(|error| error.to_string())?, is_usual))
+    }
+
+    /// The expression of the object that has this name now.
+    pub(super) fn replaced(&self, kind: Kind, name: &Name) -> Option<&str> {
+        self.existing.get(&(kind, name.to_string()))?["expr"].as_str()
     }
 }
 
+fn rule_name(object: &Value) -> &Value {
+    if object["type"] == "record" { &object["metric"] } else { &object["labels"][ALERT_LABEL] }
+}
+
 fn is_made_of(object: &Value, rule: &Rule) -> bool {
-    let name = if rule.definition.is_alert { &object["labels"][ALERT_LABEL] } else { &object["metric"] };
-    *name == *rule.definition.name
+    *rule_name(object) == *rule.definition.name
         && [&object["group"], &object["labels"][GROUP_LABEL]].iter().any(|it| **it == *rule.group)
 }
 

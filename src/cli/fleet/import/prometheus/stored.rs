@@ -1,4 +1,4 @@
-//! Finds the rules whose metrics or jobs the control plane does not have. They would never fire.
+//! Finds the rules whose metrics, jobs or labels the control plane does not have. They would never fire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,20 +26,58 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
     let is_plain = |metric: &str| metric.chars().all(|it| it.is_ascii_alphanumeric() || "_:".contains(it));
     let metrics: BTreeSet<String> =
         named.filter(|it| is_plain(it) && it != "ALERTS" && !recorded.contains(it.as_str())).collect();
-    let mut jobs = Jobs::new();
-    for some in Vec::from_iter(metrics).chunks(ASKED_AT_ONCE) {
-        let answer = client
-            .promql(&format!("count by ({NAME}, job) ({{{NAME}=~\"{}\"}})", some.join("|")), None)
-            .await;
-        let Ok(PromqlResult::Vector(found)) = answer.map(|it| it.data) else { continue };
+    let (mut jobs, mut lines) = (Jobs::new(), Vec::new());
+    let metrics = Vec::from_iter(metrics);
+    for some in metrics.chunks(ASKED_AT_ONCE) {
+        let Some(found) = stored(client, some, "").await else { continue };
         jobs.extend(some.iter().map(|metric| (metric.clone(), BTreeSet::new())));
-        for mut labels in found.into_iter().map(|it| it.metric) {
-            jobs.entry(labels.remove(NAME).unwrap_or_default())
-                .or_default()
-                .insert(labels.remove("job").unwrap_or_default());
+        for (metric, job) in found {
+            jobs.entry(metric).or_default().insert(job);
         }
     }
-    report(rules, &jobs)
+    for label in ["node", "cluster"] {
+        let mut renamed = BTreeSet::new();
+        for some in metrics.chunks(ASKED_AT_ONCE) {
+            renamed.extend(
+                stored(client, some, &format!(", exported_{label}!=''"))
+                    .await
+                    .into_iter()
+                    .flatten()
+                    .map(|(metric, _)| metric),
+            );
+        }
+        let reads = |rule: &&Rule| {
+            rscaler_rules::named_jobs(&rule.definition.expr)
+                .iter()
+                .any(|(metric, _)| renamed.contains(metric))
+        };
+        let misled: BTreeSet<String> = rules
+            .iter()
+            .filter(|it| names_label(it, label))
+            .filter(reads)
+            .map(|it| it.definition.name.clone())
+            .collect();
+        lines.extend((!misled.is_empty()).then(|| {
+            format!("the exporter's own label `{label}` is `exported_{label}` here, so write that in these rules: {}", some_of(&misled))
+        }));
+    }
+    [report(rules, &jobs), lines].concat()
+}
+
+/// The metrics and jobs of the series of these metrics that fit `more` matchers.
+async fn stored(client: &Client, metrics: &[String], more: &str) -> Option<Vec<(String, String)>> {
+    let query = format!("count by ({NAME}, job) ({{{NAME}=~'{}'{more}}})", metrics.join("|"));
+    let PromqlResult::Vector(found) = client.promql(&query, None).await.ok()?.data else { return None };
+    let names = |mut labels: BTreeMap<String, String>| {
+        (labels.remove(NAME).unwrap_or_default(), labels.remove("job").unwrap_or_default())
+    };
+    Some(found.into_iter().map(|it| names(it.metric)).collect())
+}
+
+fn names_label(Rule { definition, .. }: &Rule, label: &str) -> bool {
+    let mut words = definition.expr.split(|it: char| !it.is_ascii_alphanumeric() && !"_:\"'".contains(it));
+    let mut templates = definition.annotations.values().chain(definition.labels.values());
+    words.any(|word| word == label) || templates.any(|text| text.contains(&format!("abels.{label}")))
 }
 
 fn report(rules: &[Rule], jobs: &Jobs) -> Vec<String> {
