@@ -21,7 +21,7 @@ test.beforeAll(() => new Promise<void>((done) => chat.listen(0, "127.0.0.1", don
 test.afterAll(async () => {
   // Other tests expect that nothing fires.
   const made =
-    "triggers/al-up triggers/al-held counters/alert_al_up actions/al-chat actions/al-wait secrets/al-chat-url " +
+    "triggers/al-up triggers/al-held actions/al-chat actions/al-wait secrets/al-chat-url " +
     "actions/al-deaf secrets/al-deaf-url";
   for (const path of made.split(" ")) {
     await ask("DELETE", path, undefined, 0);
@@ -30,6 +30,8 @@ test.afterAll(async () => {
 });
 
 test("a trigger in PromQL and its receiver are made and tested on one screen", async ({ page }) => {
+  // It waits for two evaluations.
+  test.slow();
   const query = encodeURIComponent("max by (node) (node_memory_MemTotal_bytes)");
   await logIn(page, "ada", 0, `/admin/triggers/+new?cluster=web&query=${query}`);
   await page.getByLabel("Threshold").fill("1,000");
@@ -63,21 +65,23 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   await page.getByRole("button", { name: "Create trigger" }).click();
   await expect(page).toHaveURL(`${peer(0)}/triggers/al-up`);
   expect(await read("triggers/al-up")).toMatchObject({
-    when: [{ counter: "alert_al_up", threshold: 1000 }],
+    expr: "max by (node) (node_memory_MemTotal_bytes) > 1000",
+    clusters: ["web"],
     notify: ["al-chat"],
   });
   expect((await read("actions/al-chat")).url).toEqual({ secret: "al-chat-url" });
 
-  await expect(page.getByText("computed from its expression")).toBeVisible();
+  await expect(page.getByRole("table", { name: "Alerts" })).toContainText("firing");
   await page.getByRole("button", { name: /^Menu of/ }).click();
   await expect(page.getByRole("menuitem", { name: "Add to dashboard" })).toBeVisible();
   await page.keyboard.press("Escape");
 
   await page.getByRole("link", { name: "Edit" }).click();
-  await page.getByLabel("Unit").fill("bytes");
+  await expect(page.getByLabel("Threshold")).toHaveValue("1000");
+  await page.getByLabel("Summary").fill("{{ $labels.node }} has <b>memory</b>");
   await page.getByRole("button", { name: "Save" }).click();
   await expect(page).toHaveURL(`${peer(0)}/triggers/al-up`);
-  expect(await read("counters/alert_al_up")).toMatchObject({ unit: "bytes", version: 2 });
+  await expect(page.getByRole("table", { name: "Alerts" })).toContainText("has <b>memory</b>", { timeout: 30_000 });
 
   // The address changes before the form has gone.
   await expect(page.getByRole("heading", { name: "Test against the past" })).toBeVisible();
@@ -95,8 +99,8 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
 
 test("a new trigger offers the CPU of hosts, and warns of a receiver whose test failed", async ({ page }) => {
   await logIn(page, "ada", 0, "/admin/triggers/+new?cluster=web");
-  await page.getByRole("combobox", { name: "Counter" }).click();
-  await page.getByRole("option", { name: "CPU", exact: true }).click();
+  await page.getByRole("button", { name: "CPU", exact: true }).click();
+  await expect(page.getByLabel("Summary")).toHaveValue(/CPU is/);
   await page.getByLabel("Threshold").fill("101");
   await expect(page.getByRole("region", { name: "Preview" })).toContainText("node_cpu_seconds_total");
   await page.getByRole("button", { name: "New receiver" }).click();

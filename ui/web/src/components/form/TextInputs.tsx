@@ -53,7 +53,7 @@ export function Text(part: Part) {
   if (field.format === "duration") {
     return <SpanField {...common} value={text} onChange={change} />;
   }
-  if (field.name === "query") {
+  if (field.name === "query" || field.name === "expr") {
     const { placeholder: _none, ...frame } = common;
     return (
       <Input.Wrapper {...frame} labelElement="div">

@@ -2,7 +2,8 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects } from "../../api/queries";
 import { useRights } from "../../api/rights";
-import { needToChange } from "../../lib/plane/rights";
+import { needToChange, placesOfTrigger } from "../../lib/plane/rights";
+import { parseSpan, spanText } from "../../lib/time";
 import { heldText, isActive, scopeText, type Window } from "../../lib/triggers/maintenance";
 import type { Scope } from "../../lib/triggers/mute";
 import { Badge, Section, When } from "../parts";
@@ -13,8 +14,6 @@ interface Props {
   windows: Window[];
   /** What the Mute button of this page mutes. */
   scope?: Scope;
-  /** The cluster of all these windows, if they have the same. */
-  cluster?: string;
 }
 
 const SHOWN_MAX = 10;
@@ -33,15 +32,15 @@ export function ActiveWindows({ windows, ...rest }: Props) {
   );
 }
 
-export function MuteTable({ windows, scope, cluster }: Props) {
+export function MuteTable({ windows, scope }: Props) {
   const may = useRights();
   const triggers = useQuery(objects("trigger")).data;
   const isPlanned = (one: Window) => Date.parse(one.from) > Date.now();
-  const mayEnd = (one: Window) =>
-    isActive(one, Date.now()) &&
-    (one.trigger
-      ? may("operator", { cluster: cluster ?? triggers?.find(({ name }) => name === one.trigger)?.cluster })
-      : may(...needToChange("maintenance-window", one)));
+  const mayEnd = (one: Window) => {
+    const trigger = triggers?.find(({ name }) => name === one.trigger);
+    const need = needToChange("maintenance-window", one);
+    return isActive(one, Date.now()) && (trigger ? may("operator", placesOfTrigger(trigger)) : may(...need));
+  };
   const end = (one: Window) =>
     mayEnd(one) && <EndWindow window={one} scope={scope} text="Unmute…" label={`Unmute ${scopeText(one)}`} />;
   return (
@@ -74,7 +73,19 @@ export function MuteTable({ windows, scope, cluster }: Props) {
           title: "When",
           cell: (one) => (
             <>
-              {isPlanned(one) && <When at={one.from} as="moment" />} until <When at={one.to} as="moment" />
+              {isPlanned(one) && <When at={one.from} as="moment" />}
+              {Date.parse(one.to) > 0 && (
+                <>
+                  {" "}
+                  until <When at={one.to} as="moment" />
+                </>
+              )}
+              {one.cron && (
+                <div className="desc">
+                  recurs at <code>{one.cron}</code> in {one.time_zone ?? "UTC"}, for{" "}
+                  {spanText(parseSpan(one.for ?? "") ?? 0)}
+                </div>
+              )}
             </>
           ),
         },

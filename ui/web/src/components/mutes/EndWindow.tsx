@@ -2,6 +2,7 @@ import { Button } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { send } from "../../api/client";
+import { muteWindows } from "../../api/mutes";
 import { client, objects, triggerStates } from "../../api/queries";
 import { usePrefs } from "../../app/prefs";
 import { sayProblem } from "../../app/toast";
@@ -27,7 +28,7 @@ export async function consequences(window: Window): Promise<string[]> {
   const [triggers, states, windows, hosts] = await Promise.all([
     client.fetchQuery(objects("trigger")),
     client.fetchQuery({ ...triggerStates, staleTime: 0 }),
-    client.fetchQuery(objects("maintenance-window")),
+    client.fetchQuery(muteWindows),
     client.fetchQuery(objects("node")),
   ]);
   const released = releasedBy(window, { triggers, states, windows, hosts }, Date.now());
@@ -52,7 +53,7 @@ export function EndWindow({ window, scope, text, label }: Props) {
   const look = useMutation({ mutationFn: consequences, onSuccess: () => setAsks(true), onError: sayProblem });
   const end = async () => {
     await send("DELETE", `/api/v1/maintenance-windows/${name}`);
-    await client.refetchQueries(objects("maintenance-window"));
+    await client.refetchQueries(muteWindows);
   };
   return (
     <>
@@ -65,6 +66,7 @@ export function EndWindow({ window, scope, text, label }: Props) {
         text={[
           ...(look.data ?? []),
           `The mute would last until ${momentText(Date.parse(to), zone)}.${reason ? ` Its reason: ${reason}` : ""}`,
+          ...(window.cron ? ["It recurs. This deletes it, so it will not open again."] : []),
           ...(scope && name === muteName(scope) ? [] : ["Somebody else may rely on it."]),
         ]}
         verb="Unmute"

@@ -10,7 +10,7 @@ import { useWindows } from "./useWindows";
  * Mutes a trigger, a host or the hosts with some labels, or ends that mute. It leaves all other windows alone. With `cluster`, it
  * offers to mute that instead.
  */
-export function Mute({ scope, cluster }: { scope: Scope; cluster?: string }) {
+export function Mute({ scope, cluster }: { scope: Scope; cluster?: string | undefined }) {
   const own = useWindows().find((one) => one.name === muteName(scope));
   const [isOpen, setOpen] = useState(false);
   const [reach, setReach] = useState("own");

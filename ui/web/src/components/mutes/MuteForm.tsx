@@ -2,6 +2,7 @@ import { Button, Radio, SegmentedControl, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client";
+import { muteWindows } from "../../api/mutes";
 import { client, objects } from "../../api/queries";
 import { usePrefs } from "../../app/prefs";
 import { say } from "../../app/toast";
@@ -45,8 +46,10 @@ export function MuteForm({ scopes, onDone, children }: { scopes: Scope[]; onDone
   const only = part === "messages" || part === "steps" ? part : undefined;
   const mute = useMutation({
     mutationFn: () => put(windows().map((one) => ({ ...one, only, reason: reason.trim() }))),
-    onSettled: () => client.refetchQueries(objects("maintenance-window")),
+    onSettled: () => client.refetchQueries(muteWindows),
     onSuccess: () => {
+      // Alerts name the window that mutes them.
+      void client.invalidateQueries({ queryKey: ["trigger-state", "list"] });
       say(`Muted ${listText(scopes.map(({ value }) => value))} ${time}.`);
       onDone();
     },

@@ -4,6 +4,7 @@ import { useState } from "react";
 import { Link } from "react-router";
 import { objects } from "../../api/queries";
 import { useRights } from "../../api/rights";
+import { placesOfTrigger } from "../../lib/plane/rights";
 import type { Scope } from "../../lib/triggers/mute";
 import { useNames } from "../hooks/useNames";
 import { Icon } from "../Icon";
@@ -29,7 +30,7 @@ export function NewMute() {
 function Form({ onDone }: { onDone: () => void }) {
   const may = useRights();
   const clusters = useNames("cluster").filter((cluster) => may("operator", { cluster }));
-  const triggers = useQuery(objects("trigger")).data?.filter(({ cluster }) => clusters.includes(cluster)) ?? [];
+  const triggers = useQuery(objects("trigger")).data?.filter((one) => may("operator", placesOfTrigger(one))) ?? [];
   const hosts = useNames("node").filter((node) => may("operator", { node }));
   const scopes = new Map<string, Scope>([
     ...clusters.map((value) => [`cluster ${value}`, { field: "cluster", value }] as const),
@@ -46,7 +47,7 @@ function Form({ onDone }: { onDone: () => void }) {
         placeholder="A cluster, a trigger or a host"
         description={
           <Link className="link" to="/admin/maintenance-windows/+new">
-            Plan one for later, or mute by labels
+            Plan one for later or recurring, or mute by labels
           </Link>
         }
         searchable

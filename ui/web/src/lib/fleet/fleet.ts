@@ -8,7 +8,7 @@ export function isReadOn({ clusters }: Counter, cluster: string): boolean {
 }
 
 /** The types of counter that bring many metrics with labels. Only PromQL reads those. */
-export const LABELLED: readonly string[] = ["linux", "jvm", "scrape", "remote-write", "peers"];
+export const LABELLED: readonly string[] = ["linux", "jvm", "scrape", "remote-write", "peers", "record"];
 
 /** Whether a counter has plain series, which can be drawn, and which triggers and scaling rules can read. */
 export function isPlain(counter: Counter): boolean {
@@ -21,7 +21,7 @@ export function isPlain(counter: Counter): boolean {
  */
 export function mainCounter(cluster: string, counters: Counter[], triggers: Schemas["Trigger"][], chosen?: string) {
   const own = counters.filter((one) => isPlain(one) && isReadOn(one, cluster));
-  const watched = triggers.find((one) => one.cluster === cluster)?.when[0]?.counter;
+  const watched = triggers.find((one) => one.cluster === cluster)?.when?.[0]?.counter;
   const named = (name?: string) => own.find((one) => one.name === name);
   return named(chosen) ?? own.find((one) => one.unit === "load") ?? named(watched) ?? own[0];
 }

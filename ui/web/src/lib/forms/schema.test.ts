@@ -57,7 +57,7 @@ it("knows credentials, which are typed and not shown", () => {
 });
 
 it("begins a new object with what it needs", () => {
-  expect(blank(fields("Trigger"))).toMatchObject({ when: [{ op: ">" }], steps: [{}] });
+  expect(blank(fields("Trigger"))).toMatchObject({ steps: [{}] });
   expect(title("ssh_profile")).toBe("SSH profile");
   expect(blank(fields("Action"))).toEqual({ type: "command" });
 });

@@ -90,6 +90,7 @@ const MULTILINE = new Set([
   "known_hosts",
   "ca",
   "query",
+  "expr",
 ]);
 
 /** Lists of texts that are entered line by line. */

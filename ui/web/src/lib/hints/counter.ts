@@ -23,6 +23,10 @@ const RARE = [
   "jvm:excludeObjectNames",
   "jvm:lowercaseOutputName",
   "jvm:lowercaseOutputLabelNames",
+  "record:group",
+  "record:position",
+  "record:query_offset",
+  "record:limit",
   "labels",
 ];
 
@@ -37,6 +41,7 @@ export const counter: Hints = withRare(RARE, {
       scrape: "Reads the metrics of a Prometheus exporter, or probes a URL.",
       "remote-write": "Takes all metrics that agents send to /prometheus/api/v1/write.",
       peers: "Stores the metrics of the peers themselves, for the dashboard of the control plane.",
+      record: "A recording rule: stores the results of a PromQL expression as a metric, with all their labels.",
       query: "Computes values from other metrics with PromQL, for graphs, triggers and scaling.",
     },
   },
@@ -164,6 +169,13 @@ export const counter: Hints = withRare(RARE, {
     label: "Value without a result",
     hint: "Stored for a series that leaves the result, and while the result is empty. If empty, they have no data.",
   },
+  "record:metric": "The name that the results get.",
+  "record:expr": { label: "Expression", hint: "In PromQL. It is evaluated once, over the series of all its clusters." },
+  "record:group":
+    "The recording rules and triggers of a group are evaluated one after the other, if they have the same interval.",
+  "record:position": "Its place in the order of its group.",
+  "record:query_offset": "How far in the past it is evaluated, for samples that arrive late.",
+  "record:limit": { label: "Most results", hint: "With more, it fails. If empty, 100000." },
   clusters: "It is read on all hosts of these clusters. Choose * for all clusters.",
   interval:
     "From 1s to 1d. If empty, 10s; for push and remote-write, 1m. After three missed values, triggers see no data.",

@@ -47,10 +47,17 @@ export const HINTS: Partial<Record<Kind, Hints>> = {
   user,
 };
 
+/** The fields that come first, for kinds that the usual order would tear apart. */
+const ORDERS: Partial<Record<Kind, string[]>> = {
+  "maintenance-window": "name cluster node node_labels alert_labels trigger from to cron for time_zone only".split(" "),
+};
+
 /** The fields of a kind, with labels and hints for people. */
 export function withHints(kind: Kind, fields: Field[]): Field[] {
   const hints = { ...COMMON, ...HINTS[kind] };
-  return fields.map((field) => hinted(field, hints, ""));
+  const first = ORDERS[kind] ?? [];
+  const rank = ({ name }: Field) => (first.includes(name) ? first.indexOf(name) : first.length);
+  return fields.map((field) => hinted(field, hints, "")).sort((a, b) => rank(a) - rank(b));
 }
 
 /**

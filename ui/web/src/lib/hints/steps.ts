@@ -13,6 +13,15 @@ export const TARGET = {
   },
 };
 
+export const WHEN = {
+  label: "Runs if",
+  hint: "If empty, only if the run has not stopped.",
+  options: { succeeded: "the run has not stopped", failed: "an earlier step failed", always: "in any case" },
+  // Only the run of a trigger has an alert.
+  without: ["firing"],
+  isRare: true as const,
+};
+
 /** The steps of triggers and schedules. */
 export const STEPS: Hints = {
   "steps.action": "",
@@ -28,12 +37,7 @@ export const STEPS: Hints = {
   "steps.target.selector.labels": { label: "With labels" },
   "steps.target.selector.nodes": { label: "With names", hint: "Such as web*. If empty, any name." },
   "steps.with": { label: "Values for parameters", hint: "Take passwords from a secret.", isRare: true },
-  "steps.when": {
-    label: "Runs if",
-    hint: "If empty, only if the run has not stopped.",
-    options: { succeeded: "the run has not stopped", failed: "an earlier step failed", always: "in any case" },
-    isRare: true,
-  },
+  "steps.when": WHEN,
   "steps.approve": { label: "Wait for approval", hint: "A person must approve it first.", isRare: true },
   "steps.approve_role": {
     label: "Approved by",

@@ -1,7 +1,22 @@
 import { COMPARISONS, type Hints } from "./hint";
-import { STEPS } from "./steps";
+import { STEPS, WHEN } from "./steps";
 
 export const trigger: Hints = {
+  expr: { label: "Expression" },
+  clusters: "",
+  annotations: "",
+  interval: { label: "Evaluate every", hint: "If empty, 15s." },
+  keep_firing_for: "An alert goes on for this long after its result has gone. If empty, it ends at once.",
+  group:
+    "The triggers and recording rules of a group are evaluated one after the other, if they have the same interval.",
+  position: "Its place in the order of its group.",
+  query_offset: "How far in the past it is evaluated, for samples that arrive late.",
+  limit: { label: "Most results", hint: "With more, the expression fails. If empty, 20000." },
+  at_once: { label: "Runs at a time" },
+  give_up: "",
+  "give_up.after": "",
+  "give_up.within": "",
+  "give_up.per_node": "",
   cluster: "",
   when: { label: "Conditions" },
   "when.counter": "",
@@ -20,10 +35,15 @@ export const trigger: Hints = {
   for: { label: "Pending for", hint: "Enter a time such as 5m to ignore short peaks. If empty, it fires at once." },
   steps: "What runs when it fires, one after the other.",
   ...STEPS,
+  "steps.when": {
+    ...WHEN,
+    options: { ...WHEN.options, firing: "the alert still fires, and the run has not stopped" },
+    without: [],
+  },
   per: {
-    label: "Fires",
-    hint: "If empty, for each host if it has no steps or a step runs on the host that fired, otherwise once.",
-    options: { trigger: "once for the cluster", node: "for each host" },
+    label: "Runs its steps",
+    hint: "If empty, for each alert of an expression. With counters, for each host if a step runs on the host that fired, otherwise once.",
+    options: { trigger: "once for all alerts", node: "for each host", series: "for each alert" },
   },
   aggregate: {
     label: "Compares",
@@ -37,7 +57,7 @@ export const trigger: Hints = {
       count: "the number of values",
     },
   },
-  cooldown: "After it has fired, it does not fire again for this long. Give the steps time to have an effect.",
+  cooldown: "After its steps have run, they do not run again for this long. Give them time to have an effect.",
   no_data: {
     label: "If values are missing",
     hint: "Let it fire to notice hosts that have stopped answering.",
@@ -50,7 +70,7 @@ export const trigger: Hints = {
   },
   group_wait: {
     label: "Group for",
-    hint: "Hosts that fire within this time share one message. At most 1h. If empty, 1m if it fires for each host or depends on others.",
+    hint: "Hosts that fire within this time share one message. At most 1h. If empty, 30s with an expression; with counters, 1m if it fires for each host or depends on others.",
   },
   repeat: { label: "Remind every", hint: "While it fires and nobody has acknowledged it. If empty, never." },
   escalate: "Optional. Notifies more people if nobody acknowledges in time.",

@@ -7,6 +7,15 @@ it.each([
   ["ops", ["web"], "not-read", [], "box1 is waiting for a reading.", undefined],
   ["ops", ["web"], "ok", [], "No trigger watches your hosts yet.", "See suggested triggers"],
   ["ops", ["web"], "ok", [{ enabled: false }], "All triggers are disabled.", undefined],
+  [
+    "ops",
+    ["web"],
+    "ok",
+    [{ cluster: "db" }, { clusters: ["web"], enabled: false }],
+    "No trigger watches the cluster web.",
+    "See suggested triggers",
+  ],
+  ["ops", ["web"], "ok", [{ clusters: ["*"] }], undefined, undefined],
   [null, [], "ok", [{}], undefined, undefined],
   ["ops", ["web"], "ok", undefined, undefined, undefined],
 ])(

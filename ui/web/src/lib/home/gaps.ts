@@ -4,6 +4,7 @@ import type { Schemas } from "../../api/client";
 import { isReadOn } from "../fleet/fleet";
 import { listText, plural } from "../graphs/value";
 import { watchPath } from "../setup/paths";
+import { watches } from "../triggers/clusters";
 
 export interface Gap {
   text: string;
@@ -21,7 +22,7 @@ interface Fleet {
   usual?: readonly string[] | undefined;
 }
 
-/** The first of these: hosts of which nothing is read, that no trigger watches, triggers that reach nobody. */
+/** The first of these: hosts of which nothing is read, hosts or clusters that no trigger watches, triggers that reach nobody. */
 export function gapOf({ nodes, stands, counters, triggers, usual }: Fleet): Gap | null {
   const silent = new Map(stands.filter(({ state }) => state === "not-read").map((stand) => [stand.node, stand]));
   const unread = nodes.filter(({ name }) => silent.has(name));
@@ -32,7 +33,8 @@ export function gapOf({ nodes, stands, counters, triggers, usual }: Fleet): Gap 
     )} ${some.length === 1 ? "is" : "are"}`;
   const lacking = unread.filter(
     ({ name, cluster, ssh_profile }) =>
-      !silent.get(name)?.last_contact && !(ssh_profile && counters.some((one) => isReadOn(one, cluster))),
+      !silent.get(name)?.last_contact &&
+      !(ssh_profile && counters.some((one) => one.type !== "record" && isReadOn(one, cluster))),
   );
   const [first] = lacking;
   if (first) {
@@ -52,6 +54,16 @@ export function gapOf({ nodes, stands, counters, triggers, usual }: Fleet): Gap 
   }
   if (triggers?.length && triggers.every(({ enabled }) => enabled === false)) {
     return { text: "All triggers are disabled." };
+  }
+  const enabled = triggers?.filter((one) => one.enabled !== false);
+  const unwatched = [...new Set(nodes.map(({ cluster }) => cluster))].filter((cluster) =>
+    enabled?.every((one) => !watches(one, cluster)),
+  );
+  if (unwatched[0]) {
+    return {
+      text: `No trigger watches the ${unwatched.length === 1 ? "cluster" : "clusters"} ${listText(unwatched)}.`,
+      act: { text: "See suggested triggers", to: watchPath(unwatched[0]) },
+    };
   }
   return usual?.length === 0 ? unheard(triggers ?? []) : null;
 }

@@ -3,6 +3,7 @@
 import type { Role, Schemas } from "../../api/client";
 import type { Document, Kind } from "../../api/kinds";
 import { listText } from "../graphs/value";
+import { ALL_CLUSTERS, clustersOf } from "../triggers/clusters";
 
 export type Grant = Schemas["Grant"];
 export type Right = Role | "terminals" | "secrets";
@@ -90,16 +91,28 @@ function selectedPlace(selector: string): Place {
   return { labels: Object.fromEntries(terms.map((term) => term.split(/==?/))) };
 }
 
+export function placesOfTrigger(trigger: Schemas["Trigger"]): Place[] {
+  return clustersOf(trigger).map((cluster) => (cluster === ALL_CLUSTERS ? {} : { cluster }));
+}
+
+function placeOfWindow(window: Document): Where {
+  const { node_labels, alert_labels } = window as Schemas["MaintenanceWindow"];
+  // Any other label may be on the alerts of any cluster.
+  if (alert_labels) {
+    return { cluster: selectedPlace(alert_labels).labels?.["cluster"] };
+  }
+  return node_labels ? selectedPlace(node_labels) : namedPlace(window);
+}
+
 /** Where the objects of a kind are. The kinds that are missing here are shared by all clusters. */
 const PLACES: Partial<Record<Kind, (object: Document) => Where>> = {
   cluster: ({ name }) => ({ cluster: name }),
   node: ({ name }) => ({ node: name }),
   dashboard: ({ cluster }) => (cluster ? { cluster: String(cluster) } : "everywhere"),
-  trigger: namedPlace,
+  trigger: (trigger) => placesOfTrigger(trigger as Schemas["Trigger"]),
   schedule: namedPlace,
   "scaling-policy": namedPlace,
-  "maintenance-window": (window) =>
-    window["node_labels"] ? selectedPlace(String(window["node_labels"])) : namedPlace(window),
+  "maintenance-window": placeOfWindow,
   counter: ({ clusters }) => ((clusters ?? []) as string[]).map((cluster) => (cluster === "*" ? {} : { cluster })),
   secret: ({ labels }) => ({ cluster: labels?.["cluster"], labels }),
 };

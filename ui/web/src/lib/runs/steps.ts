@@ -6,12 +6,13 @@ import { parseSpan, spanText } from "../time";
 /** Where a step acts. `cluster` is that of its trigger, schedule or run. */
 export function targetText(target: Schemas["Target"], cluster: string | null | undefined): string {
   if (typeof target === "string") {
+    const where = cluster ?? "the alert's cluster";
     const words = {
-      cluster: `all hosts of ${cluster}`,
+      cluster: `all hosts of ${where}`,
       node: "the host that it is executed for",
       "last-node": "the newest host",
       "firing-node": "the host that fired",
-      "other-nodes": `all hosts of ${cluster} but the one that fired`,
+      "other-nodes": `all hosts of ${where} but the one that fired`,
     };
     return words[target];
   }
@@ -46,7 +47,13 @@ export function valuesOf(
 
 /** After which results a step runs; `null` for the usual case. */
 export function whenText(when: Schemas["When"] | undefined): string | null {
-  return when === "failed" ? "only after a failure" : when === "always" ? "also after a failure" : null;
+  const words = {
+    succeeded: null,
+    failed: "only after a failure",
+    always: "also after a failure",
+    firing: "only if the alert still fires",
+  };
+  return words[when ?? "succeeded"];
 }
 
 /** All that a step of a trigger or a schedule says besides its action and its target. */

@@ -6,9 +6,10 @@ import { scalingPath } from "../navigation/paths";
 import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
 import { awaited, doneText, identityOf, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "../runs/runs";
 import { spanText } from "../time";
+import { type Alert, isBuiltIn, pageOf, summariesText } from "./alerts";
 import { type Labelled, mutes, type Window } from "./maintenance";
 import { isMessage } from "./messages";
-import { byCause, failureText, mishapsOf, subjectsOf } from "./triggers";
+import { byCause, countersOf, failureText, mishapsOf, subjectsOf } from "./triggers";
 
 type TriggerState = Schemas["TriggerState"];
 type NodeState = Schemas["NodeState"];
@@ -41,6 +42,8 @@ export interface Concern {
 export interface Known {
   states: readonly TriggerState[];
   triggers: readonly Trigger[];
+  /** The first alerts; `next` tells if there are more. */
+  alerts?: { items: readonly Alert[]; next: string | null } | undefined;
   hosts: readonly NodeState[];
   /** Readings that failed, and plugins that report a problem. */
   checks: readonly Check[];
@@ -67,6 +70,8 @@ export interface Known {
   now: number;
 }
 
+const EXPRESSION = "its expression";
+
 /** How long a failed run is listed, in ms. */
 export const CONCERN_MS = 86_400_000;
 
@@ -87,6 +92,7 @@ export function concernsOf(known: Known): Concern[] {
     // Many triggers that fire must not hide that nobody hears of them.
     ...(known.troubles ?? []).map(ofTrouble),
     ...inState(known, "firing"),
+    ...ofBuiltIn(known),
     ...ofQuestions(known.asking),
     ...known.held.map(ofHeld),
     ...ofHosts(away),
@@ -103,6 +109,7 @@ export function concernsOf(known: Known): Concern[] {
     ).map(ofRuns),
     ...states.flatMap((state) => withoutRun(state, now)),
     ...known.scalings.flatMap(ofRenewal),
+    ...ofProblems(known),
     ...inState(known, "no-data", isTold),
     ...inState(known, "pending"),
     ...inState(known, "recovering"),
@@ -117,32 +124,99 @@ function inState(known: Known, state: string, isTold: (subject: Subject) => bool
   const quiet = windows.filter(({ only }) => only !== "steps");
   return states.flatMap((one) => {
     const trigger = triggers.find(({ name }) => name === one.trigger);
-    const watched = trigger?.when.map(({ counter }) => counter) ?? [];
+    const watched = trigger ? countersOf(trigger).join(" or ") || EXPRESSION : "";
+    const alerts = known.alerts?.items.filter((alert) => alert.trigger === one.trigger && alert.state === state) ?? [];
     const byWindow = new Map<Window | undefined, Subject[]>();
-    for (const subject of one.enabled ? subjectsOf(one) : []) {
+    // Only the alerts of an expression say what is wrong. Its subjects stand in for them if they were not read.
+    const told = trigger?.expr ? byMute(alerts, known) : [];
+    for (const subject of one.enabled && told.length === 0 ? subjectsOf(one) : []) {
       if (subject.state === state && !isTold(subject)) {
-        const muted = mutes(quiet, trigger?.cluster, subject.node, now, {
-          trigger: one.trigger,
-          nodes: known.nodes ?? [],
-        });
+        const muted =
+          mutes(quiet, trigger?.cluster, subject.node, now, {
+            trigger: one.trigger,
+            nodes: known.nodes ?? [],
+          }) ??
+          muteOfAll(
+            alerts.filter(({ node }) => node === subject.node),
+            quiet,
+          );
         const same = byWindow.get(muted) ?? [];
         same.push(subject);
         byWindow.set(muted, same);
       }
     }
     const held = state === "firing" && one.firings.some(({ active, held_back }) => active && held_back);
-    return [...byWindow].map(([muted, subjects]) => ({
+    const seen = [...byWindow].map(([muted, subjects]) => ({
+      muted,
+      text: seenText(subjects, watched, units),
+      since: subjects[0]?.since,
+    }));
+    return [...told, ...seen].map(({ muted, text, since }) => ({
       id: JSON.stringify(["trigger", one.trigger, state, muted?.name]),
       what: one.trigger,
       to: `/triggers/${encodeURIComponent(one.trigger)}`,
       state,
-      cause: seenText(subjects, [...new Set(watched)].join(" or "), units) + (held ? "; a mute holds back steps" : ""),
-      since: (one.state === state ? one.since : subjects[0]?.since) ?? null,
+      cause: text + (held && (muted || told.length < 2) ? "; a mute holds back steps" : ""),
+      since: (one.state === state ? one.since : since) ?? null,
       act: "Open",
       ...(muted ? { muted } : {}),
       ...(state === "firing" && one.acknowledged ? { acknowledged: one.acknowledged } : {}),
     }));
   });
+}
+
+/** The window that mutes these alerts, if none of them is heard. */
+function muteOfAll(alerts: readonly Alert[], windows: readonly Window[]): Window | undefined {
+  return alerts.every(({ muted_by }) => muted_by)
+    ? windows.find(({ name }) => name === alerts[0]?.muted_by)
+    : undefined;
+}
+
+/** The summaries of alerts, apart for each window that mutes some. */
+function byMute(alerts: readonly Alert[], known: Known) {
+  const windowOf = (alert: Alert) => muteOfAll([alert], known.windows);
+  return [...new Set(alerts.map(windowOf))].map((muted) => {
+    const same = alerts.filter((alert) => windowOf(alert) === muted);
+    return { muted, text: summariesText(same, Boolean(known.alerts?.next)), since: same[0]?.since };
+  });
+}
+
+function builtIn({ alerts }: Known): Alert[] {
+  return alerts?.items.filter(({ trigger, state }) => isBuiltIn(trigger) && state === "firing") ?? [];
+}
+
+/** What the control plane tells of itself. */
+function ofBuiltIn(known: Known): Concern[] {
+  return builtIn(known).map((alert) => {
+    const { trigger, labels, state, summary, since } = alert;
+    const muted = muteOfAll([alert], known.windows);
+    const id = JSON.stringify(["alert", labels]);
+    return { id, what: trigger, to: pageOf(alert), state, cause: summary, since, act: "Open", ...(muted && { muted }) };
+  });
+}
+
+/** More triggers than this share a row: mostly they all lack the metrics of one counter. */
+const SINGLE_PROBLEMS_MAX = 3;
+
+/** Triggers whose expression can find no alerts, unless a built-in alert says so already. */
+function ofProblems(known: Known): Concern[] {
+  const firing = builtIn(known);
+  const blind = known.states.filter(
+    ({ trigger, enabled, problem }) =>
+      enabled && problem && !firing.some(({ labels }) => labels["trigger"] === trigger),
+  );
+  const common = { state: "no-data", since: null, act: "Open" };
+  if (blind.length > SINGLE_PROBLEMS_MAX) {
+    const cause = `can find no alerts: ${listText(blind.map(({ trigger }) => trigger))}`;
+    return [{ ...common, id: "problems", what: plural(blind.length, "trigger"), to: "/triggers", cause }];
+  }
+  return blind.map(({ trigger, problem = "" }) => ({
+    ...common,
+    id: JSON.stringify(["problem", trigger]),
+    what: trigger,
+    to: `/triggers/${encodeURIComponent(trigger)}`,
+    cause: problem,
+  }));
 }
 
 /** `load 9 on web02, 7 on web03 and 2 more`. `watched` names all counters of the trigger. */
@@ -156,7 +230,7 @@ function seenText(subjects: TriggerState["subjects"], watched: string, units: Re
   const places = [...new Set(subjects.map(placeOf))];
   // The API names further nodes without their series, so series can't be counted.
   if (
-    subjects.some(({ counter }) => counter === undefined) ||
+    subjects.some(({ counter }) => counter === undefined || watched === EXPRESSION) ||
     (subjects.length > 3 && places.length < subjects.length)
   ) {
     return `${watched} on ${listText(places)}`;

@@ -2,7 +2,8 @@
 
 import type { Schemas } from "../../api/client";
 import { listText } from "../graphs/value";
-import { covering, type Labelled, mutes, type Window } from "./maintenance";
+import { onlyCluster } from "./clusters";
+import { coveringTrigger, type Labelled, mutes, type Window } from "./maintenance";
 import { FIRINGS_TOLD, type Trigger } from "./triggers";
 
 type Host = Labelled & { cluster: string };
@@ -19,13 +20,7 @@ export function heldActions(
 ): string[] {
   const holding = windows.filter(({ only }) => only !== "messages");
   const acting = triggers.filter(({ enabled, steps }) => enabled !== false && steps?.length);
-  const hostsOf = (cluster: string) => hosts.filter((host) => host.cluster === cluster);
-  const clusters = [...new Set(acting.map(({ cluster }) => cluster))].filter(
-    (cluster) => covering(holding, cluster, hostsOf(cluster)).length > 0,
-  );
-  return actionsOf(
-    acting.filter(({ name, cluster }) => clusters.includes(cluster) || holding.some((one) => one.trigger === name)),
-  );
+  return actionsOf(acting.filter((trigger) => coveringTrigger(holding, trigger, hosts).length > 0));
 }
 
 interface Fleet {
@@ -39,7 +34,8 @@ interface Fleet {
 export function releasedBy(window: Window, { triggers, states, windows, hosts }: Fleet, now: number): string[] {
   const others = windows.filter(({ name, only }) => name !== window.name && only !== "messages");
   return (window.only === "messages" ? [] : triggers).flatMap((trigger) => {
-    const { name, cluster } = trigger;
+    const { name } = trigger;
+    const cluster = onlyCluster(trigger);
     const isMutedBy = (some: readonly Window[], node: string | null | undefined) =>
       mutes(some, cluster, node, now, { trigger: name, nodes: hosts }) !== undefined;
     const state = states.find((one) => one.trigger === name);
@@ -47,12 +43,12 @@ export function releasedBy(window: Window, { triggers, states, windows, hosts }:
       .filter(({ held_back }) => held_back?.startsWith("maintenance "))
       .filter(({ held_back, node }) => held_back === `maintenance ${window.name}` || isMutedBy([window], node))
       .filter(({ node }) => !isMutedBy(others, node))
-      .map(({ node }) => node ?? `cluster ${cluster}`);
+      .map(({ node }) => node ?? (cluster ? `cluster ${cluster}` : "its clusters"));
     const actions = actionsOf([trigger]);
     // The state lists only the newest firings.
     const more = (state?.firings.length ?? 0) >= FIRINGS_TOLD ? " at least" : "";
     return places.length > 0 && actions.length > 0
-      ? [`${listText(actions)} will run now: ${name} fires on${more} ${listText(places)}.`]
+      ? [`${listText(actions)} will run now: ${name} fires on${more} ${listText([...new Set(places)])}.`]
       : [];
   });
 }

@@ -6,7 +6,7 @@ import type { Labelled, Window } from "./maintenance";
 
 /** What is muted: the field of a window that names it, and its value. */
 export interface Scope {
-  field: "trigger" | "cluster" | "node" | "node_labels";
+  field: "trigger" | "cluster" | "node" | "node_labels" | "alert_labels";
   value: string;
 }
 
@@ -16,7 +16,7 @@ const EARLY_MS = 60_000;
 
 /** The name that `rscaler mute` gives the window, so that `rscaler unmute` finds it. */
 export function muteName({ field, value }: Scope): string {
-  const plain = `mute-${field.replace("node_", "")}-${value}`;
+  const plain = `mute-${field.replace(/^(node|alert)_/, "")}-${value}`;
   return NAME.test(plain) ? plain : `mute-${bytesToHex(sha256(plain)).slice(0, 12)}`;
 }
 
@@ -31,4 +31,12 @@ export function selectorIn(typed: string, nodes: readonly Labelled[]): string | 
   const hasAll = ({ labels = {} }: Labelled) =>
     words.every((word) => Object.entries(labels).some(([key, value]) => word === `${key}=${value}`));
   return words.length > 0 && !typed.includes(",") && nodes.some(hasAll) ? words.join(",") : null;
+}
+
+/** The selector of one alert. Labels that a selector can't express are left out, so it may fit others too. */
+export function selectorOf(labels: Record<string, string>): string {
+  return Object.entries(labels)
+    .filter(([, value]) => /^[^,=!][^,\n]*$/.test(value) && value === value.trim())
+    .map((pair) => pair.join("="))
+    .join(",");
 }

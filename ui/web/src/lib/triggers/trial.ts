@@ -1,6 +1,8 @@
 /** A trigger that is tested with other thresholds. */
 
 import type { Schemas } from "../../api/client";
+import { numberIn } from "../graphs/value";
+import { comparedIn, joined } from "./form/expression";
 import { triedAs } from "./triggers";
 
 type Trigger = Schemas["Trigger"];
@@ -20,7 +22,7 @@ export const HOLDS: Record<Schemas["Operator"], (value: number, threshold: numbe
  */
 export function withoutUnfit(trigger: Trigger): { trigger: Trigger; left: string[] } {
   const left: string[] = [];
-  const when = trigger.when.map((condition) => {
+  const when = trigger.when?.map((condition) => {
     const { recover, ...rest } = condition;
     const isUnfit =
       typeof recover === "number" &&
@@ -44,7 +46,20 @@ export interface Trial {
   left: string[];
 }
 
+/** The thresholds that a test can change. An expression has one if it ends in a comparison with a number. */
+export function limitsOf({ expr, when = [] }: Trigger): { label: string; threshold: number }[] {
+  const compared = expr ? comparedIn(expr) : null;
+  return compared
+    ? [{ label: `Value ${compared.op}`, threshold: compared.threshold }]
+    : when.map(({ counter, op, threshold }) => ({ label: `${counter} ${op}`, threshold }));
+}
+
 export function trialOf(trigger: Trigger, thresholds: readonly string[], held: string): Trial {
   const tried = triedAs(trigger, thresholds, held);
-  return "wrong" in tried ? { trigger: null, left: [], ...tried } : { wrong: [], ...withoutUnfit(tried) };
+  if ("wrong" in tried) {
+    return { trigger: null, left: [], ...tried };
+  }
+  const compared = trigger.expr ? comparedIn(trigger.expr) : null;
+  const expr = compared && joined({ ...compared, threshold: numberIn(thresholds[0] ?? "") ?? compared.threshold });
+  return { wrong: [], ...withoutUnfit(expr ? { ...tried, expr } : tried) };
 }

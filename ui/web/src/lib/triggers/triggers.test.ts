@@ -148,9 +148,12 @@ it("tells what triggers have against a node, and not what they have against othe
 });
 
 it("is tested with just what was typed, or not at all", () => {
-  const two = { ...trigger, when: [...trigger.when, { counter: "cpu", op: ">", threshold: 50 }] } as typeof trigger;
+  const two = {
+    ...trigger,
+    when: [...(trigger.when ?? []), { counter: "cpu", op: ">", threshold: 50 }],
+  } as typeof trigger;
   const tried = triedAs(two, ["100.5", " 7 "], "1m");
-  expect("when" in tried && [tried.for, ...tried.when.map((one) => one.threshold)]).toEqual(["1m", 100.5, 7]);
+  expect("when" in tried && [tried.for, ...(tried.when ?? []).map((one) => one.threshold)]).toEqual(["1m", 100.5, 7]);
   expect(triedAs(two, ["100,5", ""], "soon")).toEqual({ wrong: [0, 1, 2] });
   expect(triedAs(two, ["1", "2"], "soon")).toEqual({ wrong: [2] });
 });

@@ -2,6 +2,7 @@ import type { Schemas } from "../../api/client";
 import { exactText, numberIn } from "../graphs/value";
 import { parseSpan, spanText } from "../time";
 import { typedSpan } from "../typed/span";
+import { clustersOf } from "./clusters";
 import { nodeOf } from "./evidence";
 
 export type Trigger = Schemas["Trigger"];
@@ -14,7 +15,7 @@ export function conditionText(trigger: Trigger, units: Record<string, string> = 
     const threshold = exactText(condition.threshold, units[condition.counter] ?? "");
     return `${condition.counter}${instance} ${condition.op} ${threshold}`;
   };
-  const all = trigger.when.map(one).join(trigger.match === "all" ? " and " : " or ");
+  const all = trigger.expr?.trim() ?? (trigger.when ?? []).map(one).join(trigger.match === "all" ? " and " : " or ");
   const span = parseSpan(trigger.for ?? "0s") ?? 0;
   const over = trigger.aggregate && trigger.aggregate !== "each" ? `${trigger.aggregate} of ` : "";
   const silence = typeof trigger.no_data === "object" ? parseSpan(trigger.no_data.fire_after) : null;
@@ -24,14 +25,22 @@ export function conditionText(trigger: Trigger, units: Record<string, string> = 
 
 /** The counters that a trigger watches. */
 export function countersOf(trigger: Trigger): string[] {
-  return [...new Set(trigger.when.map(({ counter }) => counter))];
+  return [...new Set(trigger.when?.map(({ counter }) => counter))];
 }
 
-/** Whether each typed word is in the name, state, cluster, counters, description or labels of a trigger. */
+/** Whether each typed word is in the name, state, clusters, condition, description or labels of a trigger. */
 export function fitsWords(trigger: Trigger, state: string | undefined, typed: string): boolean {
-  const { name, cluster, description, enabled, labels = {} } = trigger;
+  const { name, expr, description, enabled, labels = {} } = trigger;
   const pairs = Object.entries(labels).map((pair) => pair.join("="));
-  const parts = [name, enabled === false ? "disabled" : state, cluster, description, ...countersOf(trigger), ...pairs];
+  const parts = [
+    name,
+    enabled === false ? "disabled" : state,
+    ...clustersOf(trigger),
+    description,
+    expr,
+    ...countersOf(trigger),
+    ...pairs,
+  ];
   const text = parts.join(" ").toLowerCase();
   return typed.split(/\s+/).every((word) => text.includes(word.toLowerCase()));
 }
@@ -51,7 +60,7 @@ export interface Threshold {
 
 /** The values of one counter at which a trigger fires, and those at which it recovers if they differ. */
 export function thresholdsOf(trigger: Trigger, counter: string, unit: string, subject = "fires"): Threshold[] {
-  const conditions = trigger.when.filter((one) => one.counter === counter);
+  const conditions = (trigger.when ?? []).filter((one) => one.counter === counter);
   return conditions.flatMap(({ op, threshold, recover = null }) => [
     { value: threshold, label: `${subject} ${op} ${exactText(threshold, unit)}` },
     ...(recover === null ? [] : [{ value: recover, label: `recovers at ${exactText(recover, unit)}`, soft: true }]),
@@ -65,7 +74,7 @@ export function thresholdsOf(trigger: Trigger, counter: string, unit: string, su
 export function triedAs(trigger: Trigger, thresholds: readonly string[], held: string): Trigger | { wrong: number[] } {
   const values = thresholds.map(numberIn);
   const wrong = [...values, parseSpan(held)].flatMap((value, at) => (value === null ? [at] : []));
-  const when = trigger.when.map((one, at) => ({ ...one, threshold: values[at] ?? one.threshold }));
+  const when = trigger.when?.map((one, at) => ({ ...one, threshold: values[at] ?? one.threshold }));
   return wrong.length > 0 ? { wrong } : { ...trigger, for: typedSpan(held.trim()), when };
 }
 
@@ -127,6 +136,8 @@ interface Open {
   from: number;
   /** When the trigger was first changed since then. The change may have ended the firing without an event. */
   changed: number | null;
+  /** How many alerts fire there. */
+  alerts: number;
 }
 
 /**
@@ -154,10 +165,16 @@ export function bandsOf(
       continue;
     }
     const at = Date.parse(event.at);
-    const node = trigger.per === "node" ? nodeOfFiring(event) : "";
-    if (event.type === "trigger-fired") {
+    const node = trigger.per === "node" || trigger.per === "series" ? nodeOfFiring(event) : "";
+    // The alerts of a host share one band, which ends with the last of them.
+    const shared = trigger.per === "series" ? open.get(node) : undefined;
+    if (shared && event.type === "trigger-fired") {
+      shared.alerts += 1;
+    } else if (shared && shared.alerts > 1 && event.type === "trigger-recovered") {
+      shared.alerts -= 1;
+    } else if (event.type === "trigger-fired") {
       end(node, open.get(node)?.changed ?? at);
-      open.set(node, { from: at, changed: null });
+      open.set(node, { from: at, changed: null, alerts: 1 });
       if (held > 0) {
         bands.push({ from: at - held, to: at, state: "pending", node: node || null });
       }
@@ -196,11 +213,11 @@ function endOf({ from, changed }: Open, node: string, state: Schemas["TriggerSta
   if (!state) {
     return changed ?? now;
   }
-  const firing = state.firings.find((one) => (one.node ?? "") === node);
-  if (firing ? firing.active : state.firings.length >= FIRINGS_TOLD) {
+  const firings = state.firings.filter((one) => (one.node ?? "") === node);
+  if (firings.length > 0 ? firings.some(({ active }) => active) : state.firings.length >= FIRINGS_TOLD) {
     return now;
   }
-  // A trigger starts again when it is changed to watch something else.
+  // An edit ends the alerts that do not come back, without an event.
   const anew = state.watched_from ? Date.parse(state.watched_from) : 0;
   return anew > from ? anew : (changed ?? from);
 }

@@ -4,7 +4,8 @@ import { useState } from "react";
 import { useNavigate } from "react-router";
 import { send } from "../../api/client";
 import { KINDS, type Kind } from "../../api/kinds";
-import { client, objects } from "../../api/queries";
+import { muteWindows } from "../../api/mutes";
+import { client } from "../../api/queries";
 import { say, sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { DONE } from "../../components/editor/Unsaved";
@@ -13,7 +14,7 @@ import { isActive } from "../../lib/triggers/maintenance";
 
 /** Deleting an active mute ends it, and that may start commands. */
 async function whatFollows(kind: Kind, name: string): Promise<string[] | null> {
-  const mutes = kind === "maintenance-window" ? await client.fetchQuery(objects(kind)) : [];
+  const mutes = kind === "maintenance-window" ? await client.fetchQuery(muteWindows) : [];
   const mute = mutes.find((one) => one.name === name && isActive(one, Date.now()));
   return mute ? ["This ends the mute.", ...(await consequences(mute))] : null;
 }

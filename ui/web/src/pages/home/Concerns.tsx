@@ -20,7 +20,9 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
   const mayConfigure = useMay("admin");
   const dismissed = useDismissed();
   const concerns = all.filter((one) => !dismissed.has(one));
-  const muted = new Set(concerns.filter((one) => one.muted).map(({ what }) => what)).size;
+  // A trigger is muted only if none of its alerts is heard.
+  const heard = new Set(concerns.filter((one) => !one.muted).map(({ what }) => what));
+  const muted = new Set(concerns.map(({ what }) => what).filter((what) => !heard.has(what))).size;
   const urgent = concerns.filter((one) => !one.muted).length;
   return (
     <>

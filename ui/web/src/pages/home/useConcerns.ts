@@ -1,7 +1,9 @@
 import { useQueries, useQuery } from "@tanstack/react-query";
+import { alerts } from "../../api/alerts";
 import { backups } from "../../api/backups";
 import { clusterFailures } from "../../api/clusterFailures";
 import { deliveryTroubles } from "../../api/deliveries";
+import { muteWindows } from "../../api/mutes";
 import {
   checks,
   heldRuns,
@@ -23,9 +25,13 @@ import { gapOf } from "../../lib/home/gaps";
 import { isTerminal } from "../../lib/runs/runs";
 import { CONCERN_MS, concernsOf } from "../../lib/triggers/concerns";
 
+/** Of more alerts than these, Home names only the triggers and the hosts. */
+const ALERTS_MAX = 300;
+
 /** All that needs attention. Until it `isComplete`, neither its count nor its absence means anything. */
 export function useConcerns() {
   const states = useQuery(triggerStates).data;
+  const first = useQuery(alerts({}, ALERTS_MAX));
   const hosts = useQuery(nodeStates).data;
   const now = useNow(60_000);
   const runs = useEnded(now - CONCERN_MS);
@@ -39,7 +45,7 @@ export function useConcerns() {
   const failures = useQuery(clusterFailures).data;
   const scalings = useScalings();
   const counters = useQuery(objects("counter")).data;
-  const windows = useQuery(objects("maintenance-window")).data ?? [];
+  const windows = useQuery(muteWindows).data ?? [];
   const labelled = useQuery(objects("node")).data ?? [];
   const failing = hosts?.filter((host) => host.state === "failing").length ?? 0;
   const failed = useQuery({ ...checks({ failing: "true" }), enabled: failing > 0 }).data;
@@ -49,6 +55,7 @@ export function useConcerns() {
   const concerns = concernsOf({
     states: states ?? [],
     triggers: triggers ?? [],
+    alerts: first.data,
     hosts: hosts ?? [],
     checks: (failing > 0 && failed) || [],
     windows,
@@ -66,7 +73,14 @@ export function useConcerns() {
     now,
   });
   const isComplete = Boolean(
-    states && hosts && runs && triggers && counters && (failing === 0 || failed) && !defaults.isPending,
+    states &&
+      hosts &&
+      runs &&
+      triggers &&
+      counters &&
+      (failing === 0 || failed) &&
+      !defaults.isPending &&
+      !first.isPending,
   );
   const watching = { triggers: unseen ? undefined : triggers, usual: defaults.data?.notify };
   const gap = hosts && counters && gapOf({ nodes: labelled, stands: hosts, counters, ...watching });

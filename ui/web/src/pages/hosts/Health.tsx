@@ -8,6 +8,7 @@ import { standText } from "../../lib/fleet/nodes";
 import { valueText } from "../../lib/graphs/value";
 import { gapOf } from "../../lib/home/gaps";
 import { watchPath } from "../../lib/setup/paths";
+import { watches } from "../../lib/triggers/clusters";
 import { troublesOn } from "../../lib/triggers/triggers";
 
 interface Props {
@@ -78,7 +79,7 @@ export function Health({ node, stand, seesTriggers }: Props) {
 
 /** No trigger objects. That is good news only if there is one. */
 function Quiet({ node: { name, cluster } }: Pick<Props, "node">) {
-  const triggers = useQuery(objects("trigger")).data?.filter((one) => one.cluster === cluster);
+  const triggers = useQuery(objects("trigger")).data?.filter((one) => watches(one, cluster));
   const mayAdd = useMay("admin", { cluster });
   if (!triggers) {
     return "…";

@@ -2,9 +2,11 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link, useParams } from "react-router";
+import { alerts } from "../../api/alerts";
 import type { Schemas } from "../../api/client";
 import { checks, nodeState, oneNode, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { ALERTS_SHOWN, AlertTable } from "../../components/alerts/AlertTable";
 import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { HostCauses } from "../../components/hosts/HostCauses";
@@ -14,7 +16,7 @@ import { ActiveWindows } from "../../components/mutes/ActiveWindows";
 import { Mute } from "../../components/mutes/Mute";
 import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
-import { Badge, Empty, Head, Loaded } from "../../components/parts";
+import { Badge, Empty, Head, Loaded, Section } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
 import { hostsOf } from "../../lib/fleet/nodes";
 import { terminalPath } from "../../lib/navigation/paths";
@@ -63,6 +65,7 @@ function One({ node }: { node: Schemas["Node"] }) {
   const states = useQuery(triggerStates).data;
   const failing = useQuery(checks({ node: node.name, failing: "true" })).data;
   const worst = states && hostsOf([node], stand && [stand], states, failing)[0]?.health.states[0];
+  const own = useQuery(alerts({ selector: `node=${node.name}` }, ALERTS_SHOWN)).data;
   const windows = covering(useWindows(), node.cluster, [node]);
   const seesTriggers = useMay("viewer", { cluster: node.cluster });
   const [tests, setTests] = useState(0);
@@ -78,7 +81,12 @@ function One({ node }: { node: Schemas["Node"] }) {
         {windows[0] && <Muted by={windows[0]} />}
       </Head>
       <Health node={node} stand={stand} seesTriggers={seesTriggers} />
-      <ActiveWindows windows={windows} scope={{ field: "node", value: node.name }} cluster={node.cluster} />
+      {own && own.items.length > 0 && (
+        <Section title="Alerts">
+          <AlertTable list={own} by="trigger" />
+        </Section>
+      )}
+      <ActiveWindows windows={windows} scope={{ field: "node", value: node.name }} />
       {!isUntrusted && <HostCauses cluster={node.cluster} node={node.name} />}
       {(isUntrusted || tests > 0) && <Tested key={tests} node={node.name} />}
       <Tabs

@@ -11,12 +11,12 @@ export function CounterMenu({ trigger, name, range }: { trigger: Trigger; name: 
   if (!counter) {
     return null;
   }
-  const { cluster } = trigger;
+  const { cluster = "", when = [] } = trigger;
   const { unit = "" } = counter;
   const across = acrossOf(trigger);
   const each = counterQuery(counter, { cluster, node: null, jvm: null, agg: "avg" });
   const graph = { title: `${name} on ${cluster}`, queries: [{ expr: across ? `${across}(${each})` : each }], unit };
-  const limits = new Set(trigger.when.filter((one) => one.counter === name).map(({ threshold }) => threshold));
+  const limits = new Set(when.filter((one) => one.counter === name).map(({ threshold }) => threshold));
   const thresholds = [...limits].sort((a, b) => a - b).map((from) => ({ from, color: "red" }));
   return (
     <GraphMenu

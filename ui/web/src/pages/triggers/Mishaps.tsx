@@ -10,7 +10,7 @@ export function Mishaps({ mishaps }: { mishaps: Mishap[] }) {
   return (
     <div className="problem" role="alert">
       {mishaps.slice(0, SHOWN_MAX).map((mishap) => (
-        <p key={mishap.node}>
+        <p key={`${mishap.node}/${mishap.run}/${mishap.at}`}>
           It fired <When at={mishap.at} />
           {mishap.node && ` on ${mishap.node}`}, and{" "}
           {mishap.run === null ? (

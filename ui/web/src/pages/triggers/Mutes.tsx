@@ -1,6 +1,6 @@
 import { TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { objects } from "../../api/queries";
+import { muteWindows } from "../../api/mutes";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { useTypedSearch } from "../../components/hooks/useQueryString";
@@ -12,7 +12,7 @@ import { byLastEnd, scopeText, type Window } from "../../lib/triggers/maintenanc
 
 /** All mutes, the one that ends last first. */
 export function Mutes() {
-  const query = useQuery(objects("maintenance-window"));
+  const query = useQuery(muteWindows);
   const mayMute = useMay(...needToChange("maintenance-window"));
   const { typed, setTyped } = useTypedSearch();
   // Mutes begin and end without a change.

@@ -9,7 +9,8 @@ import type { Trigger } from "../../lib/triggers/triggers";
 export function Receivers({ trigger }: { trigger: Trigger }) {
   const { notify, repeat, escalate, depends_on = [], per, group_wait } = trigger;
   const usual = useQuery(settings).data?.notify;
-  const wait = parseSpan(group_wait ?? (per === "node" || depends_on.length > 0 ? "1m" : "0s")) ?? 0;
+  const wait =
+    parseSpan(group_wait ?? (trigger.expr ? "30s" : per === "node" || depends_on.length > 0 ? "1m" : "0s")) ?? 0;
   return (
     <>
       <Notified notify={notify} />

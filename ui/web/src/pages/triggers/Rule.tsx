@@ -3,10 +3,11 @@ import { objects } from "../../api/queries";
 import { Badge } from "../../components/parts";
 import { StepList } from "../../components/runs/StepList";
 import { unitsOf } from "../../lib/fleet/fleet";
+import { plural } from "../../lib/graphs/value";
 import { parseSpan, spanText } from "../../lib/time";
-import { queryOf } from "../../lib/triggers/form/queries";
+import { clustersText, onlyCluster } from "../../lib/triggers/clusters";
 import type { Window } from "../../lib/triggers/maintenance";
-import { conditionText, type Trigger } from "../../lib/triggers/triggers";
+import { conditionText, countersOf, type Trigger } from "../../lib/triggers/triggers";
 import { Receivers } from "./Receivers";
 
 /** When a trigger fires, and what it does then. `windows` are the mutes that cover it now. */
@@ -14,38 +15,39 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
   const counters = useQuery(objects("counter")).data ?? [];
   const units = unitsOf(counters);
   const { steps = [] } = trigger;
+  const kept = parseSpan(trigger.keep_firing_for ?? "0s") ?? 0;
   const cooldown = parseSpan(trigger.cooldown ?? "0s") ?? 0;
   return (
     <dl className="facts">
       <dt>Fires when</dt>
       <dd>
-        <span className="mono">{conditionText(trigger, units)}</span> on {trigger.cluster}
+        <span className="mono anywhere">{conditionText(trigger, units)}</span> on {clustersText(trigger)}
         {trigger.per === "node" ? ", each host by itself" : ""}
-        {counters.map((counter) => {
-          const condition = trigger.when.find((one) => one.counter === counter.name);
-          const query = condition && counter.type === "query" && queryOf(counter, condition);
-          return (
-            query && (
+        {kept > 0 && `, and goes on for ${spanText(kept)} after that`}
+        {counters.map(
+          (counter) =>
+            counter.type === "query" &&
+            countersOf(trigger).includes(counter.name) && (
               <p key={counter.name} className="quiet small">
-                {counter.name} is {query.isAny && "1 for each result of "}
-                <code>{query.expr}</code>
+                {counter.name} is <code>{counter.query}</code>
               </p>
-            )
-          );
-        })}
+            ),
+        )}
       </dd>
       {steps.length > 0 && (
         <>
           <dt>Then</dt>
           <dd>
-            <StepList steps={steps} cluster={trigger.cluster} />{" "}
-            <Held windows={windows} part="steps" text="does not run" />
+            <StepList steps={steps} cluster={onlyCluster(trigger)} />{" "}
+            <Held of={trigger} windows={windows} part="steps" text="does not run" />
           </dd>
+          <dt>Brakes</dt>
+          <dd>{brakesText(trigger)}</dd>
         </>
       )}
       <dt>Notifies</dt>
       <dd>
-        <Receivers trigger={trigger} /> <Held windows={windows} part="messages" text="no messages" />
+        <Receivers trigger={trigger} /> <Held of={trigger} windows={windows} part="messages" text="no messages" />
       </dd>
       <dt>Cooldown</dt>
       <dd>{cooldown > 0 ? spanText(cooldown) : "none"}</dd>
@@ -59,8 +61,24 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
   );
 }
 
-function Held({ windows, part, text }: { windows: Window[]; part: Window["only"]; text: string }) {
+function brakesText({ at_once, give_up }: Trigger): string {
+  const brakes = [
+    at_once && `${plural(at_once, "run")} at a time`,
+    give_up &&
+      `gives up after ${plural(give_up.after, "run")}${give_up.per_node ? " on a host" : ""} within ${spanText(parseSpan(give_up.within) ?? 0)}`,
+  ];
+  return brakes.filter(Boolean).join(" · ") || "none";
+}
+
+function Held({ of, windows, part, text }: { of: Trigger; windows: Window[]; part: Window["only"]; text: string }) {
   const holding = windows.filter(({ only }) => !only || only === part);
-  const isWhole = holding.some(({ trigger, cluster }) => trigger || cluster);
-  return holding.length > 0 && <Badge state="paused" text={`${text} ${isWhole ? "while muted" : "for muted hosts"}`} />;
+  const isWhole = holding.some(({ trigger, cluster }) => trigger || (cluster && onlyCluster(of)));
+  return (
+    holding.length > 0 && (
+      <Badge
+        state="paused"
+        text={`${text} ${isWhole ? "while muted" : of.expr ? "for muted alerts" : "for muted hosts"}`}
+      />
+    )
+  );
 }

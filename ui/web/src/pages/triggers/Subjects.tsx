@@ -7,6 +7,7 @@ import { Table } from "../../components/Table";
 import { unitsOf } from "../../lib/fleet/fleet";
 import { countText, valueText } from "../../lib/graphs/value";
 import { parseSpan, spanText } from "../../lib/time";
+import { clustersText } from "../../lib/triggers/clusters";
 import { heldPart, type Trigger } from "../../lib/triggers/triggers";
 
 type Subject = Schemas["TriggerSubject"];
@@ -30,7 +31,7 @@ export function Subjects({ trigger, state }: { trigger: Trigger; state: Schemas[
         items={state.subjects.slice(0, SHOWN_MAX)}
         id={(one) => `${one.node}/${one.counter}/${one.jvm}/${one.instance}/${one.condition}/${one.no_data}`}
         columns={[
-          { title: "Series", cell: (one) => <Series subject={one} cluster={trigger.cluster} /> },
+          { title: "Series", cell: (one) => <Series subject={one} cluster={clustersText(trigger)} /> },
           { title: "State", tight: true, cell: (one) => <Badge bare state={one.state} /> },
           { title: "Value", number: true, cell: (one) => valueText(one.value, units[one.counter ?? ""]) },
           {

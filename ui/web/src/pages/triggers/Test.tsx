@@ -3,7 +3,7 @@ import { useMutation } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
 import { api, must } from "../../api/client";
 import { Section, Trouble } from "../../components/parts";
-import { trialOf } from "../../lib/triggers/trial";
+import { limitsOf, trialOf } from "../../lib/triggers/trial";
 import type { Trigger } from "../../lib/triggers/triggers";
 import { TestResult } from "./TestResult";
 
@@ -12,7 +12,8 @@ const SINCE = ["1h", "6h", "24h", "7d"];
 /** Asks when a trigger would have fired, perhaps with other thresholds. */
 export function Test({ trigger }: { trigger: Trigger }) {
   const [since, setSince] = useState("1h");
-  const [thresholds, setThresholds] = useState(trigger.when.map((one) => String(one.threshold)));
+  const limits = limitsOf(trigger);
+  const [thresholds, setThresholds] = useState(limits.map((one) => String(one.threshold)));
   const [hold, setHold] = useState(trigger.for ?? "0s");
   const trial = useMemo(() => ({ since, ...trialOf(trigger, thresholds, hold) }), [trigger, since, thresholds, hold]);
   const { trigger: tried, wrong, left } = trial;
@@ -31,13 +32,13 @@ export function Test({ trigger }: { trigger: Trigger }) {
             value={since}
             onChange={(value) => setSince(value ?? "1h")}
           />
-          {trigger.when.map((one, at) => (
+          {limits.map((one, at) => (
             <TextInput
               // biome-ignore lint/suspicious/noArrayIndexKey: conditions are known by their place
               key={at}
               size="xs"
               w={120}
-              label={`${one.counter} ${one.op}`}
+              label={one.label}
               value={thresholds[at] ?? ""}
               inputMode="decimal"
               error={wrong.includes(at)}
@@ -49,7 +50,7 @@ export function Test({ trigger }: { trigger: Trigger }) {
             w={90}
             label="for"
             value={hold}
-            error={wrong.includes(trigger.when.length)}
+            error={wrong.includes(limits.length)}
             onChange={(event) => setHold(event.currentTarget.value)}
           />
           <Button variant="filled" loading={test.isPending} disabled={!tried} onClick={() => test.mutate(trial)}>

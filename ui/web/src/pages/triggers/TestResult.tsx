@@ -2,8 +2,9 @@ import type { Schemas } from "../../api/client";
 import { When } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { absolute } from "../../lib/graphs/range";
-import { countText, plural } from "../../lib/graphs/value";
+import { countText, listText, plural, valueText } from "../../lib/graphs/value";
 import { evidenceText } from "../../lib/runs/runs";
+import { clustersText } from "../../lib/triggers/clusters";
 import type { Trigger } from "../../lib/triggers/triggers";
 import { TriggerGraph } from "./TriggerGraph";
 
@@ -37,11 +38,14 @@ export function TestResult({ trigger, result }: { trigger: Trigger; result: Sche
         <Table
           label="When it would have fired"
           items={firings}
-          id={(one) => `${one.at}/${one.node}`}
+          id={(one) => `${one.at}/${one.node}/${one.evidence[0]?.instance}`}
           columns={[
             { title: "At", tight: true, cell: (one) => <When at={one.at} as="moment" /> },
-            { title: "Host", cell: (one) => one.node ?? trigger.cluster },
-            { title: "Value", cell: (one) => evidenceText(one.evidence, 3) },
+            { title: "Host", cell: (one) => one.node ?? clustersText(trigger) },
+            {
+              title: "Value",
+              cell: (one) => (trigger.expr ? resultText(one.evidence) : evidenceText(one.evidence, 3)),
+            },
             {
               title: "Recovered",
               tight: true,
@@ -52,4 +56,9 @@ export function TestResult({ trigger, result }: { trigger: Trigger; result: Sche
       )}
     </>
   );
+}
+
+/** The results of an expression, each with its labels. */
+function resultText(evidence: Schemas["Evidence"][]): string {
+  return listText(evidence.map(({ value, instance }) => valueText(value) + (instance ? ` (${instance})` : "")));
 }

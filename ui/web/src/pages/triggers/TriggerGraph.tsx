@@ -3,6 +3,7 @@ import { useEffect, useMemo, useRef } from "react";
 import type { Schemas } from "../../api/client";
 import { firings as firingsOf, objects, overCluster, runsSince, samples, triggerState } from "../../api/queries";
 import { Graph } from "../../components/graph/Graph";
+import { GraphMenu } from "../../components/graph/GraphMenu";
 import { NO_SAMPLES, WhyNot } from "../../components/graph/WhyNot";
 import { Trouble, Wait } from "../../components/parts";
 import { strokesOf } from "../../lib/graphs/colours";
@@ -10,7 +11,9 @@ import { marksOf } from "../../lib/graphs/marks";
 import { type Range, resolve } from "../../lib/graphs/range";
 import { align, linesOf } from "../../lib/graphs/series";
 import { parseSpan } from "../../lib/time";
-import { queryOf } from "../../lib/triggers/form/queries";
+import { clustersOf, onlyCluster } from "../../lib/triggers/clusters";
+import { unitOf } from "../../lib/triggers/form/examples";
+import { partsOf, withinClusters } from "../../lib/triggers/form/expression";
 import { nearestToFiring } from "../../lib/triggers/nearest";
 import { acrossOf, bandsOf, countersOf, type Trigger, testedBands, thresholdsOf } from "../../lib/triggers/triggers";
 import { CounterMenu } from "./CounterMenu";
@@ -32,8 +35,11 @@ interface Props {
   onReset?: () => void;
 }
 
-/** What a trigger watches, with its firings: a graph for each of its counters. */
+/** What a trigger watches, with its firings: the graph of its expression, or one for each of its counters. */
 export function TriggerGraph(props: Props) {
+  if (props.trigger.expr) {
+    return <MeasuredGraph {...props} expr={props.trigger.expr} />;
+  }
   const counters = countersOf(props.trigger);
   const across = acrossOf(props.trigger);
   return (
@@ -53,16 +59,46 @@ export function TriggerGraph(props: Props) {
   );
 }
 
+/** When a trigger fired and which runs it started, or the firings that a test has found. */
+function usePast({ trigger, range, firings }: Pick<Props, "trigger" | "range"> & { firings: Props["firings"] }) {
+  // A trigger that is tested may not be saved yet.
+  const enabled = !firings;
+  const now = Date.now();
+  const { from, to } = resolve(range, now);
+  const past = useQuery({ ...firingsOf(trigger.name, from), enabled }).data ?? [];
+  const state = useQuery({ ...triggerState(trigger.name), enabled }).data;
+  const started = useQuery({ ...runsSince({ trigger: trigger.name }, from), enabled }).data ?? [];
+  return {
+    state,
+    marks: firings ? [] : marksOf(started, null, undefined),
+    bands: firings ? testedBands(trigger, firings, to) : bandsOf(trigger, past, state, now),
+  };
+}
+
+function MeasuredGraph({ expr, trigger, range, refresh = false, firings, ...moves }: Props & { expr: string }) {
+  const { marks, bands } = usePast({ trigger, range, firings });
+  const parts = partsOf(expr);
+  const clusters = clustersOf(trigger);
+  const unit = unitOf(parts.measured);
+  const queries = [{ expr: withinClusters(parts.measured, clusters) }];
+  return (
+    <>
+      <div className="row" style={{ flexWrap: "nowrap" }}>
+        <p className="quiet small cut">{parts.measured}</p>
+        <span className="push">
+          <GraphMenu title={trigger.name} cluster={onlyCluster(trigger)} {...{ queries, unit, range }} />
+        </span>
+      </div>
+      <ExpressionGraph {...{ parts, clusters, unit, range, refresh, marks, bands }} {...moves} />
+    </>
+  );
+}
+
 /** The graph of one counter of a trigger. */
 export function CounterGraph({ name, trigger, range, refresh = false, firings, ...moves }: Props & { name: string }) {
   const counters = useQuery(objects("counter"));
   const counter = counters.data?.find((one) => one.name === name);
-  // A trigger that is tested may not be saved yet.
-  const enabled = !firings;
-  const since = resolve(range, Date.now()).from;
-  const past = useQuery({ ...firingsOf(trigger.name, since), enabled }).data ?? [];
-  const state = useQuery({ ...triggerState(trigger.name), enabled }).data;
-  const started = useQuery({ ...runsSince({ trigger: trigger.name }, since), enabled }).data ?? [];
+  const { state, marks, bands } = usePast({ trigger, range, firings });
   const { query, labels, aligned, strokes, count } = useLines(trigger, counter, { name, range, refresh });
   useReadAgain(state?.state, () => range.to === "now" && void query.refetch());
   if (query.isError && !query.data) {
@@ -71,20 +107,8 @@ export function CounterGraph({ name, trigger, range, refresh = false, firings, .
   if (!query.data && (counter || counters.isPending)) {
     return <Wait lines={1} chart />;
   }
-  const now = Date.now();
-  const { from, to } = query.data ?? resolve(range, now);
+  const { from, to } = query.data ?? resolve(range, Date.now());
   const unit = counter?.unit ?? "";
-  const marks = firings ? [] : marksOf(started, null, undefined);
-  const bands = firings ? testedBands(trigger, firings, to) : bandsOf(trigger, past, state, now);
-  const young = !firings && youngQuery(trigger, counter, now);
-  if (young) {
-    return (
-      <>
-        <ExpressionGraph {...{ name, trigger, range, refresh, marks, bands }} {...moves} query={young} />
-        <p className="quiet small">{name} is new, so this graph is computed from its expression.</p>
-      </>
-    );
-  }
   return (
     <>
       <Graph
@@ -110,17 +134,10 @@ export function CounterGraph({ name, trigger, range, refresh = false, firings, .
         </p>
       )}
       {labels.length === 0 && counter && (
-        <WhyNot counter={counter} context={{ cluster: trigger.cluster, node: null }} />
+        <WhyNot counter={counter} context={{ cluster: trigger.cluster ?? "", node: null }} />
       )}
     </>
   );
-}
-
-/** The expression of a counter whose own samples don't fill the first graph yet. */
-function youngQuery({ when }: Trigger, counter: Schemas["Counter"] | undefined, now: number) {
-  const condition = when.find((one) => one.counter === counter?.name && !one.instance);
-  const isYoung = counter?.type === "query" && Date.parse(counter.created ?? "") > resolve(START, now).from;
-  return isYoung && condition && { ...queryOf(counter, condition), stored: counter };
 }
 
 /** The samples that a trigger compares, as lines of a graph. */
@@ -129,10 +146,10 @@ function useLines(
   counter: Schemas["Counter"] | undefined,
   { name, range, refresh }: { name: string; range: Range; refresh: number | false },
 ) {
-  const { cluster } = trigger;
+  const { cluster = "", when = [] } = trigger;
   const interval = parseSpan(counter?.interval ?? "10s") ?? 10_000;
   const across = acrossOf(trigger);
-  const conditions = trigger.when.filter((one) => one.counter === name);
+  const conditions = when.filter((one) => one.counter === name);
   const instance = conditions.length === 1 && !across ? conditions[0]?.instance : null;
   // If one point stands for many samples, it shows the one that was nearest to firing.
   const isBelow = conditions.length > 0 && conditions.every((one) => one.op.startsWith("<"));

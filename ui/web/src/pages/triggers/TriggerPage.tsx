@@ -1,10 +1,13 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { Link, useParams } from "react-router";
+import { Link, Navigate, useParams } from "react-router";
+import { alerts } from "../../api/alerts";
 import type { Schemas } from "../../api/client";
+import { muteWindows } from "../../api/mutes";
 import { objects, triggerState } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
+import { ALERTS_SHOWN, AlertTable } from "../../components/alerts/AlertTable";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
@@ -13,10 +16,13 @@ import { ActiveWindows } from "../../components/mutes/ActiveWindows";
 import { Mute } from "../../components/mutes/Mute";
 import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
-import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
+import { Badge, Empty, Head, Loaded, Section, When, Words } from "../../components/parts";
 import { Messages } from "../../components/receivers/Messages";
 import { absolute, refreshOf } from "../../lib/graphs/range";
-import { covering, heldUntil, mutesAll } from "../../lib/triggers/maintenance";
+import { placesOfTrigger } from "../../lib/plane/rights";
+import { isBuiltIn } from "../../lib/triggers/alerts";
+import { clustersText, onlyCluster, watches } from "../../lib/triggers/clusters";
+import { coveringTrigger, heldUntil, mutesAll } from "../../lib/triggers/maintenance";
 import { mishapsOf, type Trigger } from "../../lib/triggers/triggers";
 import { Acknowledge, Acknowledged } from "./Acknowledge";
 import { Execute } from "./Execute";
@@ -34,6 +40,9 @@ export function TriggerPage() {
   const query = useQuery(objects("trigger"));
   const trigger = query.data?.find((one) => one.name === name);
   const unseen = useUnseenTriggers();
+  if (query.data && !trigger && isBuiltIn(name)) {
+    return <Navigate to="/" replace />;
+  }
   if (query.data && !trigger) {
     return (
       <>
@@ -51,14 +60,17 @@ export function TriggerPage() {
 function Content({ trigger }: { trigger: Trigger }) {
   const query = useQuery(triggerState(trigger.name));
   const state = query.data;
-  const windows = useQuery(objects("maintenance-window")).data ?? [];
+  const windows = useQuery(muteWindows).data ?? [];
   const nodes = useQuery(objects("node")).data;
   const muted = mutesAll(windows, trigger, state, Math.max(useNow(30_000), Date.now()), nodes);
-  const hosts = nodes?.filter((node) => node.cluster === trigger.cluster) ?? [];
-  const active = covering(useWindows(), trigger.cluster, hosts, trigger.name);
+  const active = coveringTrigger(useWindows(), trigger, nodes ?? []);
+  const cluster = onlyCluster(trigger);
   const shown = trigger.enabled === false ? "disabled" : state?.state;
   const mishaps = state ? mishapsOf(state) : [];
-  const heldBack = state?.firings.filter((firing) => firing.held_back) ?? [];
+  // The alerts of one host that are held back for the same reason share a line.
+  const heldBack = new Map(
+    state?.firings.filter((one) => one.held_back).map((one) => [`${one.node}/${one.active}/${one.held_back}`, one]),
+  );
   return (
     <>
       <Head title={trigger.name} crumbs={CRUMBS} actions={<Actions trigger={trigger} state={state} />}>
@@ -66,39 +78,63 @@ function Content({ trigger }: { trigger: Trigger }) {
         {muted && <Muted by={muted} />}
       </Head>
       <Rule trigger={trigger} windows={active} />
+      {state?.problem && (
+        <p className="problem anywhere" role="alert">
+          It can find no new alerts: <Words text={state.problem} />
+        </p>
+      )}
       {state?.acknowledged && <Acknowledged by={state.acknowledged} />}
       {mishaps.length > 0 && <Mishaps mishaps={mishaps} />}
-      {heldBack.map((firing) => (
-        <p key={firing.node ?? ""} className="small">
-          <Badge state="pending" bare text={firing.node ?? trigger.cluster} />{" "}
+      {[...heldBack].map(([key, firing]) => (
+        <p key={key} className="small">
+          <Badge state="pending" bare text={firing.node ?? clustersText(trigger)} />{" "}
+          {trigger.expr && "has an alert that "}
           {firing.active ? "fires, and its steps are" : "would fire and is"} held back by{" "}
           {firing.held_back === "cooldown" ? "its cooldown" : "a mute"}, until{" "}
           <When at={heldUntil(firing, windows)} as="moment" />
         </p>
       ))}
-      <ActiveWindows windows={active} scope={{ field: "trigger", value: trigger.name }} cluster={trigger.cluster} />
-      <HostCauses cluster={trigger.cluster} />
+      {trigger.expr && trigger.enabled !== false && <Alerts name={trigger.name} />}
+      <ActiveWindows windows={active} scope={{ field: "trigger", value: trigger.name }} />
+      {cluster && <HostCauses cluster={cluster} />}
       <Messages filter={{ messages_of: trigger.name }} count={6} />
       <Graph trigger={trigger} />
-      <div className="columns">
-        <Section title="Now">
-          <Loaded query={query}>{(data) => <Subjects trigger={trigger} state={data} />}</Loaded>
-        </Section>
+      {trigger.expr ? (
         <History name={trigger.name} />
-      </div>
+      ) : (
+        <div className="columns">
+          <Section title="Now">
+            <Loaded query={query}>{(data) => <Subjects trigger={trigger} state={data} />}</Loaded>
+          </Section>
+          <History name={trigger.name} />
+        </div>
+      )}
       <Test key={trigger.version} trigger={trigger} />
     </>
   );
 }
 
+function Alerts({ name }: { name: string }) {
+  const query = useQuery(alerts({ trigger: name }, ALERTS_SHOWN));
+  return (
+    <Section title="Alerts">
+      <Loaded query={query}>
+        {(list) =>
+          list.items.length > 0 ? <AlertTable list={list} by="host" /> : <p className="quiet">None at present.</p>
+        }
+      </Loaded>
+    </Section>
+  );
+}
+
 function Actions({ trigger, state }: { trigger: Trigger; state: Schemas["TriggerState"] | undefined }) {
-  const nodes = useQuery(objects("node")).data?.filter((node) => node.cluster === trigger.cluster) ?? [];
-  const mayRun = useMay("operator", { cluster: trigger.cluster });
-  const mayConfigure = useMay("admin", { cluster: trigger.cluster });
+  const nodes = useQuery(objects("node")).data?.filter((node) => watches(trigger, node.cluster)) ?? [];
+  const mayRun = useMay("operator", placesOfTrigger(trigger));
+  const mayConfigure = useMay("admin", placesOfTrigger(trigger));
   return (
     <>
       {mayRun && state?.notified && !state.acknowledged && <Acknowledge name={trigger.name} />}
-      {mayRun && <Mute scope={{ field: "trigger", value: trigger.name }} cluster={trigger.cluster} />}
+      {mayRun && <Mute scope={{ field: "trigger", value: trigger.name }} cluster={onlyCluster(trigger)} />}
       {mayRun && Boolean(trigger.steps?.length) && <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />}
       {mayConfigure && (
         <Button component={Link} to={`/admin/triggers/${trigger.name}`}>

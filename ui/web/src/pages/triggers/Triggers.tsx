@@ -1,6 +1,7 @@
 import { TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
+import { muteWindows } from "../../api/mutes";
 import { objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
@@ -21,7 +22,7 @@ import { triggerColumns } from "./columns";
 export function Triggers() {
   const query = useQuery(objects("trigger"));
   const units = unitsOf(useQuery(objects("counter")).data ?? []);
-  const windows = useQuery(objects("maintenance-window")).data ?? [];
+  const windows = useQuery(muteWindows).data ?? [];
   const nodes = useQuery(objects("node")).data;
   const states = useQuery(triggerStates).data;
   const mayConfigure = useMay(...needToChange("trigger"));

@@ -2,11 +2,13 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { Muted } from "../../components/mutes/Muted";
-import { Badge, Meter, When } from "../../components/parts";
+import { Badge, Meter, When, Words } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { valueText } from "../../lib/graphs/value";
+import { clustersText } from "../../lib/triggers/clusters";
 import type { Window } from "../../lib/triggers/maintenance";
 import { conditionText, heldPart, type Trigger } from "../../lib/triggers/triggers";
+import "./columns.css";
 import { LastMishap } from "./Mishaps";
 
 interface Row {
@@ -32,11 +34,16 @@ export function triggerColumns(units: Units): Column<Row>[] {
       ),
     },
     { title: "State", cell: (row) => <State row={row} /> },
-    { title: "Cluster", minor: true, sort: ({ trigger }) => trigger.cluster, cell: ({ trigger }) => trigger.cluster },
+    {
+      title: "Cluster",
+      minor: true,
+      sort: ({ trigger }) => clustersText(trigger),
+      cell: ({ trigger }) => clustersText(trigger),
+    },
     {
       title: "Fires when",
       minor: true,
-      cell: ({ trigger }) => <span className="mono">{conditionText(trigger, units)}</span>,
+      cell: ({ trigger }) => <span className="mono trigger-brief">{conditionText(trigger, units)}</span>,
     },
     { title: "Latest value", cell: (row) => <Latest row={row} units={units} /> },
     {
@@ -58,6 +65,13 @@ function State({ row: { trigger, state, muted } }: { row: Row }) {
       <Badge state={state.state} /> {state.acknowledged && <AcknowledgedBadge by={state.acknowledged} />}{" "}
       {muted && <Muted by={muted} />}
       <LastMishap state={state} />
+      {state.problem && (
+        <div className="desc">
+          <span className="trigger-brief">
+            <Words text={state.problem} />
+          </span>
+        </div>
+      )}
     </>
   ) : (
     "…"
@@ -70,7 +84,7 @@ function Latest({ row: { trigger, state }, units }: { row: Row; units: Units }) 
   return worst ? (
     <span className="num">
       {valueText(worst.value, units[worst.counter ?? ""])}{" "}
-      <span className="quiet">on {worst.node ?? "the cluster"}</span>
+      {(worst.node || !trigger.expr) && <span className="quiet">on {worst.node ?? "the cluster"}</span>}
       {worst.state === "pending" && (
         <span style={{ display: "block", maxWidth: 140 }}>
           <Meter part={heldPart(trigger, worst)} tone="pending" label="How much of its time has passed" />

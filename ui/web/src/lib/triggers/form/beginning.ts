@@ -1,27 +1,30 @@
 import type { Schemas } from "../../../api/client";
-import { isPlain, isReadOn } from "../../fleet/fleet";
+import { isReadOn } from "../../fleet/fleet";
 import type { AlertOn } from "../alertPath";
-import { freeName } from "../names";
-import { isCondition } from "./expression";
-import { ANY, type Queries } from "./queries";
+import { ALL_CLUSTERS } from "../clusters";
 
-/** The temporary name of an expression that is not saved yet. */
-export const NEW_QUERY = "new_query";
+/** What a person may watch. */
+export interface Choices {
+  clusters: readonly string[];
+  /** Whether that includes clusters that are made later. */
+  mayWatchAll: boolean;
+  counters: readonly Schemas["Counter"][];
+}
 
-/** What the form of a new trigger begins with. It chooses a cluster only if there is no other. */
-export function beginning(on: AlertOn, clusters: readonly string[], counters: readonly Schemas["Counter"][]) {
+/** The fields that a trigger with an expression begins with. Without a cluster, it watches all that it may. */
+export function onExpression({ query, cluster }: AlertOn, { clusters, mayWatchAll }: Choices) {
+  return { expr: query?.trim() ?? "", clusters: cluster ? [cluster] : mayWatchAll ? [ALL_CLUSTERS] : [...clusters] };
+}
+
+/** The fields that a trigger with conditions begins with. It chooses a cluster only if there is no other. */
+export function onCounter(on: AlertOn, { clusters, counters }: Choices) {
   const counter = counters.find(({ name }) => name === on.counter);
   const possible = clusters.filter((name) => !counter || isReadOn(counter, name));
   const cluster = on.cluster ?? (possible.length === 1 ? possible[0] : undefined);
-  const hasChoice = counters.some((one) => isPlain(one) && one.type !== "query");
-  const isQuery = Boolean(on.query) || (!on.counter && !hasChoice);
-  const query = { expr: on.query ?? "", unit: on.unit ?? "", isAny: isCondition(on.query ?? "") };
-  const key = freeName(
-    NEW_QUERY,
-    counters.map(({ name }) => name),
-    "_",
-  );
-  const condition = { counter: isQuery ? key : (on.counter ?? undefined), op: ">", ...(query.isAny && ANY) };
-  const queries: Queries = new Map(isQuery ? [[key, query]] : []);
-  return { value: { cluster, when: [condition], for: "1m" }, queries };
+  return { cluster, when: [{ counter: on.counter ?? undefined, op: ">" }] };
+}
+
+/** What the form of a new trigger begins with. */
+export function beginning(on: AlertOn, choices: Choices): Record<string, unknown> {
+  return { ...(on.counter && !on.query ? onCounter(on, choices) : onExpression(on, choices)), for: "1m" };
 }

@@ -6,8 +6,8 @@ import { fromPointer, valueAt } from "../../forms/pointer";
 import { parseSpan } from "../../time";
 import { numberError } from "../../typed/number";
 import { HOLDS } from "../trial";
-import { isComplete } from "./expression";
-import { type Condition, conditionsOf, type Queries, type Query } from "./queries";
+import { type Condition, conditionsOf } from "./conditions";
+import { HAS_RESULT, isComplete, type Parts } from "./expression";
 
 type Value = Record<string, unknown>;
 type Counter = Schemas["Counter"];
@@ -16,14 +16,18 @@ const DAY = 86_400_000;
 /** The fields with a duration, and their limits in days. */
 const SPANS = { "/for": 7, "/cooldown": 30, "/no_data/fire_after": 7 };
 
-function queryError({ expr, isAny, fallback }: Query): string | null {
+function measuredError(expr: string): string | null {
   if (expr.trim() === "") {
     return "Enter an expression.";
   }
   if (!isComplete(expr)) {
     return /\$__/.test(expr) ? "A trigger has no variables: write a time such as 5m." : "This is not valid PromQL.";
   }
-  return !isAny && numberError(fallback) ? "Its value without a result is no number." : null;
+  return null;
+}
+
+function thresholdError(threshold: Parts["threshold"]): string | null {
+  return typeof threshold === "number" ? null : (numberError(threshold) ?? "Enter a number.");
 }
 
 function counterError(counter: Counter | undefined, cluster: unknown): string | null {
@@ -45,21 +49,29 @@ function spanError(text: unknown, days: number): string | null {
   return span === null ? "Write a time such as 30s or 5 min." : span > days * DAY ? `At most ${days} days.` : null;
 }
 
-/** What is wrong with the fields that decide when it fires, by JSON pointer. */
-export function conditionErrors(value: Value, queries: Queries, counters: readonly Counter[]): Map<string, string> {
+/** What is wrong with the fields that decide when a trigger with an expression fires, by JSON pointer. */
+export function expressionErrors(value: Value, { measured, op, threshold }: Parts): Map<string, string> {
+  const { clusters } = value;
+  const errors = {
+    "/clusters": Array.isArray(clusters) && clusters.length === 0 ? "Choose a cluster." : null,
+    "/expr": measuredError(measured),
+    "/expr/threshold": op === HAS_RESULT ? null : thresholdError(threshold),
+    "/for": spanError(value["for"], SPANS["/for"]),
+  };
+  return new Map(Object.entries(errors).filter((entry): entry is [string, string] => entry[1] !== null));
+}
+
+/** The same for a trigger with conditions on counters. */
+export function conditionErrors(value: Value, counters: readonly Counter[]): Map<string, string> {
   const found = new Map<string, string>();
   const note = (pointer: string, error: string | null | false) => error && found.set(pointer, error);
   note("/cluster", !value["cluster"] && "Choose a cluster.");
   note("/when", conditionsOf(value).length === 0 && "Add a condition.");
   for (const [at, one] of conditionsOf(value).entries()) {
-    const query = queries.get(one.counter ?? "");
     const counter = counters.find(({ name }) => name === one.counter);
-    note(`/when/${at}/counter`, query ? queryError(query) : counterError(counter, value["cluster"]));
+    note(`/when/${at}/counter`, counterError(counter, value["cluster"]));
     note(`/when/${at}/op`, !(one.op && Object.hasOwn(HOLDS, one.op)) && "Choose a comparison.");
-    note(
-      `/when/${at}/threshold`,
-      typeof one.threshold !== "number" && (numberError(one.threshold) ?? "Enter a number."),
-    );
+    note(`/when/${at}/threshold`, thresholdError(one.threshold));
     note(`/when/${at}/recover`, recoverError(one));
   }
   for (const [pointer, days] of Object.entries(SPANS)) {

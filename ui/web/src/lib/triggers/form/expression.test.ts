@@ -1,23 +1,33 @@
 import { expect, it } from "vitest";
-import { comesAndGoes, comparedIn, isComplete, isCondition, withinCluster } from "./expression";
+import {
+  begunWith,
+  comparedIn,
+  isComplete,
+  isCondition,
+  joined,
+  partsOf,
+  selectorsIn,
+  withinClusters,
+} from "./expression";
 
 it.each([
-  ["up == 0", true, true],
-  ["(a > 1 and on (node) b) # why", true, true],
-  ["absent_over_time(up[5m])", true, true],
-  ["count by (node) (up == 0)", false, true],
-  ["a / (b > 0)", false, true],
-  ["topk(3, a)", false, true],
-  ["a > bool 1", false, false],
-  ['a{mode!="x > 1"}', false, false],
-])("knows whether %s is a condition, and whether its results come and go", (expr, condition, goes) => {
-  expect([isCondition(expr), comesAndGoes(expr)]).toEqual([condition, goes]);
+  ["up == 0", true],
+  ["(a > 1 and on (node) b) # why", true],
+  ["absent_over_time(up[5m])", true],
+  ["count by (node) (up == 0)", false],
+  ["a / (b > 0)", false],
+  ["topk(3, a)", false],
+  ["a > bool 1", false],
+  ['a{mode!="x > 1"}', false],
+])("knows whether %s is a condition", (expr, condition) => {
+  expect(isCondition(expr)).toBe(condition);
 });
 
-it("limits each selector to the cluster", () => {
-  expect(withinCluster('sum by (x) (rate(a[1m])) / b{t="{c}"}', "web")).toBe(
+it("limits each selector to the clusters", () => {
+  expect(withinClusters('sum by (x) (rate(a[1m])) / b{t="{c}"}', ["web"])).toBe(
     'sum by (x) (rate(a{cluster="web"}[1m])) / b{cluster="web",t="{c}"}',
   );
+  expect([withinClusters("a", ["web", "db"]), withinClusters("a", ["*"])]).toEqual(['a{cluster=~"web|db"}', "a"]);
 });
 
 it("notices an expression that is not complete", () => {
@@ -25,6 +35,27 @@ it("notices an expression that is not complete", () => {
 });
 
 it("takes a comparison with a number apart", () => {
-  expect(comparedIn("a / b >= -0.5")).toEqual({ left: "a / b", op: ">=", value: -0.5 });
-  expect(["a > b", "a * 2", "a > 1 and b"].map(comparedIn)).toEqual([null, null, null]);
+  expect(comparedIn("a / b >= -0.5")).toEqual({ measured: "a / b", op: ">=", threshold: -0.5 });
+  const others = ["a > b", "a * 2", "a > 1 and b", "a > bool 1", "a > 1 # why", "a >", "a > 5m"];
+  expect(others.map(comparedIn)).toEqual(others.map(() => null));
+});
+
+it.each([
+  ["a / b", "a / b > 5"],
+  ["a or b", "(a or b) > 5"],
+  ["a unless b", "(a unless b) > 5"],
+  ["a # why", "(a # why\n) > 5"],
+])("compares all of %s, and finds the threshold again", (measured, expr) => {
+  expect(joined({ measured, op: ">", threshold: 5 })).toBe(expr);
+  expect(partsOf(expr).threshold).toBe(5);
+  expect(joined(partsOf(expr))).toBe(expr);
+});
+
+it("keeps a typed comparison as it is, so that its alerts have the measured value", () => {
+  expect(joined(begunWith("queue_depth > 1000"))).toBe("queue_depth > 1000");
+  expect(begunWith("queue_depth")).toEqual({ measured: "queue_depth", op: ">" });
+});
+
+it("does not expect series of a selector within absent", () => {
+  expect(selectorsIn('rate(a{x="1"}[1m]) > b or b or absent(c)')).toEqual(['a{x="1"}', "b"]);
 });

@@ -1,10 +1,24 @@
 /** What the form of a trigger must know about a PromQL expression. */
 
 import { parser } from "@prometheus-io/lezer-promql";
+import { matcher } from "../../promql/quote";
+import { ALL_CLUSTERS } from "../clusters";
 
 type Node = ReturnType<typeof parser.parse>["topNode"];
 
 const COMPARISONS = ["Eql", "Neq", "Gtr", "Gte", "Lss", "Lte"];
+
+/** In place of a comparison: each result of the expression is an alert. */
+export const HAS_RESULT = "any";
+
+/** An expression as the form shows it: what is measured, and what that is compared with. */
+export interface Parts {
+  measured: string;
+  /** A comparison such as `>`, or `HAS_RESULT`. */
+  op: string;
+  /** It is a text while it is no number. */
+  threshold?: number | string | undefined;
+}
 
 function nodesOf(expr: string): Node[] {
   const nodes: Node[] = [];
@@ -16,12 +30,13 @@ export function isComplete(expr: string): boolean {
   return !nodesOf(expr).some((node) => node.type.isError);
 }
 
+function isAbsent(node: Node): boolean {
+  return node.name === "FunctionCall" && Boolean(node.firstChild?.firstChild?.name.startsWith("Absent"));
+}
+
 function filters(node: Node): boolean {
-  if (node.name === "FunctionCall") {
-    return Boolean(node.firstChild?.firstChild?.name.startsWith("Absent"));
-  }
   const compares = COMPARISONS.some((name) => node.getChild(name)) && !node.getChild("BoolModifier");
-  return node.name === "BinaryExpr" && (compares || node.getChild("Unless") !== null);
+  return isAbsent(node) || (node.name === "BinaryExpr" && (compares || node.getChild("Unless") !== null));
 }
 
 /** Whether it is a condition by itself, as in a rule of Prometheus: it has a result only while something is wrong. */
@@ -33,31 +48,55 @@ export function isCondition(expr: string): boolean {
   return is(parser.parse(expr).topNode);
 }
 
-/** Whether a series can leave the result although its metric is still collected. */
-export function comesAndGoes(expr: string): boolean {
-  return nodesOf(expr).some((node) => filters(node) || ["Topk", "Bottomk", "And"].includes(node.name));
+/** The selectors that are meant to find series, each once. Those within `absent` are not. */
+export function selectorsIn(expr: string): string[] {
+  const isExpected = (node: Node | null): boolean => !node || (!isAbsent(node) && isExpected(node.parent));
+  const selectors = nodesOf(expr).filter((node) => node.name === "VectorSelector" && isExpected(node));
+  return [...new Set(selectors.map(({ from, to }) => expr.slice(from, to)))];
 }
 
-/** The expression as a counter of this cluster evaluates it: each selector finds only the cluster's series. */
-export function withinCluster(expr: string, cluster: string): string {
-  const matcher = `cluster=${JSON.stringify(cluster)}`;
-  return nodesOf(expr)
+/** The expression as a trigger of these clusters evaluates it: each selector finds only their series. */
+export function withinClusters(expr: string, clusters: readonly string[]): string {
+  const limit = matcher("cluster", clusters);
+  return (clusters.includes(ALL_CLUSTERS) ? [] : nodesOf(expr))
     .filter((node) => node.name === "VectorSelector")
     .reduceRight((text, node) => {
       const braces = node.getChild("LabelMatchers");
       const at = braces ? braces.from + 1 : node.to;
-      return text.slice(0, at) + (braces ? `${matcher},` : `{${matcher}}`) + text.slice(at);
+      return text.slice(0, at) + (braces ? `${limit},` : `{${limit}}`) + text.slice(at);
     }, expr);
 }
 
-/** The parts of a comparison with a plain number, such as `up == 0`; `null` for any other expression. */
-export function comparedIn(expr: string): { left: string; op: string; value: number } | null {
-  const top = parser.parse(expr).topNode.getChild("BinaryExpr");
-  const [left, right] = top?.getChildren("Expr") ?? [];
-  if (!top || !left || !right || !filters(top)) {
+/** The parts of a comparison with a plain number, such as `up == 0`; `null` if `joined` could not put them together again. */
+export function comparedIn(expr: string): (Parts & { threshold: number }) | null {
+  const [left, right] = parser.parse(expr).topNode.getChild("BinaryExpr")?.getChildren("Expr") ?? [];
+  if (!left || !right) {
     return null;
   }
-  const value = Number(expr.slice(right.from, right.to));
   const op = expr.slice(left.to, right.from).trim();
-  return Number.isFinite(value) ? { left: expr.slice(left.from, left.to), op, value } : null;
+  const threshold = Number(expr.slice(right.from).trim() || Number.NaN);
+  return /^([<>]=?|[=!]=)$/.test(op) && Number.isFinite(threshold)
+    ? { measured: expr.slice(0, left.to).trim(), op, threshold }
+    : null;
+}
+
+/** The parts of a trigger's expression. */
+export function partsOf(expr: string): Parts {
+  return comparedIn(expr) ?? { measured: expr, op: HAS_RESULT };
+}
+
+/** The parts of an expression that a new trigger begins with. One that only measures still needs its threshold. */
+export function begunWith(expr: string): Parts {
+  return isCondition(expr) ? partsOf(expr) : { measured: expr, op: ">" };
+}
+
+/** The expression of these parts. While the threshold is no number, it is only what is measured. */
+export function joined({ measured, op, threshold }: Parts): string {
+  const left = measured.trim();
+  if (op === HAS_RESULT || typeof threshold !== "number") {
+    return left;
+  }
+  const plain = `${left} ${op} ${threshold}`;
+  // `and`, `or` and `unless` bind less than a comparison. The line break ends a comment.
+  return comparedIn(plain)?.measured === left ? plain : `(${left}${left.includes("#") ? "\n" : ""}) ${op} ${threshold}`;
 }

@@ -1,4 +1,4 @@
-import { perOf } from "../anew";
+import { perOf } from "./conditions";
 
 const USUAL: Record<string, unknown> = {
   aggregate: "each",
@@ -6,6 +6,8 @@ const USUAL: Record<string, unknown> = {
   no_data: "ignore",
   enabled: true,
   flapping: 6,
+  interval: "15s",
+  position: 0,
 };
 
 /** Whether a field of a trigger differs from its default. The API also returns fields that nobody has set. */

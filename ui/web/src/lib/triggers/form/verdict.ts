@@ -36,8 +36,9 @@ export function verdictOf(
   if (isPending) {
     return { state: "pending", text: `${then}, but its condition holds now. It fires if that lasts.`, hosts };
   }
-  const where = hosts.length > 0 ? `on ${least}${plural(hosts.length, "host")}` : "for the cluster";
+  const where =
+    hosts.length > 0 ? ` on ${least}${plural(hosts.length, "host")}` : waitsForResult ? "" : " for the cluster";
   return open.length > 0
-    ? { state: "firing", text: `${then}, and fires now ${where}.`, hosts }
+    ? { state: "firing", text: `${then}, and fires now${where}.`, hosts }
     : { state: "ok", text: `${then}, and does not fire now.`, hosts };
 }

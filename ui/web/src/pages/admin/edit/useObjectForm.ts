@@ -16,8 +16,7 @@ import { useShrinkCheck } from "./useShrinkCheck";
 export function useObjectForm(edited: Edited, task: Task = {}) {
   const { kind, fields, start, saved } = edited;
   const edit = useEdit(edited);
-  const { value, version } = edit;
-  const isDirty = edit.isDirty || Boolean(task.isDirty);
+  const { value, version, isDirty } = edit;
   // The test could lead to any host, so a role for some clusters is not enough.
   const mayTest = useMay("admin");
   const test = useConnectionTest();

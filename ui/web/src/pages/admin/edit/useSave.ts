@@ -12,12 +12,8 @@ type Value = Record<string, unknown>;
 
 /** What a form that is made for one task does differently. */
 export interface Task {
-  /** Takes the place of the request that saves the object. */
-  store?: (value: Value, version: number | undefined) => Promise<Document>;
   /** The page to open after each save. */
   placeOf?: (name: string) => string;
-  /** Whether the form has changes outside the object. */
-  isDirty?: boolean;
 }
 
 /** After one of these is created, its own page shows what it does. Others stay in their form, with the next steps. */
@@ -29,11 +25,9 @@ export function useSave({ kind, name, saved }: Edited, edit: Edit, onSaved: (sto
   const path = `/api/v1/${KINDS[kind].path}`;
   return useMutation({
     mutationFn: (body: Value) =>
-      task.store
-        ? task.store(body, edit.version)
-        : saved
-          ? send<Document>("PUT", `${path}/${encodeURIComponent(name)}`, body, { "if-match": `"${edit.version}"` })
-          : send<Document>("POST", path, body),
+      saved
+        ? send<Document>("PUT", `${path}/${encodeURIComponent(name)}`, body, { "if-match": `"${edit.version}"` })
+        : send<Document>("POST", path, body),
     onError: (error) => {
       // Somebody else has saved it: their version is read, to show what differs.
       if (error instanceof ApiError && error.status === 412) {

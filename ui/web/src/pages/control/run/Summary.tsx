@@ -53,6 +53,7 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
           {commit && `, commit ${commit.slice(0, 12)}`}.{failure && ` It could not be fetched for this run: ${failure}`}
         </p>
       ))}
+      {cause.type === "trigger" && cause.reason && <p className="quiet small anywhere">The alert: {cause.reason}</p>}
       {cause.evidence && cause.evidence.length > 0 && (
         <p className="quiet small">
           {cause.trigger} saw {evidenceText(cause.evidence)}.

@@ -118,7 +118,11 @@ function StepInputs({ step, actions, ...parts }: Parts & Owner & { step: Step; a
       )}
       <MoreOptions
         {...parts}
-        title="Failure, approval, timeout and retries"
+        title={
+          parts.isTrigger
+            ? "Only while it fires, failure, approval and retries"
+            : "Failure, approval, timeout and retries"
+        }
         fields={fields.filter(({ name }) => !OWN.includes(name))}
       />
     </>

@@ -3,13 +3,13 @@ import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { fieldErrors } from "../../../api/client";
 import { objects } from "../../../api/queries";
+import { useSettled } from "../../../components/hooks/useSettled";
 import { Empty, Trouble } from "../../../components/parts";
 import { absolute, type Range } from "../../../lib/graphs/range";
 import { listText } from "../../../lib/graphs/value";
 import { agoText, parseSpan, spanText } from "../../../lib/time";
 import { toneOf } from "../../../lib/tone";
-import { beginsAnew } from "../../../lib/triggers/anew";
-import { usedQueries } from "../../../lib/triggers/form/queries";
+import { HAS_RESULT, isComplete, partsOf } from "../../../lib/triggers/form/expression";
 import { verdictOf } from "../../../lib/triggers/form/verdict";
 import { type Trigger, testedBands } from "../../../lib/triggers/triggers";
 import { ExpressionGraph } from "../ExpressionGraph";
@@ -25,7 +25,10 @@ const REFRESH_MS = 30_000;
 
 /** What the trigger would do, as it is typed: in one sentence, and on the graph of each condition. */
 export function Preview({ form }: { form: TriggerFormState }) {
-  const { value, cluster, conditions, queries, counters } = form;
+  const { value, cluster, conditions, counters, watched, unit } = form;
+  // A comparison that is typed into the expression is drawn like one with a threshold.
+  const parts = form.parts?.op === HAS_RESULT ? partsOf(form.parts.measured) : form.parts;
+  const measured = useSettled(parts && isComplete(parts.measured) && watched.length > 0 ? parts.measured : "");
   const trial = useTrial(form);
   const [from, setFrom] = useState("-1h");
   const [zoomed, setZoomed] = useState<Range | null>(null);
@@ -34,15 +37,21 @@ export function Preview({ form }: { form: TriggerFormState }) {
     .filter(({ op, threshold }) => typeof op === "string" && typeof threshold === "number")
     .map((one) => ({ ...one, recover: typeof one.recover === "number" ? one.recover : null }));
   const firings = trial.data?.firings ?? [];
+  const trigger = {
+    name: "",
+    cluster,
+    when,
+    aggregate: value["aggregate"],
+    for: String(value["for"] ?? "0s"),
+  } as Trigger;
   const graph = {
-    trigger: { name: "", cluster, when, aggregate: value["aggregate"], for: String(value["for"] ?? "0s") } as Trigger,
     range: zoomed ?? { from, to: "now" },
     refresh: REFRESH_MS,
     onZoom: (begin: number, end: number) => setZoomed(absolute(begin, end)),
     onReset: () => setZoomed(null),
   };
   const names = [...new Set(conditions.map(({ counter }) => counter ?? ""))].filter(
-    (name) => cluster && (queries.has(name) || counters.some((one) => one.name === name)),
+    (name) => cluster && counters.some((one) => one.name === name),
   );
   return (
     <section className="trigger-preview stack" aria-label="Preview">
@@ -68,48 +77,43 @@ export function Preview({ form }: { form: TriggerFormState }) {
       ) : (
         <Verdict form={form} result={trial.data} />
       )}
-      {names.length === 0 && <Empty title={`Choose a ${cluster ? "counter" : "cluster"} to see the graph.`} />}
-      {names.map((name) => {
-        const query = queries.get(name);
-        return query ? (
-          <div key={name} className="card graph">
-            <p className="quiet small cut">{query.expr}</p>
-            <ExpressionGraph
-              {...graph}
-              name={name}
-              query={query}
-              bands={testedBands(graph.trigger, firings, Date.now())}
-            />
-          </div>
-        ) : (
-          <div key={name} className="card graph">
-            <p className="quiet small">{name}</p>
-            <CounterGraph {...graph} firings={firings} name={name} />
-          </div>
-        );
-      })}
+      {parts && measured && (
+        <div className="card graph">
+          <p className="quiet small cut">{measured}</p>
+          <ExpressionGraph
+            {...graph}
+            parts={{ ...parts, measured }}
+            clusters={watched}
+            unit={unit}
+            bands={testedBands(trigger, firings, Date.now())}
+          />
+        </div>
+      )}
+      {parts && !measured && <Empty title="The graph needs a cluster and a complete expression." />}
+      {!parts && names.length === 0 && (
+        <Empty title={`Choose a ${cluster ? "counter" : "cluster"} to see the graph.`} />
+      )}
+      {names.map((name) => (
+        <div key={name} className="card graph">
+          <p className="quiet small">{name}</p>
+          <CounterGraph {...graph} trigger={trigger} firings={firings} name={name} />
+        </div>
+      ))}
     </section>
   );
 }
 
 function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<typeof useTrial>["data"] }) {
-  const { value, queries, isTestable } = form;
-  const verdict =
-    result &&
-    verdictOf(
-      result,
-      result.past,
-      form.conditions.every(({ counter }) => queries.get(counter ?? "")?.isAny),
-    );
+  const { value, parts, isTestable } = form;
+  const verdict = result && verdictOf(result, result.past, parts !== null && form.unknown.length === 0);
   const steps = (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => step?.action || []);
   const isOff = value["enabled"] === false;
   const { base } = form.edit;
-  const isChanged = !form.edited.saved || base["enabled"] === false || beginsAnew(base, value) || form.hasTypedQuery;
-  const fires = verdict?.state === "firing" && !isOff && isChanged;
+  // An edit keeps the alerts that fire already, and runs no steps for them.
+  const begins = !form.edited.saved || base["enabled"] === false;
+  const fires = verdict?.state === "firing" && !isOff && begins;
   const cluster = useQuery(objects("cluster")).data?.find(({ name }) => name === form.cluster);
-  const read = form.counters.filter(
-    ({ name }) => !queries.has(name) && form.conditions.some(({ counter }) => counter === name),
-  );
+  const read = form.counters.filter(({ name }) => form.conditions.some(({ counter }) => counter === name));
   const [youngest] = [cluster, ...read]
     .flatMap((one) =>
       one?.created
@@ -122,10 +126,7 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
     form.obstacle,
     verdict?.hosts.length && `On ${listText(verdict.hosts, 6)}.`,
     fires && steps.length > 0 && `Once it is saved, it runs ${listText(steps)}.`,
-    fires &&
-      held > 0 &&
-      usedQueries(value, queries).some(([, { stored }]) => !stored) &&
-      `It first waits for ${spanText(held)} of new values.`,
+    fires && parts && held > 0 && `It first waits for ${spanText(held)}.`,
     result &&
       youngest &&
       youngest.at > Date.parse(result.from) &&

@@ -7,7 +7,6 @@ import { Head, Loaded } from "../../../components/parts";
 import { NoHosts } from "../../../components/runs/NoHosts";
 import { Tabs } from "../../../components/Tabs";
 import { needToChange } from "../../../lib/plane/rights";
-import { usedQueries } from "../../../lib/triggers/form/queries";
 import { DeleteButton } from "../../admin/DeleteButton";
 import type { EditorProps } from "../../admin/edit/ObjectEditor";
 import { YamlEditor } from "../../admin/edit/YamlEditor";
@@ -59,19 +58,7 @@ function Editor({ edited, onDelete }: EditorProps) {
         shown={view}
         onShow={(next) => change({ view: next === "yaml" ? next : null }, true)}
       />
-      {view === "form" ? (
-        <TriggerForm form={form} />
-      ) : (
-        <>
-          {usedQueries(form.value, form.queries).map(([key, { expr, stored }]) => (
-            <p key={key} className="quiet small">
-              <code>{key}</code> is the counter for the expression <code>{expr}</code>. It is saved with the trigger
-              {!stored && ", and named after it"}.
-            </p>
-          ))}
-          <YamlEditor edited={form.edited} form={form} />
-        </>
-      )}
+      {view === "form" ? <TriggerForm form={form} /> : <YamlEditor edited={form.edited} form={form} />}
       <Unsaved dirty={form.isDirty} />
     </>
   );

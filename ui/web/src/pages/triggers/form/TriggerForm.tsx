@@ -1,14 +1,20 @@
-import { Button, Select, Textarea, TextInput } from "@mantine/core";
+import { Button, MultiSelect, SegmentedControl, Select, Textarea, TextInput } from "@mantine/core";
 import { Fold } from "../../../components/form/Fold";
 import { SchemaForm } from "../../../components/form/SchemaForm";
 import { SpanField } from "../../../components/form/SpanField";
 import { Icon } from "../../../components/Icon";
 import { NotifyInput } from "../../../components/receivers/NotifyInput";
 import { labelOf } from "../../../lib/forms/fieldNames";
+import { valueAt } from "../../../lib/forms/pointer";
+import { ALL_CLUSTERS } from "../../../lib/triggers/clusters";
+import { hasSteps, withBrakes } from "../../../lib/triggers/form/brakes";
+import { fitsForm } from "../../../lib/triggers/form/conditions";
 import { isUnusual } from "../../../lib/triggers/form/unusual";
 import { ObjectForm } from "../../admin/edit/ObjectForm";
 import { Steps } from "../../schedules/form/Steps";
+import { Brakes } from "./Brakes";
 import { ConditionInput } from "./ConditionInput";
+import { ExpressionInput } from "./ExpressionInput";
 import { Preview } from "./Preview";
 import "./TriggerForm.css";
 import type { TriggerFormState } from "./useTriggerForm";
@@ -16,7 +22,21 @@ import type { TriggerFormState } from "./useTriggerForm";
 type Props = { form: TriggerFormState };
 
 const CONDITIONS_MAX = 16;
-const UNFOLDED = ["name", "description", "cluster", "when", "match", "for", "notify", "steps"];
+const UNFOLDED = [
+  "name",
+  "description",
+  "cluster",
+  "when",
+  "match",
+  "for",
+  "notify",
+  "steps",
+  "expr",
+  "clusters",
+  "annotations",
+  "at_once",
+  "give_up",
+];
 const OF_MESSAGES = ["group_wait", "repeat", "escalate", "depends_on", "flapping"];
 
 /** The condition, its graph and the receivers on one screen. All other fields are folded. */
@@ -24,30 +44,31 @@ export function TriggerForm({ form }: Props) {
   const { value, edited, set, errorAt } = form;
   const { notify } = value;
   const steps = edited.fields.find(({ name }) => name === "steps");
-  const text = (field: string) => ({
-    value: String(value[field] ?? ""),
-    error: errorAt(`/${field}`),
-    onChange: (event: { currentTarget: { value: string } }) => set([field], event.currentTarget.value || undefined),
+  const text = (...path: string[]) => ({
+    value: String(valueAt(value, path) ?? ""),
+    error: errorAt(`/${path.join("/")}`),
+    onChange: (event: { currentTarget: { value: string } }) => set(path, event.currentTarget.value || undefined),
   });
+  const changeSteps = (next: typeof value) => form.state.onChange(withBrakes(value, next, !edited.saved));
   return (
     <div className="trigger-form">
       <ObjectForm edited={edited} form={form}>
         <div className="trigger-inputs">
           {!edited.saved && <TextInput label="Name" placeholder="such as web-busy" {...text("name")} />}
-          <Select
-            label="Cluster"
-            placeholder="Choose a cluster"
-            searchable
-            allowDeselect={false}
-            data={form.clusters}
-            nothingFoundMessage={form.clusters.length === 0 && "There is no cluster yet. Add hosts first."}
-            value={form.cluster || null}
-            error={errorAt("/cluster")}
-            onChange={(next) => next && set(["cluster"], next)}
-          />
+          {form.parts ? <Clusters form={form} /> : <Cluster form={form} />}
         </div>
         <Conditions form={form} />
         <Preview form={form} />
+        {form.parts && (
+          <Textarea
+            label="Summary (optional)"
+            description="One line for each alert, in lists and messages. If empty, its value and labels."
+            placeholder="{{ $labels.mountpoint }} is at {{ $value | humanize }}"
+            autosize
+            spellCheck={false}
+            {...text("annotations", "summary")}
+          />
+        )}
         <NotifyInput
           value={Array.isArray(notify) ? notify.map(String) : undefined}
           error={errorAt("/notify")}
@@ -59,18 +80,22 @@ export function TriggerForm({ form }: Props) {
           autosize
           {...text("description")}
         />
+        {form.parts && (
+          <TextInput label="Runbook (optional)" placeholder="https://" {...text("annotations", "runbook_url")} />
+        )}
         <Fold title="Run steps when it fires" isNeeded={isUnusual(value, "steps") || Boolean(errorAt("/steps"))}>
           <Steps
             fields={steps?.type === "list" && steps.item.type === "object" ? steps.item.fields : []}
-            state={form.state}
+            state={{ ...form.state, onChange: changeSteps }}
             isTrigger
             hasFiringHost={!isUnusual(value, "aggregate")}
           />
+          {hasSteps(value) && <Brakes form={form} />}
         </Fold>
         <Folded form={form} title="Reminders, grouping and escalation" has={(name) => OF_MESSAGES.includes(name)} />
         <Folded
           form={form}
-          title="Missing values, cooldown and more"
+          title={form.parts ? "Interval, cooldown and more" : "Missing values, cooldown and more"}
           has={(name) => ![...UNFOLDED, ...OF_MESSAGES].includes(name)}
         />
       </ObjectForm>
@@ -78,10 +103,54 @@ export function TriggerForm({ form }: Props) {
   );
 }
 
+function Cluster({ form }: Props) {
+  return (
+    <Select
+      label="Cluster"
+      placeholder="Choose a cluster"
+      searchable
+      allowDeselect={false}
+      data={form.clusters}
+      nothingFoundMessage={form.clusters.length === 0 && "There is no cluster yet. Add hosts first."}
+      value={form.cluster || null}
+      error={form.errorAt("/cluster")}
+      onChange={(next) => next && form.set(["cluster"], next)}
+    />
+  );
+}
+
+function Clusters({ form: { clusters, mayWatchAll, watched, set, errorAt } }: Props) {
+  const names = [...new Set([...(mayWatchAll ? [ALL_CLUSTERS] : []), ...clusters, ...watched])];
+  // "All clusters" and single ones replace each other.
+  const choose = (next: string[]) =>
+    set(["clusters"], next.at(-1) === ALL_CLUSTERS ? [ALL_CLUSTERS] : next.filter((one) => one !== ALL_CLUSTERS));
+  return (
+    <MultiSelect
+      label="Clusters"
+      searchable
+      limit={100}
+      data={names.map((value) => ({ value, label: value === ALL_CLUSTERS ? "All clusters" : value }))}
+      value={watched}
+      error={errorAt("/clusters")}
+      onChange={choose}
+    />
+  );
+}
+
 function Conditions({ form }: Props) {
-  const { conditions, value, set } = form;
+  const { conditions, parts, value, set } = form;
   return (
     <div className="stack">
+      <div className="row">
+        <SegmentedControl
+          size="xs"
+          aria-label="Source"
+          data={["PromQL", "Counter"]}
+          value={parts ? "PromQL" : "Counter"}
+          onChange={form.switchForm}
+        />
+      </div>
+      {parts && <ExpressionInput form={form} parts={parts} />}
       {conditions.map((condition, at) => (
         // biome-ignore lint/suspicious/noArrayIndexKey: conditions are known by their place, which changes if one is removed
         <ConditionInput key={`${at}/${conditions.length}`} form={form} condition={condition} at={at} />
@@ -108,14 +177,16 @@ function Conditions({ form }: Props) {
             onChange={(next) => set(["match"], next)}
           />
         )}
-        <Button
-          className="add-condition"
-          leftSection={<Icon name="plus" size={14} />}
-          disabled={conditions.length >= CONDITIONS_MAX}
-          onClick={() => set(["when"], [...conditions, { op: ">" }])}
-        >
-          Add condition
-        </Button>
+        {!parts && (
+          <Button
+            className="add-condition"
+            leftSection={<Icon name="plus" size={14} />}
+            disabled={conditions.length >= CONDITIONS_MAX}
+            onClick={() => set(["when"], [...conditions, { op: ">" }])}
+          >
+            Add condition
+          </Button>
+        )}
       </div>
     </div>
   );
@@ -123,7 +194,7 @@ function Conditions({ form }: Props) {
 
 /** Fields that most triggers leave alone. The title names those that this one has set. */
 function Folded({ form, title, has }: Props & { title: string; has: (name: string) => boolean }) {
-  const fields = form.edited.fields.filter(({ name }) => has(name));
+  const fields = form.edited.fields.filter(({ name }) => has(name) && fitsForm(form.value, name));
   const used = fields
     .filter(({ name }) => isUnusual(form.value, name))
     .map((field) => (field.name === "enabled" ? "Disabled" : labelOf(field)));

@@ -2,14 +2,19 @@ import { useQuery } from "@tanstack/react-query";
 import { ApiError, type Schemas, send } from "../../../api/client";
 import { useSettled } from "../../../components/hooks/useSettled";
 import { parseSpan } from "../../../lib/time";
-import { perOf } from "../../../lib/triggers/anew";
-import { counterOf, usedQueries } from "../../../lib/triggers/form/queries";
+import { perOf } from "../../../lib/triggers/form/conditions";
 import { PASTS } from "../../../lib/triggers/form/verdict";
 import type { TriggerFormState } from "./useTriggerForm";
 
 /** The real name may not be typed yet, and makes no difference. */
 const NAME = "preview";
 const PATH = `/api/v1/triggers/${NAME}/test`;
+
+/** The fields that decide when a trigger fires. A change of others needs no new test. */
+const DECIDING =
+  "expr clusters interval keep_firing_for query_offset limit cluster when match aggregate no_data cooldown for".split(
+    " ",
+  );
 
 /** Tests against the longest time for which the API has room. */
 async function test(body: object, signal: AbortSignal) {
@@ -35,27 +40,23 @@ async function testWithPending(body: { trigger: Schemas["Trigger"] }, signal: Ab
   if (fires(result) || !parseSpan(body.trigger.for ?? "0s")) {
     return result;
   }
-  const when = body.trigger.when.map((one) => ({ ...one, recover: undefined }));
-  const atOnce = { ...body, trigger: { ...body.trigger, when, for: "0s", cooldown: "0s" }, since: "10m" };
+  const when = body.trigger.when?.map((one) => ({ ...one, recover: undefined }));
+  const atOnce = {
+    ...body,
+    trigger: { ...body.trigger, when, keep_firing_for: undefined, for: "0s", cooldown: "0s" },
+    since: "10m",
+  };
   return { ...result, isPending: fires(await send<Schemas["TriggerTest"]>("POST", PATH, atOnce, {}, signal)) };
 }
 
 /** Tests what is typed against the past. There is a result only if it belongs to the present values. */
-export function useTrial({ value, queries, cluster, isTestable }: TriggerFormState) {
-  const { when, match, aggregate, cooldown, no_data } = value;
+export function useTrial({ value, isTestable }: TriggerFormState) {
   const trigger = {
+    ...Object.fromEntries(DECIDING.map((field) => [field, value[field]])),
     name: NAME,
-    cluster,
-    when,
-    match,
-    aggregate,
-    cooldown,
-    no_data,
-    for: value["for"],
     per: perOf(value),
   };
-  const counters = usedQueries(value, queries).map(([name, query]) => counterOf(name, { ...query, unit: "" }, cluster));
-  const wanted = isTestable ? JSON.stringify({ trigger, counters }) : "";
+  const wanted = isTestable ? JSON.stringify({ trigger }) : "";
   const isSettled = useSettled(wanted) === wanted;
   return useQuery({
     queryKey: ["trigger-trial", wanted],

@@ -1,7 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { useSearchParams } from "react-router";
-import { ApiError } from "../../../api/client";
 import { objects } from "../../../api/queries";
 import { useRights } from "../../../api/rights";
 import { useNames } from "../../../components/hooks/useNames";
@@ -9,18 +8,18 @@ import { Words } from "../../../components/parts";
 import { missingIn } from "../../../lib/forms/missing";
 import { type Path, withValue } from "../../../lib/forms/pointer";
 import { mistakesIn } from "../../../lib/schedules/form";
-import { beginning, NEW_QUERY } from "../../../lib/triggers/form/beginning";
-import { conditionErrors } from "../../../lib/triggers/form/errors";
-import { conditionsOf, ownQueries, type Queries, type Query } from "../../../lib/triggers/form/queries";
-import { freeName, nameError } from "../../../lib/triggers/names";
+import { clustersOf, onlyCluster } from "../../../lib/triggers/clusters";
+import { beginning, onCounter, onExpression } from "../../../lib/triggers/form/beginning";
+import { byForm, conditionsOf, hasExpression } from "../../../lib/triggers/form/conditions";
+import { conditionErrors, expressionErrors } from "../../../lib/triggers/form/errors";
+import { unitOf } from "../../../lib/triggers/form/examples";
+import { begunWith, joined, type Parts, partsOf } from "../../../lib/triggers/form/expression";
+import { nameError } from "../../../lib/triggers/names";
 import type { Edited } from "../../admin/edit/useEdit";
 import { useObjectForm } from "../../admin/edit/useObjectForm";
-import { store } from "./store";
+import { useUnknown } from "./useUnknown";
 
-const NONE: Queries = new Map();
-const RENAMED = { pointer: "/name", detail: "A trigger can't be renamed. Use Copy." };
-
-/** The editor of an object, and besides the trigger the expressions of its conditions. Clusters and counters must be read. */
+/** The editor of an object, and the parts in which the form shows an expression. Clusters and counters must be read. */
 export function useTriggerForm(given: Edited) {
   const { saved, fields } = given;
   const [params] = useSearchParams();
@@ -29,24 +28,28 @@ export function useTriggerForm(given: Edited) {
   const counters = useQuery(objects("counter")).data ?? [];
   const actions = useQuery(objects("action")).data;
   const taken = useNames("trigger");
-  const [begun] = useState(() =>
-    saved || params.has("copy") ? null : beginning(Object.fromEntries(params), clusters, counters),
-  );
-  const edited = begun ? { ...given, start: begun.value, original: begun.value } : given;
-  const [typed, setTyped] = useState(NONE);
+  const choices = { clusters, counters, mayWatchAll: may("admin") };
+  const [begun] = useState(() => (saved || params.has("copy") ? null : beginning(Object.fromEntries(params), choices)));
+  const edited = begun ? { ...given, start: begun, original: begun } : given;
   const [isChecked, setChecked] = useState(false);
-  const queries: Queries = new Map([...(saved ? ownQueries(saved, counters) : (begun?.queries ?? NONE)), ...typed]);
-  const base = useObjectForm(edited, {
-    store: (sent, version) =>
-      saved && sent["name"] !== saved.name
-        ? Promise.reject(new ApiError({ status: 422, errors: [RENAMED] }))
-        : store(sent, version, queries),
-    placeOf: (name) => `/triggers/${encodeURIComponent(name)}`,
-    isDirty: typed.size > 0,
-  });
+  const base = useObjectForm(edited, { placeOf: (name) => `/triggers/${encodeURIComponent(name)}` });
   const { value, setValue } = base.edit;
+  const set = (path: Path, next: unknown) => setValue((before) => withValue(before, path, next) as typeof value);
+  const { clusters: chosen, cluster } = value;
+  const watched = { cluster: String(cluster ?? ""), clusters: Array.isArray(chosen) ? chosen.map(String) : null };
 
-  const ofConditions = conditionErrors(value, queries, counters);
+  // The parts stay as they were typed, also without a threshold, until the expression is changed in another way.
+  const [typed, setTyped] = useState(() => {
+    const expr = String(begun?.["expr"] ?? "");
+    return begun && { expr, parts: begunWith(expr) };
+  });
+  const expr = String(value["expr"] ?? "");
+  const parts = hasExpression(value) ? (typed?.expr === expr ? typed.parts : partsOf(expr)) : null;
+  const unknown = useUnknown(parts?.measured ?? "", clustersOf(watched));
+  // The fields of the form that is not chosen. They come back with it.
+  const [aside, setAside] = useState<typeof value | null>(null);
+
+  const ofConditions = parts ? expressionErrors(value, parts) : conditionErrors(value, counters);
   const wrong = new Map([
     ...missingIn(
       fields.filter(({ name }) => name !== "when"),
@@ -56,18 +59,15 @@ export function useTriggerForm(given: Edited) {
     ...ofConditions,
   ]);
   const isStored = saved || base.save.isPending || base.save.isSuccess;
-  const badName = !isStored && nameError(String(value["name"] ?? ""), taken);
+  const isRenamed = saved && value["name"] !== saved.name;
+  const badName = isRenamed
+    ? "A trigger can't be renamed. Use Copy."
+    : !isStored && nameError(String(value["name"] ?? ""), taken);
   if (badName) {
     wrong.set("/name", badName);
   }
   // After the first attempt to save, each error is shown for as long as it is true.
   const errors = new Map([...base.unsaved, ...(isChecked ? wrong : [])]);
-  const setQuery = (name: string, query: Query) => {
-    setTyped((before) => new Map(before).set(name, query));
-    if (base.save.isError) {
-      base.save.reset();
-    }
-  };
   return {
     ...base,
     state: { ...base.state, errors },
@@ -77,28 +77,40 @@ export function useTriggerForm(given: Edited) {
       base.submit(wrong);
     },
     undo: () => {
-      setTyped(NONE);
+      setTyped(null);
+      setAside(null);
       base.undo();
     },
     edited,
     value,
-    clusters,
-    counters,
-    queries,
-    cluster: String(value["cluster"] ?? ""),
+    ...choices,
+    /** The clusters that it watches. */
+    watched: clustersOf(watched),
+    cluster: watched.cluster,
     conditions: conditionsOf(value),
-    isDirty: base.edit.isDirty || typed.size > 0,
-    hasTypedQuery: typed.size > 0,
+    /** `null` if it has conditions on counters. */
+    parts,
+    unknown,
+    /** That of what the expression measures, if it is known. */
+    unit: (parts?.measured === params.get("query") && params.get("unit")) || unitOf(parts?.measured ?? ""),
+    isDirty: base.edit.isDirty,
     /** The first thing that keeps it from being tested. */
     obstacle: [...ofConditions.values()][0],
     isTestable: ofConditions.size === 0,
-    set: (path: Path, next: unknown) => setValue((before) => withValue(before, path, next) as typeof value),
-    setQuery,
-    /** Returns the name by which a condition reads it. */
-    addQuery: (query: Query) => {
-      const name = freeName(NEW_QUERY, [...queries.keys(), ...counters.map((one) => one.name)], "_");
-      setQuery(name, query);
-      return name;
+    set,
+    setParts: (next: Parts) => {
+      setTyped({ expr: joined(next), parts: next });
+      set(["expr"], joined(next));
+    },
+    /** Changes from an expression to conditions on counters, or back. */
+    switchForm: () => {
+      const { shared, own } = byForm(value);
+      const on = { cluster: onlyCluster(watched) };
+      if (!parts && !aside) {
+        setTyped({ expr: "", parts: begunWith("") });
+      }
+      setValue({ ...shared, ...(aside ?? (parts ? onCounter(on, choices) : onExpression(on, choices))) });
+      setAside(own);
     },
     /** The first error at a pointer or below it. */
     errorAt: (pointer: string) => {

@@ -1,0 +1,84 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import { muteWindows } from "../../api/mutes";
+import { useRights } from "../../api/rights";
+import { countText, valueText } from "../../lib/graphs/value";
+import { type Alert, labelsToMute, ownLabels, pageOf, runbookOf } from "../../lib/triggers/alerts";
+import { MuteAlert } from "../mutes/MuteAlert";
+import { Muted } from "../mutes/Muted";
+import { Badge, When } from "../parts";
+import { type Column, Table } from "../Table";
+
+/** So many alerts are read for a table. */
+export const ALERTS_SHOWN = 200;
+
+const HOST: Column<Alert> = {
+  title: "Host",
+  sort: ({ node }) => node ?? "",
+  cell: ({ node, cluster }) =>
+    node ? <Link to={`/hosts/${encodeURIComponent(node)}`}>{node}</Link> : cluster ? `cluster ${cluster}` : "–",
+};
+
+const TRIGGER: Column<Alert> = {
+  title: "Trigger",
+  sort: ({ trigger }) => trigger,
+  cell: (alert) => <Link to={pageOf(alert)}>{alert.trigger}</Link>,
+};
+
+interface Props {
+  list: { items: Alert[]; next: string | null };
+  /** What tells the alerts apart: the page is about the other. */
+  by: "host" | "trigger";
+}
+
+/** One row for each alert. */
+export function AlertTable({ list: { items, next }, by }: Props) {
+  const may = useRights();
+  const mayMute = ({ cluster, muted_by }: Alert) => !muted_by && may("operator", { cluster });
+  const mute = (one: Alert) =>
+    mayMute(one) && (
+      <MuteAlert labels={labelsToMute(one)} label={`Mute the alert ${[one.node, one.summary].join(" ").trim()}`} />
+    );
+  return (
+    <>
+      <Table
+        label="Alerts"
+        items={items}
+        id={({ trigger, labels }) => JSON.stringify([trigger, labels])}
+        columns={[
+          by === "host" ? HOST : TRIGGER,
+          { title: "State", tight: true, cell: (one) => <State alert={one} /> },
+          { title: "Summary", cell: (one) => <Summary alert={one} /> },
+          { title: "Value", minor: true, number: true, cell: ({ value }) => valueText(value) },
+          { title: "Since", minor: true, tight: true, cell: ({ since }) => <When at={since} /> },
+          ...(items.some(mayMute) ? [{ title: "Mute", minor: true, tight: true, cell: mute }] : []),
+        ]}
+      />
+      {next && <p className="quiet small">There are more than these {countText(items.length)}, none of them worse.</p>}
+    </>
+  );
+}
+
+function State({ alert: { state, muted_by } }: { alert: Alert }) {
+  const window = useQuery(muteWindows).data?.find(({ name }) => name === muted_by);
+  return (
+    <>
+      <Badge bare state={state} /> {window ? <Muted by={window} /> : muted_by && <Badge state="muted" />}
+    </>
+  );
+}
+
+function Summary({ alert }: { alert: Alert }) {
+  const runbook = runbookOf(alert);
+  return (
+    <>
+      <span className="anywhere">{alert.summary}</span>{" "}
+      {runbook && (
+        <a className="link" href={runbook} target="_blank" rel="noreferrer">
+          Runbook
+        </a>
+      )}
+      <div className="desc mono anywhere">{ownLabels(alert).join(", ")}</div>
+    </>
+  );
+}

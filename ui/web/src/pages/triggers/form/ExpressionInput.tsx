@@ -1,0 +1,84 @@
+import { Button, Select } from "@mantine/core";
+import { NumberField } from "../../../components/form/NumberField";
+import { Words } from "../../../components/parts";
+import { PromqlInput } from "../../../components/promql/PromqlInput";
+import { valueAt } from "../../../lib/forms/pointer";
+import { exactText, listText } from "../../../lib/graphs/value";
+import { COMPARISONS } from "../../../lib/hints/hint";
+import { EXAMPLES } from "../../../lib/triggers/form/examples";
+import { begunWith, HAS_RESULT, isCondition, type Parts } from "../../../lib/triggers/form/expression";
+import type { TriggerFormState } from "./useTriggerForm";
+
+const CHOICES = [
+  ...Object.entries(COMPARISONS).map(([value, text]) => ({ value, label: `is ${text}` })),
+  { value: HAS_RESULT, label: "has a result" },
+];
+const SUMMARY = ["annotations", "summary"];
+
+/** The expression of a trigger: what is measured, and what it is compared with. */
+export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts: Parts }) {
+  const { measured, op, threshold } = parts;
+  const { unit, unknown, setParts } = form;
+  const type = (next: string) => {
+    // An expression that compares by itself needs no threshold.
+    const follows = isCondition(next) !== isCondition(measured) && isCondition(next) !== (op === HAS_RESULT);
+    setParts({ threshold, measured: next, op: follows ? (isCondition(next) ? HAS_RESULT : ">") : op });
+  };
+  const begin = ({ expr, summary }: (typeof EXAMPLES)[number]) => {
+    const written = valueAt(form.value, SUMMARY);
+    setParts(begunWith(expr));
+    if (!written || EXAMPLES.some((one) => one.summary === written)) {
+      form.set(SUMMARY, summary);
+    }
+  };
+  const error = form.state.errors.get("/expr");
+  const shown = typeof threshold === "number" ? exactText(threshold, unit) : "";
+  return (
+    <section className="card pad stack" aria-label="Condition">
+      <div>
+        <PromqlInput label="Expression" value={measured} onChange={(next) => next !== measured && type(next)} />
+        {error && (
+          <p className="field-error small">
+            <Words text={error} />
+          </p>
+        )}
+      </div>
+      {measured.trim() === "" && (
+        <div className="row tight">
+          <span className="quiet small">Begin with</span>
+          {EXAMPLES.map((one) => (
+            <Button key={one.title} size="compact-sm" fz={12} onClick={() => begin(one)}>
+              {one.title}
+            </Button>
+          ))}
+        </div>
+      )}
+      {unknown.length > 0 && (
+        <p className="notice anywhere" role="status">
+          No stored series of the last day matches <code>{listText(unknown)}</code>. Check the spelling and the
+          clusters.
+        </p>
+      )}
+      <div className="trigger-inputs">
+        <Select
+          label="Fires if it"
+          allowDeselect={false}
+          data={CHOICES}
+          value={op}
+          onChange={(next) => next && setParts({ ...parts, op: next })}
+        />
+        {op !== HAS_RESULT && (
+          <NumberField
+            label="Threshold"
+            placeholder={unit && `in ${unit}`}
+            description={shown !== String(threshold) && shown}
+            inputWrapperOrder={["label", "input", "description", "error"]}
+            value={threshold}
+            error={form.errorAt("/expr/threshold")}
+            onChange={(next) => setParts({ ...parts, threshold: next })}
+          />
+        )}
+      </div>
+    </section>
+  );
+}
