@@ -4,7 +4,7 @@ import { queryOptions } from "@tanstack/react-query";
 import { DEFAULT_RANGE, type Range, resolve } from "../lib/graphs/range";
 import { type Answer, continued, type Result, resultOf } from "../lib/promql/answer";
 import type { Outcome } from "../lib/promql/lines";
-import { intervalOf, type Timing, timingOf, withTimes } from "../lib/promql/timing";
+import { alertIntervalOf, intervalOf, type Timing, timingOf, withTimes } from "../lib/promql/timing";
 import { takingTurns } from "../lib/promql/turns";
 import { ApiError, api } from "./client";
 import { client, objects } from "./queries";
@@ -59,7 +59,7 @@ async function timesOf(exprs: readonly string[], { range = DEFAULT_RANGE, step }
 /** An expression without variables for times, for a place that has no graph, such as a trigger. */
 export function resolvedQuery(expr: string, range: Range = DEFAULT_RANGE): string {
   const { from, to } = resolve(range, Date.now());
-  const interval = Math.max(15_000, intervalOf([expr], client.getQueryData(objects("counter").queryKey) ?? []));
+  const interval = alertIntervalOf(expr, client.getQueryData(objects("counter").queryKey) ?? []);
   // The window of a rate must not depend on how far somebody had zoomed out.
   return withTimes(expr, { length: to - from, step: interval, interval });
 }

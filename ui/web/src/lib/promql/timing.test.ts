@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../api/client";
-import { intervalOf, timingOf, withTimes } from "./timing";
+import { alertIntervalOf, intervalOf, timingOf, withTimes } from "./timing";
 
 it("fills in times, but not within strings", () => {
   const expr = `$__rate_interval \${__interval} $__interval_ms $__range_s "$__range" $__other`;
@@ -25,4 +25,15 @@ it("keeps the intervals of hosts and JVMs apart", () => {
     ] as Schemas["Counter"][];
   expect(intervalOf(["rate(node_cpu_seconds_total[1m])"], counters("10s", "5m"))).toBe(10_000);
   expect(intervalOf(['rate(process_cpu_seconds_total{jvm="a"}[1m])'], counters("5m", "10s"))).toBe(10_000);
+});
+
+it("does not let a daily exporter widen the window of a trigger", () => {
+  const counters = ["30s", "24h"].map((interval) => ({
+    name: interval,
+    type: "scrape",
+    interval,
+  })) as Schemas["Counter"][];
+  expect([counters, counters.slice(1)].map((some) => alertIntervalOf("rate(a[1m])", some))).toEqual([
+    30_000, 86_400_000,
+  ]);
 });

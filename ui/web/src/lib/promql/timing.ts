@@ -11,6 +11,7 @@ export interface Timing {
 }
 
 const USUAL_INTERVAL_MS = 15_000;
+const QUICK_INTERVAL_MS = 60_000;
 const POINTS = 360;
 
 /** Whether a type of counter with labels can be the source of an expression's metrics. */
@@ -21,9 +22,9 @@ function mayYield(type: string, expr: string): boolean {
   return !expr.includes("node_") || (type !== "peers" && type !== "jvm");
 }
 
-/** How often the metrics of these expressions are read. Any counter with labels may be their source, so the slowest counts. */
-export function intervalOf(exprs: readonly string[], counters: readonly Schemas["Counter"][]): number {
-  const slowest = exprs.flatMap((expr) => {
+/** The intervals of the counters that may be the source of these expressions: those that they name, or any with labels. */
+function intervalsOf(exprs: readonly string[], counters: readonly Schemas["Counter"][]): number[] {
+  return exprs.flatMap((expr) => {
     // A counter may be named like a label, such as `cpu`.
     const bare = expr.replace(/\w+\s*[=!]~?=?\s*"[^"]*"|\b(by|without|on|ignoring)\s*\([^)]*\)/g, "");
     const words = new Set(bare.match(/[\w.:-]+/g));
@@ -31,7 +32,21 @@ export function intervalOf(exprs: readonly string[], counters: readonly Schemas[
     const sources = named.length > 0 ? named : counters.filter((one) => !isPlain(one) && mayYield(one.type, expr));
     return sources.map((one) => parseSpan(one.interval ?? "10s") ?? 0);
   });
-  return Math.max(0, ...slowest) || USUAL_INTERVAL_MS;
+}
+
+/** How often the metrics of these expressions are read. Of the counters that may be their source, the slowest counts. */
+export function intervalOf(exprs: readonly string[], counters: readonly Schemas["Counter"][]): number {
+  return Math.max(0, ...intervalsOf(exprs, counters)) || USUAL_INTERVAL_MS;
+}
+
+/**
+ * Like `intervalOf`, for a trigger. Slow counters count only if there are no others: a window that is too short shows as an empty
+ * graph in the form, but one of days would hide every peak unnoticed.
+ */
+export function alertIntervalOf(expr: string, counters: readonly Schemas["Counter"][]): number {
+  const all = intervalsOf([expr], counters);
+  const quick = all.filter((interval) => interval <= QUICK_INTERVAL_MS);
+  return Math.max(USUAL_INTERVAL_MS, ...(quick.length > 0 ? quick : all));
 }
 
 export function timingOf(length: number, interval: number): Timing {
