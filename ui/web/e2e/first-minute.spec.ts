@@ -49,9 +49,9 @@ test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async (
   expect(effort).toEqual({ click: 4, input: 4 });
   await shot(page, "first-graphs");
 
-  await page.getByRole("button", { name: "Create 3 triggers" }).click();
-  await expect(page.getByText("created for cluster default")).toContainText("nobody");
-  expect(await names("triggers")).toHaveLength(3);
+  await page.getByRole("button", { name: "Create 16 triggers" }).click();
+  await expect(page.getByText("created. Messages go to")).toContainText("nobody");
+  expect(await names("triggers")).toHaveLength(16);
 
   await page.goto(`${peer(0)}/hosts`);
   await expect(page.getByRole("table", { name: "Hosts" }).getByRole("meter")).toHaveCount(3);

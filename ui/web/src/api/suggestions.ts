@@ -20,8 +20,14 @@ async function read(cluster: string) {
 export async function acceptSuggestions(cluster: string, ids: readonly string[], notify?: string[]): Promise<void> {
   const wanted = (await read(cluster)).filter(({ id, present }) => ids.includes(id) && !present);
   const documents = new Map<string, object>();
+  const hostDown = wanted.find(({ id }) => id === "host-down")?.documents[0]?.["name"];
   for (const one of wanted.flatMap((suggestion) => suggestion.documents as Record<string, unknown>[])) {
-    documents.set(`${one["kind"]}/${one["name"]}`, one["kind"] === "trigger" && notify ? { ...one, notify } : one);
+    // A host that is down then sends one message.
+    const more = {
+      ...(notify && { notify }),
+      ...(hostDown && hostDown !== one["name"] ? { depends_on: [hostDown] } : {}),
+    };
+    documents.set(`${one["kind"]}/${one["name"]}`, one["kind"] === "trigger" ? { ...one, ...more } : one);
   }
   if (documents.size > 0) {
     await send("POST", "/api/v1/apply", [...documents.values()]);

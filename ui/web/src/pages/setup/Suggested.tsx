@@ -7,11 +7,15 @@ import { Loaded, Trouble, Words } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
 import { NotifyInput } from "../../components/receivers/NotifyInput";
 import { plural } from "../../lib/graphs/value";
+import { onlyCluster } from "../../lib/triggers/clusters";
+import type { Trigger } from "../../lib/triggers/triggers";
+import "./setup.css";
 
 /** Offers the suggested triggers that a cluster lacks, and a receiver for them. */
 export function Suggested({ cluster }: { cluster: string }) {
   const query = useQuery(suggestions(cluster));
   const [unwanted, setUnwanted] = useState<string[]>([]);
+  const [explains, setExplains] = useState(false);
   const [notify, setNotify] = useState<string[]>();
   // Without their counters, the triggers would have nothing to watch.
   const countersFor = (ids: string[]) => ids.map((id) => (id.startsWith("jvm-") ? "jvm" : "linux"));
@@ -25,7 +29,7 @@ export function Suggested({ cluster }: { cluster: string }) {
         <Link className="link" to="/triggers">
           {plural(create.variables.length, "trigger")}
         </Link>{" "}
-        created for cluster {cluster}. Messages go to <Notified notify={notify} />
+        created. Messages go to <Notified notify={notify} />
       </p>
     );
   }
@@ -40,19 +44,29 @@ export function Suggested({ cluster }: { cluster: string }) {
   if (offered.length === 0) {
     return <Loaded query={query}>{() => null}</Loaded>;
   }
+  const isForAll = offered.every(({ documents }) => documents.every((one) => !onlyCluster(one as Trigger)));
   return (
     <section className="card pad columns" aria-label="Suggested triggers">
       <div className="stack">
-        <strong>Get a message if a host of cluster {cluster} is in trouble</strong>
-        {offered.map(({ id, title, description }) => (
-          <Checkbox
-            key={id}
-            label={title}
-            description={<Words text={description} />}
-            checked={wanted.includes(id)}
-            onChange={() => setUnwanted(wanted.includes(id) ? [...unwanted, id] : unwanted.filter((one) => one !== id))}
-          />
-        ))}
+        <strong>Get a message if a host of {isForAll ? "any cluster" : `cluster ${cluster}`} is in trouble</strong>
+        <div className="suggested">
+          {offered.map(({ id, title, description }) => (
+            <Checkbox
+              key={id}
+              label={title}
+              description={explains && <Words text={description} />}
+              checked={wanted.includes(id)}
+              onChange={() =>
+                setUnwanted(wanted.includes(id) ? [...unwanted, id] : unwanted.filter((one) => one !== id))
+              }
+            />
+          ))}
+        </div>
+        <p className="small">
+          <button type="button" className="linkish" aria-expanded={explains} onClick={() => setExplains(!explains)}>
+            When each of them fires
+          </button>
+        </p>
       </div>
       <div className="stack">
         <NotifyInput value={notify} onChange={setNotify} />
