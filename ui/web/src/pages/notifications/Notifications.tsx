@@ -13,6 +13,7 @@ import { listText } from "../../lib/graphs/value";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 import "./Notifications.css";
 import { RECEIVER_COLUMNS } from "./columns";
+import { Heartbeat } from "./Heartbeat";
 import { useDefault } from "./useDefault";
 
 /** With more receivers than this, the switches in the table are easier to find than a button for each. */
@@ -51,6 +52,7 @@ export function Notifications() {
             <>
               <Table label="Receivers" items={all} id={({ name }) => name} columns={RECEIVER_COLUMNS} />
               <Defaults mayChange={mayChange} receivers={all.map(({ name }) => name)} />
+              <Heartbeat webhooks={all.filter(({ type }) => type === "webhook").map(({ name }) => name)} />
             </>
           )
         }
@@ -69,8 +71,8 @@ function Defaults({ mayChange, receivers }: { mayChange: boolean; receivers: str
   return (
     <div className="prose">
       <p className="quiet">
-        Default receivers get the messages of triggers and schedules that name no receiver, and those about failed
-        scaling.{" "}
+        Default receivers get the messages of triggers and schedules that name no receiver, and those about rscaler
+        itself.{" "}
         {mayChange && usual && !usual.public_url && (
           <>
             For links in messages, <Link to="/admin/settings">set the address of this page</Link>.

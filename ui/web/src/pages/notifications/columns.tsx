@@ -15,6 +15,7 @@ import { countText, plural } from "../../lib/graphs/value";
 import { SERVICES, serviceOf } from "../../lib/receivers/services";
 import { usersOf } from "../../lib/receivers/users";
 import { Change } from "./Change";
+import { Route } from "./Route";
 import { useDefault } from "./useDefault";
 
 const USERS_SHOWN = 4;
@@ -31,6 +32,7 @@ export const RECEIVER_COLUMNS: Column<Document>[] = [
   },
   { title: "Last message", cell: ({ name }) => <Health name={name} /> },
   { title: "Used by", minor: true, cell: ({ name }) => <Users name={name} /> },
+  { title: "Alerts", minor: true, cell: ({ name }) => <Route name={name} /> },
   { title: "Default", minor: true, tight: true, cell: ({ name }) => <Default name={name} /> },
   { title: "Manage", minor: true, tight: true, cell: (action) => <Buttons action={action} /> },
 ];
@@ -56,7 +58,7 @@ function Buttons({ action }: { action: Document }) {
 }
 
 function Users({ name }: { name: string }) {
-  const usual = useQuery(settings).data?.notify;
+  const { notify: usual, heartbeat } = useQuery(settings).data ?? {};
   const triggers = useQuery(objects("trigger")).data;
   const schedules = useQuery(objects("schedule")).data;
   const [showsAll, setShowsAll] = useState(false);
@@ -70,7 +72,9 @@ function Users({ name }: { name: string }) {
   const shown = showsAll ? links : links.slice(0, USERS_SHOWN);
   return (
     <p className="quiet small prose">
-      {links.length === 0 && "no trigger or schedule"}
+      {heartbeat === name
+        ? `the heartbeat${links.length > 0 ? ", " : ""}`
+        : links.length === 0 && "no trigger or schedule"}
       {shown.map(({ text, to }, at) => (
         <span key={to}>
           {at > 0 && ", "}
