@@ -27,7 +27,8 @@ fn templates_give_what_prometheus_gives() {
 }
 
 #[test]
-fn the_newer_functions_work() {
+fn the_functions_work_that_promtool_2_can_not_test() {
+    assert_eq!(expand("{{ externalURL }} {{ pathPrefix }}"), "https://example.com/ops /ops");
     let text = r#"{{ toDuration 3723.5 }} {{ (toTime now).Add (toDuration 60) }} {{ urlQueryEscape "a b" }} {{ gt $value 90 }}"#;
     assert_eq!(expand(text), "1h2m3.5s 1970-01-01 00:01:00 +0000 UTC a+b true");
 }

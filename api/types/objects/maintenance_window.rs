@@ -37,11 +37,11 @@ pub struct WindowDocument {
     #[schema(value_type = String, example = "mountpoint=/var", required = false)]
     alert_labels: Labels,
     /// When it begins, such as `2026-02-03T04:05:06Z`. With `cron` it is optional, and the window never opens before it.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Time, required = false)]
     from: Option<Time>,
     /// When it ends; must be after `from`. With `cron` it is optional, and the window is never open after it.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Time, required = false)]
     to: Option<Time>,
     /// Makes it recur: when it opens, as the five fields of a crontab.
@@ -212,7 +212,9 @@ impl Document for WindowDocument {
             Labels::default()
         };
         let ScheduleTimes { cron, time_zone, .. } = ScheduleTimes::of(times);
-        let (from, to, length) = (Some(from), Some(to), (!length.is_zero()).then(|| (*length).into()));
+        let length = (!length.is_zero()).then(|| (*length).into());
+        let unless = |time: Time, default| Some(time).filter(|it| length.is_none() || it.0 != default);
+        let (from, to) = (unless(from, Timestamp(0)), unless(to, FOR_GOOD));
         WindowDocument {
             cluster,
             node,

@@ -35,7 +35,7 @@ fn with_trigger(trigger: Spec) -> Driver {
 
 #[test]
 fn a_second_disk_is_told_and_each_message_has_the_present_values() {
-    let mut driver = with_trigger(hot(|_| ()));
+    let mut driver = with_trigger(hot(|it| it.per = Per::Series));
     driver.push_instances(&[("web01", "/a", 5.123_456)]);
     assert_eq!(driver.told(3), ["tell: hot fires on web01: load1 `/a` is 5.123, > 4"]);
     driver.push_instances(&[("web01", "/a", 7.0), ("web01", "/b", 9.0)]);

@@ -269,6 +269,6 @@ async fn an_alert_outlasts_the_silence_of_its_target_and_ends_with_its_node() {
     up("web01", 0).await;
     push(&plane, &[("web02", "app", 5, 100)]).await;
     has_alerts(&plane, "full", &["web01 full"]).await;
-    plane.cli_ok(&["delete", "node", "web02"]);
+    plane.cli_ok(&["delete", "node", "web02", "--yes"]);
     has_alerts(&plane, "was", &["web01 was"]).await;
 }
