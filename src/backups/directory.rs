@@ -22,6 +22,8 @@ use crate::store::Destination;
 
 /// A tenth of the disk stays free for the samples that come before the next backup, but no more than this.
 const SPARE_BYTES_MAX: u64 = 10 << 30;
+/// Nor more than so many times the backup: to refuse a small one would save nothing.
+const SPARE_BACKUPS_MAX: u64 = 100;
 const PARTIAL: &str = ".partial";
 const READ_BYTES: usize = 1 << 20;
 
@@ -66,13 +68,13 @@ impl Directory {
         Ok(warning)
     }
 
-    /// How many bytes must be freed so that `bytes` more fit, and how many must stay free.
-    async fn lack(&self, bytes: u64) -> anyhow::Result<(u64, u64)> {
+    /// How many bytes must be freed so that `bytes` more fit after those `written`, and how many must stay free.
+    async fn lack(&self, written: u64, bytes: u64) -> anyhow::Result<(u64, u64)> {
         let (path, (data_dir, needed_bytes)) = (self.path.clone(), self.own.clone());
         let measure = move || {
             let disk = rustix::fs::statvfs(&path)?;
             let is_own_disk = std::fs::metadata(&path)?.dev() == std::fs::metadata(data_dir)?.dev();
-            let spare = (disk.f_blocks.saturating_mul(disk.f_frsize) / 10).min(SPARE_BYTES_MAX);
+            let spare = spare(disk.f_blocks.saturating_mul(disk.f_frsize), written.saturating_add(bytes));
             let reserve = spare.saturating_add(if is_own_disk { needed_bytes } else { 0 });
             // Some remote file systems tell no size.
             let free =
@@ -84,8 +86,8 @@ impl Directory {
 
     /// Deletes the plan's oldest backups so that `bytes` more fit, and returns how many. It never deletes the newest, and none if
     /// that would not be enough.
-    async fn make_room(&self, bytes: u64) -> anyhow::Result<usize> {
-        let (mut lack, reserve) = self.lack(bytes).await?;
+    async fn make_room(&self, written: u64, bytes: u64) -> anyhow::Result<usize> {
+        let (mut lack, reserve) = self.lack(written, bytes).await?;
         if lack == 0 {
             return Ok(0);
         }
@@ -119,12 +121,14 @@ impl Destination for Directory {
     ) -> anyhow::Result<Option<String>> {
         let warning = self.prepare().await?;
         // Before any is deleted, there must be room for one like the last.
-        let mut deleted = self.make_room(self.last.as_ref().map_or(0, |last| last.bytes)).await?;
+        let mut deleted = self.make_room(0, self.last.as_ref().map_or(0, |last| last.bytes)).await?;
         let partial = Partial(self.path.join(format!("{name}{PARTIAL}")));
         let file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&partial.0).await;
         let mut file = file.map_err(explained)?;
+        let mut written = 0;
         while let Some(piece) = pieces.try_next().await.context("the peer can't read its data")? {
-            deleted += self.make_room(piece.len() as u64).await?;
+            deleted += self.make_room(written, piece.len() as u64).await?;
+            written += piece.len() as u64;
             file.write_all(&piece).await?;
         }
         file.flush().await?;
@@ -154,6 +158,11 @@ impl Destination for Directory {
     async fn delete(&self, name: &str) -> anyhow::Result<()> {
         fs::remove_file(self.path.join(name)).await.with_context(|| format!("cannot delete {name}"))
     }
+}
+
+/// The bytes that a backup must leave free on a disk.
+fn spare(disk_bytes: u64, backup_bytes: u64) -> u64 {
+    (disk_bytes / 10).min(SPARE_BYTES_MAX).min(backup_bytes.saturating_mul(SPARE_BACKUPS_MAX))
 }
 
 fn explained(error: io::Error) -> anyhow::Error {
@@ -249,8 +258,8 @@ mod tests {
         }
         let disk = rustix::fs::statvfs(place.dir.path()).unwrap();
         let directory = place.directory(disk.f_bavail * disk.f_frsize);
-        assert!(directory.make_room(10 * TIB).await.is_err());
-        assert_eq!(directory.make_room(2 * TIB).await.unwrap(), 1);
+        assert!(directory.make_room(0, 10 * TIB).await.is_err());
+        assert_eq!(directory.make_room(0, 2 * TIB).await.unwrap(), 1);
         assert_eq!(place.files(), [place.name(2), place.name(3)]);
     }
 
@@ -264,5 +273,12 @@ mod tests {
         assert!(directory.prepare().await.unwrap_err().to_string().contains("mount its disk"));
         std::fs::create_dir(&directory.path).unwrap();
         assert!(directory.prepare().await.unwrap().unwrap().contains("is gone"));
+    }
+
+    #[test]
+    fn a_small_backup_needs_little_spare_room() {
+        assert_eq!(spare(250 << 30, 1 << 20), 100 << 20);
+        assert_eq!(spare(250 << 30, 1 << 30), 10 << 30);
+        assert_eq!(spare(20 << 30, 1 << 30), 2 << 30);
     }
 }
