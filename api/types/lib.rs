@@ -19,6 +19,7 @@ mod scaling;
 
 #[allow(deprecated)]
 pub use deprecated::{ActionType, CounterType};
+pub use documents::accents::lowercase_without_accents;
 pub use documents::apply::{Applied, ApplyAnswer, ApplyOptions, Difference};
 pub use documents::read::read;
 pub use documents::resource::NAME_PATTERN;

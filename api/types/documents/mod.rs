@@ -1,5 +1,6 @@
 //! What all documents have in common: how they are read and applied, and their scalars.
 
+pub(super) mod accents;
 pub(super) mod apply;
 pub(super) mod read;
 pub(super) mod resource;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{Credential, ValidationErrors};
-use rscaler_types::{Document, Fields, Kind, Name, read_document};
+use rscaler_types::{Document, Fields, Kind, Name, lowercase_without_accents, read_document};
 use serde_json::{Value, json};
 
 use crate::failure::{Done, field_of};
@@ -81,7 +81,7 @@ impl Import {
     /// Takes a free name for an object, as close as possible to the wanted one.
     pub(crate) fn reserve(&mut self, kind: Kind, wanted: &str) -> Name {
         let is_valid = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-        let lower = wanted.to_ascii_lowercase();
+        let lower = lowercase_without_accents(wanted);
         let valid = lower.replace(|c: char| !is_valid(c), "-");
         let valid = match valid.trim_start_matches(['.', '_', '-']) {
             "" => kind.as_str(),
@@ -172,13 +172,14 @@ mod tests {
             ("tomcat6_0", "tomcat6_0"),
             ("_my file.py", "my-file.py"),
             ("--", "cluster"),
+            ("Köln", "koln"),
             (long.as_str(), &long[..63]),
             (long.as_str(), cut.as_str()),
         ] {
             assert_eq!(import.name(Kind::Cluster, wanted).as_str(), name, "{wanted}");
         }
         assert_eq!(import.name(Kind::Node, "web").as_str(), "web", "each kind has its own names");
-        assert_eq!(import.differences.len(), 5, "{:?}", import.differences);
+        assert_eq!(import.differences.len(), 6, "{:?}", import.differences);
     }
 
     #[test]

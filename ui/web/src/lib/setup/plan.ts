@@ -77,7 +77,8 @@ export function refusedLogin({ profile, key }: HostsForm, why: string): FormErro
 }
 
 function nameOf(text: string): string {
-  const name = text.toLowerCase().replace(/[^a-z0-9._-]+/g, "-");
+  const letters = text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+  const name = letters.replace(/[^a-z0-9._-]+/g, "-");
   return (/^[a-z0-9]/.test(name) ? name : `host${name}`).slice(0, 63);
 }
 
