@@ -137,3 +137,41 @@ fn queries_still_have_results_without_repeats_minimum_steps_and_own_ranges() {
     assert_eq!(panel["queries"][0]["expr"], r#"rate(a{b=~"$v", c!="$v", d="$vv"}[$__rate_interval])"#);
     assert_eq!(panel["reduce"], Value::Null);
 }
+
+fn name_of(title: &str, uid: &str) -> String {
+    let import = convert(&json!({"title": title, "uid": uid, "panels": [{"type": "text"}]})).unwrap();
+    import.dashboard["name"].as_str().unwrap().to_string()
+}
+
+#[test]
+fn a_name_is_the_words_of_the_title_or_else_the_uid() {
+    for (title, uid, name) in [
+        ("Node Exporter Full", "a", "node-exporter-full"),
+        ("Kubernetes / JVM (Micrometer)", "a", "kubernetes-jvm-micrometer"),
+        ("Köln", "a", "koln"),
+        ("Диски", "rYdd_1", "rydd-1"),
+        ("", "", "imported"),
+    ] {
+        assert_eq!(name_of(title, uid), name);
+    }
+}
+
+#[test]
+fn titles_with_the_same_latin_words_get_different_names() {
+    let long = ["a", "b"].map(|end| format!("{} {end}", "x".repeat(63)));
+    let titles = [
+        "Linux",
+        "Linux: нагрузка",
+        "Linux: диски",
+        "C",
+        "C++",
+        "C#",
+        "Диски",
+        "Сеть",
+        long[0].as_str(),
+        long[1].as_str(),
+    ];
+    let names: std::collections::BTreeSet<_> = titles.iter().map(|title| name_of(title, "")).collect();
+    assert_eq!(names.len(), titles.len(), "{names:?}");
+    assert!(names.iter().all(|name| rscaler_types::Name::new(name).is_ok()), "{names:?}");
+}

@@ -12,7 +12,7 @@ mod styles;
 mod units;
 mod variables;
 
-use rscaler_types::{Dashboard, GrafanaImport, Kind, Name, Span};
+use rscaler_types::{Dashboard, GrafanaImport, Kind, Name, Span, lowercase_without_accents, sha256_hex};
 use serde_json::{Value, json};
 
 use self::json::{list, text};
@@ -20,6 +20,9 @@ use self::notes::Notes;
 
 /// The largest file that is read.
 pub const BYTES_MAX: usize = 8 << 20;
+/// Punctuation that only separates the words of a title. Other signs tell titles apart, as in `C++` and `C#`.
+const SEPARATORS: &str = "-_/\\|:;,.()[]'\"–—·‘’“”";
+const HASH_DIGITS: usize = 8;
 
 /// Takes an exported dashboard, or an answer of Grafana's API that contains one.
 ///
@@ -57,7 +60,7 @@ pub fn convert(file: &Value) -> Result<GrafanaImport, String> {
     variables::match_several(&mut dashboard);
     let mut document = json!(dashboard);
     document["kind"] = json!(Kind::Dashboard.as_str());
-    document["name"] = json!(name([&dashboard.title, text(&source["uid"])]));
+    document["name"] = json!(name(&dashboard.title, text(&source["uid"])));
     let description = text(&source["description"]);
     if !description.is_empty() {
         document["description"] = json!(description[..description.floor_char_boundary(4096)]);
@@ -78,14 +81,34 @@ fn range(time: &Value, notes: &mut Notes) -> Option<Span> {
     range
 }
 
-/// A name from the first of these texts that has Latin letters or digits.
-fn name(texts: [&str; 2]) -> String {
-    let mut names = texts.into_iter().map(|text| {
-        let words: Vec<_> =
-            text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
-        words.join("-").to_ascii_lowercase().chars().take(Name::BYTES_MAX).collect::<String>()
-    });
-    names.find(|name| !name.is_empty()).unwrap_or_else(|| "imported".to_string())
+/// The words of the title, or of the `uid` if the title has no Latin letters or digits.
+///
+/// `apply` replaces a dashboard that has the same name. So if the words leave out a part of the title, a hash of the title
+/// follows them. It is the same at each import.
+fn name(title: &str, uid: &str) -> String {
+    let plain = lowercase_without_accents(title);
+    let mut name = words(&plain);
+    if name.is_empty() {
+        name = words(&uid.to_ascii_lowercase());
+        if !name.is_empty() {
+            name.truncate(Name::BYTES_MAX);
+            return name;
+        }
+        name = "imported".to_string();
+    }
+    let is_kept = |c: char| c.is_ascii_alphanumeric() || c.is_whitespace() || SEPARATORS.contains(c);
+    if name.len() <= Name::BYTES_MAX && plain.chars().all(is_kept) {
+        return name;
+    }
+    name.truncate(Name::BYTES_MAX - HASH_DIGITS - 1);
+    format!("{}-{}", name.trim_end_matches('-'), &sha256_hex(title.as_bytes())[..HASH_DIGITS])
+}
+
+/// The runs of ASCII letters and digits, with `-` between them.
+fn words(text: &str) -> String {
+    let words: Vec<_> =
+        text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
+    words.join("-")
 }
 
 #[cfg(test)]
