@@ -1,16 +1,22 @@
-//! Makes scripts run as they were meant if an editor of Windows has saved them.
+//! Makes scripts run as they were meant if an editor of Windows or of the classic Mac OS has saved them.
 
 use std::borrow::Cow;
 
-/// The script without a byte order mark, and with LF for CR LF if that is how any of its lines end.
+/// The script without a byte order mark, and with LF for CR LF if that is how any of its lines end. Lines that end with CR
+/// alone get LF too.
 ///
 /// Only line breaks outside of quotes count, and none within or after a here-document. Other CRs are data, as in
 /// `printf 'GET / HTTP/1.0<CR><LF>'`.
 pub(super) fn to_unix(script: &str) -> Cow<'_, str> {
     let script = script.strip_prefix('\u{feff}').unwrap_or(script);
-    let Some(start) = script.contains('\r').then(|| first_windows_line(script)).flatten() else {
+    if !script.contains('\r') {
         return script.into();
-    };
+    }
+    if let Some(start) = first_cr_line(script) {
+        let (unix, rest) = script.split_at(start);
+        return (unix.to_string() + &rest.replace("\r\n", "\n").replace('\r', "\n")).into();
+    }
+    let Some(start) = first_windows_line(script) else { return script.into() };
     let (unix, windows) = script.split_at(start);
     // `$(cat FILE)` removes the last LF, but not the CR before it.
     (unix.to_string() + &windows.strip_suffix('\r').unwrap_or(windows).replace("\r\n", "\n")).into()
@@ -18,24 +24,70 @@ pub(super) fn to_unix(script: &str) -> Cow<'_, str> {
 
 /// Where the first line begins that ends with a CR outside of quotes. Lines before it may have been added on another system.
 fn first_windows_line(script: &str) -> Option<usize> {
-    let (mut quote, mut is_escaped, mut is_comment, mut before) = (None, false, false, ' ');
-    let (mut start, mut has_here_document) = (0, false);
+    let mut scanner = Scanner::default();
+    let mut start = 0;
     for (at, c) in script.char_indices() {
-        match (c, quote) {
-            ('\n', None) if before == '\r' => return Some(start),
-            ('\n', None) if has_here_document => return None,
-            ('\n', None) => (start, is_escaped, is_comment) = (at + 1, false, false),
-            _ if is_comment || std::mem::take(&mut is_escaped) => {}
-            ('\\', None | Some('"')) => is_escaped = true,
-            ('#', None) if " \t\n;&|(".contains(before) => is_comment = true,
-            ('<', None) if before == '<' => has_here_document = true,
-            ('\'' | '"', None) => quote = Some(c),
-            (_, Some(open)) if c == open => quote = None,
+        if c == '\n' && scanner.quote.is_none() {
+            if scanner.before == Some('\r') {
+                return Some(start);
+            }
+            if scanner.has_here_document {
+                return None;
+            }
+            start = at + 1;
+        }
+        scanner.advance(c);
+    }
+    (scanner.before == Some('\r')).then_some(start)
+}
+
+/// Where the rest of the script begins, if its lines end with CR alone. For a shell that is one line, and perhaps one comment.
+fn first_cr_line(script: &str) -> Option<usize> {
+    let text = script.trim_end_matches(['\r', '\n']);
+    let start = text.rfind('\n').map_or(0, |at| at + 1);
+    // Among lines with LF, a stray CR in a comment must not turn the rest of the comment into a command.
+    if text[..start].contains('\r') || (start > 0 && !script.ends_with('\r')) {
+        return None;
+    }
+    let mut scanner = Scanner::default();
+    for (at, c) in text.char_indices() {
+        if c == '\r' && scanner.quote.is_none() {
+            // Elsewhere it may be an argument, as in `tr -d <CR>` and `sed s/<CR>//`.
+            let follows_word = scanner.before.is_some_and(|it| it.is_alphanumeric() || "'\")};".contains(it));
+            if at >= start && (scanner.is_comment || follows_word) {
+                return Some(start);
+            }
+        }
+        scanner.advance(c);
+    }
+    None
+}
+
+/// What a shell knows at a place in a script.
+#[derive(Default)]
+struct Scanner {
+    quote: Option<char>,
+    before: Option<char>,
+    is_escaped: bool,
+    is_comment: bool,
+    has_here_document: bool,
+}
+
+impl Scanner {
+    fn advance(&mut self, c: char) {
+        match (c, self.quote) {
+            ('\n', None) => (self.is_escaped, self.is_comment) = (false, false),
+            _ if self.is_comment => {}
+            _ if self.is_escaped => self.is_escaped = false,
+            ('\\', None | Some('"')) => self.is_escaped = true,
+            ('#', None) if self.before.is_none_or(|it| " \t\r\n;&|(".contains(it)) => self.is_comment = true,
+            ('<', None) if self.before == Some('<') => self.has_here_document = true,
+            ('\'' | '"', None) => self.quote = Some(c),
+            (_, Some(open)) if c == open => self.quote = None,
             _ => {}
         }
-        before = c;
+        self.before = Some(c);
     }
-    (before == '\r').then_some(start)
 }
 
 #[cfg(test)]
@@ -59,12 +111,27 @@ mod tests {
     }
 
     #[test]
+    fn lines_may_end_with_a_carriage_return_alone() {
+        for (saved, meant) in [
+            ("# tidy up\recho ran\r", "# tidy up\necho ran\n"),
+            ("\r# it's new\rls", "\n# it's new\nls"),
+            ("#!/bin/sh\rcat <<E\ra\rE\r\n", "#!/bin/sh\ncat <<E\na\nE\n"),
+            ("#!/bin/sh\n# new\rls\r", "#!/bin/sh\n# new\nls\n"),
+            ("cd app\rls\n", "cd app\nls\n"),
+        ] {
+            assert_eq!(to_unix(saved), meant);
+        }
+    }
+
+    #[test]
     fn a_carriage_return_that_is_data_stays() {
         for script in [
             "printf 'GET / HTTP/1.0\r\n\r\n' | nc localhost 80",
             "printf \"a\\\"\r\n\"\n",
             "cat <<E\nHost: a\r\nE\n",
             "tr -d '\r'",
+            "tr -d \r <a | sed s/\r//",
+            "ls\n# old:\rrm a\n",
             "set -e\ncat <<E\nHost: a\r\nE\n",
             "set -e\nprintf 'a\r\n'\n",
         ] {
