@@ -35,7 +35,7 @@ fn flatten(value: &Value, path: &mut String, depth: usize, readings: &mut Readin
         Value::Bool(flag) => Some(f64::from(u8::from(*flag))),
         Value::Number(number) => number.as_f64(),
         // No warning if it is not a number: documents usually contain other texts, too.
-        Value::String(text) => finite(text.trim()),
+        Value::String(text) => finite(text.trim()).filter(|_| !is_identifier(path, text.trim())),
         Value::Array(items) => {
             let children = items.iter().enumerate();
             children.for_each(|(i, item)| child(&i.to_string(), item, path, depth, readings));
@@ -51,6 +51,20 @@ fn flatten(value: &Value, path: &mut String, depth: usize, readings: &mut Readin
         Some(number) => readings.push(Some(path), number),
         None => (),
     }
+}
+
+/// Whether a text only looks like a number, so that its value would be wrong.
+fn is_identifier(path: &str, text: &str) -> bool {
+    let is_digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
+    // A short hash, such as `12e45`. Programs print one digit before an exponent, or a point, or a sign after the `e`.
+    if let Some((before, after)) = text.split_once(['e', 'E']) {
+        return before.len() > 1 && is_digits(before) && is_digits(after);
+    }
+    // Version `1.10` is not 1.1. Only the key tells it from a load or a price of `1.10`.
+    let loses_zero = text.split_once('.').is_some_and(|(_, minor)| minor.len() > 1 && minor.ends_with('0'));
+    let word = path.rsplit(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
+    let is_version = |name: &&str| word.eq_ignore_ascii_case(name) || word.ends_with(*name);
+    loses_zero && ["Version", "Release", "Ver"].iter().any(is_version)
 }
 
 fn child(key: &str, value: &Value, path: &mut String, depth: usize, readings: &mut Readings) {
@@ -89,6 +103,9 @@ mod tests {
             ("objects in an array", r#"{"d": [{"u": 1}, {"u": 2}]}"#, vec![("d.0.u", 1.0), ("d.1.u", 2.0)]),
             ("booleans", r#"{"no": false, "up": true}"#, vec![("no", 0.0), ("up", 1.0)]),
             ("numeric text", r#"{"a": " 12.5 ", "b": "ok", "c": "0x1"}"#, vec![("a", 12.5)]),
+            ("hash", r#"{"a": "12e45", "b": "1e3", "c": "12e+1"}"#, vec![("b", 1000.0), ("c", 120.0)]),
+            ("version", r#"{"version": "1.10", "apiVersion": "2.20", "load": "1.10"}"#, vec![("load", 1.1)]),
+            ("exact version", r#"{"version": "2.0"}"#, vec![("version", 2.0)]),
             ("null", r#"{"a": null, "b": 1}"#, vec![("b", 1.0)]),
             ("top-level array", "[5, 6]", vec![("0", 5.0), ("1", 6.0)]),
             ("top-level number", " 42\n", vec![("-", 42.0)]),
