@@ -11,6 +11,20 @@ const PATTERN_BYTES_MAX: usize = 512;
 /// The order of letters in a range, as in Ansible.
 const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const RANGE_FORM: &str = "write a range like `[01:20]`, `[a:f]` or, with a step, `[0:20:5]`";
+/// The services on whose ports people run SSH. `/etc/services` is not read, because a pasted text reads no file of the peer.
+const SERVICES: &[(&str, u16)] = &[
+    ("ftp", 21),
+    ("ssh", 22),
+    ("telnet", 23),
+    ("smtp", 25),
+    ("domain", 53),
+    ("http", 80),
+    ("www", 80),
+    ("https", 443),
+    ("imaps", 993),
+    ("pop3s", 995),
+    ("http-alt", 8080),
+];
 
 /// A host, and the user and the port that were written with it.
 #[derive(Clone)]
@@ -76,8 +90,11 @@ pub(super) fn split_port(text: &str) -> Result<(&str, Option<u16>), String> {
     Ok((inside_brackets(text).filter(|inner| is_ip(inner)).unwrap_or(text), None))
 }
 
+/// Reads a number, or the name of a service as OpenSSH does.
 pub(super) fn port(text: &str) -> Result<u16, String> {
-    let port = text.trim().parse::<u16>().ok().filter(|port| *port != 0);
+    let text = text.trim();
+    let service = SERVICES.iter().find(|(name, _)| *name == text).map(|(_, port)| *port);
+    let port = text.parse::<u16>().ok().filter(|port| *port != 0).or(service);
     port.ok_or_else(|| "the port is not a number from 1 to 65535".to_string())
 }
 

@@ -132,6 +132,12 @@ fn tables_and_ssh_configurations_are_read() {
 }
 
 #[test]
+fn a_port_may_be_the_name_of_a_service() {
+    assert_hosts("Host web\n  HostName 10.0.0.1\n  User ops\n  Port ssh", &["web ops@10.0.0.1:22"]);
+    assert_hosts("Host web\n  HostName 10.0.0.1\n  User ops\n  Port https", &["web ops@10.0.0.1:443"]);
+}
+
+#[test]
 fn a_text_reads_nothing_of_this_machine() {
     let (hosts, left_out) = read(concat!("Include ", env!("CARGO_MANIFEST_DIR"), "/Cargo.toml\nHost web"));
     assert_eq!(hosts, ["web"]);
