@@ -27,6 +27,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::FieldError;
+use crate::documents::echo::short_message;
 
 /// The JSON body of a failed request. Programs should check `code`; `detail` is for people.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema, thiserror::Error)]
@@ -239,7 +240,10 @@ impl From<Rejection> for Problem {
             RejectionKind::Later { .. } => (StatusCode::TOO_MANY_REQUESTS, "rate_limited"),
             RejectionKind::TooLarge => (StatusCode::PAYLOAD_TOO_LARGE, "too_large"),
         };
-        let mut problem = Problem::new(status, code, rejection.message);
+        // The message repeats the error of a field, with the value that it quotes.
+        let message =
+            if rejection.fields.is_empty() { rejection.message } else { short_message(rejection.message) };
+        let mut problem = Problem::new(status, code, message);
         if let RejectionKind::Later { secs } = rejection.kind {
             problem.retry_after = Some(u64::from(secs));
         }

@@ -15,6 +15,7 @@ use utoipa::openapi::schema::{
 use utoipa::openapi::{Ref, RefOr};
 use utoipa::{PartialSchema, ToSchema};
 
+use super::echo::{short_message, short_pointer};
 use super::read::{read, read_beside};
 use crate::Problem;
 use crate::{Credential, Secret, Time, Token, User};
@@ -291,15 +292,15 @@ pub struct FieldError {
 }
 
 impl FieldError {
-    /// Creates an error for the field at `pointer`.
+    /// Creates an error for the field at `pointer`. Long keys and values that it quotes are cut.
     pub fn new(pointer: impl Into<String>, detail: impl Into<String>) -> FieldError {
-        FieldError { pointer: pointer.into(), detail: detail.into() }
+        FieldError { pointer: short_pointer(pointer.into()), detail: short_message(detail.into()) }
     }
 }
 
 impl From<rscaler_command::FieldError> for FieldError {
     fn from(error: rscaler_command::FieldError) -> FieldError {
-        FieldError { pointer: error.pointer, detail: error.detail }
+        FieldError::new(error.pointer, error.detail)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{Credential, ValidationErrors};
-use rscaler_types::{Document, Fields, Kind, Name, lowercase_without_accents, read_document};
+use rscaler_types::{Document, FieldError, Fields, Kind, Name, lowercase_without_accents, read_document};
 use serde_json::{Value, json};
 
 use crate::failure::{Done, field_of};
@@ -152,7 +152,11 @@ pub(super) fn check<T: Document>(document: &Value) -> Result<(), String> {
 
 /// `hostname: write the host name alone; port: give a port, 1 to 65535`
 fn told<'a>(errors: impl Iterator<Item = (&'a str, &'a str)>) -> String {
-    errors.map(|(pointer, detail)| format!("{}: {detail}", field_of(pointer))).collect::<Vec<_>>().join("; ")
+    let errors = errors.map(|(pointer, detail)| FieldError::new(pointer, detail));
+    errors
+        .map(|error| format!("{}: {}", field_of(&error.pointer), error.detail))
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 #[cfg(test)]
