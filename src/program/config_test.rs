@@ -41,6 +41,19 @@ fn settings_are_read_as_people_type_them() {
 }
 
 #[test]
+fn labels_may_be_pairs_or_a_list() {
+    for labels in ["os=1.10,zone=eu-1", "{os: 1.10, zone: eu-1}", "[os=1.10, zone=eu-1]"] {
+        let mut layers = Layers::default();
+        layers
+            .add_yaml(&format!("data_dir: /x\nlabels: {labels}\ntrusted_proxies: [10.0.0.5]\n"), "peer.yaml");
+        assert_eq!(layers.read().unwrap().labels, ["os=1.10", "zone=eu-1"], "{labels}");
+    }
+    let mut layers = Layers::default();
+    layers.add_yaml("data_dir: /x\nlabels: {zone: [a]}\n", "peer.yaml");
+    assert_eq!(errors(layers), ["peer.yaml: each item of `labels` must be a single value"]);
+}
+
+#[test]
 fn every_mistake_is_told_at_once_with_its_place() {
     let mut layers = Layers::default();
     layers.add_yaml("datadir: /x\ngrace: soon\nlog: {a: b}\n", "peer.yaml");

@@ -23,6 +23,8 @@ use rscaler_ssh::Secret;
 
 /// The maximum size of a settings file.
 const FILE_BYTES_MAX: u64 = 1 << 20;
+/// The settings that have several items, with commas between them. A file may also have them as a list or as pairs.
+const LISTS: [&str; 2] = ["labels", "trusted_proxies"];
 
 /// All errors in the settings, one line each.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,6 +76,14 @@ impl Layers {
                 serde_norway::Value::String(text) => text,
                 serde_norway::Value::Bool(flag) => flag.to_string(),
                 serde_norway::Value::Number(number) => number.to_string(),
+                _ if LISTS.contains(&name.as_str()) => match joined_items(text, &name) {
+                    Some(items) if items.is_empty() => continue,
+                    Some(items) => items,
+                    None => {
+                        self.errors.push(format!("{file}: each item of `{name}` must be a single value"));
+                        continue;
+                    }
+                },
                 _ => {
                     self.errors.push(format!("{file}: `{name}` must be a single value"));
                     continue;
@@ -328,6 +338,20 @@ pub(crate) fn join_token_in(file: &str) -> Result<Secret, String> {
         "" => Err(format!("there is no token in `{file}`")),
         token => Ok(Secret::new(token)),
     }
+}
+
+/// The list or the pairs of the setting `name` in a file, as a flag has them: `zone=eu-1,net=dmz`.
+fn joined_items(yaml: &str, name: &str) -> Option<String> {
+    // Read like a document, so that a label `1.10` does not become `1.1`.
+    let settings = rscaler_documents::parse(yaml).ok()?.first()?.to_texts();
+    let items: Option<Vec<String>> = match &settings[name] {
+        serde_json::Value::Array(items) => items.iter().map(|item| item.as_str().map(String::from)).collect(),
+        serde_json::Value::Object(pairs) => {
+            pairs.iter().map(|(key, value)| value.as_str().map(|value| format!("{key}={value}"))).collect()
+        }
+        _ => None,
+    };
+    items.map(|items| items.join(","))
 }
 
 fn read_file(path: &Path) -> std::io::Result<String> {
