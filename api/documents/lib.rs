@@ -10,6 +10,7 @@ mod json;
 mod libyaml;
 mod quoting;
 mod shape;
+mod spaces;
 pub mod starter;
 #[cfg(test)]
 mod tests;
@@ -35,6 +36,14 @@ pub enum Error {
     /// The text has too many values.
     #[error("there are more than {} values: apply the documents in parts", tree::VALUES_MAX)]
     TooManyValues,
+    /// A character that looks like a space is where YAML needs a real one.
+    #[error("line {line} has {space}, which is not a space in YAML: type a plain space, or none")]
+    OddSpace {
+        /// Counted from 1.
+        line: usize,
+        /// Such as `a no-break space (U+00A0)`.
+        space: String,
+    },
 }
 
 impl From<Error> for Problem {
@@ -57,7 +66,11 @@ pub fn parse(text: &str) -> Result<Vec<Node>, Error> {
     {
         return tree::build(events).map(tree::documents);
     }
-    parse_yaml(text).map(tree::documents)
+    let documents = tree::documents(parse_yaml(text)?);
+    match documents.iter().find_map(spaces::in_outline) {
+        Some(error) => Err(error),
+        None => Ok(documents),
+    }
 }
 
 /// Like [`parse`], for a text that must be JSON.
@@ -76,8 +89,15 @@ pub fn parse_json_body(body: &[u8]) -> Result<Node, Error> {
 
 fn parse_yaml(text: &str) -> Result<Vec<Node>, Error> {
     let build = |text: &str| tree::build(libyaml::Events::new(text)?);
+    let explain = |text: &str, error: Error| match error {
+        Error::Syntax(..) => spaces::behind_syntax_error(text).unwrap_or(error),
+        other => other,
+    };
     match build(text) {
-        Err(error @ Error::Syntax(..)) => quoting::repair(text).map_or(Err(error), |text| build(&text)),
+        Err(error @ Error::Syntax(..)) => match quoting::repair(text) {
+            Some(repaired) => build(&repaired).map_err(|error| explain(&repaired, error)),
+            None => Err(explain(text, error)),
+        },
         other => other,
     }
 }

@@ -184,6 +184,29 @@ fn mistakes_are_told_with_their_line_and_what_would_be_right() {
     }
 }
 
+#[test]
+fn an_odd_space_is_named_with_its_line_if_it_is_the_cause() {
+    for (text, line) in [
+        ("kind: node\nname:~a\n\nport: 22\n", 2),
+        ("kind:~node\nname: a\n", 1),
+        ("# a\nkind:~node\nname:~a\n", 2),
+        ("kind: node\nname~: a\n", 2),
+        ("kind: node\nlabels:\n~~a: b\n", 3),
+        ("kind: node\nlabels:~\n  a: b\n", 2),
+        ("script: |\n  echo a:~b\nname:~a\nsudo:~true\nkind: action\n", 3),
+        ("cron: @daily\nname:~a\nkind: schedule\n", 2),
+    ] {
+        for (space, name) in
+            [("\u{a0}", "a no-break space (U+00A0)"), ("\u{3000}", "a special space (U+3000)")]
+        {
+            let error = read(text.replace('~', space)).unwrap_err().to_string();
+            assert!(error.starts_with(&format!("line {line} has {name}")), "{text:?}: {error}");
+        }
+    }
+    assert_eq!(read("a: 5\u{a0}kB").unwrap(), [json!({"a": "5\u{a0}kB"})]);
+    assert!(matches!(read("a: 5\u{a0}kB\nb: [c"), Err(Error::Syntax(..))));
+}
+
 /// Nine levels, each of which has the one before it ten times, in the place of `%`.
 fn bomb(level: &str) -> String {
     let line =

@@ -29,6 +29,7 @@ pub use documents::resource::{
 };
 pub use documents::scalar::{Credential, InvalidSpan, Span, Text, Time};
 pub use documents::size::{InvalidSize, Size};
+pub use documents::spaces::odd_space_name;
 pub use documents::typed::Typed;
 pub use documents::unique::UniqueFields;
 pub use monitoring::alert::Alert;

@@ -54,6 +54,14 @@ fn labels_may_be_pairs_or_a_list() {
 }
 
 #[test]
+fn a_no_break_space_is_told_with_its_line() {
+    let mut layers = Layers::default();
+    layers.add_yaml("data_dir: /x\nname:\u{a0}p1\ngrace: 10s\n", "peer.yaml");
+    let told = errors(layers);
+    assert!(told[0].starts_with("peer.yaml: line 2 has a no-break space"), "{told:?}");
+}
+
+#[test]
 fn every_mistake_is_told_at_once_with_its_place() {
     let mut layers = Layers::default();
     layers.add_yaml("datadir: /x\ngrace: soon\nlog: {a: b}\n", "peer.yaml");

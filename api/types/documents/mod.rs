@@ -7,6 +7,7 @@ pub(super) mod read;
 pub(super) mod resource;
 pub(super) mod scalar;
 pub(super) mod size;
+pub(super) mod spaces;
 pub(super) mod typed;
 pub(super) mod unique;
 pub(super) mod variants;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use serde_path_to_error::Segment;
 
+use super::spaces::with_odd_space_named;
 use crate::FieldError;
 
 /// How similar an unknown field must be to a known one to count as a typing mistake: from 0 to 1 (Jaro-Winkler).
@@ -55,9 +56,9 @@ pub(crate) fn read_beside<T: DeserializeOwned>(value: Value, taken: &[&str]) -> 
             let known = detail.split_once("`, expected ").map_or("", |(_, known)| known);
             let known =
                 known.split('`').skip(1).step_by(2).chain(taken.iter().copied().filter(|_| is_outermost));
-            return FieldError::new(pointer, unknown_field(field, known));
+            return FieldError::new(pointer, with_odd_space_named(unknown_field(field, known)));
         }
-        FieldError::new(pointer, in_words(&detail))
+        FieldError::new(pointer, with_odd_space_named(in_words(&detail)))
     })
 }
 

@@ -62,6 +62,10 @@ impl Layers {
 
     /// Adds the text of a settings file. `file` is its name for error messages.
     pub(crate) fn add_yaml(&mut self, text: &str, file: &str) {
+        if let Err(error @ rscaler_documents::Error::OddSpace { .. }) = rscaler_documents::parse(text) {
+            self.errors.push(format!("{file}: {error}"));
+            return;
+        }
         let parsed: Result<Option<BTreeMap<String, serde_norway::Value>>, _> = serde_norway::from_str(text);
         let entries = match parsed {
             Ok(entries) => entries.unwrap_or_default(),

@@ -1,0 +1,64 @@
+//! Finds the no-break space, or similar character, that has spoilt a YAML text. The parser takes it for a letter, and fails
+//! at a later line or not at all. Within a value it may be meant, so a text is never refused just for having one.
+
+use rscaler_types::odd_space_name;
+
+use super::Error;
+use super::libyaml::Events;
+use super::tree::{self, Content, Node};
+
+/// The search parses the text up to a dozen times, so it is left out for a longer one.
+const TEXT_BYTES_MAX: usize = 1 << 20;
+/// Only this many odd spaces are suspected.
+const SUSPECTS_MAX: usize = 1024;
+
+/// For a text with a syntax error: the odd space with whose replacement the parser gets further.
+pub(super) fn behind_syntax_error(text: &str) -> Option<Error> {
+    if text.len() > TEXT_BYTES_MAX {
+        return None;
+    }
+    let suspects: Vec<(usize, &str)> = text.match_indices(is_odd).take(SUSPECTS_MAX).collect();
+    if suspects.is_empty() {
+        return None;
+    }
+    let reached = progress(text);
+    let is_spoilt_up_to = |&(at, space): &(usize, &str)| {
+        let (head, tail) = text.split_at(at + space.len());
+        progress(&(head.replace(is_odd, " ") + tail)) <= reached
+    };
+    let (at, space) = *suspects.get(suspects.partition_point(is_spoilt_up_to))?;
+    error(text[..at].matches('\n').count() + 1, space)
+}
+
+/// An odd space that has become part of an outermost key, or has made one text of a whole document. Neither is ever valid.
+pub(super) fn in_outline(document: &Node) -> Option<Error> {
+    match &*document.content {
+        Content::Map(fields) => {
+            let spoilt = fields.iter().filter(|(name, _)| name.contains(is_odd));
+            let (name, value) = spoilt.min_by_key(|(_, value)| value.line_of(""))?;
+            error(value.line_of(""), name)
+        }
+        Content::Plain(text) => {
+            let (_, value) = text.split_once(':')?;
+            if value.starts_with(is_odd) { error(document.line_of(""), value) } else { None }
+        }
+        Content::Text(_) | Content::List(_) => None,
+    }
+}
+
+/// How many events are read before the first mistake.
+fn progress(text: &str) -> usize {
+    let Ok(events) = Events::new(text) else { return 0 };
+    let mut count = 0;
+    let built = tree::build(events.inspect(|_| count += 1));
+    if built.is_ok() { usize::MAX } else { count }
+}
+
+fn is_odd(c: char) -> bool {
+    !c.is_ascii() && odd_space_name(c).is_some()
+}
+
+/// The error for the first odd space in `text`.
+fn error(line: usize, text: &str) -> Option<Error> {
+    text.chars().find_map(odd_space_name).map(|space| Error::OddSpace { line, space })
+}
