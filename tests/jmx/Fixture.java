@@ -11,6 +11,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Date;
+import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Hashtable;
@@ -333,6 +335,8 @@ public class Fixture {
             kinds.put("properties", properties);
             kinds.put("concurrent", new ConcurrentHashMap<>(Collections.singletonMap("key", 3)));
             kinds.put("tree", Collections.unmodifiableMap(new TreeMap<>(Collections.singletonMap("key", 4))));
+            kinds.put("states", new EnumMap<>(Collections.singletonMap(Thread.State.BLOCKED, 7)));
+            kinds.put("enums", EnumSet.of(Thread.State.NEW));
             kinds.put("set", new LinkedHashSet<>(Arrays.asList("a", "b")));
             kinds.put("list", immutable(List.class, 5));
             kinds.put("immutable", immutable(Set.class, 6));

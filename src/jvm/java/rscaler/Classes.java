@@ -23,6 +23,9 @@ public final class Classes extends RMIClassLoaderSpi {
             "java.util.concurrent.atomic.AtomicLong", "java.util.concurrent.TimeUnit", "java.util.Date", "java.sql.Timestamp", "java.util.UUID",
             "java.sql.Date", "java.sql.Time", "java.util.concurrent.atomic.AtomicReference",
             "java.time.Ser", "java.util.concurrent.atomic.DoubleAdder$SerializationProxy", "java.util.concurrent.atomic.LongAdder$SerializationProxy",
+            // Enums of the JDK, and the collections of enums. An application's own enum can't be read without its class.
+            "java.lang.Thread$State", "java.lang.management.MemoryType", "java.time.DayOfWeek", "java.time.Month", "java.time.temporal.ChronoUnit",
+            "java.util.EnumMap", "java.util.EnumSet$SerializationProxy",
             // Collections that don't hash their elements.
             "java.util.ArrayList", "java.util.Arrays$ArrayList", "java.util.LinkedList", "java.util.Vector", "java.util.Stack", "java.util.ArrayDeque",
             "java.util.concurrent.CopyOnWriteArrayList", "java.util.TreeMap", "java.util.TreeSet", "java.lang.String$CaseInsensitiveComparator",
