@@ -3,7 +3,7 @@
 use rscaler_command::{StartRun, What};
 use rscaler_model::{
     Action, Argument, Arguments, Cause, Credential, Kind, Name, NodeSelector, ObjectContent, Place,
-    References, Right, Run, Schedule, Target,
+    References, Right, Run, Schedule, Step, Target,
 };
 use rscaler_state::State;
 
@@ -29,7 +29,7 @@ impl Caller {
             let action = match &step.what {
                 What::Inline(action) => &**action,
                 What::Named(name) => {
-                    stored(state, name).ok_or_else(|| Problem::not_found(Kind::Action, name))?
+                    state.action(name).ok_or_else(|| Problem::not_found(Kind::Action, name))?
                 }
             };
             if let Target::These(nodes) = &step.target {
@@ -56,9 +56,9 @@ impl Caller {
             " for all nodes that the new run would act on",
         )?;
         // If an admin has set up steps for these nodes, they get the secrets again and again anyway.
-        for step in
-            run.steps.iter().filter(|_| matches!(run.cause, Cause::Person(_) | Cause::ExecuteSchedule { .. }))
-        {
+        let is_by_hand = matches!(run.cause, Cause::Person(_) | Cause::ExecuteSchedule { .. });
+        let is_granted = state.job_of(run.id).is_some_and(|job| self.is_granted(state, &job.name));
+        for step in run.steps.iter().filter(|_| is_by_hand && !is_granted) {
             state.plan(&step.plan).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
             self.may_pass(state, &step.with)?;
         }
@@ -77,11 +77,32 @@ impl Caller {
     /// Refuses to run a schedule by hand if its steps get secrets of others. It may be disabled, so they might never get them otherwise.
     pub fn may_run_schedule(&self, state: &State, name: &Name) -> Result<(), Problem> {
         let schedule = state.spec(Kind::Schedule, name).and_then(|spec| spec.get::<Schedule>());
-        for step in schedule.filter(|_| !self.has(OPERATE)).into_iter().flat_map(|schedule| &schedule.steps) {
-            stored(state, &step.action).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
+        let steps = schedule.filter(|_| !self.has(OPERATE)).map_or(&[][..], |schedule| &schedule.steps);
+        self.may_use_steps(state, OPERATE, steps)
+    }
+
+    /// The same for a job, unless a grant names it: an admin has then vouched for its steps.
+    pub fn may_run_job(&self, state: &State, name: &Name) -> Result<(), Problem> {
+        let job = state.job(name).filter(|_| !self.has(OPERATE) && !self.is_granted(state, name));
+        job.map_or(Ok(()), |job| self.may_use_steps(state, OPERATE, &job.steps))
+    }
+
+    fn is_granted(&self, state: &State, job: &Name) -> bool {
+        let grants = self.grants.iter().filter(|grant| !grant.jobs().is_empty()).cloned().collect();
+        Caller { grants, ..self.clone() }.has_for(
+            state,
+            OPERATE,
+            &ResourceRef::Object(Kind::Job, job.clone()),
+        )
+    }
+
+    /// Checks the secrets and profiles of steps, and of the job that they name.
+    pub(super) fn may_use_steps(&self, state: &State, role: Right, steps: &[Step]) -> Result<(), Problem> {
+        for step in state.steps_behind(steps) {
+            state.action(&step.action).map_or(Ok(()), |action| self.may_use(state, role, action))?;
             self.may_pass(state, &step.options.with)?;
         }
-        Ok(())
+        Step::naming_job(steps).map_or(Ok(()), |step| self.may_pass(state, &step.options.with))
     }
 
     /// Whether the caller is an operator of every node that a selector can choose, whichever labels change meanwhile.
@@ -109,7 +130,7 @@ impl Caller {
     /// Checks the secrets and profiles of an action, because the operator of a node can read all that is sent there. The secrets
     /// of a message go only to its receiver.
     pub(super) fn may_use(&self, state: &State, role: Right, action: &Action) -> Result<(), Problem> {
-        let inner = action.kind.content().inner_steps().iter().filter_map(|name| stored(state, name));
+        let inner = action.kind.content().inner_steps().iter().filter_map(|name| state.action(name));
         let mut references = References::default();
         for action in inner.chain([action]).filter(|action| !action.kind.content().is_message()) {
             action.refer(&mut references);
@@ -147,8 +168,4 @@ impl Caller {
     pub(super) fn need_at(&self, right: Right, places: &[Place<'_>], what: &str) -> Result<(), Problem> {
         if self.has_in_every(right, places) { Ok(()) } else { Err(self.lacks(right, what)) }
     }
-}
-
-pub(super) fn stored<'a>(state: &'a State, name: &Name) -> Option<&'a Action> {
-    state.spec(Kind::Action, name)?.get()
 }

@@ -1,10 +1,12 @@
 //! Which objects callers may change, if they are not admins of the whole control plane.
 
 use rscaler_command::{Change, Expect};
-use rscaler_model::{Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Target, Via};
+use rscaler_model::{
+    Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Step, Target, Via,
+};
 use rscaler_state::State;
 
-use super::{ADMINISTER, Access, OPERATE, On, acts};
+use super::{ADMINISTER, Access, OPERATE, On};
 use crate::caller::Caller;
 use crate::places;
 use rscaler_types::Problem;
@@ -79,7 +81,7 @@ impl Caller {
                 places.extend(places::of_trigger_steps(state, trigger));
                 what += " and all nodes that its steps act on";
             }
-            Spec::Schedule(_) => what += " and all nodes that its steps act on",
+            Spec::Schedule(_) | Spec::Job(_) => what += " and all nodes that its steps act on",
             Spec::Dashboard(_) => {
                 what += " (a dashboard belongs to the cluster that its field `cluster` names)"
             }
@@ -93,6 +95,9 @@ impl Caller {
         for ((kind, name), _) in spec.references() {
             match kind {
                 Kind::Action => self.may_use_stored(state, &name)?,
+                Kind::Job => {
+                    self.may_use_steps(state, ADMINISTER, state.job(&name).map_or(&[], |job| &job.steps))?
+                }
                 Kind::Trigger => self.need_to_see(state, &ResourceRef::Object(kind, name))?,
                 // The labels of a node must not open somebody else's cluster to it.
                 Kind::Cluster if matches!(spec, Spec::Node(_)) => {
@@ -120,7 +125,7 @@ impl Caller {
     }
 
     fn may_use_stored(&self, state: &State, action: &Name) -> Result<(), Problem> {
-        acts::stored(state, action).map_or(Ok(()), |action| self.may_use(state, ADMINISTER, action))
+        state.action(action).map_or(Ok(()), |action| self.may_use(state, ADMINISTER, action))
     }
 
     /// Steps that choose nodes of all clusters by label or name would bring their secrets to a node that begins to fit.
@@ -132,22 +137,27 @@ impl Caller {
         after: &Meta,
     ) -> Result<(), Problem> {
         for (name, object) in
-            [Kind::Trigger, Kind::Schedule].into_iter().flat_map(|kind| state.objects_of(kind))
+            [Kind::Trigger, Kind::Schedule, Kind::Job].into_iter().flat_map(|kind| state.objects_of(kind))
         {
             let steps = match &object.spec {
                 spec if let Some(trigger) = spec.trigger() => trigger.steps,
                 Spec::Schedule(schedule) => &schedule.steps,
+                Spec::Job(job) => &job.steps,
                 _ => continue,
             };
-            for step in steps {
+            let of_job =
+                Step::naming_job(steps).map_or(Ok(()), |call| self.may_pass(state, &call.options.with));
+            for step in state.steps_behind(steps) {
                 let Target::Selected(selector) = &step.target else { continue };
                 let fits =
                     |meta: &Meta| selector.labels.matches(&meta.labels) && selector.name_filter()(node);
                 if selector.cluster.is_some() || !fits(after) || before.is_some_and(fits) {
                     continue;
                 }
-                let allowed =
-                    self.may_use_stored(state, &step.action).and(self.may_pass(state, &step.options.with));
+                let allowed = self
+                    .may_use_stored(state, &step.action)
+                    .and(self.may_pass(state, &step.options.with))
+                    .and(of_job.clone());
                 allowed.map_err(|problem| {
                     let kind = object.spec.kind();
                     Problem::forbidden(format!(

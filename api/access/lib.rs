@@ -16,7 +16,7 @@ use rscaler_state::State;
 
 pub use self::changes::right_to_change;
 use crate::caller::Caller;
-pub use crate::starter::may_operate;
+pub use crate::starter::{may_operate, may_operate_in};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 
@@ -156,6 +156,12 @@ impl Caller {
     /// A resource that belongs to no cluster needs the right for the whole control plane.
     fn has_in_every(&self, right: Right, places: &[Place<'_>]) -> bool {
         self.has(right) || !places.is_empty() && places.iter().all(|place| self.has_at(right, place))
+    }
+
+    /// The same caller without its grants for jobs. Who may only start a job must not approve its steps.
+    pub fn without_jobs(&self) -> Caller {
+        let grants = self.grants.iter().filter(|grant| grant.jobs().is_empty()).cloned().collect();
+        Caller { grants, ..self.clone() }
     }
 
     /// The highest role that holds everywhere.

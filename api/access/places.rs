@@ -1,8 +1,8 @@
 //! Where things are, as far as grants are concerned. A right for something must hold in all of its places.
 
 use rscaler_model::{
-    Action, ClusterSelector, Kind, LabelCondition, MaintenanceWindow, Name, Object, Place, Run, Scope, Spec,
-    Step, Target, Timestamp, TriggerView, WindowScope,
+    Action, ClusterSelector, Kind, LabelCondition, MaintenanceWindow, Name, Object, Place, Run, RunId, Scope,
+    Spec, Step, Target, Timestamp, TriggerView, WindowScope,
 };
 use rscaler_state::State;
 use rscaler_types::ResourceRef;
@@ -20,6 +20,7 @@ pub(crate) fn is_of_clusters(kind: Kind) -> bool {
         | K::Node
         | K::Trigger
         | K::Schedule
+        | K::Job
         | K::ScalingPolicy
         | K::MaintenanceWindow
         | K::Dashboard => true,
@@ -37,7 +38,7 @@ pub(crate) fn of<'a>(state: &'a State, about: &'a ResourceRef) -> Option<Vec<Pla
         ResourceRef::Task(id) => {
             let task = state.task(*id)?;
             match task.node.as_ref().and_then(|node| of_node(state, node, task.created)) {
-                Some(place) => Some(vec![place]),
+                Some(place) => Some(in_job_of(state, task.run, vec![place])),
                 None => state.run(task.run).map(|run| of_run(state, run, run.created)),
             }
         }
@@ -73,6 +74,11 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
             let mut places = of_steps(state, schedule.cluster.as_ref(), &schedule.steps);
             places.extend(schedule.cluster.as_ref().map(cluster));
             return places;
+        }
+        Spec::Job(job) => {
+            let mut places = of_steps(state, job.cluster.as_ref(), &job.steps);
+            places.extend(job.cluster.as_ref().map(cluster));
+            return places.into_iter().map(|place| place.of_job(name)).collect();
         }
         Spec::MaintenanceWindow(window) => return of_window(state, window),
         Spec::RecurringWindow(recurring) => return of_window(state, &recurring.window),
@@ -126,11 +132,16 @@ pub(crate) fn of_trigger_steps<'a>(state: &'a State, trigger: TriggerView<'a>) -
     trigger.clusters().flat_map(|cluster| of_steps(state, cluster, trigger.steps)).collect()
 }
 
-/// The places on which the steps of a trigger or a schedule act.
+/// The places on which the steps of a job, a trigger or a schedule act.
 pub(crate) fn of_steps<'a>(state: &'a State, cluster: Option<&'a Name>, steps: &'a [Step]) -> Vec<Place<'a>> {
+    let job = Step::naming_job(steps).and_then(|step| state.job(&step.action));
+    let cluster = job.and_then(|job| job.cluster.as_ref()).or(cluster);
     let site = Site { state, cluster, node: None, at: PRESENT };
-    let action = |step: &Step| state.spec(Kind::Action, &step.action)?.get();
-    steps.iter().flat_map(|step| site.places(action(step), &step.target)).collect()
+    state
+        .steps_behind(steps)
+        .iter()
+        .flat_map(|step| site.places(state.action(&step.action), &step.target))
+        .collect()
 }
 
 /// The places on which a run acts, with the nodes that existed at the time `at`.
@@ -138,7 +149,15 @@ pub(crate) fn of_run<'a>(state: &'a State, run: &'a Run, at: Timestamp) -> Vec<P
     let site = Site::new(state, &run.scope, at);
     // Inner steps act on the machine of the step that they belong to.
     let steps = run.steps.iter().filter(|step| !step.is_inner);
-    steps.flat_map(|step| site.places(state.plan(&step.plan).map(|action| &**action), &step.target)).collect()
+    let places =
+        steps.flat_map(|step| site.places(state.plan(&step.plan).map(|action| &**action), &step.target));
+    in_job_of(state, run.id, places.collect())
+}
+
+/// Lets the grants for a job cover these places of a run, if the run is one of that job.
+pub(crate) fn in_job_of<'a>(state: &'a State, run: RunId, places: Vec<Place<'a>>) -> Vec<Place<'a>> {
+    let Some(job) = state.job_of(run) else { return places };
+    places.into_iter().map(|place| place.of_job(&job.name)).collect()
 }
 
 /// What the targets of steps refer to.
@@ -164,6 +183,7 @@ impl<'a> Site<'a> {
         let changes_nodes = action.is_some_and(|action| action.kind.changes_nodes());
         let mut places = match target {
             Target::Cluster | Target::OtherNodes | Target::LastNode => vec![cluster()],
+            Target::Script | Target::Job => vec![cluster()],
             Target::Node | Target::FiringNode | Target::Nowhere => {
                 vec![self.node.and_then(node).unwrap_or_else(cluster)]
             }

@@ -1,6 +1,6 @@
 //! The rights of the person or program that has started a run, while it runs.
 
-use rscaler_model::{Actor, Grant, Group, Kind, Name, Origin, Right, Role, User};
+use rscaler_model::{Actor, Grant, Group, Kind, Name, Origin, Right, Role, RunId, User};
 use rscaler_state::State;
 
 use super::caller;
@@ -9,11 +9,19 @@ use rscaler_types::ResourceRef;
 
 /// Whether the sender of a request may by now run commands on `node`. The control plane itself may everywhere.
 pub fn may_operate(state: &State, origin: &Origin, node: &Name) -> bool {
+    may_operate_in(state, origin, node, None)
+}
+
+/// The same within a run, for which a grant for its job counts, too.
+pub fn may_operate_in(state: &State, origin: &Origin, node: &Name, run: Option<RunId>) -> bool {
     if !origin.actor.is_client() {
         return true;
     }
     let about = ResourceRef::Object(Kind::Node, node.clone());
-    let Some(places) = places::of(state, &about) else { return false };
+    let Some(mut places) = places::of(state, &about) else { return false };
+    if let Some(run) = run {
+        places = places::in_job_of(state, run, places);
+    }
     let covers = |grant: &Grant| {
         grant.gives(Right::Role(Role::Operator)) && places.iter().all(|place| grant.covers(place))
     };

@@ -26,8 +26,9 @@ fn shape_of(kind: Kind) -> Shape {
         Kind::JvmProfile => Shape::of::<Resource<rscaler_types::JvmProfile>>(),
         Kind::Counter => Shape::of::<Resource<rscaler_types::Counter>>(),
         Kind::Trigger => Shape::of::<Resource<rscaler_types::TriggerDocument>>(),
-        Kind::Schedule => Shape::of::<Resource<rscaler_types::Schedule>>(),
-        Kind::Action => Shape::of::<Resource<rscaler_types::Action>>(),
+        Kind::Schedule => Shape::of::<Resource<rscaler_types::ScheduleDocument>>(),
+        Kind::Job => Shape::of::<Resource<rscaler_types::Job>>(),
+        Kind::Action => Shape::of::<Resource<rscaler_types::ActionDocument>>(),
         Kind::Project => Shape::of::<Resource<rscaler_types::Project>>(),
         Kind::Dashboard => Shape::of::<Resource<rscaler_types::Dashboard>>(),
         Kind::BackupPlan => Shape::of::<Resource<rscaler_types::BackupPlan>>(),
@@ -81,6 +82,8 @@ struct Shape {
     takes_number: bool,
     /// The value for a parameter. `True` is the text `true` there, and an empty value might mean the default.
     is_argument: bool,
+    /// Variables of Ansible, at any depth. For Ansible, `yes` and `off` are booleans.
+    is_of_ansible: bool,
     /// An empty field is not left out, because the object would then mean something else: a selector or a grant would hold
     /// for more nodes.
     keeps_empty_fields: bool,
@@ -112,6 +115,7 @@ impl Shape {
         if let Some(name) = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next()) {
             self.is_argument |= name == "Argument";
             self.keeps_empty_fields |= name == "Grant";
+            self.is_of_ansible |= name == "ExtraVars";
             self.add(named.get(name).unwrap_or(&Value::Null), named);
         }
         let forms = schema["oneOf"].as_array().map_or(&[][..], Vec::as_slice);
@@ -152,6 +156,9 @@ impl Shape {
     fn convert(&self, node: &Node) -> Value {
         if node.is_null() {
             return Value::Null;
+        }
+        if self.is_of_ansible {
+            return as_ansible_reads(node);
         }
         if let Some(item) = self.items.as_deref().filter(|item| !self.takes_text && item.is_one(node)) {
             return Value::Array(vec![item.convert(node)]);
@@ -196,7 +203,7 @@ impl Shape {
 
     fn patch(&self, node: &Node) -> Value {
         match &*node.content {
-            Content::Map(fields) if self.items.is_none() => {
+            Content::Map(fields) if self.items.is_none() && !self.is_of_ansible => {
                 fields.iter().map(|(name, node)| (name.clone(), self.field(name).patch(node))).collect()
             }
             _ => self.convert(node),
@@ -223,6 +230,19 @@ impl Shape {
                 Some(number) if !self.takes_text && number.to_string() == text => number.into(),
                 _ => text.into(),
             },
+        }
+    }
+}
+
+fn as_ansible_reads(node: &Node) -> Value {
+    match &*node.content {
+        _ if node.is_null() => Value::Null,
+        // `y` and `n` are texts there.
+        Content::Plain(text) if let Some(flag) = parse_flag(text).filter(|_| text.len() > 1) => flag.into(),
+        Content::Plain(_) | Content::Text(_) => UNKNOWN.convert(node),
+        Content::List(items) => items.iter().map(as_ansible_reads).collect(),
+        Content::Map(fields) => {
+            fields.iter().map(|(name, node)| (name.clone(), as_ansible_reads(node))).collect()
         }
     }
 }

@@ -11,8 +11,9 @@ use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use parking_lot::Mutex;
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
-use rscaler_model::Timestamp;
+use rscaler_model::{Credential, Kind, Name, Secret, Spec, Timestamp};
 use rscaler_state::State;
+use rscaler_types::Problem;
 use tokio::sync::{Semaphore, broadcast::error::RecvError};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -155,6 +156,28 @@ impl Context {
     /// The metrics that `/metrics` returns. The peer adds its own.
     pub fn metrics(&self) -> &Metrics {
         &self.inner.metrics
+    }
+
+    /// The text of the credential in a field of an object, without the line end that a file may have given it.
+    pub(crate) fn open_credential(
+        &self,
+        state: &State,
+        (kind, name, field): (Kind, &Name, &str),
+        credential: &Credential,
+    ) -> Result<String, Problem> {
+        let (path, sealed) = match credential {
+            Credential::Sealed(sealed) => (Spec::credential_path(kind, name, field), sealed),
+            Credential::Secret(secret) => {
+                let stored = state.spec(Kind::Secret, secret).and_then(Spec::get::<Secret>);
+                (
+                    Secret::path(secret),
+                    &stored.ok_or_else(|| Problem::not_found(Kind::Secret, secret))?.sealed,
+                )
+            }
+        };
+        let opened =
+            self.handle().keyring().open(&path, sealed).map_err(|error| Problem::internal(&error))?;
+        Ok(String::from_utf8_lossy(&opened).trim().to_string())
     }
 
     pub(crate) fn forwarder(&self) -> Option<&Forwarder> {

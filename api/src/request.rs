@@ -278,6 +278,11 @@ impl Request {
     pub(crate) async fn bytes(&mut self, bytes_max: usize) -> Result<Bytes, Problem> {
         // Without a token, only small bodies are accepted.
         let bytes_max = if self.caller.is_some() { bytes_max } else { bytes_max.min(ANONYMOUS_BYTES_MAX) };
+        self.bytes_of_anybody(bytes_max).await
+    }
+
+    /// The same also without a token, for a body whose signature authenticates it.
+    pub(crate) async fn bytes_of_anybody(&mut self, bytes_max: usize) -> Result<Bytes, Problem> {
         let too_large =
             || Problem::too_large(format!("the body is too large: at most {} here", size_text(bytes_max)));
         let declared = self.headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok());

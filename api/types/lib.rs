@@ -21,6 +21,7 @@ mod scaling;
 pub use deprecated::{ActionType, CounterType};
 pub use documents::accents::lowercase_without_accents;
 pub use documents::apply::{Applied, ApplyAnswer, ApplyOptions, Difference};
+pub use documents::extended::{Extended, LaterFields};
 pub use documents::read::read;
 pub use documents::resource::NAME_PATTERN;
 pub use documents::resource::Patch;
@@ -68,6 +69,7 @@ pub use objects::file::{File, FileVersion};
 pub use objects::group::Group;
 pub use objects::identity_provider::IdentityProvider;
 pub use objects::identity_provider::is_protected;
+pub use objects::job::{Job, JobCall, JobWebhook};
 pub use objects::jvm_profile::{JvmProfile, JvmTransport};
 pub use objects::maintenance_window::{MaintenanceWindow, WindowDocument, WindowOpening, WindowPart};
 pub use objects::node::Node;
@@ -80,7 +82,8 @@ pub use objects::project::{
 pub use objects::remote_store::RemoteStore;
 pub use objects::scaling_policy::{Amount, ScalingPolicy, ScalingRule};
 pub use objects::schedule::{
-    LastRun, Missed, Overlap, Schedule, SchedulePreview, ScheduleState, ScheduleTimes, TimeZones,
+    LastRun, Missed, Overlap, Schedule, ScheduleDocument, SchedulePreview, ScheduleState, ScheduleTimes,
+    TimeZones,
 };
 pub use objects::secret::Secret;
 pub use objects::ssh_profile::{HostKeyPolicy, SshProfile};
@@ -109,6 +112,9 @@ pub use problem::Problem;
 pub use resource_ref::ResourceRef;
 pub use runs::action_state::ActionState;
 pub use runs::fabric_tasks::{FabricArgument, FabricTask, FabricTasks};
+pub use runs::job_run::{
+    JobPlan, JobRequest, JobState, LeftOutNode, PlannedStep, RunDocument, RunNotes, WebhookAnswer,
+};
 pub use runs::question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
 pub use runs::run::{
     Approval, Cause, Decision, Invoke, RetryRequest, Run, RunRequest, RunStarted, RunState, RunStep,

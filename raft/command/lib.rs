@@ -28,7 +28,7 @@ pub use self::packed::Readings;
 pub use self::projects::{NewVersion, ProjectChange};
 pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource, UNMEASURED};
 pub use self::rules::{Evaluation, RuleHealth};
-pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
+pub use self::runs::{Delivery, DueTimes, RetryRun, StartJob, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
 use rscaler_model::{
     Capabilities, File, Fingerprint, HostPath, Kind, Leveled, LogPosition, MachineReport, Name, Origin,
@@ -423,6 +423,9 @@ pub enum Command {
         /// When it closes.
         to: Timestamp,
     },
+    /// Starts a run of a job. The reply is [`Reply::Run`] or [`Reply::Repeated`].
+    #[since(level::JOBS)]
+    StartJob(Box<StartJob>),
 }
 
 impl Command {

@@ -50,6 +50,9 @@ pub enum Reply {
         /// The version of the settings after the command.
         version: u64,
     },
+    /// The run that an earlier delivery of the same request to a webhook has started.
+    #[since(rscaler_model::level::JOBS)]
+    Repeated(RunId),
 }
 
 /// The result of a [`FilePut`].

@@ -33,6 +33,14 @@ pub enum ProjectChange {
         /// Why that failed.
         stale: Option<String>,
     },
+    /// Gives a run the files of the ref that its start has chosen. They don't become a version of the project.
+    #[since(rscaler_model::level::JOBS, fields = 2)]
+    UseRef {
+        /// A run that has not ended.
+        run: RunId,
+        /// What was fetched.
+        fetched: NewVersion,
+    },
 }
 
 /// A version of a project. The proposer has checked that its pieces form a valid archive.

@@ -1,10 +1,13 @@
 //! The parts of commands that start runs.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::{Action, Arguments, Name, OnFailure, RunId, Scope, Target, Timestamp, stored};
+use rscaler_model::{
+    Action, Arguments, JobChoices, Name, OnFailure, RunId, Scope, Target, Timestamp, stored,
+};
 
 /// Starts a run of ordered steps.
 #[stored(fields = 2)]
@@ -38,6 +41,37 @@ pub enum What {
     Named(Name),
     /// An action that the request defines itself.
     Inline(Arc<Action>),
+}
+
+/// Starts a run of a job's steps.
+#[stored(fields = 5)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct StartJob {
+    /// The name of the job.
+    pub job: Name,
+    /// The cluster or node for a job whose steps leave them open.
+    pub scope: Scope,
+    /// Values for the parameters of the job.
+    pub with: Arguments,
+    /// The ref, the tags and check mode.
+    pub choices: JobChoices,
+    /// Set if the job's webhook was called.
+    pub delivery: Option<Delivery>,
+}
+
+/// A request to the webhook of a job.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Delivery {
+    /// What it tells of, such as a push or each of several alerts. A request that tells of nothing new is a repetition.
+    pub ids: Vec<u128>,
+    /// For how long these are remembered.
+    pub kept_for: Duration,
+}
+
+impl Delivery {
+    /// The most ids of a request.
+    pub const IDS_MAX: usize = 500;
 }
 
 /// Repeats a run that has ended.

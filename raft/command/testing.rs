@@ -30,6 +30,10 @@ variants!(project_changes: ProjectChange {
         known_hosts: "git ssh-ed25519 AAAA".to_string(),
     },
     ProjectChange::Use { .. } => ProjectChange::Use { run: RunId(7), project: name("shop"), stale: Some("why".to_string()) },
+    ProjectChange::UseRef { .. } => ProjectChange::UseRef {
+        run: RunId(7),
+        fetched: NewVersion { project: name("shop"), pieces: vec![[5; 32]], files: 2, bytes: 300, commit: None },
+    },
 });
 
 variants!(expects: Expect {
@@ -259,6 +263,13 @@ variants!(pub commands: Command {
     Command::Resume => Command::Resume,
     Command::Evaluated(_) => Command::Evaluated(rule_healths().into_iter().map(evaluation).collect()),
     Command::PlanWindow { .. } => Command::PlanWindow { window: name("night"), version: (7, 2), from: Timestamp(1), to: Timestamp(2) },
+    Command::StartJob(_) => Command::StartJob(Box::new(StartJob {
+        job: name("release"),
+        scope: rscaler_model::Scope { cluster: Some(name("web")), node: None },
+        with: rscaler_model::testing::with(),
+        choices: rscaler_model::testing::jobs::job_run().choices,
+        delivery: Some(Delivery { ids: vec![300], kept_for: std::time::Duration::from_secs(600) }),
+    })),
 });
 variants!(rule_healths: RuleHealth {
     RuleHealth::Ok => RuleHealth::Ok,
@@ -369,6 +380,7 @@ variants!(all_replies: Reply {
     Reply::Reports(_) => Reply::Reports(vec![true, false]),
     Reply::Files(_) => Reply::Files(vec![Ok(Stored { effect: Effect::Updated, version: 4 }), Err(rejection())]),
     Reply::Settings { .. } => Reply::Settings { version: 3 },
+    Reply::Repeated(_) => Reply::Repeated(RunId(7)),
 });
 
 pub fn rejection() -> Rejection {

@@ -58,6 +58,7 @@ pub use references::References;
 pub use rights::{Grant, Place, Right, Rights, Role};
 pub use rscaler_series::{SeriesId, SeriesKey, cluster_of_place, cluster_place};
 pub use rscaler_stored::stored;
+pub use runs::job_run::{JobChoices, JobRun};
 pub use runs::needs::{Need, Needs};
 pub use runs::parameter::{Argument, Arguments, Parameter};
 pub use runs::run::{

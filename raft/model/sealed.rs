@@ -67,6 +67,7 @@ impl Spec {
             Spec::JvmProfile(profile) => profile.credentials_mut(),
             Spec::Ec2Profile(profile) => profile.credentials_mut(),
             Spec::BackupPlan(plan) => plan.credentials_mut(),
+            Spec::Job(job) => job.credentials_mut(),
             Spec::IdentityProvider(provider) => vec![&mut provider.client_secret],
             _ => Vec::new(),
         };
@@ -102,8 +103,8 @@ mod tests {
             found += stored;
         }
         assert_eq!(
-            found, 11,
-            "of a secret, a user, an identity-provider, a backup plan and the three kinds of profiles"
+            found, 12,
+            "of a secret, a user, an identity-provider, a backup plan, a job and the three kinds of profiles"
         );
     }
 }

@@ -61,7 +61,27 @@ variants!(alert_phases: alerts::Phase {
 variants!(holds: Hold {
     Hold::Mute(_) => Hold::Mute(name("night")),
     Hold::Parallelism => Hold::Parallelism,
+    Hold::Job(_) => Hold::Job(name("release")),
 });
+
+fn rows_of_jobs() -> Vec<Entry> {
+    let extras = crate::RunExtras {
+        job: Some(rscaler_model::testing::jobs::job_run().into()),
+        is_aborted: true,
+        left_out: vec![crate::LeftOut {
+            step: 1,
+            node: name("web01"),
+            stage: rscaler_model::MachineStage::Leaving,
+        }],
+        more_left_out: 300,
+    };
+    let taken =
+        crate::runs::deliveries::Taken { ids: vec![300], run: RunId(7), at: Elapsed(1), until: Elapsed(2) };
+    vec![
+        row("run-extras", prefix::RUN_EXTRAS, RunId(7), extras),
+        row("deliveries", prefix::DELIVERIES, name("release"), vec![taken]),
+    ]
+}
 
 fn rows_of_alerts() -> Vec<Entry> {
     let alert = Arc::new(rscaler_model::testing::alerts::alert());
@@ -254,7 +274,9 @@ pub(crate) fn family() -> Vec<Entry> {
         description: "what it is".to_string(),
         put_by: Some(Box::new(Actor::System)),
     };
-    for spec in rscaler_model::testing::specs().into_iter().take(Kind::ALL.len()) {
+    // A row of each kind is enough: the model's own test has the later forms of a kind.
+    let mut kinds = BTreeSet::new();
+    for spec in rscaler_model::testing::specs().into_iter().filter(|spec| kinds.insert(spec.kind())) {
         let kind = spec.kind();
         let object = Object { meta: meta.clone(), spec };
         all.push(row(&format!("object-{kind}"), prefix::OBJECTS, (kind, name("it")), object));
@@ -479,6 +501,7 @@ pub(crate) fn family() -> Vec<Entry> {
     };
     all.push(row("backups", prefix::BACKUPS, name("daily"), progress));
     all.extend(rows_of_alerts());
+    all.extend(rows_of_jobs());
 
     // Every table needs a row here, also a new one.
     let state = State::new();

@@ -118,6 +118,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
             What::Inline(action) => check_action(action, format!("/steps/{at}")),
             What::Named(_) => None,
         }),
+        Command::StartJob(start) => over("", "the start of a job", rscaler_codec::size_plain(start), 64 * KIB),
         Command::OpenSession { capabilities, api_url, .. } => {
             let bytes = rscaler_codec::size_plain(capabilities) + api_url.len();
             over("/capabilities", "the description of a peer", bytes, 4 * KIB)

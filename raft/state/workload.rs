@@ -48,6 +48,7 @@ pub fn apply_all<'a>(fleet: Fleet, measure: &'a mut Measure<'a>) {
     work.change_little();
     work.push_project();
     work.run_schedule_by_hand();
+    work.run_job();
     work.put_files();
     work.change_all();
     work.delete_all();
@@ -61,6 +62,7 @@ impl Workload<'_> {
             Command::StartRun(_)
                 | Command::ExecuteTrigger { .. }
                 | Command::ExecuteSchedule(_)
+                | Command::StartJob(_)
                 | Command::RetryRun(_)
                 | Command::OpenTerminal { .. }
         );
@@ -350,6 +352,14 @@ impl Workload<'_> {
         let Ok(Reply::Run(run)) = started else { panic!("{started:?}") };
         self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
         self.configure("a schedule is deleted", vec![delete(Kind::Schedule, "by-hand")]);
+    }
+
+    fn run_job(&mut self) {
+        self.configure("a job", vec![put("release", job(|_| ()))]);
+        let started = self.apply("a job is run", start_job("release", |_| ()));
+        let Ok(Reply::Run(run)) = started else { panic!("{started:?}") };
+        self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
+        self.configure("a job is deleted", vec![delete(Kind::Job, "release")]);
     }
 
     /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.

@@ -71,6 +71,9 @@ pub enum FleetCommand {
     /// Test actions that send messages. To list actions, use `get actions`
     #[command(subcommand, alias = "action")]
     Actions(monitoring::notifications::ActionsCommand),
+    /// Run a job, such as a release, or list the jobs with their last runs
+    #[command(subcommand, alias = "job")]
+    Jobs(runs::jobs::JobsCommand),
     /// Show when schedules run next and how their last runs went, or run one now
     #[command(subcommand, alias = "schedule")]
     Schedules(runs::schedules::SchedulesCommand),
@@ -166,6 +169,9 @@ impl FleetCommand {
                 FleetCommand::Unmute(what) => monitoring::notifications::unmute(&connect()?, what).await,
                 FleetCommand::Actions(command) => {
                     monitoring::notifications::actions(&connect()?, format, command).await
+                }
+                FleetCommand::Jobs(command) => {
+                    shown(&connect()?, async |to| runs::jobs::jobs(to, format, command).await).await
                 }
                 FleetCommand::Schedules(command) => {
                     shown(&connect()?, async |to| runs::schedules::schedules(to, format, command).await).await

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_model::{OutputChunk, Stream};
+use rscaler_model::{OutputChunk, Stream, Task};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
@@ -17,6 +17,8 @@ use rscaler_ssh::mask::{Held, Secrets};
 const HEAD_BYTES_MAX: usize = 512 << 10;
 /// How many bytes of the end are kept.
 const TAIL_BYTES_MAX: usize = 512 << 10;
+/// So much of an attempt's output is read only as fast as the log takes it, so that nothing is dropped that would be kept.
+pub(super) const PATIENT_BYTES: u64 = Task::OUTPUT_BYTES_MAX;
 /// What each piece of output costs in addition to its bytes. If a node prints single bytes, each is a piece of its own, which
 /// takes about this much memory here, and more as a row of the state.
 pub(super) const PIECE_COST: usize = 96;
@@ -33,7 +35,7 @@ pub(super) const FIRST_LINGER: Duration = Duration::from_millis(20);
 const BURST_BYTES: f64 = 6.0 * 1024.0 * 1024.0;
 const RATE_BYTES: f64 = 512.0 * 1024.0;
 
-/// Takes the output of a task. Cheap to clone; never waits.
+/// Takes the output of a task. Cheap to clone. Writing never waits: who reads a program first waits for [`OutputSink::room`].
 #[derive(Clone)]
 pub struct OutputSink {
     shared: Arc<Shared>,
@@ -44,6 +46,8 @@ struct Shared {
     buffer: Mutex<Buffer>,
     /// Signals that output was added or ended.
     changed: Notify,
+    /// Signals that a batch was taken.
+    taken: Notify,
 }
 
 /// Secrets to mask, and the output that is held back because it could be the beginning of one.
@@ -59,7 +63,7 @@ struct Mask {
 impl OutputSink {
     pub(super) fn new() -> OutputSink {
         let (mask, buffer) = (Mutex::default(), Mutex::default());
-        OutputSink { shared: Arc::new(Shared { mask, buffer, changed: Notify::new() }) }
+        OutputSink { shared: Arc::new(Shared { mask, buffer, changed: Notify::new(), taken: Notify::new() }) }
     }
 
     /// Masks a secret that the task receives, from now on; see [`rscaler_ssh::mask`]. Call this before the task can print it.
@@ -80,6 +84,17 @@ impl OutputSink {
             (Stream::Recording, _) => bytes.to_vec(),
         };
         self.put(|buffer| buffer.put(stream, &cleaned));
+    }
+
+    /// Waits until more output can be written without dropping any. Beyond [`PATIENT_BYTES`] it does not wait. Cancel safe.
+    pub(super) async fn room(&self) {
+        loop {
+            let taken = self.shared.taken.notified();
+            if !self.shared.buffer.lock().is_filling_up() {
+                return;
+            }
+            taken.await;
+        }
     }
 
     /// Marks a gap of this many lost bytes.
@@ -157,7 +172,9 @@ impl OutputSink {
 
     /// The next batch, oldest output first. `None` if nothing waits.
     pub(super) fn take(&self) -> Option<Batch> {
-        self.shared.buffer.lock().take(BATCH_BYTES_MAX)
+        let batch = self.shared.buffer.lock().take(BATCH_BYTES_MAX);
+        self.shared.taken.notify_waiters();
+        batch
     }
 }
 
@@ -201,6 +218,8 @@ struct Buffer {
     /// Bytes dropped between head and tail.
     dropped: u64,
     bytes: usize,
+    /// All bytes that were ever put.
+    total: u64,
 }
 
 impl Buffer {
@@ -208,7 +227,12 @@ impl Buffer {
         self.head.is_empty() && self.tail.is_empty() && self.dropped == 0
     }
 
+    fn is_filling_up(&self) -> bool {
+        self.total < PATIENT_BYTES && self.bytes >= BATCH_BYTES_MAX
+    }
+
     fn put(&mut self, stream: Stream, bytes: &[u8]) {
+        self.total += bytes.len() as u64;
         for part in bytes.chunks(OutputChunk::BYTES_MAX) {
             if self.has_room(part.len()) {
                 self.head_bytes += append(&mut self.head, stream, part);

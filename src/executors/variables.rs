@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use rscaler_handle::Handle;
+use rscaler_model::Name;
+use serde::Serialize;
 
 use super::Work;
 
@@ -42,5 +44,44 @@ impl Variables {
     /// All of them, as environment variables.
     pub(super) fn environment(&self) -> BTreeMap<String, String> {
         self.parameters.clone().into_iter().chain(self.context.clone()).collect()
+    }
+}
+
+/// The results of earlier steps, for a program that may serve several nodes.
+#[derive(Default, Serialize)]
+pub(super) struct Results {
+    /// Those that are the same for all its nodes.
+    pub(super) values: BTreeMap<String, String>,
+    /// For each of the others, why it has no such value.
+    missing: BTreeMap<String, String>,
+    /// The values that these have on single nodes.
+    by_node: BTreeMap<String, BTreeMap<Name, String>>,
+}
+
+impl Results {
+    /// # Errors
+    /// An earlier step has printed what can't be passed on.
+    pub(super) fn of(handle: &Handle, work: &Work, nodes: &[Name]) -> Result<Results, String> {
+        let mut results = Results::default();
+        let nodes = nodes.iter().map(Some).chain(nodes.is_empty().then_some(None));
+        for node in nodes {
+            for (name, result) in handle.read(|state| state.results_on(&work.task, node))? {
+                let Ok(value) = result.map_err(|why| results.missing.insert(name.clone(), why)) else {
+                    continue;
+                };
+                if *results.values.entry(name.clone()).or_insert_with(|| value.clone()) != value {
+                    let why = format!(
+                        "the result `{name}` differs from host to host, and one process serves them all"
+                    );
+                    results.missing.entry(name.clone()).or_insert(why);
+                }
+                results.by_node.entry(name).or_default().extend(node.map(|node| (node.clone(), value)));
+            }
+        }
+        let is_given = |name: &String| handle.read(|state| state.arguments_of(&work.task).contains_key(name));
+        results.missing.retain(|name, _| !is_given(name));
+        results.values.retain(|name, _| !results.missing.contains_key(name));
+        results.by_node.retain(|name, _| results.missing.contains_key(name));
+        Ok(results)
     }
 }

@@ -13,8 +13,8 @@ const USUAL_PORT: u16 = 22;
 /// How many nodes a message names.
 const NAMED_MAX: usize = 5;
 
-/// The nodes that a task may reach: those of its step, and those on which the person who started its run may run commands. Runs of
-/// triggers, schedules and scaling policies may reach all.
+/// The nodes that a task may reach: those of its step, and those on which the person who started its run may run commands or
+/// its job. Runs of webhooks, triggers, schedules and scaling policies may reach all.
 pub struct Reach<'a> {
     task: &'a Task,
     /// `None` if the run was deleted.
@@ -31,7 +31,9 @@ impl<'a> Reach<'a> {
     /// Whether it may reach this node now.
     pub fn allows(&self, state: &State, node: &Name) -> bool {
         self.task.node.as_ref() == Some(node)
-            || self.origin.as_ref().is_some_and(|origin| rscaler_access::may_operate(state, origin, node))
+            || self.origin.as_ref().is_some_and(|origin| {
+                rscaler_access::may_operate_in(state, origin, node, Some(self.task.run))
+            })
             || self.step.get_or_init(|| self.nodes_of_step(state)).contains(node)
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
 use rscaler_model::secrets::Keyring;
-use rscaler_model::{Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile, Task, Value};
+use rscaler_model::{Action, Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile, Task, Value};
 use rscaler_state::State;
 
 use super::Reach;
@@ -28,6 +28,9 @@ pub enum TargetError {
     /// The node has no SSH profile.
     #[error("node `{0}` has no ssh-profile, so it can't be reached over SSH")]
     NoProfile(Name),
+    /// The profile that an action names is gone.
+    #[error("the action logs in with ssh-profile `{0}`, which was deleted")]
+    NoLogin(Name),
     /// There are too many jump hosts.
     #[error("node `{0}` has more than {JUMPS_MAX} jump hosts in a row, or they form a circle")]
     Jumps(Name),
@@ -45,6 +48,8 @@ pub enum TargetError {
 /// was built changes.
 pub struct Targets {
     handle: Handle,
+    /// The profile whose user logs in, in place of each node's own.
+    login: Option<Name>,
     made: Mutex<HashMap<Name, (Origin, Arc<Endpoint>)>>,
 }
 
@@ -55,7 +60,11 @@ type Origin = Vec<(u64, u64)>;
 struct Hop<'a> {
     host: &'a str,
     port: u16,
+    /// The name of `login`.
     name: Name,
+    /// Who logs in.
+    login: &'a SshProfile,
+    /// How the server is reached and known.
     profile: &'a SshProfile,
 }
 
@@ -77,7 +86,27 @@ struct Parts {
 impl Targets {
     /// Reads the state of `handle`.
     pub fn new(handle: Handle) -> Targets {
-        Targets { handle, made: Mutex::default() }
+        Targets { handle, login: None, made: Mutex::default() }
+    }
+
+    /// The same for the tasks of an action, which may name the profile to log in with.
+    pub fn for_action(self: &Arc<Self>, action: &Action) -> Arc<Targets> {
+        match &action.kind.options().ssh_profile {
+            None => Arc::clone(self),
+            Some(login) => {
+                Arc::new(Targets { login: Some(login.clone()), ..Targets::new(self.handle.clone()) })
+            }
+        }
+    }
+
+    /// The name under which the pool keeps the connection to a node. Work of two users must never share one.
+    pub fn slot(&self, node: &Name) -> String {
+        self.login.as_ref().map_or_else(|| node.to_string(), |login| format!("{node}/{login}"))
+    }
+
+    /// The profile whose user logs in at a node.
+    pub fn login_at<'s>(&self, state: &'s State, node: &Name) -> Option<&'s SshProfile> {
+        login_of(state, node, state.node(node)?, self.login.as_ref()).ok().map(|(_, profile)| profile)
     }
 
     /// The current endpoint of `node`.
@@ -91,7 +120,7 @@ impl Targets {
         }
         let look = self.handle.read(|state| {
             let known = state.node(node).ok_or_else(|| TargetError::NoNode(node.clone()))?;
-            let hops = way(state, node, known)?;
+            let hops = way(state, node, known, self.login.as_ref())?;
             let origin = origin(state, &hops);
             if let Some((from, endpoint)) = self.made.lock().get(node)
                 && *from == origin
@@ -106,6 +135,10 @@ impl Targets {
             Look::Make(origin, parts) => (origin, parts),
         };
         let endpoint = open_all(node, parts, &self.handle.keyring())?;
+        // Its origin lacks the node's own profile.
+        if self.login.is_some() {
+            return Ok(endpoint);
+        }
         let mut made = self.made.lock();
         if made.len() >= CACHED_MAX {
             made.clear();
@@ -162,7 +195,10 @@ impl Targets {
         document: &Node,
     ) -> Result<(Arc<Endpoint>, Option<Secret>), TargetError> {
         let parts = self.handle.read(|state| {
-            way(state, node, document)?.iter().map(|(_, hop)| parts(state, hop)).collect::<Result<_, _>>()
+            way(state, node, document, None)?
+                .iter()
+                .map(|(_, hop)| parts(state, hop))
+                .collect::<Result<_, _>>()
         })?;
         let endpoint = open_all(node, parts, &self.handle.keyring())?;
         Ok((endpoint, self.sudo_password_of(|state| profile_of(state, node, document))?))
@@ -175,7 +211,7 @@ impl Targets {
     pub fn sudo_password(&self, node: &Name) -> Result<Option<Secret>, TargetError> {
         self.sudo_password_of(|state| {
             let known = state.node(node).ok_or_else(|| TargetError::NoNode(node.clone()))?;
-            profile_of(state, node, known)
+            login_of(state, node, known, self.login.as_ref())
         })
     }
 
@@ -209,15 +245,31 @@ fn profile_of<'s>(
     Ok((name.clone(), profile))
 }
 
-/// The path to the node: first the node itself, then its jump hosts.
-fn way<'a>(state: &'a State, node: &Name, document: &'a Node) -> Result<Vec<(Name, Hop<'a>)>, TargetError> {
+fn login_of<'s>(
+    state: &'s State,
+    node: &Name,
+    document: &Node,
+    login: Option<&Name>,
+) -> Result<(Name, &'s SshProfile), TargetError> {
+    let Some(login) = login else { return profile_of(state, node, document) };
+    Ok((login.clone(), state.ssh_profile(login).ok_or_else(|| TargetError::NoLogin(login.clone()))?))
+}
+
+/// The path to the node: first the node itself, at which `login` counts, then its jump hosts.
+fn way<'a>(
+    state: &'a State,
+    node: &Name,
+    document: &'a Node,
+    mut login: Option<&Name>,
+) -> Result<Vec<(Name, Hop<'a>)>, TargetError> {
     let mut hops = Vec::new();
     let mut next = Some((node.clone(), document));
     while let Some((name, document)) = next {
         if hops.len() > JUMPS_MAX {
             return Err(TargetError::Jumps(node.clone()));
         }
-        let (profile_name, profile) = profile_of(state, &name, document)?;
+        let (_, profile) = profile_of(state, &name, document)?;
+        let (login_name, login) = login_of(state, &name, document, login.take())?;
         let port = document.port.unwrap_or(profile.port);
         next = match &profile.jump {
             Some(jump) => {
@@ -225,14 +277,14 @@ fn way<'a>(state: &'a State, node: &Name, document: &'a Node) -> Result<Vec<(Nam
             }
             None => None,
         };
-        hops.push((name, Hop { host: &document.hostname, port, name: profile_name, profile }));
+        hops.push((name, Hop { host: &document.hostname, port, name: login_name, login, profile }));
     }
     Ok(hops)
 }
 
 fn origin(state: &State, hops: &[(Name, Hop<'_>)]) -> Origin {
     let objects = hops.iter().flat_map(|(node, hop)| {
-        let SshProfile { key, passphrase, password, options, .. } = hop.profile;
+        let SshProfile { key, passphrase, password, options, .. } = hop.login;
         let certificate = match &options.certificate {
             Some(Value::Secret(name)) => Some((Kind::Secret, name)),
             Some(Value::File(name)) => Some((Kind::File, name)),
@@ -259,20 +311,19 @@ fn open(found: Found, keyring: &Keyring, profile: &Name) -> Result<Secret, Targe
 }
 
 fn parts(state: &State, hop: &Hop<'_>) -> Result<Parts, TargetError> {
-    let profile = hop.profile;
+    let Hop { login, profile, .. } = hop;
     let get = |field: &str, credential: &Option<Credential>| {
         credential.as_ref().map(|credential| find(state, &hop.name, field, credential)).transpose()
     };
-    let certificate =
-        profile.options.certificate.as_ref().map(|value| values::find(state, value)).transpose();
+    let certificate = login.options.certificate.as_ref().map(|value| values::find(state, value)).transpose();
     Ok(Parts {
         host: hop.host.to_string(),
         port: hop.port,
-        user: profile.user.clone(),
+        user: login.user.clone(),
         profile: hop.name.clone(),
-        key: get("key", &profile.key)?,
-        passphrase: get("passphrase", &profile.passphrase)?,
-        password: get("password", &profile.password)?,
+        key: get("key", &login.key)?,
+        passphrase: get("passphrase", &login.passphrase)?,
+        password: get("password", &login.password)?,
         certificate: certificate.map_err(|error| TargetError::Value { profile: hop.name.clone(), error })?,
         host_authorities: profile.options.host_authorities.clone(),
         legacy_algorithms: profile.options.legacy_algorithms.clone(),

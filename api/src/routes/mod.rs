@@ -31,14 +31,16 @@
 //! | `resources` | `GET POST /api/v1/{kind}`, `GET PUT PATCH DELETE /api/v1/{kind}/{name}`, `POST /api/v1/apply`, `/dashboards/convert-grafana` |
 //! | `resources/history` | `GET /api/v1/history`, `POST /api/v1/undo` |
 //! | `runs` | `GET /api/v1/runs`, `/runs/{id}`, `/tasks`, `/tasks/{id}`; `POST .../cancel`, `/runs/{id}/retry`, `/pause`, `/resume`, `/approve`, `/reject` |
-//! | `runs/act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `GET /api/v1/selected-nodes` |
+//! | `runs/act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `/actions/{name}/run`, `GET /api/v1/selected-nodes` |
 //! | `runs/action_states` | `GET /api/v1/action-states` |
+//! | `runs/jobs` | `GET /api/v1/job-states`, `POST /api/v1/jobs/{name}/run`, `/jobs/{name}/plan` |
 //! | `runs/output` | `GET /api/v1/tasks/{id}/output` |
 //! | `runs/run_output` | `GET /api/v1/runs/{id}/output` |
 //! | `runs/schedules` | `GET /api/v1/schedules/{name}/next`, `/schedule-states`, `/time-zones`, `POST /schedules/preview`, `/schedules/{name}/run` |
 //! | `runs/task_files` | `GET /api/v1/tasks/{id}/files`, `/tasks/{id}/files/{name}` |
 //! | `runs/terminal_sessions` | `GET /api/v1/terminal-sessions`, `/terminal-sessions/{id}/recording` |
 //! | `runs/terminals` | `GET /api/v1/nodes/{name}/ssh`, `/nodes/{name}/terminal` |
+//! | `runs/webhooks` | `POST /api/v1/jobs/{name}/webhook` |
 //! | `samples` | `GET /api/v1/series`, `GET /api/v1/clusters/{name}/counters/{counter}/samples` and of nodes and JVMs |
 //! | `samples/push` | `POST /api/v1/samples` |
 //! | `samples/remote_write` | `POST /prometheus/api/v1/write` |
@@ -107,6 +109,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         fleet::suggestions::endpoints(),
         runs::run_output::endpoints(),
         runs::schedules::endpoints(),
+        runs::jobs::endpoints(),
+        runs::webhooks::endpoints(),
         runs::input::endpoints(),
         runs::output::endpoints(),
         runs::task_files::endpoints(),

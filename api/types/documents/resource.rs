@@ -185,7 +185,7 @@ impl<T: Document> PartialSchema for Resource<T> {
 }
 
 /// The object schemas in a schema: itself, or each alternative of a `oneOf`.
-fn objects(schema: &mut RefOr<Schema>) -> Vec<&mut Object> {
+pub(super) fn objects(schema: &mut RefOr<Schema>) -> Vec<&mut Object> {
     match schema {
         RefOr::T(Schema::Object(object)) => vec![object],
         RefOr::T(Schema::OneOf(one_of)) => one_of.items.iter_mut().flat_map(objects).collect(),

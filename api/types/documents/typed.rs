@@ -124,7 +124,7 @@ fn types<Of: ToSchema>() -> Vec<(String, Object)> {
 }
 
 /// The names of a struct's fields.
-fn properties<T: ToSchema>() -> Vec<String> {
+pub(super) fn properties<T: ToSchema>() -> Vec<String> {
     match T::schema() {
         RefOr::T(Schema::Object(object)) => object.properties.keys().cloned().collect(),
         _ => Vec::new(),

@@ -1,8 +1,11 @@
 use rscaler_model::{Kind, Name, Spec, Times};
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
+use super::job::JobCall;
 use crate::cron::{Calendar, Cron, normalize};
+use crate::documents::extended::Extended;
 use crate::documents::variants::same_variants;
 use crate::{Document, FieldError, Fields, RunState, Span, Step, Time};
 
@@ -26,7 +29,7 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// The actions that run, one after the other: 1 to 64.
+    /// The actions that run, one after the other: 1 to 64. Not with `job`.
     pub steps: Vec<Step>,
     /// What becomes of times that passed while the control plane was down for more than a minute.
     #[serde(default)]
@@ -107,12 +110,39 @@ impl Document for Schedule {
             time_zone,
             every,
             cluster: schedule.cluster.clone(),
-            steps: schedule.steps.iter().map(Into::into).collect(),
+            steps: Step::show_all(&schedule.steps),
             missed: schedule.missed.into(),
             overlap: schedule.overlap.into(),
             enabled: schedule.enabled,
             notify: schedule.notify.clone(),
         }
+    }
+}
+
+/// A schedule with all its fields.
+pub type ScheduleDocument = Extended<Schedule, JobCall>;
+
+impl Document for ScheduleDocument {
+    const KIND: Kind = Kind::Schedule;
+    type Content = rscaler_model::Schedule;
+
+    fn read(mut fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
+        if fields.get("job").is_some_and(|job| !job.is_null()) {
+            fields.entry("steps").or_insert(Value::Array(Vec::new()));
+        }
+        Extended::read_parts(fields)
+    }
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        let mut fields = self.base.convert()?;
+        if let Fields::Ready(Spec::Schedule(schedule)) = &mut fields {
+            self.later.put_into(&mut schedule.steps)?;
+        }
+        Ok(fields)
+    }
+
+    fn show(schedule: &rscaler_model::Schedule) -> Self {
+        Extended::new(Schedule::show(schedule), JobCall::of(&schedule.steps))
     }
 }
 

@@ -9,14 +9,14 @@ use crate::{Argument, Arguments, FieldError, Retry, Role, Span, Target};
 
 const APPROVE_WITHIN: Span = Span::secs(24 * 3600);
 
-/// A step of a trigger or a schedule: an action, and where it runs.
+/// A step of a job, a trigger or a schedule: an action, and where it runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
     /// The action to run.
     #[schema(value_type = String)]
     pub action: Name,
-    /// Where it runs. A pause needs no target.
+    /// Where it runs. A pause needs no target, nor does a Fabric script or a playbook that chooses its hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<Target>,
     /// Values for the parameters of the action.
@@ -50,7 +50,7 @@ pub struct Step {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum OnFailure {
-    /// The steps after it are skipped, except for those whose `when` is `failed` or `always`.
+    /// The steps after it are skipped, except for those whose `when` is `failed`, `always` or `finally`.
     #[default]
     Stop,
     /// The steps after it run.
@@ -59,7 +59,7 @@ pub enum OnFailure {
 
 /// When a step runs: if no earlier step has stopped the run (`succeeded`), if one has failed (`failed`), or in both cases (`always`).
 /// In a trigger, `firing` is like `succeeded`, but only if the alert still fires.
-/// No step runs after the run was cancelled.
+/// After a cancel, only two kinds of steps run: `cancelled`, and `finally`, which is otherwise like `always`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum When {
@@ -72,6 +72,10 @@ pub enum When {
     Always,
     /// If no earlier step has stopped the run, and the alert that started it still fires.
     Firing,
+    /// Like `always`, and also after a cancel.
+    Finally,
+    /// Only after a cancel.
+    Cancelled,
 }
 
 impl When {
@@ -81,6 +85,11 @@ impl When {
 }
 
 impl Step {
+    /// The field `steps` of a document. It is empty if the document names a job.
+    pub(crate) fn show_all(steps: &[rscaler_model::Step]) -> Vec<Step> {
+        steps.iter().filter(|step| step.target != rscaler_model::Target::Job).map(Into::into).collect()
+    }
+
     /// Converts the field `steps` of a document.
     pub(crate) fn convert_all(steps: Vec<Step>) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
         let forgets_approval =
@@ -134,5 +143,5 @@ impl From<&rscaler_model::Step> for Step {
 
 same_variants! {
     OnFailure { Stop, Continue }
-    When { Succeeded, Failed, Always, Firing }
+    When { Succeeded, Failed, Always, Firing, Finally, Cancelled }
 }

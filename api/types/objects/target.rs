@@ -191,6 +191,7 @@ pub(crate) fn target_of(target: &rscaler_model::Target) -> Option<Target> {
     Some(match target {
         // The list is in `RunStep::nodes`.
         rscaler_model::Target::Nowhere | rscaler_model::Target::These(_) => return None,
+        rscaler_model::Target::Script | rscaler_model::Target::Job => return None,
         rscaler_model::Target::Cluster => Target::Cluster,
         rscaler_model::Target::Node => Target::Node,
         rscaler_model::Target::LastNode => Target::LastNode,

@@ -178,7 +178,7 @@ pub struct Run {
     pub current: u32,
     /// How many of its tasks wait for a person to answer a question.
     pub asking: u32,
-    /// Why the run failed; absent if it has not failed.
+    /// Why the run failed, or what it waits for; otherwise absent.
     pub reason: Option<String>,
     /// Whether somebody asked to cancel the run.
     pub cancel_requested: bool,
@@ -247,7 +247,7 @@ same_variants! {
 pub struct Cause {
     /// `person`: a user or a client started it; `trigger`: a trigger fired; `execute`: somebody ran the steps of a
     /// trigger by hand; `scaling`: a cluster grows, shrinks or replaces a node; `schedule`: the time of a schedule has come;
-    /// `notification`: a message is sent, with its title as `reason`.
+    /// `notification`: a message is sent, with its title as `reason`; `webhook`: the webhook of a job was called.
     #[serde(rename = "type")]
     pub kind: String,
     /// Who started it: `user/NAME` or `token/NAME`. Absent if a trigger fired.
@@ -350,6 +350,7 @@ impl From<&rscaler_model::Cause> for Cause {
             rscaler_model::Cause::ExecuteSchedule { schedule, .. } => {
                 (shown.schedule, shown.actor) = (Some(schedule.clone()), Some(actor.to_string()));
             }
+            rscaler_model::Cause::Webhook { .. } => {}
             rscaler_model::Cause::Scaling { reason, .. } => shown.reason = Some(reason.clone()),
             rscaler_model::Cause::Notification(message) => {
                 let named = |kind| (message.source.0 == kind).then(|| message.source.1.clone());

@@ -70,3 +70,5 @@ pub const PUSHED_LABELS: u16 = 10;
 pub const SERVICES: u16 = 10;
 /// An alert is a series. Triggers with expressions and brakes, recording rules, routes, and windows that recur.
 pub const ALERTS: u16 = 10;
+/// Jobs, steps that clean up after a cancel, and further fields of actions. Fabric keeps its care in a rollout.
+pub const JOBS: u16 = 10;

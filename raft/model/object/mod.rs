@@ -14,6 +14,7 @@ mod extended_trigger;
 mod file;
 mod group;
 mod identity_provider;
+mod job;
 mod jvm_profile;
 mod maintenance_window;
 mod node;
@@ -55,6 +56,7 @@ pub use self::extended_trigger::{
 pub use self::file::File;
 pub use self::group::Group;
 pub use self::identity_provider::IdentityProvider;
+pub use self::job::{Job, JobWebhook, matches_any};
 pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::maintenance_window::{MaintenanceWindow, RecurringWindow, WindowPart, WindowScope};
 pub use self::node::Node;
@@ -145,6 +147,7 @@ kinds! {
     Dashboard,
     RemoteStore,
     BackupPlan,
+    Job,
 }
 
 // Large contents are boxed, or shared so that writes and runs don't copy their scripts.
@@ -172,6 +175,7 @@ specs! {
     BackupPlan(Box<BackupPlan>),
     ExtendedTrigger(Box<ExtendedTrigger>) of Trigger,
     RecurringWindow(Box<RecurringWindow>) of MaintenanceWindow,
+    Job(Box<Job>),
 }
 
 impl Kind {
@@ -309,7 +313,9 @@ mod tests {
 
     #[test]
     fn all_kinds_are_listed_in_the_order_of_their_variants() {
-        let kinds: Vec<Kind> = crate::testing::specs().iter().take(Kind::ALL.len()).map(Spec::kind).collect();
+        let is_first_form =
+            |spec: &&Spec| !matches!(spec, Spec::ExtendedTrigger(_) | Spec::RecurringWindow(_));
+        let kinds: Vec<Kind> = crate::testing::specs().iter().filter(is_first_form).map(Spec::kind).collect();
         assert_eq!(kinds, Kind::ALL);
         assert!(Kind::ALL.is_sorted());
     }

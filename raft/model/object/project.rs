@@ -46,7 +46,19 @@ pub enum SyncPolicy {
     EachRunOrFail,
 }
 
+fn is_word(text: &str, bytes_max: usize) -> bool {
+    (1..=bytes_max).contains(&text.len())
+        && !text.starts_with('-')
+        && !text.contains(|c: char| c.is_control() || c.is_whitespace())
+}
+
 impl GitSource {
+    pub(crate) fn is_reference(text: &str) -> bool {
+        is_word(text, REFERENCE_BYTES_MAX)
+            && !text.starts_with('+')
+            && !text.contains([':', '*', '?', '[', '\\', '~', '^'])
+    }
+
     /// The largest `known_hosts`, given or recorded.
     pub const KNOWN_HOSTS_BYTES_MAX: usize = 16 * KIB;
 
@@ -89,11 +101,6 @@ impl ObjectContent for Project {
 
     fn check(&self, errors: &mut ValidationErrors) {
         let Some(git) = &self.git else { return };
-        let is_word = |text: &str, most: usize| {
-            (1..=most).contains(&text.len())
-                && !text.starts_with('-')
-                && !text.contains(|c: char| c.is_control() || c.is_whitespace())
-        };
         let is_open = git.repository.starts_with("git://");
         errors.require(
             is_word(&git.repository, REPOSITORY_BYTES_MAX) && (git.is_ssh() || git.is_http() || is_open),
@@ -115,13 +122,8 @@ impl ObjectContent for Project {
                  `rscaler secret set`",
             );
         }
-        let is_reference = |text: &str| {
-            is_word(text, REFERENCE_BYTES_MAX)
-                && !text.starts_with('+')
-                && !text.contains([':', '*', '?', '[', '\\', '~', '^'])
-        };
         errors.require(
-            git.reference.as_deref().is_none_or(is_reference),
+            git.reference.as_deref().is_none_or(GitSource::is_reference),
             "/ref",
             "a branch, a tag or a whole commit hash, such as `main`",
         );

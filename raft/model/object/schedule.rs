@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{DAY, KIB, Name, References, Step, Target, ValidationErrors, stored};
+use crate::{DAY, KIB, Name, References, Step, ValidationErrors, stored};
 
 /// Steps, and the times at which they are run.
 #[stored(fields = 7)]
@@ -14,7 +14,7 @@ use crate::{DAY, KIB, Name, References, Step, Target, ValidationErrors, stored};
 pub struct Schedule {
     /// Only the leader computes them, because peers may know different rules for time zones.
     pub times: Times,
-    /// The cluster that targets such as [`Target::Cluster`] refer to.
+    /// The cluster that targets such as [`crate::Target::Cluster`] refer to.
     pub cluster: Option<Name>,
     /// 1 to 64, in order.
     pub steps: Vec<Step>,
@@ -105,9 +105,8 @@ impl ObjectContent for Schedule {
             let pointer = format!("/steps/{position}/target");
             let detail = "no node fires in a schedule: write `cluster`, `{node: NAME}` or a selector";
             errors.require(!target.needs_run_node(), &pointer, detail);
-            let needs_cluster = matches!(target, Target::Cluster | Target::LastNode);
             errors.require(
-                !needs_cluster || self.cluster.is_some(),
+                !target.needs_run_cluster() || self.cluster.is_some(),
                 &pointer,
                 "give the schedule a `cluster` for this",
             );

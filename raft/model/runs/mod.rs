@@ -1,5 +1,6 @@
 //! Runs, their steps and their tasks.
 
+pub(super) mod job_run;
 pub(super) mod needs;
 pub(super) mod parameter;
 pub(super) mod run;

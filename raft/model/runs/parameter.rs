@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use regex_lite::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
 
-use crate::{Credential, ValidationErrors, stored};
+use crate::{Credential, Kind, ValidationErrors, stored};
 
 const PARAMETERS_MAX: usize = 32;
 const CHOICES_MAX: usize = 100;
@@ -141,9 +141,15 @@ impl Parameter {
 
     /// The message for an argument that none of `parameters` asks for.
     pub fn unknown(parameters: &[&Parameter], name: &str) -> String {
+        Parameter::unknown_to(Kind::Action, parameters, name)
+    }
+
+    /// The same for the parameters of an object of this kind.
+    #[doc(hidden)]
+    pub fn unknown_to(kind: Kind, parameters: &[&Parameter], name: &str) -> String {
         let known: Vec<&str> = parameters.iter().map(|parameter| parameter.name.as_str()).collect();
         let known = if known.is_empty() { "none".to_string() } else { known.join(", ") };
-        format!("the action has no parameter `{name}`; it has: {known}")
+        format!("the {kind} has no parameter `{name}`; it has: {known}")
     }
 
     /// Whether a step must give a value.

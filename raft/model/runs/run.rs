@@ -86,15 +86,24 @@ pub enum Cause {
         /// The user, and the address of the request.
         origin: Origin,
     },
+    /// Another program has called the webhook of a job.
+    #[since(crate::level::JOBS, fields = 2)]
+    Webhook {
+        /// The job that is run.
+        job: Name,
+        /// The address of the request. Its actor is the control plane.
+        origin: Origin,
+    },
 }
 
 impl Cause {
     /// Who started it, and from which address. For a trigger that fired, that is the control plane itself.
     pub fn origin(&self) -> Origin {
         match self {
-            Cause::Person(origin) | Cause::Execute { origin, .. } | Cause::ExecuteSchedule { origin, .. } => {
-                origin.clone()
-            }
+            Cause::Person(origin)
+            | Cause::Execute { origin, .. }
+            | Cause::ExecuteSchedule { origin, .. }
+            | Cause::Webhook { origin, .. } => origin.clone(),
             Cause::Trigger { .. }
             | Cause::Scaling { .. }
             | Cause::Schedule { .. }
@@ -127,6 +136,7 @@ impl Cause {
             Cause::Trigger { trigger, .. } => RunOwner::Trigger(trigger.clone()),
             Cause::Scaling { cluster, .. } => RunOwner::Cluster(cluster.clone()),
             Cause::Schedule { schedule, .. } => RunOwner::Schedule(schedule.clone()),
+            Cause::Webhook { job, .. } => RunOwner::Job(job.clone()),
             Cause::Notification(message) => RunOwner::Messages(message.source.clone()),
         }
     }
@@ -140,6 +150,7 @@ impl Cause {
             Cause::Scaling { .. } => "scaling",
             Cause::Schedule { .. } => "schedule",
             Cause::Notification(_) => "notification",
+            Cause::Webhook { .. } => "webhook",
         }
     }
 }
@@ -158,6 +169,8 @@ pub enum RunOwner {
     Schedule(Name),
     /// The object that messages are about. They get out even if its own runs have used up its share.
     Messages((Kind, Name)),
+    /// The job whose webhook was called.
+    Job(Name),
 }
 
 /// The cluster and node that the targets of a run's steps refer to.

@@ -1,4 +1,4 @@
-//! Steps of triggers and schedules: an action, where it runs, and under which conditions.
+//! Steps of jobs, triggers and schedules: an action, where it runs, and under which conditions.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ pub const STEPS_MAX: usize = 64;
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Step {
-    /// The name of a stored action.
+    /// The name of a stored action. With [`Target::Job`], that of a job.
     pub action: Name,
     /// The nodes on which it acts.
     pub target: Target,
@@ -42,7 +42,7 @@ pub struct StepOptions {
     pub retry: Option<Retry>,
 }
 
-/// After which results of the earlier steps a step runs. No step runs after its run was cancelled.
+/// After which results of the earlier steps a step runs.
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum When {
@@ -56,6 +56,20 @@ pub enum When {
     /// Like [`When::Succeeded`], but only if the alert that started the run still fires.
     #[since(crate::level::ALERTS)]
     Firing,
+    /// Like [`When::Always`], and also after a cancel.
+    #[since(crate::level::JOBS)]
+    Finally,
+    /// Only after a cancel.
+    #[since(crate::level::JOBS)]
+    Cancelled,
+}
+
+impl When {
+    /// Whether the step runs after its run was cancelled.
+    #[doc(hidden)]
+    pub fn outlasts_cancel(self) -> bool {
+        matches!(self, When::Finally | When::Cancelled)
+    }
 }
 
 /// The rule for the approval of a step.
@@ -76,11 +90,27 @@ impl Approval {
 }
 
 impl Step {
+    /// The only step of a trigger or a schedule that names a job.
+    #[doc(hidden)]
+    pub fn of_job(job: Name, with: Arguments) -> Step {
+        let options = StepOptions { with, ..StepOptions::default() };
+        Step { action: job, target: Target::Job, on_failure: OnFailure::Stop, options }
+    }
+
+    /// The step that names a job, if `steps` stand for one.
+    #[doc(hidden)]
+    pub fn naming_job(steps: &[Step]) -> Option<&Step> {
+        steps.first().filter(|step| step.target == Target::Job)
+    }
+
     /// Adds the objects that the field `steps` of an object refers to.
     pub(crate) fn refer_all(steps: &[Step], references: &mut References) {
         for (position, step) in steps.iter().enumerate() {
-            references.add(format!("/steps/{position}/action"), Kind::Action, &step.action);
-            let target = format!("/steps/{position}/target");
+            let is_job = step.target == Target::Job;
+            let at = if is_job { String::new() } else { format!("/steps/{position}") };
+            let (field, kind) = if is_job { ("job", Kind::Job) } else { ("action", Kind::Action) };
+            references.add(format!("{at}/{field}"), kind, &step.action);
+            let target = format!("{at}/target");
             match &step.target {
                 Target::Named(node) => references.add(target, Kind::Node, node),
                 Target::Selected(selector) => {
@@ -93,7 +123,7 @@ impl Step {
             }
             for (name, argument) in &step.options.with {
                 if let Argument::Hidden(Credential::Secret(secret)) = argument {
-                    references.add(format!("/steps/{position}/with/{name}"), Kind::Secret, secret);
+                    references.add(format!("{at}/with/{name}"), Kind::Secret, secret);
                 }
             }
         }
@@ -108,7 +138,12 @@ impl Step {
                 selector.check(&at("target"), errors);
             }
             errors.require(
-                position > 0 || options.when != When::Failed,
+                *target != Target::Job || steps.len() == 1,
+                "/job",
+                "give `job` or `steps`, not both",
+            );
+            errors.require(
+                position > 0 || !matches!(options.when, When::Failed | When::Cancelled),
                 &at("when"),
                 "no step comes before this one",
             );
@@ -148,6 +183,13 @@ pub enum Target {
     Selected(Box<NodeSelector>),
     /// Every node of the run's cluster except the node of its scope.
     OtherNodes,
+    /// The nodes that the script of the action chooses. Only in runs: a stored step has [`Target::Nowhere`] for this.
+    #[since(crate::level::JOBS)]
+    Script,
+    /// The step names a job, whose steps take its place. Programs build triggers and schedules field by field, so these have
+    /// no field for a job.
+    #[since(crate::level::JOBS)]
+    Job,
 }
 
 impl Target {
@@ -157,6 +199,12 @@ impl Target {
     /// Whether it may stand for several nodes.
     pub fn is_many(&self) -> bool {
         matches!(self, Target::Cluster | Target::These(_) | Target::Selected(_) | Target::OtherNodes)
+    }
+
+    /// Whether the run must have a cluster in its scope.
+    #[doc(hidden)]
+    pub fn needs_run_cluster(&self) -> bool {
+        matches!(self, Target::Cluster | Target::LastNode)
     }
 
     /// Whether the run must have a node in its scope.

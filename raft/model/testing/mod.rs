@@ -4,6 +4,7 @@
 pub mod access;
 pub mod alerts;
 mod counters;
+pub mod jobs;
 pub mod projects;
 
 use std::collections::BTreeMap;
@@ -148,6 +149,7 @@ variants!(pub action_kinds: ActionKind {
     }),
     ActionKind::InProject(_) => ActionKind::InProject(Box::new(crate::testing::projects::action())),
     ActionKind::SyncProject(_) => ActionKind::SyncProject(SyncProjectAction { project: name("shop") }),
+    ActionKind::Extended(_) => jobs::extended_action(),
 });
 variants!(presets: Preset {
     Preset::Slack => Preset::Slack,
@@ -416,6 +418,8 @@ variants!(pub targets: Target {
         labels: LabelSelector(label_conditions().into_iter().map(|condition| ("role".to_string(), condition)).collect()),
     })),
     Target::OtherNodes => Target::OtherNodes,
+    Target::Script => Target::Script,
+    Target::Job => Target::Job,
 });
 variants!(label_conditions: LabelCondition {
     LabelCondition::Is(_) => LabelCondition::Is("db".to_string()),
@@ -433,6 +437,8 @@ variants!(whens: When {
     When::Failed => When::Failed,
     When::Always => When::Always,
     When::Firing => When::Firing,
+    When::Finally => When::Finally,
+    When::Cancelled => When::Cancelled,
 });
 variants!(times: Times {
     Times::Cron { .. } => Times::Cron { cron: "0 3 * * *".to_string(), time_zone: "UTC".to_string() },
@@ -633,6 +639,7 @@ variants!(pub specs: Spec {
     })),
     Spec::ExtendedTrigger(_) => Spec::ExtendedTrigger(Box::new(alerts::extended_trigger())),
     Spec::RecurringWindow(_) => Spec::RecurringWindow(Box::new(alerts::recurring_window())),
+    Spec::Job(_) => Spec::Job(Box::new(jobs::job())),
 });
 variants!(pub backup_destinations: BackupDestination {
     BackupDestination::Directory(_) => BackupDestination::Directory(Some("/mnt/backups".to_string())),
@@ -858,6 +865,7 @@ variants!(pub causes: Cause {
     Cause::Schedule { .. } => Cause::Schedule { schedule: name("nightly"), at: Timestamp(7) },
     Cause::Notification(_) => Cause::Notification(Arc::new(notification())),
     Cause::ExecuteSchedule { .. } => Cause::ExecuteSchedule { schedule: name("nightly"), origin: origin(Actor::User(name("ada"))) },
+    Cause::Webhook { .. } => Cause::Webhook { job: name("release"), origin: origin(Actor::System) },
 });
 variants!(pub run_states: RunState {
     RunState::Running => RunState::Running,
@@ -1031,6 +1039,7 @@ pub fn family() -> Vec<Entry> {
             "window-for-alerts",
             vec![MaintenanceWindow { scope: scopes().remove(4), only: None, ..window_for_steps() }],
         ),
+        entries("fab", jobs::fabs()),
         entries("backup-destination", backup_destinations()),
         entries("ec2-address", addresses()),
         entries("choose", choices()),

@@ -35,22 +35,28 @@ pub(crate) struct Failures {
     pub(crate) routed: BTreeSet<Name>,
 }
 
-/// The trigger, schedule or cluster that has started a run by itself.
-fn source_of(run: &Run) -> Option<(Kind, Name)> {
-    match &run.cause {
-        Cause::Trigger { trigger, .. } => Some((Kind::Trigger, trigger.clone())),
-        Cause::Schedule { schedule, .. } => Some((Kind::Schedule, schedule.clone())),
-        Cause::Scaling { cluster, .. } => Some((Kind::Cluster, cluster.clone())),
-        Cause::Notification(_) | Cause::Person(_) | Cause::Execute { .. } | Cause::ExecuteSchedule { .. } => {
-            None
+impl State {
+    /// The object whose receivers hear that a run has this status. A person sees the failure of a run, but may need another's approval.
+    fn source_of(&self, run: &Run, status: Status) -> Option<(Kind, Name)> {
+        match &run.cause {
+            Cause::Trigger { trigger, .. } => Some((Kind::Trigger, trigger.clone())),
+            Cause::Schedule { schedule, .. } => Some((Kind::Schedule, schedule.clone())),
+            Cause::Scaling { cluster, .. } => Some((Kind::Cluster, cluster.clone())),
+            Cause::Webhook { job, .. } => Some((Kind::Job, job.clone())),
+            Cause::Person(_) if status == Status::Waiting => {
+                Some((Kind::Job, self.job_of(run.id)?.name.clone()))
+            }
+            Cause::Notification(_)
+            | Cause::Person(_)
+            | Cause::Execute { .. }
+            | Cause::ExecuteSchedule { .. } => None,
         }
     }
-}
 
-impl State {
     fn receivers_of(&self, (kind, name): &(Kind, Name)) -> &[Name] {
         self.receivers(match kind {
             Kind::Trigger => self.any_trigger(name).and_then(|trigger| trigger.notify.to.as_deref()),
+            Kind::Job => self.job(name).and_then(|job| job.notify.as_deref()),
             _ => self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>()?.notify.as_deref()),
         })
     }
@@ -97,7 +103,9 @@ impl State {
     }
 
     fn gather_run(&mut self, run: &Run, status: Status, text: &str) {
-        let Some(source) = source_of(run).filter(|_| !self.is_failure_muted(run)) else { return };
+        let Some(source) = self.source_of(run, status).filter(|_| !self.is_failure_muted(run)) else {
+            return;
+        };
         let now = self.globals.clock.wall;
         // A message must not show the runs of one cluster to those who may see only another.
         let is_of_many = source.0 == Kind::Trigger

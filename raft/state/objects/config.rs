@@ -477,6 +477,7 @@ impl State {
             }
             Kind::File => self.forget_file_versions(name),
             Kind::Project => self.forget_project(name),
+            Kind::Job => self.forget_deliveries(name),
             Kind::Cluster => {
                 self.forget_cluster_readings(name);
                 self.scaling.forget_failed_subnets(name);

@@ -2,6 +2,7 @@
 //! [`rscaler_model::ObjectContent::check`] checks what can be judged without other objects.
 
 mod ec2_profile;
+mod job;
 mod machine_steps;
 mod node;
 pub(crate) mod receivers;
@@ -63,16 +64,19 @@ pub(crate) fn object(
         }
         spec if let Some(trigger) = spec.trigger() => {
             trigger::check(draft, name, trigger, &mut errors);
+            job::check_call(draft, spec, &mut errors);
             receivers::check_trigger(draft, name, trigger.notify, &mut errors);
         }
         Spec::Schedule(schedule) => {
-            steps::check(draft, &schedule.steps, &mut errors);
+            steps::check(draft, &schedule.steps, &[], &mut errors);
+            job::check_call(draft, &object.spec, &mut errors);
             if let Some(position) = schedule.steps.iter().position(|step| step.options.when == When::Firing) {
                 errors.fail(&format!("/steps/{position}/when"), "`firing` is for the steps of a trigger");
             }
             let notify = schedule.notify.as_deref().unwrap_or_default();
             receivers::check(|action| draft.spec(Kind::Action, action), notify, "/notify", &mut errors);
         }
+        Spec::Job(job) => job::check(draft, job, &mut errors),
         Spec::Action(action) => machine_steps::check(draft, action, &mut errors),
         Spec::RemoteStore(store) => remote_store::check(draft, store, &mut errors),
         Spec::BackupPlan(_) => {

@@ -15,8 +15,8 @@ use super::storage::table::RowKey;
 use super::{Notice, State};
 use rscaler_command::{Changed, Effect, NewVersion, Outcome, ProjectChange, Rejection, RejectionKind, Reply};
 use rscaler_model::{
-    ActionKind, EventKind, GitSource, Kind, Name, Origin, Project, ProjectHistory, ProjectVersion, RunId,
-    SyncPolicy, UsedVersion,
+    ActionKind, Commit, EventKind, GitSource, Kind, Name, Origin, Project, ProjectHistory, ProjectVersion,
+    RunId, SyncPolicy, UsedVersion,
 };
 
 /// The longest reason of a failure that is kept, in bytes.
@@ -54,10 +54,9 @@ impl State {
                 });
                 Ok(Reply::Done)
             }
+            ProjectChange::UseRef { run, fetched } => self.use_ref(origin, *run, fetched),
             ProjectChange::Use { run, project, stale } => {
-                if !self.runs.open().contains(run) || !self.projects_of(*run).contains(project) {
-                    return Err(Rejection::stale(format!("run {run} does not need project `{project}`")));
-                }
+                self.check_is_needed(*run, project)?;
                 if !self.use_project(*run, project, stale.as_ref().map(short)) {
                     return Err(Rejection::conflict(format!("project `{project}` has no files yet")));
                 }
@@ -65,6 +64,31 @@ impl State {
                 Ok(Reply::Done)
             }
         }
+    }
+
+    fn check_is_needed(&self, run: RunId, project: &Name) -> Result<(), Rejection> {
+        let is_needed = self.runs.open().contains(&run) && self.projects_of(run).contains(project);
+        if is_needed {
+            Ok(())
+        } else {
+            Err(Rejection::stale(format!("run {run} does not need project `{project}`")))
+        }
+    }
+
+    /// The files are kept only for this run, under the number 0.
+    fn use_ref(&mut self, origin: &Origin, run: RunId, fetched: &NewVersion) -> Outcome {
+        let NewVersion { project, pieces, files, bytes, commit } = fetched.clone();
+        self.check_is_needed(run, &project)?;
+        check_size(commit.as_ref())?;
+        if !self.projects.used_versions.contains(&(run, project.clone())) {
+            let (content, at, by) =
+                (self.add_archive(&pieces)?, self.globals.clock.wall, origin.actor.clone());
+            let version = ProjectVersion { number: 0, content, at, by, files, bytes, commit };
+            self.projects.contents.hold(content);
+            self.projects.used_versions.insert((run, project), UsedVersion { version, stale: None });
+            self.notify(Notice::Run(run));
+        }
+        Ok(Reply::Done)
     }
 
     fn add_project_version(&mut self, origin: &Origin, new: &NewVersion) -> Outcome {
@@ -84,13 +108,7 @@ impl State {
                     "project `{name}` was changed while it was fetched"
                 )));
             }
-            _ if rscaler_codec::size_plain(commit) > COMMIT_BYTES_MAX => {
-                return Err(Rejection::new(
-                    RejectionKind::TooLarge,
-                    "the description of the commit is too long",
-                ));
-            }
-            _ => {}
+            _ => check_size(commit.as_ref())?,
         }
         let content = self.add_archive(pieces)?;
         let reply = |effect, version| {
@@ -173,9 +191,12 @@ impl State {
     /// Lets a new run use the newest versions of its projects. Those that have to be fetched first follow with
     /// [`ProjectChange::Use`]. So do those that an earlier step fetches.
     pub(super) fn use_projects(&mut self, run: RunId) {
+        let has_ref = self.job_of(run).is_some_and(|job| job.choices.reference.is_some());
         for name in self.projects_of(run) {
             let git = self.project(&name).and_then(|project| project.git.as_ref());
-            if git.is_none_or(|git| git.sync == SyncPolicy::OnRequest) && !self.is_synced_by(run, &name) {
+            if git.is_none_or(|git| git.sync == SyncPolicy::OnRequest && !has_ref)
+                && !self.is_synced_by(run, &name)
+            {
                 self.use_project(run, &name, None);
             }
         }
@@ -233,7 +254,7 @@ impl State {
 
     fn kinds_of(&self, run: RunId) -> impl Iterator<Item = &ActionKind> {
         let steps = self.runs.by_id().get(&run).into_iter().flat_map(|run| &run.steps);
-        steps.filter_map(|step| Some(&self.plan(&step.plan)?.kind))
+        steps.filter_map(|step| Some(self.plan(&step.plan)?.kind.plain()))
     }
 
     /// Whether a step of the run fetches the project before any works in it.
@@ -268,4 +289,11 @@ impl State {
             |name: Name| Some((name.clone(), Arc::clone(self.projects.used_versions.get(&(run, name))?)));
         self.projects_of(run).into_iter().filter_map(used).collect()
     }
+}
+
+fn check_size(commit: Option<&Commit>) -> Result<(), Rejection> {
+    if rscaler_codec::size_plain(&commit) > COMMIT_BYTES_MAX {
+        return Err(Rejection::new(RejectionKind::TooLarge, "the description of the commit is too long"));
+    }
+    Ok(())
 }

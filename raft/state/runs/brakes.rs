@@ -19,12 +19,16 @@ pub(crate) enum Hold {
     /// The maintenance window of this name.
     Mute(Name),
     Parallelism,
+    /// An earlier run of the job of this name.
+    #[since(rscaler_model::level::JOBS)]
+    Job(Name),
 }
 
 impl Hold {
     fn in_words(&self) -> String {
         match self {
             Hold::Mute(window) => format!("for the end of maintenance window `{window}`"),
+            Hold::Job(job) => format!("for an earlier run of job `{job}`"),
             Hold::Parallelism => {
                 "for other runs of its trigger, because of the action's `parallelism` or `batch`".to_string()
             }
@@ -52,7 +56,7 @@ impl State {
         let fires = self.is_raised(trigger, &unit);
         let has_acted = run.steps[..index as usize].iter().any(|step| self.has_acted(step));
         // What cleans up after earlier steps must not wait: it may start a service again.
-        let cleans_up = has_acted && matches!(step.when, When::Always | When::Failed);
+        let cleans_up = has_acted && !matches!(step.when, When::Succeeded | When::Firing);
         let about = self.window_target(run).filter(|_| !cleans_up);
         let window = about.and_then(|it| OpenWindows::new(self).of_part(WindowPart::Steps, it)).cloned();
         if !fires && !has_acted && self.runs.held.contains(&id) {
@@ -157,7 +161,7 @@ impl State {
         }
     }
 
-    fn hold_run(&mut self, id: RunId, index: u32, hold: Hold) {
+    pub(super) fn hold_run(&mut self, id: RunId, index: u32, hold: Hold) {
         if self.runs.held.get(&id).is_some_and(|known| **known == hold) {
             return;
         }

@@ -16,7 +16,7 @@ impl State {
         }
         match node {
             Some(node) => self.check_is_watched(node, trigger)?,
-            None => self.check_needs_no_node(trigger.steps)?,
+            None => self.check_needs_no_node(self.steps_behind(trigger.steps))?,
         }
         let scope =
             self.checked_scope(Scope { cluster: trigger.only_cluster().cloned(), node: node.cloned() })?;
@@ -28,7 +28,7 @@ impl State {
             firing.filter(|_| self.has_series_alerts()).and_then(|(subject, _)| self.alert_of(name, subject));
         if alert.is_none()
             && self.has_series_alerts()
-            && trigger.steps.iter().any(|step| self.reads_labels(step))
+            && self.steps_behind(trigger.steps).iter().any(|step| self.reads_labels(step))
         {
             let place = node.map(|node| format!(" on `{node}`")).unwrap_or(" without a node".to_string());
             return Err(Rejection::conflict(format!(
@@ -45,7 +45,7 @@ impl State {
     /// Whether the script of a step names a label. With an empty one, it might act on the wrong files.
     fn reads_labels(&self, step: &Step) -> bool {
         let Some(Spec::Action(action)) = self.spec(Kind::Action, &step.action) else { return false };
-        matches!(&action.kind, ActionKind::Command(it) if matches!(&it.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
+        matches!(action.kind.plain(), ActionKind::Command(it) if matches!(&it.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
     }
 
     /// Refuses steps that act on the run's node. Called for a run that has none.

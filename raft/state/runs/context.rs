@@ -64,6 +64,7 @@ impl State {
             Actor::Federated(_, user) => all.push(("RSCALER_USER", user.to_string())),
             Actor::System | Actor::Peer(_) => {}
         }
+        all.extend(self.job_of(run.id).map(|job| ("RSCALER_JOB", job.name.to_string())));
         let cause = self.first_cause(run);
         match cause {
             Cause::Schedule { schedule, .. } | Cause::ExecuteSchedule { schedule, .. } => {
@@ -73,7 +74,7 @@ impl State {
                 all.push(("RSCALER_TRIGGER", trigger.to_string()));
                 all.extend(run.scope.node.as_ref().map(|node| ("RSCALER_FIRING_NODE", node.to_string())));
             }
-            Cause::Person(_) | Cause::Scaling { .. } | Cause::Notification(_) => {}
+            Cause::Person(_) | Cause::Scaling { .. } | Cause::Notification(_) | Cause::Webhook { .. } => {}
         }
         let (trigger, evidence) = match cause {
             Cause::Trigger { trigger, evidence } if !evidence.is_empty() => (trigger, evidence),

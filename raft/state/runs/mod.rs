@@ -5,6 +5,10 @@ pub(super) mod approvals;
 pub(super) mod brakes;
 mod by_hand;
 pub(super) mod context;
+pub(super) mod deliveries;
+pub(super) mod extras;
+mod interruptions;
+pub(super) mod jobs;
 pub(super) mod plans;
 pub(super) mod results;
 pub(super) mod retries;
@@ -14,6 +18,8 @@ mod tables;
 pub(super) mod targets;
 pub(super) mod terminals;
 
+#[cfg(test)]
+mod jobs_test;
 #[cfg(test)]
 mod runs_test;
 #[cfg(test)]
@@ -83,16 +89,18 @@ impl State {
                 selector.check("", &mut errors);
             }
         }
-        let Some((_, first)) = errors.found.first() else { return Ok(()) };
-        let message = first.clone();
-        let fields =
-            errors.found.into_iter().map(|(pointer, detail)| FieldError { document: 0, pointer, detail });
-        Err(Rejection { kind: RejectionKind::Invalid, message, fields: fields.collect() })
+        refuse_fields(errors)
+    }
+
+    /// The stored action with this name.
+    #[doc(hidden)]
+    pub fn action(&self, name: &Name) -> Option<&Action> {
+        self.spec(Kind::Action, name)?.get()
     }
 
     /// The parameters of an action, with those of its inner steps.
     pub fn parameters_of<'a>(&'a self, action: &'a Action) -> Vec<&'a Parameter> {
-        action.all_parameters(|name| self.spec(Kind::Action, name)?.get())
+        action.all_parameters(|name| self.action(name))
     }
 
     pub(super) fn checked_scope(&self, mut scope: Scope) -> Result<Scope, Rejection> {
@@ -131,12 +139,19 @@ impl State {
     ) -> Result<RunId, Rejection> {
         self.check_not_paused()?;
         let (origin, owner) = (cause.origin(), cause.owner());
-        let (steps, places) = self.unfold(&cause, &scope, steps)?;
+        let scope = self.scope_for_job(scope, &steps)?;
+        let job = steps.first().and_then(Planned::job).cloned();
+        job.iter().try_for_each(|job| self.check_overlap(job))?;
+        let (mut steps, places) = self.unfold(&cause, &scope, steps)?;
+        if self.has_jobs() {
+            steps = steps.into_iter().map(Planned::careful).collect();
+        }
         self.runs.shares.check_run(&owner, self.new_plan_bytes(&owner, &steps))?;
         self.globals.next_run += 1;
         self.globals_changed.set();
         let id = RunId(self.globals.next_run);
-        let message = format!("run {id} started{}", plans::in_words(&steps, &scope));
+        let of_job = job.as_ref().map(|job| format!(" of job `{}`", job.name)).unwrap_or_default();
+        let message = format!("run {id}{of_job} started{}", plans::in_words(&steps, &scope));
         let is_terminal = steps.iter().any(|step| step.action().kind.content().is_interactive());
         let event = match &scope.node {
             Some(node) if is_terminal => EventKind::TerminalOpened(node.clone(), id),
@@ -145,23 +160,14 @@ impl State {
         let details = origin.actor.is_client().then(|| plans::in_full(&steps)).flatten();
         self.take_places(id, &cause, places);
         let steps: Vec<RunStep> = steps.into_iter().map(|planned| self.use_plan(&owner, planned)).collect();
-        let run = Run {
-            id,
-            cause,
-            scope,
-            steps,
-            current: 0,
-            state: RunState::Running,
-            reason: None,
-            cancel_requested: false,
-            is_paused: false,
-            retry_of,
-            created: self.globals.clock.wall,
-            finished: None,
-        };
+        let run = Run { steps, retry_of, ..new_run(id, cause, scope, self.globals.clock.wall) };
         self.runs.by_id.insert(id, run);
         if let Some(alerts) = alerts {
             self.runs.alerts.insert(id, alerts);
+        }
+        if job.is_some() {
+            self.change_extras(id, |extras| extras.job = job);
+            self.index_job_run(id);
         }
         self.runs.open.insert(id);
         self.use_projects(id);
@@ -174,20 +180,30 @@ impl State {
 
     /// Starts the first step from `from` on that is to run, or ends the run.
     pub(super) fn start_next_step(&mut self, id: RunId, from: u32) {
-        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
+        let Some(run) = self.runs.by_id.get(&id) else { return };
         for index in from..run.steps.len() as u32 {
-            if !run.cancel_requested && is_to_run(&run.steps, index as usize) {
+            if self.run(id).is_some_and(|run| self.is_due(run, index)) {
                 return self.start_step(id, index);
             }
-            run.steps[index as usize].state = StepState::Skipped;
+            if let Some(run) = self.runs.by_id.get_mut(&id) {
+                run.steps[index as usize].state = StepState::Skipped;
+            }
         }
         self.finish_run(id);
+    }
+
+    fn is_due(&self, run: &Run, index: u32) -> bool {
+        let action = self.plan(&run.steps[index as usize].plan);
+        let is_skipped =
+            self.job_of(run.id).zip(action).is_some_and(|(job, action)| job.choices.skips(action));
+        let is_wanted = run.cancel_requested || is_to_run(&run.steps, index as usize);
+        is_wanted && !is_skipped && !self.is_cut_short(run, index)
     }
 
     pub(super) fn start_step(&mut self, id: RunId, index: u32) {
         let Some(run) = self.runs.by_id.get(&id).map(Arc::clone) else { return };
         let step = &run.steps[index as usize];
-        if self.brake_step(&run, index) {
+        if self.brake_step(&run, index) || self.waits_for_job(&run, index) {
             return;
         }
         if step.approval.as_ref().is_some_and(|approval| approval.decision.is_none()) {
@@ -222,10 +238,12 @@ impl State {
             Ok(targets) => targets,
             Err(why) => return self.fail_step(id, index, &why),
         };
+        let left_out = self.left_out_of(action, &step.target, &run, index);
         if self.waits_for_slots(&run, index, targets.len()) {
             return;
         }
         self.runs.held.remove(&id);
+        self.note_left_out(id, left_out);
         self.tasks_made += targets.len();
         self.runs.shares.add(&owner, Budget::Tasks, targets.len() as u64);
         drop(run);
@@ -288,7 +306,7 @@ impl State {
     fn advance_step(&mut self, id: RunId, index: u32) {
         let Some(run) = self.runs.by_id.get(&id) else { return };
         let step = &run.steps[index as usize];
-        let cancelled = run.cancel_requested;
+        let cancelled = self.is_cut_short(run, index);
         let Some(action) = self.plan(&step.plan).map(Arc::clone) else { return };
         let (spread, total) = (&action.spread, step.tasks.count);
         let is_between_groups = step.released > 0 && spread.end_of_group(step.released - 1) == step.released;
@@ -385,8 +403,8 @@ impl State {
 
     fn end_step(&mut self, id: RunId, index: u32) {
         self.free_slots(id, index);
+        let cancelled = self.run(id).is_some_and(|run| self.is_cut_short(run, index));
         let Some(run) = self.runs.by_id.get_mut(&id) else { return };
-        let cancelled = run.cancel_requested;
         let step = &mut run.steps[index as usize];
         step.state = match (step.failed, cancelled) {
             (0, _) => StepState::Succeeded,
@@ -473,6 +491,7 @@ impl State {
         self.runs.held.remove(&id);
         self.runs.shares.take(&run.cause.owner(), Budget::Runs, 1);
         self.trim_alerts_of(id);
+        self.end_job_run(id);
         self.keep_run(id);
         self.record(Actor::System, EventKind::RunFinished(id), format!("run {id} {verdict}"));
         self.notify(Notice::Run(id));
@@ -480,82 +499,6 @@ impl State {
         self.release_projects(id);
         self.leave_machines(id);
         self.notify_after(id);
-    }
-
-    pub(super) fn cancel_run_for(&mut self, origin: &Origin, id: RunId) -> Outcome {
-        if self.runs.by_id.get(&id).is_some_and(|run| run.state == RunState::Running) {
-            self.record(origin.clone(), EventKind::RunChanged(id), format!("run {id} was asked to stop"));
-        }
-        self.cancel_run(id)
-    }
-
-    pub(super) fn cancel_run(&mut self, id: RunId) -> Outcome {
-        let Some(run) = self.runs.by_id.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
-        if run.state != RunState::Running {
-            return Err(Rejection::conflict(format!("run {id} has ended already")));
-        }
-        run.cancel_requested = true;
-        let tasks = run.steps[run.current as usize].tasks;
-        let waited = run.steps[run.current as usize].state != StepState::Running;
-        self.runs.shares.stop_waiting(&run.cause.owner(), id);
-        self.stop_asking(id);
-        self.notify(Notice::Run(id));
-        if waited {
-            self.finish_run(id);
-            self.dispatch();
-            return Ok(Reply::Done);
-        }
-        // Waiting tasks are cancelled first. Otherwise one of them could start when another task ends.
-        let (waiting, going): (Vec<TaskId>, Vec<TaskId>) = tasks
-            .iter()
-            .filter(|task| self.tasks.by_id().get(task).is_some_and(|task| !task.state.is_final()))
-            .partition(|task| {
-                self.tasks.by_id().get(task).is_some_and(|task| task.state == TaskState::Queued)
-            });
-        for task in waiting.into_iter().chain(going) {
-            self.request_cancel(task);
-        }
-        self.dispatch();
-        Ok(Reply::Done)
-    }
-
-    pub(super) fn pause_run(&mut self, origin: &Origin, id: RunId, paused: bool) -> Outcome {
-        let Some(run) = self.runs.by_id.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
-        if run.state != RunState::Running {
-            return Err(Rejection::conflict(format!("run {id} has ended already")));
-        }
-        if std::mem::replace(&mut run.is_paused, paused) == paused {
-            return Ok(Reply::Done);
-        }
-        if paused {
-            self.runs.paused.insert(id);
-        } else {
-            self.runs.paused.remove(&id);
-        }
-        let step = &run.steps[run.current as usize];
-        for task in step.tasks.iter().take(step.released as usize) {
-            match self
-                .tasks
-                .by_id()
-                .get(&task)
-                .filter(|task| task.state == TaskState::Queued)
-                .map(|task| task.not_before)
-            {
-                Some(_) if paused => self.unqueue(task),
-                Some(not_before) => self.enqueue(task, not_before),
-                None => {}
-            }
-        }
-        let did = if paused { "paused" } else { "resumed" };
-        self.record(origin.clone(), EventKind::RunChanged(id), format!("run {id} was {did}"));
-        self.notify(Notice::Run(id));
-        self.dispatch();
-        Ok(Reply::Done)
-    }
-
-    pub(super) fn is_paused(&self, task: TaskId) -> bool {
-        let paused = &self.runs.paused;
-        !paused.is_empty() && self.tasks.by_id().get(&task).is_some_and(|task| paused.contains(&task.run))
     }
 
     /// The tasks of a run, in order.
@@ -593,6 +536,9 @@ impl State {
                 }
             }
         }
+        for id in self.runs.open.clone() {
+            self.index_job_run(id);
+        }
         self.index_approvals();
         self.index_slots();
         self.index_plans();
@@ -620,7 +566,35 @@ fn is_to_run(steps: &[RunStep], index: usize) -> bool {
         }
         // There is nothing to undo after a step that was not allowed to run.
         When::Failed => earlier.iter().any(|step| has_failed(step) && !was_refused(step)),
-        When::Always => true,
+        When::Always | When::Finally => true,
+        When::Cancelled => false,
+    }
+}
+
+/// The refusal of a request with these mistakes, if there are any.
+fn refuse_fields(errors: ValidationErrors) -> Result<(), Rejection> {
+    let Some((_, first)) = errors.found.first() else { return Ok(()) };
+    let message = first.clone();
+    let fields =
+        errors.found.into_iter().map(|(pointer, detail)| FieldError { document: 0, pointer, detail });
+    Err(Rejection { kind: RejectionKind::Invalid, message, fields: fields.collect() })
+}
+
+/// A run that has no steps yet.
+fn new_run(id: RunId, cause: Cause, scope: Scope, now: rscaler_model::Timestamp) -> Run {
+    Run {
+        id,
+        cause,
+        scope,
+        steps: Vec::new(),
+        current: 0,
+        state: RunState::Running,
+        reason: None,
+        cancel_requested: false,
+        is_paused: false,
+        retry_of: None,
+        created: now,
+        finished: None,
     }
 }
 

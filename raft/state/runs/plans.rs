@@ -7,8 +7,8 @@ use std::sync::Arc;
 use crate::State;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Approval, Arguments, Kind, Name, OnFailure, PlanId, Revision, Run, RunId, RunOwner, RunState,
-    RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks, Target, When,
+    Action, Approval, Arguments, JobChoices, JobRun, Kind, Name, OnFailure, PlanId, Revision, Run, RunId,
+    RunOwner, RunState, RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks, Target, When,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -53,6 +53,7 @@ impl PlanUses {
 pub(crate) struct Planned {
     step: RunStep,
     action: Arc<Action>,
+    job: Option<Arc<JobRun>>,
 }
 
 impl Planned {
@@ -78,7 +79,7 @@ impl Planned {
             when: When::Succeeded,
             approval: None,
         };
-        Planned { step, action: Arc::clone(action) }
+        Planned { step, action: Arc::clone(action), job: None }
     }
 
     pub(crate) fn action(&self) -> &Arc<Action> {
@@ -91,6 +92,35 @@ impl Planned {
 
     pub(crate) fn arguments(&self) -> &Arguments {
         &self.step.with
+    }
+
+    /// The job that it is a step of.
+    pub(super) fn job(&self) -> Option<&Arc<JobRun>> {
+        self.job.as_ref()
+    }
+
+    pub(super) fn of_job(self, job: Option<&Arc<JobRun>>) -> Planned {
+        Planned { job: job.cloned(), ..self }
+    }
+
+    pub(super) fn into_parts(self) -> (RunStep, Arc<Action>) {
+        (self.step, self.action)
+    }
+
+    /// The same step with the action that `change` returns, if it returns one.
+    pub(super) fn changed(mut self, change: impl FnOnce(&Action) -> Option<Action>) -> Planned {
+        if let Some(action) = change(&self.action) {
+            (self.step.plan, self.action) = (PlanId::of(&action), Arc::new(action));
+        }
+        self
+    }
+
+    /// See [`Action::careful_spread`].
+    pub(super) fn careful(self) -> Planned {
+        if self.step.target == Target::Script {
+            return self;
+        }
+        self.changed(|action| action.careful_spread().map(|spread| Action { spread, ..action.clone() }))
     }
 
     pub(crate) fn with(mut self, arguments: Arguments) -> Planned {
@@ -114,7 +144,7 @@ impl Planned {
     /// A step that does a part of this one. Only the first part asks for approval.
     pub(crate) fn part(&self, action: Arc<Action>, target: &Target, is_inner: bool) -> Planned {
         let step = RunStep { plan: PlanId::of(&action), target: target.clone(), ..self.step.clone() };
-        let planned = Planned { step, action };
+        let planned = Planned { step, action, job: None };
         if is_inner { planned.inside(self) } else { planned }
     }
 
@@ -142,7 +172,7 @@ pub(crate) fn in_words(steps: &[Planned], scope: &Scope) -> String {
     let mut places = steps.iter().map(|planned| place(&planned.step.target, scope));
     let first = places.next().flatten();
     let place = first.filter(|first| places.all(|place| place.as_ref() == Some(first)));
-    let what = steps.iter().take(STEPS_TOLD).map(|Planned { step, action }| match &step.action {
+    let what = steps.iter().take(STEPS_TOLD).map(|Planned { step, action, .. }| match &step.action {
         Some(name) => format!("`{name}` ({})", action.summary()),
         None => format!("`{}`", action.summary()),
     });
@@ -156,7 +186,7 @@ pub(crate) fn in_words(steps: &[Planned], scope: &Scope) -> String {
 
 /// What the audit trail keeps of the steps.
 pub(crate) fn in_full(steps: &[Planned]) -> Option<Revision> {
-    Revision::of_steps(steps.iter().map(|Planned { step, action }| (step, action)))
+    Revision::of_steps(steps.iter().map(|Planned { step, action, .. }| (step, action)))
 }
 
 /// The first nodes by name, and how many more there are.
@@ -184,7 +214,8 @@ fn place(target: &Target, scope: &Scope) -> Option<String> {
         Target::OtherNodes => {
             scope.cluster.as_ref().map(|name| format!("the other nodes of {}", on_cluster(name)))
         }
-        Target::Nowhere => None,
+        Target::Script => Some("the hosts that its script chooses".to_string()),
+        Target::Nowhere | Target::Job => None,
     }
 }
 
@@ -204,22 +235,32 @@ impl State {
         }
     }
 
-    /// Steps with the current versions of their actions.
+    /// Steps with the current versions of their actions, and of the job that they name.
     pub(crate) fn plan_steps(&self, steps: &[Step]) -> Result<Vec<Planned>, Rejection> {
-        steps.iter().map(|step| self.plan_step(step)).collect()
+        match Step::naming_job(steps) {
+            Some(step) => self.plan_job(&step.action, &step.options.with, &JobChoices::default()),
+            None => steps.iter().map(|step| self.plan_step(step)).collect(),
+        }
     }
 
-    fn plan_step(&self, Step { action, target, on_failure, options }: &Step) -> Result<Planned, Rejection> {
-        let planned = self.plan_named(action, target, *on_failure)?;
+    pub(super) fn plan_step(
+        &self,
+        Step { action, target, on_failure, options }: &Step,
+    ) -> Result<Planned, Rejection> {
+        let mut planned = self.plan_named(action, target, *on_failure)?;
+        if *target == Target::Nowhere && self.has_jobs() && planned.action.why_needs_target().is_none() {
+            planned = planned.at(Target::Script);
+        }
         let mut planned = planned.with(options.with.clone()).approved_by(options.approval);
         planned.step.when = options.when;
         if options.timeout.is_none() && options.retry.is_none() {
             return Ok(planned);
         }
-        let mut action = (*planned.action).clone();
-        action.timeout = options.timeout.unwrap_or(action.timeout).max(action.kind.content().timeout_min());
-        action.retry = options.retry.clone().unwrap_or(action.retry);
-        Ok(planned.part(Arc::new(action), target, false))
+        Ok(planned.changed(|action| {
+            let timeout = options.timeout.unwrap_or(action.timeout).max(action.kind.content().timeout_min());
+            let retry = options.retry.as_ref().unwrap_or(&action.retry).clone();
+            Some(Action { timeout, retry, ..action.clone() })
+        }))
     }
 
     /// The same step as in an earlier run, with the same version of its action.
@@ -233,7 +274,7 @@ impl State {
 
     /// Stores the plan of a step that a run of `owner` gets. The plan is kept as long as the run.
     pub(crate) fn use_plan(&mut self, owner: &RunOwner, planned: Planned) -> RunStep {
-        let Planned { step, action } = planned;
+        let (step, action) = planned.into_parts();
         let uses = &mut self.runs.plan_uses;
         if uses.add(step.plan, &action) {
             self.runs.plans.insert_shared(step.plan, action);

@@ -1,4 +1,6 @@
-//! Results of steps: what the tasks of a run printed, for the commands of its later steps.
+//! Results of steps: what the tasks of a run printed, for its later steps.
+
+use std::collections::BTreeMap;
 
 use crate::State;
 use rscaler_model::{Name, Order, RunStep, Stream, Task, TaskState};
@@ -8,48 +10,86 @@ const RESULT_BYTES_MAX: usize = 4 << 10;
 /// What executors write in place of a secret.
 const MASK: &str = "***";
 
+/// The value of a result, or why it has none. A script that uses a result without a value must not run.
+pub type StepResult = Result<String, String>;
+
 impl State {
-    /// The results that a task gets from earlier steps of its run: environment variables with their values.
-    ///
-    /// A step has a result if its action names a variable for it, and it is what the action printed, without line ends at
-    /// its end. If the step ran on several nodes, the task gets the result of its own node. Tasks that failed have none.
+    /// Those of [`State::results_on`] that have a value on the task's node.
     ///
     /// # Errors
     /// Why a result can't be passed on.
     pub fn results_for(&self, task: &Task) -> Result<Vec<(String, String)>, String> {
-        let Some(run) = self.run(task.run) else { return Ok(Vec::new()) };
-        let mut results = Vec::new();
-        for (index, step) in run.steps.iter().take(task.step as usize).enumerate() {
+        let results = self.results_on(task, task.node.as_ref())?;
+        Ok(results.into_iter().filter_map(|(variable, value)| Some((variable, value.ok()?))).collect())
+    }
+
+    /// The results of the steps before a task, by their variables, as they count on `node`.
+    ///
+    /// A step has a result if its action names a variable for it, and it is what the action printed, without line ends at
+    /// its end. A node on which the step ran gets its own result. Any other gets the one on which all nodes of the step agree.
+    ///
+    /// # Errors
+    /// A task has printed what can't be passed on.
+    #[doc(hidden)]
+    pub fn results_on(
+        &self,
+        task: &Task,
+        node: Option<&Name>,
+    ) -> Result<BTreeMap<String, StepResult>, String> {
+        let mut results = BTreeMap::new();
+        let steps = self.run(task.run).into_iter().flat_map(|run| &run.steps).take(task.step as usize);
+        for (step, number) in steps.zip(1..) {
             let Some(variable) = self.plan(&step.plan).and_then(|action| action.result.as_ref()) else {
                 continue;
             };
-            let Some(source) = self.source_of_result(step, task.node.as_ref()) else { continue };
-            let value = self
-                .result_of(source)
-                .map_err(|why| format!("step {} has no result for `{variable}`: {why}", index + 1))?;
-            results.push((variable.clone(), value));
+            let explained = |why: String| format!("step {number} has no result for `{variable}`: {why}");
+            let result = self.result_on(step, node).map_err(explained)?.map_err(explained);
+            // Several steps may fill one variable, each on its own nodes.
+            if result.is_ok() || !results.contains_key(variable) {
+                results.insert(variable.clone(), result);
+            }
         }
         Ok(results)
     }
 
-    /// The task whose result counts on `node`: the one on that node if the step is for several nodes, otherwise the only one.
-    fn source_of_result(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
-        let task_at = |at: u32| step.tasks.get(at).and_then(|id| self.task(id)).map(|task| &**task);
-        let is_joint = || task_at(0).is_some_and(|task| task.node.is_none());
-        let found = if !step.target.is_many() || is_joint() {
-            task_at(0)
-        } else if self.plan(&step.plan).is_some_and(|action| action.spread.order != Order::default()) {
-            (0..step.tasks.count).filter_map(task_at).find(|task| task.node.as_ref() == node)
-        } else {
-            // The tasks of a step are in the order of their nodes.
-            let (mut from, mut to) = (0, step.tasks.count);
-            while from < to {
-                let middle = from.midpoint(to);
-                if task_at(middle)?.node.as_ref() < node { from = middle + 1 } else { to = middle }
-            }
-            task_at(from).filter(|task| task.node.as_ref() == node)
+    fn result_on(&self, step: &RunStep, node: Option<&Name>) -> Result<StepResult, String> {
+        let sources: Vec<&Task> = match self.task_on(step, node) {
+            Some(own) => vec![own],
+            None => step.tasks.iter().filter_map(|id| self.task(id)).map(|task| &**task).collect(),
         };
-        found.filter(|task| task.state == TaskState::Succeeded)
+        let place = |task: &Task| task.node.as_ref().map(|node| format!(" on `{node}`")).unwrap_or_default();
+        if let Some(failed) = sources.iter().find(|task| task.state != TaskState::Succeeded) {
+            return Ok(Err(format!("it did not succeed{}", place(failed))));
+        }
+        let Some((first, others)) = sources.split_first() else {
+            return Ok(Err("it did not run".to_string()));
+        };
+        if others.is_empty()
+            && (first.node.as_ref() == node || !step.target.is_many() || first.node.is_none())
+        {
+            return self.result_of(first).map(Ok);
+        }
+        // What went wrong on other nodes matters only to a script that uses the result.
+        let value = self.result_of(first);
+        Ok(match others.iter().find(|other| self.result_of(other) != value) {
+            Some(other) => Err(format!("it printed one value{} and another{}", place(first), place(other))),
+            None => value,
+        })
+    }
+
+    /// The task of a step on this node.
+    fn task_on(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
+        let task_at = |at: u32| step.tasks.get(at).and_then(|id| self.task(id)).map(|task| &**task);
+        if self.plan(&step.plan).is_some_and(|action| action.spread.order != Order::default()) {
+            return (0..step.tasks.count).filter_map(task_at).find(|task| task.node.as_ref() == node);
+        }
+        // The tasks of a step are in the order of their nodes.
+        let (mut from, mut to) = (0, step.tasks.count);
+        while from < to {
+            let middle = from.midpoint(to);
+            if task_at(middle)?.node.as_ref() < node { from = middle + 1 } else { to = middle }
+        }
+        task_at(from).filter(|task| task.node.as_ref() == node)
     }
 
     /// What the last attempt of a task printed.
@@ -61,13 +101,14 @@ impl State {
         if task.output.missed_bytes > 0 || (task.output.cut_bytes > 0 && !is_after_cut) {
             return is_missing();
         }
+        // The executor of a command reports in a note that it lost sight of the script. The others have remarks of any kind.
+        let is_command = self.action_of(task.id).is_some_and(|action| action.kind.content().is_resumable());
         let mut printed = Vec::new();
         for (_, chunk) in chunks() {
             match chunk.stream {
                 Stream::Stdout => printed.extend_from_slice(&chunk.bytes),
-                Stream::Stderr | Stream::Results | Stream::Recording => {}
-                // The executor reports in this way that it lost sight of the script.
-                Stream::Note => return is_missing(),
+                Stream::Note if is_command => return is_missing(),
+                Stream::Stderr | Stream::Results | Stream::Recording | Stream::Note => {}
             }
             if printed.len() > RESULT_BYTES_MAX {
                 return Err(format!("it printed more than {} KiB", RESULT_BYTES_MAX >> 10));
@@ -137,6 +178,22 @@ mod tests {
     fn the_result_of_a_step_with_one_task_is_for_all_nodes() {
         let driver = run(Target::Named(name("web02")), &[b"2.0\n"]);
         assert_eq!([2, 3, 4].map(|task| given(&driver, task)), [(); 3].map(|()| version("2.0")));
+    }
+
+    #[test]
+    fn other_nodes_get_the_result_on_which_all_agree_or_the_reason_why_there_is_none() {
+        let on_web03 = |printed: &[&[u8]]| {
+            let nodes = ["web01", "web02"].map(name)[..printed.len()].to_vec();
+            let driver = run(Target::These(nodes), printed);
+            let task = driver.task(printed.len() as u64 + 3);
+            driver.state.results_on(task, task.node.as_ref()).unwrap().remove("version").unwrap()
+        };
+        assert_eq!(on_web03(&[b"2.0\n"]), Ok("2.0".to_string()));
+        assert_eq!(on_web03(&[b"2.0\n", b"2.0"]), Ok("2.0".to_string()));
+        let why =
+            "step 1 has no result for `version`: it printed one value on `web01` and another on `web02`";
+        assert_eq!(on_web03(&[b"1.0", b"2.0"]), Err(why.to_string()));
+        assert!(on_web03(&[b"1.0", b""]).unwrap_err().ends_with("it did not succeed on `web02`"));
     }
 
     #[test]

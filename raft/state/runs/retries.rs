@@ -24,10 +24,12 @@ impl State {
         if run.steps.iter().any(is_terminal) {
             return Err(Rejection::conflict(format!("run {id} was a person's terminal: open a new one")));
         }
-        let has_undone = |step: &RunStep| step.when == When::Failed && step.tasks.count > 0;
-        if retry.failed_only && run.steps.iter().any(has_undone) {
+        let has_undone =
+            |step: &&RunStep| matches!(step.when, When::Failed | When::Cancelled) && step.tasks.count > 0;
+        if let Some(step) = run.steps.iter().find(has_undone).filter(|_| retry.failed_only) {
+            let when = if step.when == When::Failed { "failed" } else { "cancelled" };
             let message =
-                format!("a `when: failed` step of run {id} may have undone what succeeded: repeat all of it");
+                format!("a `when: {when}` step of run {id} may have undone what succeeded: repeat all of it");
             return Err(Rejection::conflict(message));
         }
         let (mut steps, mut approval) = (Vec::new(), None);
@@ -37,11 +39,12 @@ impl State {
             for (name, argument) in with.iter_mut().filter(|(_, argument)| **argument == Argument::Erased) {
                 *argument = retry.with.get(name).cloned().unwrap_or(Argument::Erased);
             }
-            let Some(planned) = self.plan_again(step).map(|planned| planned.with(with)) else { continue };
+            let Some(planned) = self.plan_again(step) else { continue };
+            let planned = planned.with(with).of_job(self.job_of(id));
             let planned =
                 if retry.failed_only { self.failed_part(&run, step, planned)? } else { Some(planned) };
             match planned {
-                Some(planned) if step.when == When::Failed => steps.push(planned),
+                Some(planned) if matches!(step.when, When::Failed | When::Cancelled) => steps.push(planned),
                 Some(planned) => steps.push(planned.approved_by(approval.take())),
                 // An approval may be meant for the steps after it, too.
                 None => approval = Approval::stricter(approval, step.approval.as_ref().map(|old| old.rule)),

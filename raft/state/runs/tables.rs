@@ -7,6 +7,8 @@ use rscaler_model::{Action, Elapsed, Name, PlanId, Run, RunId};
 
 use super::alerts::RunAlerts;
 use super::brakes::{Hold, Slots};
+use super::deliveries::Taken;
+use super::extras::RunExtras;
 use super::plans::PlanUses;
 use super::schedules::ScheduleProgress;
 use super::shares::{Budget, Shares};
@@ -21,14 +23,19 @@ tables! {
         /// How far each schedule has come.
         schedules: Table<Name, ScheduleProgress> = Table::new(prefix::SCHEDULES),
         alerts: Table<RunId, RunAlerts> = Table::sized(prefix::RUN_ALERTS, 64),
-        /// The runs of triggers whose next step is held back.
+        /// The runs whose next step is held back.
         held: Table<RunId, Hold> = Table::new(prefix::HELD_RUNS),
+        extras: Table<RunId, RunExtras> = Table::sized(prefix::RUN_EXTRAS, 64),
+        /// The requests that the webhook of each job has taken, oldest first.
+        deliveries: Table<Name, Vec<Taken>> = Table::new(prefix::DELIVERIES),
     }
     derived {
         /// Runs that have not ended.
         open: BTreeSet<RunId>,
         /// The runs of triggers that are in a step with a limit on its tasks.
         limited: BTreeMap<Slots, BTreeSet<RunId>>,
+        /// The runs of each job that have not ended.
+        open_of_jobs: BTreeMap<Name, BTreeSet<RunId>>,
         /// Runs that are paused.
         paused: BTreeSet<RunId>,
         /// Runs that wait for an approval, by when they stop waiting.
@@ -73,6 +80,7 @@ impl Tables {
     /// Deletes a run that has ended.
     pub(crate) fn forget(&mut self, id: RunId) -> Option<Arc<Run>> {
         self.alerts.remove(&id);
+        self.extras.remove(&id);
         self.by_id.remove(&id)
     }
 
@@ -98,6 +106,6 @@ impl Tables {
 
     /// Measures runs and their plans: see [`Table::settle`].
     pub(crate) fn settle(&mut self) -> u64 {
-        self.by_id.settle() + self.plans.settle() + self.alerts.settle()
+        self.by_id.settle() + self.plans.settle() + self.alerts.settle() + self.extras.settle()
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::extras::LeftOut;
 use crate::State;
 use rscaler_model::{
     Action, ActionKind, Cause, DeployPart, Kind, Name, NodeSelector, Order, Run, RunStep, Target, Task,
@@ -15,22 +16,65 @@ impl State {
         target: &Target,
         run: &Run,
     ) -> Result<Vec<Option<Name>>, String> {
-        let is_one_fab = action.is_one_fab();
-        let (order, action) = (&action.spread.order, action.kind.content());
-        let has_script = matches!(action.type_name(), "ansible" | "fabric" | "puppet");
-        if !action.needs_node() || has_script && self.asks_for_test(target, run) {
+        let content = action.kind.content();
+        let has_script = matches!(content.type_name(), "ansible" | "fabric" | "puppet");
+        if has_script && self.asks_for_test(target, run) {
             return Ok(vec![None]);
         }
-        if let (true, Target::Named(node)) = (action.makes_node(), target) {
-            return Ok(vec![Some(node.clone())]);
-        }
-        let mut nodes = self.nodes_at(target, run)?;
-        self.sort(&mut nodes, order);
-        let is_joint = action.is_joint() || is_one_fab && nodes.len() > 1;
-        Ok(if is_joint { vec![None] } else { nodes.into_iter().map(Some).collect() })
+        let nodes = self.nodes_of_step(action, target, run)?;
+        let is_joint = content.is_joint() || action.is_one_fab() && nodes.len() > 1;
+        Ok(if is_joint || nodes.is_empty() { vec![None] } else { nodes.into_iter().map(Some).collect() })
     }
 
-    /// The nodes that a task acts on. If it acts on all nodes of its step, these are the present ones.
+    /// The nodes of a step that begins now, in their order. Empty if its action needs none, or chooses them.
+    pub(super) fn nodes_of_step(
+        &self,
+        action: &Action,
+        target: &Target,
+        run: &Run,
+    ) -> Result<Vec<Name>, String> {
+        let content = action.kind.content();
+        match target {
+            _ if !content.needs_node() => return Ok(Vec::new()),
+            Target::Named(node) if content.makes_node() => return Ok(vec![node.clone()]),
+            Target::Script if let Some(why) = action.why_needs_target() => {
+                return Err(format!("it needs a target: {why}"));
+            }
+            _ => {}
+        }
+        let mut nodes = self.nodes_at(target, run)?;
+        // Earlier releases have stored such actions.
+        if let Some((field, why)) = action.idle_field().filter(|_| nodes.len() > 1 && self.has_jobs()) {
+            return Err(format!("`{field}` of its action would not hold. {why}"));
+        }
+        self.sort(&mut nodes, &action.spread.order);
+        Ok(nodes)
+    }
+
+    /// The nodes that fit the target of the step at `index`, but get no task because they are not in service.
+    pub(super) fn left_out_of(
+        &self,
+        action: &Action,
+        target: &Target,
+        run: &Run,
+        index: u32,
+    ) -> Vec<LeftOut> {
+        let is_out = |node: &Name| !self.serves_in(run.id, node);
+        let nodes = match (target, &run.scope.cluster) {
+            _ if !action.kind.content().needs_node() => Vec::new(),
+            (Target::Cluster | Target::OtherNodes, Some(cluster)) => {
+                self.nodes_of(cluster).filter(|node| is_out(node)).cloned().collect()
+            }
+            (Target::Selected(selector), _) => self.select_among(selector, is_out),
+            _ => Vec::new(),
+        };
+        nodes
+            .into_iter()
+            .filter_map(|node| Some(LeftOut { step: index, stage: self.machine(&node)?.stage, node }))
+            .collect()
+    }
+
+    /// The nodes that a task acts on. If it acts on all nodes of its step, these are the present ones. Empty if its script chooses them.
     ///
     /// # Errors
     /// There are none, with the reason.
@@ -41,7 +85,7 @@ impl State {
         let run = self.run(task.run).ok_or("its run was deleted")?;
         let step = run.steps.get(task.step as usize).ok_or("its run has no such step")?;
         let mut nodes = self.nodes_at(&step.target, run)?;
-        if let Some(action) = self.plan(&step.plan).filter(|action| action.is_one_fab()) {
+        if let Some(action) = self.plan(&step.plan) {
             self.sort(&mut nodes, &action.spread.order);
         }
         Ok(nodes)
@@ -126,7 +170,8 @@ impl State {
             Target::These(names) => {
                 names.iter().collect::<BTreeSet<_>>().into_iter().map(known_one).collect()
             }
-            Target::Nowhere => Err("a command needs a node or a cluster to run on".to_string()),
+            Target::Script => Ok(Vec::new()),
+            Target::Nowhere | Target::Job => Err("a command needs a node or a cluster to run on".to_string()),
         }
     }
 

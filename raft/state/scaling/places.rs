@@ -185,7 +185,7 @@ impl State {
             Target::These(nodes) => nodes.iter().collect::<BTreeSet<_>>().into_iter().cloned().collect(),
             Target::Node | Target::FiringNode => scope.node.iter().cloned().collect(),
             Target::LastNode | Target::Cluster | Target::Nowhere => Vec::new(),
-            Target::Selected(_) | Target::OtherNodes => {
+            Target::Selected(_) | Target::OtherNodes | Target::Script | Target::Job => {
                 return Err(Rejection::new(
                     RejectionKind::Invalid,
                     "name the nodes to remove, or their cluster",

@@ -56,3 +56,5 @@ pub(crate) const RUN_ALERTS: u8 = b'4';
 pub(crate) const HELD_RUNS: u8 = b'5';
 pub(crate) const GATHERED: u8 = b'6';
 pub(crate) const FILLING_DISKS: u8 = b'7';
+pub(crate) const RUN_EXTRAS: u8 = b'8';
+pub(crate) const DELIVERIES: u8 = b'9';

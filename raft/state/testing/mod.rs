@@ -532,6 +532,28 @@ pub fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
     Spec::Schedule(Box::new(schedule))
 }
 
+/// A job that runs `tidy` on the cluster `web`.
+pub fn job(change: impl FnOnce(&mut rscaler_model::Job)) -> Spec {
+    let mut job = rscaler_model::Job {
+        cluster: Some(name("web")),
+        parameters: Vec::new(),
+        steps: vec![step("tidy", Target::Cluster, |_| ())],
+        overlap: rscaler_model::Overlap::Queue,
+        refs: None,
+        notify: None,
+        webhook: None,
+    };
+    change(&mut job);
+    Spec::Job(Box::new(job))
+}
+
+pub fn start_job(job: &str, change: impl FnOnce(&mut rscaler_command::StartJob)) -> Command {
+    let (scope, with, choices) = Default::default();
+    let mut start = rscaler_command::StartJob { job: name(job), scope, with, choices, delivery: None };
+    change(&mut start);
+    Command::StartJob(Box::new(start))
+}
+
 pub fn backup_plan(directory: &str) -> Spec {
     let destination = rscaler_model::BackupDestination::Directory(Some(directory.to_string()));
     let times = rscaler_model::Times::Every(secs(86_400));

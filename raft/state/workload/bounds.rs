@@ -35,6 +35,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::RemovePeer(_) => left_work + 20 * nodes,
         // A step has a task for each node.
         Command::StartRun(_)
+        | Command::StartJob(_)
         | Command::ExecuteTrigger { .. } | Command::ExecuteSchedule(_)
         | Command::RetryRun(_)
         | Command::CancelRun(_)

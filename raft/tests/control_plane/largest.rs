@@ -185,6 +185,26 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 steps: (0..limits::STEPS_MAX).map(step).collect(),
             }))
         }),
+        Kind::Job => filled(bytes, |filling| {
+            let step = Step {
+                action: name("largest"),
+                target: Target::Cluster,
+                on_failure: OnFailure::Stop,
+                options: Default::default(),
+            };
+            let (key_id, wrapped_key) = (1, filling.into_bytes());
+            let secret = Some(Credential::Sealed(Sealed { key_id, wrapped_key, ciphertext: Vec::new() }));
+            let (events, conditions, with) = Default::default();
+            Spec::Job(Box::new(Job {
+                cluster: Some(name("web")),
+                parameters: Vec::new(),
+                steps: vec![step],
+                overlap: Overlap::Queue,
+                refs: None,
+                notify: None,
+                webhook: Some(JobWebhook { secret, events, conditions, with, reference: None }),
+            }))
+        }),
         Kind::Schedule => filled(bytes, |time_zone| {
             let step = Step {
                 action: name("largest"),
@@ -297,7 +317,7 @@ fn everything() -> Vec<Command> {
     let order = |kind: &Kind| match kind {
         Kind::Cluster => 0,
         Kind::Node | Kind::Counter | Kind::MaintenanceWindow | Kind::IdentityProvider => 2,
-        Kind::Trigger | Kind::ScalingPolicy | Kind::Schedule => 3,
+        Kind::Trigger | Kind::ScalingPolicy | Kind::Schedule | Kind::Job => 3,
         _ => 1,
     };
     let mut kinds = Kind::ALL.to_vec();

@@ -5,6 +5,7 @@ use std::io::{IsTerminal, Read};
 
 use clap::{Args, Subcommand, ValueEnum};
 use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_model::LabelSelector;
 use rscaler_types::{Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Token, User};
 use serde_json::{Value, json};
 
@@ -41,11 +42,14 @@ impl From<Role> for rscaler_types::Role {
 #[derive(Args, Debug)]
 pub struct RightsArgs {
     /// The role in the whole control plane
-    #[arg(long, value_enum, required_unless_present_any = ["grant", "group"])]
+    #[arg(long, value_enum, required_unless_present_any = ["grant", "group", "job"])]
     role: Option<Role>,
     /// A role for some clusters or labels, such as operator:web,shop or viewer:zone=b
     #[arg(long, value_name = "ROLE:WHERE", value_parser = grant)]
     grant: Vec<Grant>,
+    /// A job that may be started and followed, without any other right
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = values::name, add = complete::names(Kind::Job))]
+    job: Vec<Name>,
     /// A group whose rights are added
     #[arg(long, value_name = "NAME", value_parser = values::name, add = complete::names(Kind::Group))]
     group: Vec<Name>,
@@ -68,14 +72,19 @@ fn grant(text: &str) -> Result<Grant, String> {
 }
 
 impl From<RightsArgs> for GivenRights {
-    fn from(RightsArgs { role, grant, group, terminals, secrets }: RightsArgs) -> GivenRights {
+    fn from(RightsArgs { role, grant, job, group, terminals, secrets }: RightsArgs) -> GivenRights {
         // With groups alone, the API says that there is no role for them to go with.
         let is_meant = role.is_some() || grant.is_empty();
+        let of_jobs = Grant {
+            labels: Labels(LabelSelector::default().with_jobs(&job)),
+            ..rscaler_types::Role::Operator.into()
+        };
+        let grants = grant.into_iter().map(|grant| Grant { terminals, secrets, ..grant });
         GivenRights {
             role: role.map(Into::into),
             terminals: terminals.filter(|_| is_meant),
             secrets: secrets.filter(|_| is_meant),
-            grants: grant.into_iter().map(|grant| Grant { terminals, secrets, ..grant }).collect(),
+            grants: grants.chain((!job.is_empty()).then_some(of_jobs)).collect(),
             groups: group,
         }
     }

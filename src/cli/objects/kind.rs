@@ -125,6 +125,15 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("directory", |i| field(i, "directory")),
             ("bucket", |i| field(i, "bucket")),
         ],
+        Kind::Job => &[
+            ("name", name),
+            ("cluster", |i| field(i, "cluster")),
+            ("steps", |i| {
+                let steps = i["steps"].as_array().into_iter().flatten();
+                steps.map(|step| field(step, "action")).collect::<Vec<_>>().join(" > ")
+            }),
+            ("description", |i| field(i, "description")),
+        ],
         Kind::Schedule => &[
             ("name", name),
             ("cron", |i| field(i, "cron")),

@@ -7,14 +7,16 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use rscaler_client::{Client, Error, ITEMS_MAX, TaskFilter};
-use rscaler_types::{Output, Run, RunState, StepState, Stream, Task, TaskOutput, TaskState, Transcript};
+use rscaler_types::{
+    Output, Run, RunDocument, RunState, StepState, Stream, Task, TaskOutput, TaskState, Transcript,
+};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 use super::questions::Questions;
 use crate::failure::{Done, Failure};
-use crate::output::{printable_with_colours, value};
+use crate::output::{printable, printable_with_colours, value};
 
 /// How often to check whether more tasks have begun, or the run has ended. Most commands are short, so the first checks follow
 /// each other quickly.
@@ -33,23 +35,35 @@ fn pauses() -> impl Iterator<Item = Duration> {
 
 /// Prints the output of a run as it is written, until the run ends. With `names_nodes`, each line begins with its node.
 /// Returns the run.
-pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<Run, Failure> {
+pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<RunDocument, Failure> {
     let mut followed = BTreeSet::new();
     let mut readers: JoinSet<Done> = JoinSet::new();
     let places = Arc::new(Semaphore::new(FOLLOWED_MAX));
     // The first error. The output of the other tasks is printed nevertheless.
     let mut read = Ok(());
     let (mut pauses, mut questions) = (pauses(), Questions::new(client));
-    let mut held = None;
+    let (mut held, mut shown_step) = (None, None);
     loop {
-        let run = client.run(id).await?;
-        if std::mem::replace(&mut held, why_held(&run)) != held {
+        let document = client.run_document(id).await?;
+        let run = &document.base;
+        if std::mem::replace(&mut held, why_held(run)) != held {
             held.iter().for_each(|why| eprintln!("{why}"));
         }
         let over = run.state != RunState::Running;
         let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
         questions.look(&tasks);
-        for task in tasks {
+        // Tasks come newest first. What the steps have printed is shown in their order.
+        for task in tasks.into_iter().rev() {
+            if task.started.is_some() && run.steps.len() > 1 && shown_step < Some(task.step) {
+                read = read.and(join(&mut readers, true).await?);
+                shown_step = Some(task.step);
+                eprintln!(
+                    "step {} of {}: {}",
+                    task.step + 1,
+                    run.steps.len(),
+                    super::summary(&task.action, &task.summary)
+                );
+            }
             let begun = !matches!(task.state, TaskState::Queued | TaskState::Assigned);
             if begun && followed.insert(task.id) {
                 let prefix = task.node.as_ref().filter(|_| names_nodes).map(ToString::to_string);
@@ -60,18 +74,24 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
                 });
             }
         }
-        while let Some(reader) = if over { readers.join_next().await } else { readers.try_join_next() } {
-            match reader.map_err(|error| Failure::Failed(error.to_string()))? {
-                // Standard output was closed.
-                Err(Failure::Status(status)) => return Err(Failure::Status(status)),
-                done => read = read.and(done),
-            }
-        }
+        read = read.and(join(&mut readers, over).await?);
         if over {
-            return read.map(|()| run);
+            return read.map(|()| document);
         }
         tokio::time::sleep(pauses.next().unwrap_or(LOOK_INTERVAL)).await;
     }
+}
+
+/// Collects the readers that have ended, or waits for all. Returns their first error, and fails if standard output was closed.
+async fn join(readers: &mut JoinSet<Done>, waits: bool) -> Result<Done, Failure> {
+    let mut read = Ok(());
+    while let Some(reader) = if waits { readers.join_next().await } else { readers.try_join_next() } {
+        match reader.map_err(|error| Failure::Failed(error.to_string()))? {
+            Err(Failure::Status(status)) => return Err(Failure::Status(status)),
+            done => read = read.and(done),
+        }
+    }
+    Ok(read)
 }
 
 /// How messages name a task: by its node, if it has a single one. That of a playbook has many.
@@ -79,7 +99,7 @@ pub(crate) fn subject(task: &Task) -> String {
     task.node.as_ref().map_or_else(|| format!("task {}", task.id), ToString::to_string)
 }
 
-/// Why a run waits for a person, and what continues it.
+/// Why a run waits, and what a person can do to continue it.
 pub(crate) fn why_held(run: &Run) -> Option<String> {
     let id = run.id;
     if let Some(index) = run.steps.iter().position(|step| step.state == StepState::NeedsApproval) {
@@ -88,15 +108,18 @@ pub(crate) fn why_held(run: &Run) -> Option<String> {
             index + 1
         ));
     }
-    run.paused.then(|| format!("it is paused: `rscaler runs resume {id}`"))
+    let waits =
+        run.state == RunState::Running && run.steps.get(run.current as usize)?.state == StepState::Waiting;
+    let paused = run.paused.then(|| format!("it is paused: `rscaler runs resume {id}`"));
+    paused.or_else(|| run.reason.as_deref().filter(|_| waits).map(printable))
 }
 
 /// Waits until a run ends, and returns it.
-pub(crate) async fn end(client: &Client, id: u64) -> Result<Run, Failure> {
+pub(crate) async fn end(client: &Client, id: u64) -> Result<RunDocument, Failure> {
     let (mut pauses, mut questions) = (pauses(), Questions::new(client));
     loop {
-        let run = client.run(id).await?;
-        if run.state != RunState::Running {
+        let run = client.run_document(id).await?;
+        if run.base.state != RunState::Running {
             return Ok(run);
         }
         questions.look(&client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?);
@@ -133,9 +156,9 @@ pub(crate) async fn print_task(client: &Client, id: u64, prefix: Option<&str>) -
 }
 
 /// The JSON value of a run, with its `tasks` and the `stdout` and `stderr` of each.
-pub(crate) async fn with_output(client: &Client, run: &Run) -> Result<Value, Failure> {
+pub(crate) async fn with_output(client: &Client, run: &RunDocument) -> Result<Value, Failure> {
     let mut tasks = Vec::new();
-    for task in client.tasks(&TaskFilter::of_run(run.id), ITEMS_MAX).await?.iter().rev() {
+    for task in client.tasks(&TaskFilter::of_run(run.base.id), ITEMS_MAX).await?.iter().rev() {
         let output = client.output(task.id, 0).await?;
         let mut shown = value(task)?;
         for (name, stream) in [("stdout", Stream::Stdout), ("stderr", Stream::Stderr)] {

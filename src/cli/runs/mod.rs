@@ -3,6 +3,7 @@
 pub(super) mod arguments;
 pub(super) mod common_answers;
 pub(super) mod follow;
+pub(super) mod jobs;
 pub(super) mod questions;
 pub(super) mod run;
 pub(super) mod schedules;
@@ -13,8 +14,8 @@ use clap::{Args, Subcommand};
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
 use rscaler_model::Timestamp;
 use rscaler_types::{
-    Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunOutput, StepState, Stream, Target,
-    Task, TaskFile, TaskState,
+    Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunDocument, RunOutput, StepState,
+    Stream, Target, Task, TaskFile, TaskState,
 };
 use serde::Serialize;
 
@@ -53,7 +54,7 @@ pub enum RunsCommand {
         #[arg(long, value_name = "TEXT")]
         search: Option<String>,
     },
-    /// Cancel a run
+    /// Cancel a run. Its steps that clean up still run; cancel it again to end these, too
     Cancel {
         /// The run's number
         #[arg(value_parser = values::number, add = complete::runs())]
@@ -159,6 +160,9 @@ pub struct ListArgs {
     /// Only those that this schedule started
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Schedule))]
     schedule: Option<Name>,
+    /// Only those of this job
+    #[arg(long, value_parser = values::name, add = complete::names(Kind::Job))]
+    job: Option<Name>,
     /// Only those with a step of this action
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Action))]
     action: Option<Name>,
@@ -196,14 +200,14 @@ pub struct ListTasksArgs {
     limit: usize,
 }
 
-const RUN_COLUMNS: &[Column<Run>] = &[
-    ("run", |run| cell(&run.id)),
-    ("state", |run| state(&run.state)),
-    ("steps", steps),
-    ("on", |run| cell(&run.node.as_ref().or(run.cluster.as_ref()))),
-    ("started by", |run| cause(&run.cause)),
-    ("age", |run| ago(&run.created)),
-    ("reason", |run| follow::why_held(run).unwrap_or_else(|| cell(&run.reason))),
+const RUN_COLUMNS: &[Column<RunDocument>] = &[
+    ("run", |run| cell(&run.base.id)),
+    ("state", |run| state(&run.base.state)),
+    ("steps", |run| run.later.job.as_ref().map_or_else(|| steps(&run.base), |job| format!("job {job}"))),
+    ("on", |run| cell(&run.base.node.as_ref().or(run.base.cluster.as_ref()))),
+    ("started by", |run| cause(&run.base.cause)),
+    ("age", |run| ago(&run.base.created)),
+    ("reason", |run| follow::why_held(&run.base).unwrap_or_else(|| cell(&run.base.reason))),
 ];
 
 /// Of tasks, each with the cell of its peer.
@@ -251,7 +255,7 @@ fn cause(cause: &Cause) -> String {
         (Some(trigger), Some(actor)) => format!("{trigger}, by {actor}{from}"),
         (Some(trigger), None) => format!("trigger {trigger}"),
         (None, Some(actor)) => format!("{actor}{from}"),
-        (None, None) => output::cell(cause),
+        (None, None) => format!("{}{from}", cell(&cause.kind)),
     }
 }
 
@@ -275,12 +279,12 @@ fn details(run: &Run) -> Result<String, Failure> {
             .sync_failure
             .as_ref()
             .map(|why| format!(", because it could not be fetched: {}", printable(why)));
-        text += &format!(
-            "\nproject {}, version {}{commit}{}\n",
-            used.project,
-            used.version,
-            stale.unwrap_or_default()
-        );
+        let version = if used.version == 0 {
+            "the ref of its start".to_string()
+        } else {
+            format!("version {}", used.version)
+        };
+        text += &format!("\nproject {}, {version}{commit}{}\n", used.project, stale.unwrap_or_default());
     }
     for (step, number) in run.steps.iter().zip(1..) {
         let name = step.action.as_ref().map(|name| format!(", {name}")).unwrap_or_default();
@@ -367,16 +371,21 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             let [from, to] =
                 [args.since, args.until].map(|time| Some(Timestamp(query::ms(time?, now)).into()));
             let search = RunSearch { action: args.action, by: args.by, text: args.text, from, to };
-            output::items(format, &client.search_runs(&filter, &search, args.limit).await?, RUN_COLUMNS)
+            output::items(
+                format,
+                &client.run_documents((&filter, &search, args.job.as_ref()), args.limit).await?,
+                RUN_COLUMNS,
+            )
         }
         RunsCommand::Show { id } => {
-            let run = client.run(id).await?;
+            let run = client.run_document(id).await?;
             if format != Format::Table {
                 return output::object(format, &run);
             }
             output::items(format, std::slice::from_ref(&run), RUN_COLUMNS)?;
             let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
-            output::say(&details(&run)?)?;
+            output::say(&details(&run.base)?)?;
+            run::left_out(&run.later).try_for_each(|line| output::say(&line))?;
             print_tasks(client, tasks).await
         }
         RunsCommand::Attach { id } => run::show(client, format, id, true).await,
@@ -386,7 +395,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
         }
         RunsCommand::Output { id, .. } => {
             if format != Format::Table {
-                let run = client.run(id).await?;
+                let run = client.run_document(id).await?;
                 return output::object(format, &follow::with_output(client, &run).await?);
             }
             let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;

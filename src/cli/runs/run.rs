@@ -1,21 +1,24 @@
 //! `run`: runs a command or an action on the nodes that are chosen by cluster, name or labels.
 
+use std::collections::BTreeSet;
 use std::io::{IsTerminal, Read};
 use std::pin::pin;
 
 use clap::Args;
 use rscaler_client::{Client, ITEMS_MAX, TaskFilter};
 use rscaler_types::{
-    Action, ActionKind, Kind, Labels, Name, Parameter, Resource, Run, RunRequest, RunStarted, RunState,
-    Selector, Span, TaskState, Text,
+    ActionDocument, ActionKind, Kind, Labels, Name, Parameter, Resource, RunDocument, RunNotes, RunRequest,
+    RunStarted, RunState, Selector, Span, TaskState, Text,
 };
+
+use tokio::signal::unix::{SignalKind, signal};
 
 use super::arguments;
 use super::follow;
 use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::output;
-use crate::output::{Format, cell, coloured};
+use crate::output::{Format, cell, coloured, printable};
 use crate::values;
 use crate::values::Percentage;
 
@@ -23,7 +26,7 @@ use crate::values::Percentage;
 const UNASKED_MAX: usize = 10;
 
 #[derive(Args, Debug)]
-#[command(group = clap::ArgGroup::new("where").required(true).multiple(true).args(["cluster", "node", "labels"]))]
+#[command(group = clap::ArgGroup::new("where").multiple(true).args(["cluster", "node", "labels"]))]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["action", "command"]))]
 pub struct RunArgs {
     /// Run on all nodes of this cluster
@@ -35,7 +38,7 @@ pub struct RunArgs {
     /// Run on the nodes with these labels, such as role=db,zone!=b
     #[arg(short, long, value_name = "SELECTOR")]
     labels: Option<rscaler_model::LabelSelector>,
-    /// Run this action instead of a command
+    /// Run this action instead of a command. A Fabric script or a playbook that chooses its hosts needs none here
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Action))]
     action: Option<Name>,
     /// A value for a parameter of the action. NAME alone takes it from the environment: use that for secrets
@@ -74,11 +77,14 @@ pub struct RunArgs {
     /// Pass standard input to the command
     #[arg(long, conflicts_with = "action")]
     stdin: bool,
+    /// Only list the nodes that it would run on
+    #[arg(long, requires = "where")]
+    dry_run: bool,
     /// Do not wait for the run to end; print its number
     #[arg(long)]
     detach: bool,
     /// The command and its arguments, after `--`
-    #[arg(last = true)]
+    #[arg(last = true, requires = "where")]
     command: Vec<String>,
 }
 
@@ -100,6 +106,9 @@ impl RunArgs {
     async fn start(self, client: &Client) -> Result<RunStarted, Failure> {
         if let Some(node) = self.single_node() {
             return Ok(client.run_on_node(node.as_str(), &self.request(client).await?).await?);
+        }
+        if let Some(action) = self.action.clone().filter(|_| self.selector() == Selector::default()) {
+            return Ok(client.run_action(action.as_str(), &self.request(client).await?.with).await?);
         }
         // A script that names a whole cluster means all its nodes, however many they have become.
         let is_whole_cluster = self.node.is_empty() && self.labels.is_none();
@@ -159,7 +168,7 @@ impl RunArgs {
 /// The parameters of an action and of its inner steps. If one can't be read, the request to run it says why.
 pub(crate) async fn parameters_of(client: &Client, name: &Name) -> Vec<Parameter> {
     let get = async |name: &Name| {
-        Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
+        Some(client.get::<Resource<ActionDocument>>(Kind::Action, name.as_str()).await.ok()?.spec.base)
     };
     let Some(action) = get(name).await else { return Vec::new() };
     let inner = match &action.of {
@@ -187,26 +196,57 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
-    let (is_single, detach) = (args.single_node().is_some(), args.detach);
-    let started = args.start(client).await?;
-    let id = started.run;
-    if detach {
-        return if format == Format::Table {
-            output::say(&id.to_string())
-        } else {
-            output::object(format, &started)
-        };
+    if args.dry_run {
+        let selected = client.selected_nodes(&args.selector()).await?;
+        if format != Format::Table {
+            return output::object(format, &selected);
+        }
+        return output::say(&in_a_row(&selected.nodes, selected.count));
     }
+    let (names_nodes, detach) = (args.single_node().is_none(), args.detach);
+    let started = args.start(client).await?;
+    if detach { detached(format, started) } else { attend(client, format, started.run, names_nodes).await }
+}
+
+/// The names, and how many of `count` are not among them.
+pub(super) fn in_a_row(nodes: &[Name], count: usize) -> String {
+    let names = nodes.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
+    match count - nodes.len() {
+        _ if count == 0 => "no hosts".to_string(),
+        0 => names,
+        more => format!("{names} and {more} more"),
+    }
+}
+
+/// Prints the number of a run that is not waited for.
+pub(super) fn detached(format: Format, started: RunStarted) -> Done {
+    if format == Format::Table {
+        output::say(&started.run.to_string())
+    } else {
+        output::object(format, &started)
+    }
+}
+
+/// Like [`show`], for a run that this command has started: an interrupt cancels it.
+pub(super) async fn attend(client: &Client, format: Format, id: u64, names_nodes: bool) -> Done {
+    let mut terminate = signal(SignalKind::terminate())?;
+    // CI systems and `timeout` end a command with SIGTERM. The statuses are those of a shell.
+    let mut interrupted = async || {
+        tokio::select! {
+            _ = tokio::signal::ctrl_c() => 130,
+            _ = terminate.recv() => 143,
+        }
+    };
     eprintln!("run {id}");
-    let mut show = pin!(show(client, format, id, !is_single));
+    let mut show = pin!(show(client, format, id, names_nodes));
     let shown = tokio::select! {
         shown = &mut show => shown,
-        _ = tokio::signal::ctrl_c() => {
+        _ = interrupted() => {
             eprintln!("cancelling run {id} (once more to leave it alone)");
             client.cancel_run(id).await?;
             tokio::select! {
                 shown = &mut show => shown,
-                _ = tokio::signal::ctrl_c() => return Err(Failure::Status(130)),
+                status = interrupted() => return Err(Failure::Status(status)),
             }
         }
     };
@@ -232,21 +272,32 @@ pub(crate) async fn show(client: &Client, format: Format, id: u64, names_nodes: 
     verdict(client, &run).await
 }
 
+/// A line for each host that a step has left out.
+pub(super) fn left_out(notes: &RunNotes) -> impl Iterator<Item = String> {
+    let named = notes
+        .left_out
+        .iter()
+        .map(|it| format!("step {} left out {}: {}", it.step + 1, it.node, printable(&it.reason)));
+    named.chain(notes.more_left_out.map(|more| format!("{more} more hosts were left out")))
+}
+
 /// Prints which tasks of a run failed, and the warnings of the others. Fails with the exit status of the worst of them.
-async fn verdict(client: &Client, run: &Run) -> Done {
+async fn verdict(client: &Client, document: &RunDocument) -> Done {
+    let run = &document.base;
+    left_out(&document.later).for_each(|line| eprintln!("{line}"));
     let tasks = client.tasks(&TaskFilter::of_run(run.id), ITEMS_MAX).await?;
     let mut worst = 0;
     for task in &tasks {
         if task.state == TaskState::Succeeded {
             if let Some(warning) = &task.reason {
-                eprintln!("{}: {}", follow::subject(task), output::printable(warning));
+                eprintln!("{}: {}", follow::subject(task), printable(warning));
             }
             continue;
         }
         let code = task.exit_code.and_then(|code| u8::try_from(code).ok()).filter(|code| *code != 0);
         worst = worst.max(code.unwrap_or(1));
         let why = task.reason.as_deref().unwrap_or_default();
-        let (subject, state, why) = (follow::subject(task), cell(&task.state), output::printable(why));
+        let (subject, state, why) = (follow::subject(task), cell(&task.state), printable(why));
         match task.node {
             Some(_) => eprintln!("{subject}: {state} {why}"),
             None => eprintln!("{subject} {state}: {why}"),
@@ -255,14 +306,15 @@ async fn verdict(client: &Client, run: &Run) -> Done {
     if run.state != RunState::Succeeded {
         worst = worst.max(1);
         if let Some(reason) = &run.reason {
-            eprintln!("run {} {}: {}", run.id, cell(&run.state), output::printable(reason));
+            eprintln!("run {} {}: {}", run.id, cell(&run.state), printable(reason));
         }
     }
     if worst > 0 {
         return Err(Failure::Status(worst));
     }
-    if tasks.len() > 1 && std::io::stderr().is_terminal() {
-        eprintln!("{} on {} nodes", coloured("succeeded", 32), tasks.len());
+    let nodes: BTreeSet<&Name> = tasks.iter().filter_map(|task| task.node.as_ref()).collect();
+    if nodes.len() > 1 && std::io::stderr().is_terminal() {
+        eprintln!("{} on {} nodes", coloured("succeeded", 32), nodes.len());
     }
     Ok(())
 }

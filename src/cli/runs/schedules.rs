@@ -45,7 +45,7 @@ pub(crate) async fn schedules(client: &Client, format: Format, command: Schedule
         SchedulesCommand::Run { name, wait } => {
             let started = client.run_schedule(name.as_str()).await?;
             if wait {
-                super::run::show(client, format, started.run, true).await
+                super::run::attend(client, format, started.run, true).await
             } else if format == Format::Table {
                 output::say(&format!("run {}", started.run))
             } else {

@@ -23,7 +23,7 @@ pub(super) static RUNNER: Environment = Environment {
     package: None,
     modules: modules![
         "__init__" "__main__" "bundle" "confinement" "connection" "inventory" "job" "nodes" "playbook" "programs" "project" "questions"
-        "report" "requirements" "settings" "templates" "variables" "vault"
+        "report" "requirements" "results" "settings" "targets" "templates" "variables" "vault"
     ],
     preparing: Mutex::const_new(()),
 };

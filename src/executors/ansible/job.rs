@@ -9,7 +9,7 @@ use rscaler_state::State;
 use serde_json::{Map, json};
 
 use super::requirements::Installed;
-use crate::variables::Variables;
+use crate::variables::{Results, Variables};
 use crate::workspace::Tree;
 use crate::{Work, archive};
 use rscaler_inventory::{Reach, Targets};
@@ -36,7 +36,9 @@ impl Job<'_> {
                 .map_err(|error| error.to_string())
         };
         // A secret may have `{{` by chance, and people who may only run the playbook give the parameters.
-        let (mut variables, mut literals) = (Map::new(), Map::new());
+        let typed = work.action.kind.options().extra_vars.as_deref().map(serde_json::from_str).transpose();
+        let mut variables: Map<_, _> = typed.map_err(|error| error.to_string())?.unwrap_or_default();
+        let mut literals = Map::new();
         for (name, value) in &action.variables {
             let kind = if let Value::Inline(_) = value { &mut variables } else { &mut literals };
             kind.insert(name.clone(), text(value)?.into());
@@ -47,6 +49,8 @@ impl Job<'_> {
         let sources = project.iter().flat_map(|project| &project.inventory).map(|path| tree.root.join(path));
         let archives = action.files.iter().filter(|name| archive::directory_name(name.as_str()).is_some());
         let is_test = handle.read(|state| state.is_test(&work.task));
+        let own = if is_test { Vec::new() } else { handle.read(|state| state.nodes_of_task(&work.task))? };
+        let has_target = is_test || !own.is_empty();
         Ok(json!({
             "directory": tree.directory,
             "playbook": tree.script,
@@ -57,7 +61,10 @@ impl Job<'_> {
             "installed": self.installed.required,
             "bundled": self.installed.bundled,
             "ssh_config": self.ssh_config,
-            "nodes": self.nodes(handle, targets, is_test)?,
+            "nodes": self.nodes(handle, targets, &own, has_target)?,
+            "has_target": has_target,
+            "names_login": work.action.kind.options().ssh_profile.is_some(),
+            "results": Results::of(handle, work, &own)?,
             "is_test": is_test,
             "check": action.check,
             "diff": action.diff,
@@ -72,38 +79,42 @@ impl Job<'_> {
     }
 
     /// The nodes of the step in its order, and then the others that the task may reach. Only the former have their sudo passwords.
+    /// Without a target, the playbook chooses among all.
     fn nodes(
         &self,
         handle: &Handle,
         targets: &Targets,
-        is_test: bool,
+        own: &[Name],
+        has_target: bool,
     ) -> Result<Vec<serde_json::Value>, String> {
-        let task = &self.work.task;
-        let own = if is_test { Vec::new() } else { handle.read(|state| state.nodes_of_task(task))? };
+        let others: Vec<Name> = handle.read(|state| {
+            let (own, reach) = (BTreeSet::from_iter(own), Reach::of(state, &self.work.task));
+            // A machine that is still being made, or is being removed, is no more a part of its cluster here than for a step.
+            let is_other =
+                |name: &&Name| !own.contains(name) && state.is_in_service(name) && reach.allows(state, name);
+            state.objects_of(Kind::Node).map(|(name, _)| name).filter(is_other).cloned().collect()
+        });
+        let (own, others) = if has_target { (own, &others[..]) } else { (&others[..], own) };
         let mut nodes = Vec::new();
-        for name in &own {
-            let node = handle.read(|state| node(state, name, true));
+        for name in own {
+            let node = handle.read(|state| node(state, targets, name, true));
             let mut node = node.ok_or_else(|| format!("node `{name}` was deleted"))?;
-            if let Some(password) = targets.sudo_password(name).map_err(|error| error.to_string())? {
+            // Among all nodes, some may have no SSH profile.
+            let password = targets
+                .sudo_password(name)
+                .or_else(|error| if has_target { Err(error.to_string()) } else { Ok(None) });
+            if let Some(password) = password? {
                 self.work.output.hide(password.expose().as_bytes());
                 node["sudo_password"] = password.expose().into();
             }
             nodes.push(node);
         }
-        let own: BTreeSet<&Name> = own.iter().collect();
-        handle.read(|state| {
-            let reach = Reach::of(state, task);
-            // A machine that is still being made, or is being removed, is no more a part of its cluster here than for a step.
-            let is_other =
-                |name: &&Name| !own.contains(name) && state.is_in_service(name) && reach.allows(state, name);
-            let others = state.objects_of(Kind::Node).map(|(name, _)| name).filter(is_other);
-            nodes.extend(others.filter_map(|name| node(state, name, false)));
-        });
+        handle.read(|state| nodes.extend(others.iter().filter_map(|name| node(state, targets, name, false))));
         Ok(nodes)
     }
 }
 
-fn node(state: &State, name: &Name, is_target: bool) -> Option<serde_json::Value> {
+fn node(state: &State, targets: &Targets, name: &Name, is_target: bool) -> Option<serde_json::Value> {
     let (node, object) = (state.node(name)?, state.object(Kind::Node, name)?);
     let profile = node.ssh_profile.as_ref().and_then(|profile| state.ssh_profile(profile));
     Some(json!({
@@ -112,7 +123,7 @@ fn node(state: &State, name: &Name, is_target: bool) -> Option<serde_json::Value
         "labels": object.meta.labels,
         "hostname": node.hostname,
         "port": node.port.or(profile.map(|profile| profile.port)).unwrap_or(SSH_PORT),
-        "user": profile.map(|profile| &profile.user),
+        "user": targets.login_at(state, name).map(|profile| &profile.user),
         "is_target": is_target,
     }))
 }

@@ -82,7 +82,8 @@ impl AnsibleExecutor {
         };
         let Runtime { interpreter, read } = runtime;
         let failed = |error: io::Error| error.to_string();
-        let gateway = open_gateway(files.path(), &self.targets, &self.pool, work).map_err(failed)?;
+        let targets = self.targets.for_action(&work.action);
+        let gateway = open_gateway(files.path(), &targets, &self.pool, work).map_err(failed)?;
         let ssh_config = gateway.write_ssh_config(&interpreter).map_err(failed)?;
         let programs = gateway.write_programs(&interpreter, !action.network).map_err(failed)?;
 
@@ -101,7 +102,7 @@ impl AnsibleExecutor {
         // The process writes nothing before it has got its job.
         let tree = files.copy(TREE, playbook.process.user).await?;
         let job = Job { action, work, tree: &tree, installed: &installed, ssh_config: &ssh_config };
-        let job = job.describe(&self.handle, &self.targets)?;
+        let job = job.describe(&self.handle, &targets)?;
         let mut result = tokio::select! {
             biased;
             () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled")),
@@ -110,7 +111,7 @@ impl AnsibleExecutor {
             () = playbook.ended() => None,
         };
         // First of all, this ends what the playbook does at the nodes.
-        close_gateway(gateway, &self.targets, result.as_mut()).await;
+        close_gateway(gateway, &targets, result.as_mut()).await;
         let exceeded = playbook.end().await;
         if files.is_project() {
             files.keep_changes(&tree, work).await;
@@ -215,6 +216,7 @@ async fn forward(mut from: impl AsyncRead + Unpin, stream: Stream, output: Outpu
     let mut buffer = vec![0; 16 << 10];
     while let Ok(count @ 1..) = from.read(&mut buffer).await {
         output.write(stream, &buffer[..count]);
+        output.room().await;
     }
 }
 

@@ -7,7 +7,6 @@ use rscaler_model::{Name, Value};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::CommandExecutor;
-use crate::variables::Variables;
 use crate::{Work, ending};
 use rscaler_ssh::Urgency;
 use rscaler_ssh::exec::{CommandEnd, Request};
@@ -45,12 +44,15 @@ impl CommandExecutor {
         let mut request = Request::new(
             rscaler_inventory::text(&self.handle, script, |_| ()).map_err(|error| text(&error))?,
         );
-        request.env = Variables::of(&self.handle, work)?.environment().into_iter().collect();
+        let (variables, missing) = self.variables(work)?;
+        request.env = variables.into_iter().collect();
+        missing.check(&request)?;
         request.timeout = TRY_MAX.min(work.deadline.saturating_duration_since(Instant::now()) + PAUSE);
-        let endpoint = self.targets.endpoint(node).map_err(|error| text(&error))?;
+        let targets = self.targets.for_action(&work.action);
+        let endpoint = targets.endpoint(node).map_err(|error| text(&error))?;
         let connection = self
             .pool
-            .connection(node.as_str(), &endpoint, Urgency::Now)
+            .connection(&targets.slot(node), &endpoint, Urgency::Now)
             .await
             .map_err(|error| text(&error))?;
         let running = connection.exec(request).await.map_err(|error| text(&error))?;

@@ -13,20 +13,24 @@
 
 mod health;
 mod history;
+mod missing;
 mod resolve;
 mod resume;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_handle::Handle;
-use rscaler_model::{CommandAction, Name, Stream};
+use rscaler_model::{ActionKind, CommandAction, Name, Stream};
 use tokio::time::{Instant, sleep, timeout_at};
 use tracing::{debug, info};
 
 use self::history::History;
+use self::missing::Missing;
+use super::output::PATIENT_BYTES;
 use super::variables::Variables;
 use super::{Executor, Work, ending};
 use rscaler_inventory::Targets;
@@ -61,6 +65,9 @@ struct ScriptAttempt<'a> {
     executor: &'a CommandExecutor,
     work: &'a Work,
     node: &'a Name,
+    targets: Arc<Targets>,
+    /// See [`Targets::slot`].
+    slot: String,
     /// How to reach the node, as it was when the attempt began.
     first: Arc<Endpoint>,
     request: Request,
@@ -102,17 +109,38 @@ impl CommandExecutor {
         input: Option<Vec<u8>>,
     ) -> Result<ScriptAttempt<'a>, String> {
         let node = work.task.node.as_ref().ok_or("a command needs a node to run on")?;
-        let first = self.targets.endpoint(node).map_err(|error| error.to_string())?;
-        let results = self.handle.read(|state| state.results_for(&work.task))?;
-        let variables = results.into_iter().chain(Variables::of(&self.handle, work)?.environment()).collect();
-        let mut request =
-            resolve::request(&self.handle, &self.targets, node, action, variables, &work.output)
-                .map_err(|error| error.to_string())?;
+        let targets = self.targets.for_action(&work.action);
+        let first = targets.endpoint(node).map_err(|error| error.to_string())?;
+        let (variables, missing) = self.variables(work)?;
+        let mut request = resolve::request(&self.handle, &targets, node, action, variables, &work.output)
+            .map_err(|error| error.to_string())?;
+        // The scripts that copy files and run Puppet are our own, and use no results.
+        if matches!(work.action.kind.plain(), ActionKind::Command(_)) {
+            missing.check(&request)?;
+        }
+        request.patient_bytes = PATIENT_BYTES;
         if let Some(input) = input {
             resolve::give_input(&mut request, input);
         }
         let history = History::new(&work.task, &work.action);
-        Ok(ScriptAttempt { executor: self, work, node, first, request, history })
+        Ok(ScriptAttempt {
+            executor: self,
+            work,
+            node,
+            slot: targets.slot(node),
+            targets,
+            first,
+            request,
+            history,
+        })
+    }
+
+    /// The variables that a script gets from its run, and the results that it lacks.
+    fn variables(&self, work: &Work) -> Result<(BTreeMap<String, String>, Missing), String> {
+        let results = self.handle.read(|state| state.results_on(&work.task, work.task.node.as_ref()))?;
+        let (mut variables, missing) = Missing::split(results);
+        variables.append(&mut Variables::of(&self.handle, work)?.environment());
+        Ok((variables, missing))
     }
 }
 
@@ -234,7 +262,7 @@ impl ScriptAttempt<'_> {
                     is_cancelled = true;
                     running.cancel();
                 }
-                output = running.next() => match output {
+                output = async { self.work.output.room().await; running.next().await } => match output {
                     Some(piece) => self.print(piece),
                     None => return running.end().await,
                 },
@@ -253,7 +281,7 @@ impl ScriptAttempt<'_> {
     async fn connect(&self) -> Result<Connection, Ending> {
         let pool = &self.executor.pool;
         let endpoint = self.endpoint();
-        let dial = pool.connection(self.node.as_str(), &endpoint, Urgency::Now);
+        let dial = pool.connection(&self.slot, &endpoint, Urgency::Now);
         tokio::select! {
             biased;
             () = self.work.cancel.cancelled() => Err(cancelled()),
@@ -274,7 +302,7 @@ impl ScriptAttempt<'_> {
 
     /// How to reach the node now. Its profile may have changed since the attempt began.
     fn endpoint(&self) -> Arc<Endpoint> {
-        self.executor.targets.endpoint(self.node).unwrap_or_else(|_| Arc::clone(&self.first))
+        self.targets.endpoint(self.node).unwrap_or_else(|_| Arc::clone(&self.first))
     }
 
     fn has_time(&self) -> bool {

@@ -95,7 +95,8 @@ impl ScriptAttempt<'_> {
 
     /// A script takes the end of its connection for the end of its input. Those that copy files and run Puppet check it.
     fn may_lack_input(&self) -> bool {
-        matches!(self.work.action.kind, ActionKind::Command(_)) && self.request.stdin.len() > INPUT_AT_ONCE
+        matches!(self.work.action.kind.plain(), ActionKind::Command(_))
+            && self.request.stdin.len() > INPUT_AT_ONCE
     }
 
     /// Whether the time limit has passed for the script: of this attempt, or of the lost one that it follows.
@@ -217,8 +218,7 @@ impl ScriptAttempt<'_> {
         loop {
             let forwarded = async {
                 let endpoint = self.endpoint();
-                let connection =
-                    self.executor.pool.connection(self.node.as_str(), &endpoint, Urgency::Now).await?;
+                let connection = self.executor.pool.connection(&self.slot, &endpoint, Urgency::Now).await?;
                 let left = self.work.deadline.saturating_duration_since(Instant::now()) + SEARCH_OVERTIME;
                 let mut running = connection.attach(self.history.token(), epoch, left).await?;
                 while let Some(piece) = running.next().await {
@@ -238,7 +238,7 @@ impl ScriptAttempt<'_> {
     async fn end_by_marker(&self, epoch: u64) -> Ending {
         let command = self.marked(epoch);
         let endpoint = self.endpoint();
-        let ended = self.executor.pool.end(self.node.as_str(), &endpoint, &command);
+        let ended = self.executor.pool.end(&self.slot, &endpoint, &command);
         match timeout(END_TIMEOUT, ended).await {
             Ok(Ok(true)) => {
                 ending(EndingResult::Cancelled, None, "it was cancelled, and found and ended by its marker")
@@ -253,7 +253,7 @@ impl ScriptAttempt<'_> {
 
     /// Ends the script as soon as the node can be reached, without waiting for that.
     fn end_when_back(&self, epoch: u64) -> Ending {
-        self.executor.pool.end_when_back(self.node.as_str(), &self.endpoint(), self.marked(epoch));
+        self.executor.pool.end_when_back(&self.slot, &self.endpoint(), self.marked(epoch));
         let reason = "it was cancelled while the node can't be reached: the script may go on there until the connection \
                       is back, or until its time limit";
         ending(EndingResult::Cancelled, None, reason)
@@ -271,6 +271,6 @@ impl ScriptAttempt<'_> {
 
     async fn ask_marker(&self) -> Result<Probe, Error> {
         let token = self.history.token();
-        self.executor.pool.probe(self.node.as_str(), &self.endpoint(), token).await
+        self.executor.pool.probe(&self.slot, &self.endpoint(), token).await
     }
 }

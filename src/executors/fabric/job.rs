@@ -150,6 +150,8 @@ impl Pipe {
                 Ok(count @ 1..) => output.write(stream, &buffer[..count]),
                 _ => break,
             }
+            // What is left in the pipe of a job that is over fits in any case.
+            over.run_until_cancelled(output.room()).await;
             // Another job of the script could write to the pipe forever.
             tokio::task::coop::consume_budget().await;
         }

@@ -36,7 +36,7 @@ use self::idle::IdleScripts;
 use self::job::Job;
 use self::script::{Script, Source};
 use self::step::Step;
-use super::variables::Variables;
+use super::variables::{Results, Variables};
 use super::{Executor, Work, ending};
 use rscaler_inventory::Targets;
 use rscaler_sandbox::python::Python;
@@ -103,8 +103,9 @@ impl FabricExecutor {
             }
             script = starting => script.as_ref().map_err(String::clone)?,
         };
-        let request = self.request(action, work, &step)?;
-        let ended = Job { script, request, targets: &self.targets, pool: &self.pool }.run(work).await?;
+        let targets = self.targets.for_action(&work.action);
+        let request = self.request(action, work, &step, &targets)?;
+        let ended = Job { script, request, targets: &targets, pool: &self.pool }.run(work).await?;
         // A health check is about the node, so it has to run in the node's own task.
         let may_follow = work.action.spread.health.is_none() && self.handle.read(State::lets_tasks_follow);
         if ended.result == EndingResult::Follows && !may_follow {
@@ -116,11 +117,17 @@ impl FabricExecutor {
     }
 
     /// What `python/rscaler_fabric/job.py` describes, but for the paths.
-    fn request(&self, action: &FabricAction, work: &Work, step: &Step) -> Result<serde_json::Value, String> {
+    fn request(
+        &self,
+        action: &FabricAction,
+        work: &Work,
+        step: &Step,
+        targets: &Targets,
+    ) -> Result<serde_json::Value, String> {
         let node = work.task.node.as_ref().or(step.first.as_ref());
-        let endpoint = node.map(|node| self.targets.endpoint(node)).transpose();
+        let endpoint = node.map(|node| targets.endpoint(node)).transpose();
         let endpoint = endpoint.map_err(|error| error.to_string())?;
-        let password = node.map(|node| self.targets.sudo_password(node)).transpose();
+        let password = node.map(|node| targets.sudo_password(node)).transpose();
         let password = password.map_err(|error| error.to_string())?.flatten();
         if let Some(password) = &password {
             work.output.hide(password.expose().as_bytes());
@@ -129,12 +136,13 @@ impl FabricExecutor {
         Ok(json!({
             "parameters": variables.parameters,
             "environment": variables.environment(),
+            "results": Results::of(&self.handle, work, if work.task.node.is_some() { work.task.node.as_slice() } else { &step.nodes })?,
             "tasks": action.tasks,
             "host": node,
             "step": step,
             "user": endpoint.as_ref().map(|endpoint| &endpoint.user),
             "sudo_password": password.as_ref().map(Secret::expose),
-            "is_check": node.is_none(),
+            "is_check": self.handle.read(|state| state.is_test(&work.task)),
         }))
     }
 
@@ -156,10 +164,6 @@ impl FabricExecutor {
 #[async_trait]
 impl Executor<FabricAction> for FabricExecutor {
     async fn execute(&self, action: &FabricAction, work: &Work) -> Ending {
-        let needs_node = !work.action.is_one_fab() && !self.handle.read(|state| state.is_test(&work.task));
-        if needs_node && work.task.node.is_none() {
-            return ending(EndingResult::Failed, None, "a Fabric script needs a node");
-        }
         match self.run(action, work).await {
             Ok(ended) => ended,
             Err(why) => ending(EndingResult::Failed, None, why),

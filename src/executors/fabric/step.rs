@@ -1,6 +1,6 @@
 //! What a job knows about the other nodes of its step. `python/rscaler_fabric/hosts.py` decides with it where the tasks run.
 
-use rscaler_model::{Name, Run, RunStep, Target};
+use rscaler_model::{Fab, Name, Run, RunStep, Target};
 use rscaler_state::State;
 use serde::Serialize;
 
@@ -18,9 +18,12 @@ pub(super) struct Step {
     pub(super) first: Option<Name>,
     /// Whether nodes were chosen for the step, and not a whole cluster.
     is_limited: bool,
-    /// Whether the action must go from node to node.
-    is_rolling: bool,
-    is_project: bool,
+    /// The field of the action that needs a job for each node, if there is one.
+    apart_for: Option<&'static str>,
+    /// Whether the action has the field `fab`.
+    is_stated: bool,
+    /// The most nodes at the same time, or 0.
+    parallelism: u32,
     /// Whether this job runs the script for all nodes, whatever the script is like. That is what `fab` does in a checkout.
     is_together: bool,
 }
@@ -43,16 +46,23 @@ impl Step {
             Target::Selected(selector) => selector.names.is_empty() && selector.labels.0.is_empty(),
             target => *target == Target::Cluster,
         };
-        let is_rolling = spread.canary > 0 || spread.batch > 0 || spread.health.is_some();
-        let is_project = work.action.kind.in_project().is_some();
+        let fab = work.action.kind.options().fab;
+        let fields = [
+            ("canary", spread.canary > 0),
+            ("batch", spread.batch > 0),
+            ("health", spread.health.is_some()),
+            ("max_failures", spread.tolerates_failures() && spread.parallelism > 0),
+            ("fab: each", fab == Some(Fab::Each)),
+        ];
         Ok(Step {
             nodes: all
                 .unwrap_or_else(|| nodes_of(state, step).filter(|node| state.node(node).is_some()).collect()),
             first,
-            is_limited: !is_cluster,
-            is_rolling,
-            is_project,
-            is_together: work.action.is_one_fab(),
+            is_limited: !is_cluster && step.target != Target::Script,
+            apart_for: fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field)),
+            is_stated: fab.is_some(),
+            parallelism: spread.parallelism,
+            is_together: work.action.is_one_fab() || task.node.is_none(),
         })
     }
 }

@@ -19,6 +19,7 @@ use rscaler_model::{
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use self::git::Checkout;
 use super::{Executor, Work, ending};
 
 /// How many repositories a peer fetches at the same time. Each may take the memory of a whole project.
@@ -79,11 +80,12 @@ impl ProjectExecutor {
                 .note(&format!("project {project} could not be fetched, so its last version is used: {why}"));
         }
         let commit = used.version.commit.as_ref().map(|commit| format!(", commit {}", commit.hash));
-        work.output.note(&format!(
-            "project {project}, version {}{}",
-            used.version.number,
-            commit.unwrap_or_default()
-        ));
+        let reference = used.version.commit.as_ref().and_then(|commit| commit.reference.as_ref());
+        let which = match reference.filter(|_| used.version.number == 0) {
+            Some(reference) => format!("ref {reference}"),
+            None => format!("version {}", used.version.number),
+        };
+        work.output.note(&format!("project {project}, {which}{}", commit.unwrap_or_default()));
         Ok(())
     }
 
@@ -96,7 +98,12 @@ impl ProjectExecutor {
         let turn = self.turn(project);
         // The turn is kept until the run has its version, so that its other tasks don't fetch again.
         let (mut stale, mut held) = (None, None);
+        let chosen = self.handle.read(|state| state.job_of(run)?.choices.reference.clone());
         match git {
+            Some(git) if chosen.is_some() => {
+                let git = GitSource { reference: chosen, ..git };
+                self.fetch_ref(project, &git, &mut *turn.lock().await, work).await?;
+            }
             None if !has_version => {
                 return Err(format!(
                     "project `{project}` has no files yet: upload them with `rscaler projects push`"
@@ -125,6 +132,62 @@ impl ProjectExecutor {
         self.submit(ProjectChange::Use { run, project: project.clone(), stale }).await?;
         self.handle.linearize().await.map_err(|error| error.to_string())?;
         used(&self.handle, run, project).ok_or_else(|| "its run has ended".to_string())
+    }
+
+    /// Gives the run the ref that its start has chosen. No other version may stand in for that.
+    async fn fetch_ref(
+        &self,
+        project: &Name,
+        git: &GitSource,
+        failed: &mut Failed,
+        work: &Work,
+    ) -> Result<(), String> {
+        let run = work.task.run;
+        if used(&self.handle, run, project).is_some() {
+            return Ok(());
+        }
+        if let Some((_, why)) = failed.as_ref().filter(|(of, _)| *of == run) {
+            return Err(why.clone());
+        }
+        let fetching = async {
+            let _place = self.fetches.acquire().await.map_err(|error| error.to_string())?;
+            let mut known_hosts = String::new();
+            let checkout =
+                git::fetch(&self.handle, project, git, None, &mut known_hosts, &work.output).await?;
+            if !known_hosts.is_empty() {
+                self.submit(ProjectChange::Synced { project: project.clone(), failure: None, known_hosts })
+                    .await?;
+            }
+            let fetched =
+                self.store_pieces(project, checkout.ok_or("git has fetched nothing")?, work).await?;
+            self.submit(ProjectChange::UseRef { run, fetched }).await?;
+            self.handle.linearize().await.map(drop).map_err(|error| error.to_string())
+        };
+        let reference = git.reference.as_deref().unwrap_or_default();
+        let explained = |why| format!("`{reference}` of project `{project}` can't be fetched: {why}");
+        fetching.await.map_err(explained).inspect_err(|why| *failed = Some((run, why.clone())))
+    }
+
+    /// Puts the files of a checkout into the log.
+    async fn store_pieces(
+        &self,
+        project: &Name,
+        checkout: Checkout,
+        work: &Work,
+    ) -> Result<NewVersion, String> {
+        let (commit, output) = (checkout.commit.clone(), work.output.clone());
+        let packed = tokio::task::spawn_blocking(move || checkout.pack(&output)).await;
+        let (contents, (files, bytes)) =
+            packed.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+        let mut pieces = Vec::new();
+        for content in contents {
+            let digest = Piece::digest(&content);
+            if self.handle.read(|state| state.project_piece(&digest).is_none()) {
+                self.submit(ProjectChange::AddPiece(content.into())).await?;
+            }
+            pieces.push(digest);
+        }
+        Ok(NewVersion { project: project.clone(), pieces, files, bytes, commit: Some(commit) })
     }
 
     /// Fetches a repository unless another task of the run has tried that while this one waited for its turn.
@@ -198,25 +261,12 @@ impl ProjectExecutor {
                 format!("project {project} is unchanged, at version {number}: {}", described(&commit))
             }));
         };
-        let commit = checkout.commit.clone();
-        let what = described(&commit);
-        let output = work.output.clone();
-        let packed = tokio::task::spawn_blocking(move || checkout.pack(&output)).await;
-        let (contents, (files, bytes)) =
-            packed.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
-        let mut pieces = Vec::new();
-        for content in contents {
-            let digest = Piece::digest(&content);
-            if self.handle.read(|state| state.project_piece(&digest).is_none()) {
-                self.submit(ProjectChange::AddPiece(content.into())).await?;
-            }
-            pieces.push(digest);
-        }
+        let what = described(&checkout.commit);
+        let version = self.store_pieces(project, checkout, work).await?;
         self.handle.linearize().await.map_err(|error| error.to_string())?;
         if current() != before {
             return Ok(None);
         }
-        let version = NewVersion { project: project.clone(), pieces, files, bytes, commit: Some(commit) };
         match self.submit(ProjectChange::AddVersion(version)).await? {
             Reply::Configured(changed) if changed.len() == 1 => Ok(Some(match changed[0].effect {
                 Effect::Unchanged => {

@@ -24,6 +24,8 @@ const WAITING_PIECES_MAX: usize = 8 * 1024;
 /// How long reading stops for a full buffer, before output is dropped. This blocks everybody on the connection, so it only
 /// helps a caller that is late for a moment, not one that is always slow.
 const TIMEOUT: Duration = Duration::from_millis(200);
+/// The same within [`Request::patient_bytes`]. It outlasts a change of the leader.
+const PATIENT_TIMEOUT: Duration = Duration::from_secs(20);
 /// The maximum size of a piece of output.
 const PIECE_BYTES_MAX: usize = 32 * 1024;
 /// How many pieces fit into the channel to the caller.
@@ -129,7 +131,8 @@ impl Drive {
                 }
             }
             let is_waiting = !self.waiting.is_empty();
-            let held_up_until = self.waiting.hold_up();
+            let is_patient = self.output_bytes < self.request.patient_bytes && self.stop.is_none();
+            let held_up_until = self.waiting.hold_up(if is_patient { PATIENT_TIMEOUT } else { TIMEOUT });
             tokio::select! {
                 biased;
                 () = self.cancel.cancelled(), if self.stop.is_none() && self.exit.is_none() => {
@@ -310,7 +313,7 @@ impl OutputBuffer {
     }
 
     /// If the buffer is full: until when to stop reading.
-    fn hold_up(&mut self) -> Option<Instant> {
+    fn hold_up(&mut self, patience: Duration) -> Option<Instant> {
         if self.pieces.is_empty() {
             self.dropping = false;
         }
@@ -320,7 +323,7 @@ impl OutputBuffer {
             self.full_since = None;
             return None;
         }
-        Some(*self.full_since.get_or_insert_with(Instant::now) + TIMEOUT)
+        Some(*self.full_since.get_or_insert_with(Instant::now) + patience)
     }
 
     /// Stops waiting for the caller, and drops output that does not fit.
@@ -394,7 +397,7 @@ mod tests {
             waiting.put(Stream::Stderr, b"b");
         }
         assert!(waiting.pieces.len() <= WAITING_PIECES_MAX + 1, "{}", waiting.pieces.len());
-        assert!(waiting.hold_up().is_some());
+        assert!(waiting.hold_up(TIMEOUT).is_some());
         let taken: Vec<OutputPiece> = std::iter::from_fn(|| waiting.take()).collect();
         assert_eq!(taken.last(), Some(&OutputPiece::Gap(WAITING_PIECES_MAX as u64)));
     }

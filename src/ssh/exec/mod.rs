@@ -75,6 +75,8 @@ pub struct Request {
     pub start_within: Duration,
     /// If stdout and stderr together exceed this number of bytes, the script is ended.
     pub output_bytes_max: u64,
+    /// So many bytes at the beginning of the output wait longer for a slow caller, before they are dropped.
+    pub patient_bytes: u64,
     /// Makes sure that the script runs only once.
     pub fence: Option<Fence>,
 }
@@ -92,6 +94,7 @@ impl Request {
             grace: Duration::from_secs(5),
             start_within: Duration::from_secs(30),
             output_bytes_max: 1024 * 1024 * 1024,
+            patient_bytes: 0,
             fence: None,
         }
     }

@@ -163,7 +163,7 @@ async fn a_pushed_directory_runs_as_a_checkout_with_its_requirements() {
 }
 
 /// Serves the files below `root` over HTTP to those who send `token` as their password. Returns the address.
-async fn serve(root: PathBuf, token: &'static str) -> String {
+pub(crate) async fn serve(root: PathBuf, token: &'static str) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let login = format!("Authorization: Basic {}\r\n", BASE64_STANDARD.encode(format!("deploy:{token}")));

@@ -8,10 +8,7 @@ use std::time::Duration;
 
 use rscaler_access::caller;
 use rscaler_model::secrets::random;
-use rscaler_model::{
-    Actor, Credential, FederatedLogin, IdentityProvider, Kind, Name, Secret, Spec, misleads,
-};
-use rscaler_state::State;
+use rscaler_model::{Actor, FederatedLogin, IdentityProvider, Kind, Name, misleads};
 use warp::http::{StatusCode, header};
 
 use super::login::Basis;
@@ -84,7 +81,12 @@ pub(crate) async fn finish(request: &Request, answer: ProviderAnswer) -> Result<
         if !attempt.has_state(&answer.state) {
             return Err(not_begun());
         }
-        let secret = ctx.handle().read(|state| client_secret(ctx, state, &name, &provider))?;
+        let secret = provider.client_secret.as_ref().map(|secret| {
+            ctx.handle().read(|state| {
+                ctx.open_credential(state, (Kind::IdentityProvider, &name, "client_secret"), secret)
+            })
+        });
+        let secret = secret.transpose()?;
         let person = attempt.person(secret, answer.code).await.map_err(|error| failed(&name, error))?;
         basis(request, name, &provider, mark, person)
     };
@@ -155,26 +157,6 @@ fn attempt<'a>(
         Problem::malformed("this needs the header `Origin` with the address of the web page")
     })?;
     Ok(Attempt { provider, callback, seed: cookie })
-}
-
-fn client_secret(
-    ctx: &Context,
-    state: &State,
-    name: &Name,
-    provider: &IdentityProvider,
-) -> Result<Option<String>, Problem> {
-    let (path, sealed) = match &provider.client_secret {
-        None => return Ok(None),
-        Some(Credential::Sealed(sealed)) => {
-            (Spec::credential_path(Kind::IdentityProvider, name, "client_secret"), sealed)
-        }
-        Some(Credential::Secret(secret)) => {
-            let stored = state.spec(Kind::Secret, secret).and_then(Spec::get::<Secret>);
-            (Secret::path(secret), &stored.ok_or_else(|| missing(Kind::Secret, secret))?.sealed)
-        }
-    };
-    let opened = ctx.handle().keyring().open(&path, sealed).map_err(|error| Problem::internal(&error))?;
-    Ok(Some(String::from_utf8_lossy(&opened).trim().to_string()))
 }
 
 fn failed(name: &Name, error: oidc::Error) -> Problem {

@@ -11,9 +11,9 @@ use super::Detail;
 use crate::routes::endpoint::Endpoint;
 use rscaler_types::Problem;
 use rscaler_types::{
-    Action, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File, IdentityProvider,
-    JvmProfile, Node, Resource, ScalingPolicy, Schedule, Secret, SshProfile, Token, TriggerDocument, User,
-    WindowDocument, read_document,
+    ActionDocument, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File,
+    IdentityProvider, JvmProfile, Node, Resource, ScalingPolicy, ScheduleDocument, Secret, SshProfile, Token,
+    TriggerDocument, User, WindowDocument, read_document,
 };
 
 /// The functions of a type of [`Document`], for code that only knows the kind.
@@ -49,8 +49,9 @@ impl DocumentType {
             Kind::JvmProfile => Self::new::<JvmProfile>(Connections, "JVM profile", "JVM profiles"),
             Kind::Counter => Self::new::<Counter>(Monitoring, "counter", "Counters"),
             Kind::Trigger => Self::new::<TriggerDocument>(Automation, "trigger", "Triggers"),
-            Kind::Schedule => Self::new::<Schedule>(Automation, "schedule", "Schedules"),
-            Kind::Action => Self::new::<Action>(Automation, "action", "Actions"),
+            Kind::Schedule => Self::new::<ScheduleDocument>(Automation, "schedule", "Schedules"),
+            Kind::Job => Self::new::<rscaler_types::Job>(Automation, "job", "Jobs"),
+            Kind::Action => Self::new::<ActionDocument>(Automation, "action", "Actions"),
             Kind::Project => Self::new::<rscaler_types::Project>(Automation, "project", "Projects"),
             Kind::Dashboard => Self::new::<rscaler_types::Dashboard>(Monitoring, "dashboard", "Dashboards"),
             Kind::RemoteStore => {

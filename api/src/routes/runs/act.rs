@@ -54,6 +54,10 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .describe(describe)
         .body::<RunRequest>()
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post("/api/v1/actions/{name}/run", Access::OPERATOR, "Runs an action without a target", anywhere)
+            .describe("For a Fabric script or a playbook that chooses its own hosts, and for actions that need none.")
+            .body_as::<TestAction>(&["application/json"], Required::False)
+            .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::post("/api/v1/actions/{name}/test", Access::OPERATOR, "Tests an action", test)
             .describe(
                 "An action of type email or webhook sends a test message, and the result of the run says whether the receiver has taken it. \
@@ -122,6 +126,25 @@ async fn test(mut request: Request) -> Answer {
     start(&request, body, Scope::default(), Target::Nowhere).await
 }
 
+async fn anywhere(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let name = existing(&request, Kind::Action).await?;
+    let TestAction { with } = request.json_or_default().await?;
+    let target = request.ctx.handle().read(|state| {
+        match state
+            .action(&name)
+            .filter(|action| action.kind.content().needs_node())
+            .map(|it| it.why_needs_target())
+        {
+            None => Ok(Target::Nowhere),
+            Some(None) => Ok(Target::Script),
+            Some(Some(why)) => Err(Problem::field("", format!("name the hosts for `{name}`: {why}"))),
+        }
+    })?;
+    let body = RunRequest { action: Some(name), with, ..RunRequest::default() };
+    start(&request, body, Scope::default(), target).await
+}
+
 async fn on_cluster(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let name = existing(&request, Kind::Cluster).await?;
@@ -185,7 +208,7 @@ fn common_cluster(state: &State, nodes: &[Name]) -> Option<Name> {
     clusters.all(|other| other == first).then(|| first.clone())
 }
 
-async fn existing(request: &Request, kind: Kind) -> Result<Name, Problem> {
+pub(super) async fn existing(request: &Request, kind: Kind) -> Result<Name, Problem> {
     let name = request.name(0, kind)?;
     let is_there = |state: &State| state.object(kind, &name).map(drop).ok_or_else(|| missing(kind, &name));
     request.referred(is_there).await?;

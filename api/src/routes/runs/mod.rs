@@ -4,6 +4,7 @@ pub(super) mod act;
 pub(super) mod action_states;
 pub(super) mod arguments;
 pub(super) mod input;
+pub(super) mod jobs;
 pub(super) mod output;
 pub(super) mod run_output;
 pub(super) mod schedules;
@@ -11,6 +12,7 @@ mod search;
 pub(super) mod task_files;
 pub(super) mod terminal_sessions;
 pub(super) mod terminals;
+pub(super) mod webhooks;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +29,9 @@ use crate::request::{Query, Request};
 use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
-use rscaler_types::{Decision, List, RetryRequest, Run, RunStarted, Task, TaskState, UsedProject, read};
+use rscaler_types::{
+    Decision, List, RetryRequest, Run, RunDocument, RunNotes, RunStarted, Task, TaskState, UsedProject, read,
+};
 
 /// Maximum number of runs or tasks that are looked at for one page, because the state is locked meanwhile.
 const SCANNED_MAX: usize = 20_000;
@@ -38,6 +42,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .pages()
             .query("state", "`running`, `succeeded`, `failed` or `cancelled`.")
             .query("schedule", "Only runs that this schedule started.")
+            .query("job", "Only runs of this job.")
             .query("messages_of", "Only runs that send a message about the trigger, schedule or cluster of this name.")
             .query("held", "`true`: only runs that are paused or wait for an approval.")
             .query("cluster", "Only runs that were started for this cluster.")
@@ -45,23 +50,24 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("trigger", "Only runs that this trigger started.")
             .query("action", "Only runs with a step of this action.")
             .query("by", "Only runs that the user or the token of this name started.")
-            .query("cause", "Only runs with one of these causes, with commas between them: `person`, `trigger`, `execute`, `schedule`, `scaling`, `notification`.")
+            .query("cause", "Only runs with one of these causes, with commas between them: `person`, `trigger`, `execute`, `schedule`, `scaling`, `notification`, `webhook`.")
             .query("text", "Only runs with this text, in any case, in a name, the reason, or the first 16 KiB of a script. Output is not searched.")
             .query("from", "Only runs that began at this time or later, in RFC 3339.")
             .query("to", "Only runs that began before this time.")
-            .answers::<List<Run>>(
+            .answers::<List<RunDocument>>(
                 200,
                 "One page. It may have fewer than `limit` items although `next` is not `null`.",
             ),
         Endpoint::get("/api/v1/runs/{id}", Access::VIEWER.on(On::Run), "Shows a run", show_run)
-            .answers::<Run>(200, "The run."),
+            .answers::<RunDocument>(200, "The run."),
         Endpoint::post(
             "/api/v1/runs/{id}/cancel",
             Access::OPERATOR.on(On::Run),
             "Cancels a run and its tasks",
             cancel_run,
         )
-        .answers::<Run>(202, "It will end soon."),
+        .describe("Steps with `when: cancelled` or `when: finally` still run. A second cancel ends these, too.")
+        .answers::<RunDocument>(202, "It will end soon."),
         Endpoint::post(
             "/api/v1/runs/{id}/retry",
             Access::OPERATOR.on(On::Run),
@@ -72,17 +78,17 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::post("/api/v1/runs/{id}/pause", Access::OPERATOR.on(On::Run), "Pauses a run", |request| pause(request, true))
             .describe("Tasks that peers have already go on; no other begins.")
-            .answers::<Run>(200, "The run."),
+            .answers::<RunDocument>(200, "The run."),
         Endpoint::post("/api/v1/runs/{id}/resume", Access::OPERATOR.on(On::Run), "Resumes a paused run", |request| pause(request, false))
-            .answers::<Run>(200, "The run."),
+            .answers::<RunDocument>(200, "The run."),
         Endpoint::post("/api/v1/runs/{id}/approve", Access::OPERATOR.on(On::Run), "Approves the step that a run waits at", |request| decide(request, true))
             .describe("The step may ask for the role admin.")
             .body_as::<Decision>(&["application/json"], Required::False)
-            .answers::<Run>(200, "The run."),
+            .answers::<RunDocument>(200, "The run."),
         Endpoint::post("/api/v1/runs/{id}/reject", Access::OPERATOR.on(On::Run), "Rejects the step that a run waits at", |request| decide(request, false))
             .describe("The step fails. It may ask for the role admin.")
             .body_as::<Decision>(&["application/json"], Required::False)
-            .answers::<Run>(200, "The run."),
+            .answers::<RunDocument>(200, "The run."),
         Endpoint::get("/api/v1/tasks", Access::VIEWER.somewhere(), "Lists tasks, newest first", list_tasks)
             .pages()
             .query("run", "Only tasks of this run.")
@@ -141,7 +147,7 @@ async fn list_runs(request: Request) -> Answer {
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
         (page.found.into_iter().map(|run| RunRows::new(state, run)).collect::<Vec<_>>(), page.next)
     });
-    let items: Vec<Run> = found.into_iter().map(|found| found.show(Run::new)).collect();
+    let items: Vec<RunDocument> = found.into_iter().map(|found| found.show(Run::new)).collect();
     reply::ok(&List { items, next: next.map(|id| id.to_string()) })
 }
 
@@ -162,6 +168,7 @@ struct RunRows {
     /// The summary of the alert that it repairs.
     alert: Option<String>,
     why_held: Option<String>,
+    extras: Option<Arc<rscaler_state::RunExtras>>,
 }
 
 impl RunRows {
@@ -173,12 +180,12 @@ impl RunRows {
             u32,
             rscaler_model::Clock,
         ) -> Run,
-    ) -> Run {
+    ) -> RunDocument {
         let mut run =
             Run { projects: self.projects, ..convert(&self.run, &self.actions, self.asking, self.clock) };
         run.cause.reason = run.cause.reason.or(self.alert);
         run.reason = run.reason.or(self.why_held);
-        run
+        RunDocument::new(run, self.extras.as_deref().map(RunNotes::from).unwrap_or_default())
     }
 
     fn new(state: &State, run: &Arc<rscaler_model::Run>) -> RunRows {
@@ -195,6 +202,7 @@ impl RunRows {
             projects: projects.collect(),
             alert,
             why_held: state.why_held(run.id),
+            extras: state.extras_of(run.id).cloned(),
         }
     }
 }
@@ -205,7 +213,7 @@ async fn show_run(request: Request) -> Answer {
     reply::ok(&find_run(&request, id)?)
 }
 
-fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
+fn find_run(request: &Request, id: RunId) -> Result<RunDocument, Problem> {
     let found = request.ctx.handle().read(|state| state.run(id).map(|run| RunRows::new(state, run)));
     let found = found.ok_or_else(|| Problem::not_found("run", id))?;
     Ok(found.show(Run::in_full))
@@ -265,7 +273,7 @@ async fn decide(mut request: Request, approved: bool) -> Answer {
         Ok::<_, Problem>((step, approval.ok_or_else(none)?.rule))
     };
     let (step, rule) = request.referred(rule).await?;
-    let caller = request.caller()?;
+    let caller = request.caller()?.without_jobs();
     request
         .ctx
         .handle()

@@ -10,7 +10,7 @@ use rscaler_types::{Problem, RunState, Time};
 use super::is_about;
 use crate::request::Query;
 
-const CAUSES: [&str; 6] = ["person", "trigger", "execute", "schedule", "scaling", "notification"];
+const CAUSES: [&str; 7] = ["person", "trigger", "execute", "schedule", "scaling", "notification", "webhook"];
 /// How much of a script is searched, because the state is locked meanwhile.
 const SCRIPT_BYTES_MAX: usize = 16 << 10;
 
@@ -20,6 +20,7 @@ pub(super) struct Search {
     node: Option<Name>,
     trigger: Option<Name>,
     schedule: Option<Name>,
+    job: Option<Name>,
     held: bool,
     messages_of: Option<Name>,
     action: Option<Name>,
@@ -48,6 +49,7 @@ impl Search {
             node: query.value("node")?,
             trigger: query.value("trigger")?,
             schedule: query.value("schedule")?,
+            job: query.value("job")?,
             held: query.flag("held")?,
             messages_of: query.value("messages_of")?,
             action: query.value("action")?,
@@ -68,6 +70,7 @@ impl Search {
             && is(&self.cluster, run.scope.cluster.as_ref())
             && is(&self.trigger, run.cause.trigger())
             && is(&self.schedule, run.cause.schedule())
+            && is(&self.job, job_of(state, run))
             && is(&self.messages_of, told_of)
             && (self.action.is_none() || run.steps.iter().any(|step| step.action == self.action))
             && self.from.is_none_or(|from| from.0 <= run.created)
@@ -96,14 +99,23 @@ impl Search {
             step.action.iter().chain(nodes).chain(reached).any(is_in)
                 || *self.searched.borrow_mut().entry(step.plan).or_insert_with(is_in_plan)
         };
-        let names =
-            [run.scope.cluster.as_ref(), run.scope.node.as_ref(), run.cause.trigger(), run.cause.schedule()];
+        let names = [
+            run.scope.cluster.as_ref(),
+            run.scope.node.as_ref(),
+            run.cause.trigger(),
+            run.cause.schedule(),
+            job_of(state, run),
+        ];
         names.into_iter().flatten().any(is_in)
             || run.reason.as_deref().is_some_and(has)
             || matches!(&run.cause, Cause::Scaling { reason, .. } if has(reason))
             || matches!(&run.cause, Cause::Notification(message) if has(&message.title()))
             || run.steps.iter().any(is_in_step)
     }
+}
+
+fn job_of<'a>(state: &'a State, run: &Run) -> Option<&'a Name> {
+    state.job_of(run.id).map(|job| &job.name)
 }
 
 /// By the name alone, or as the API shows it.
@@ -117,7 +129,7 @@ fn is_called(actor: &Actor, wanted: &str) -> bool {
 }
 
 fn script(action: &Action) -> &str {
-    let ActionKind::Command(command) = &action.kind else { return "" };
+    let ActionKind::Command(command) = action.kind.plain() else { return "" };
     let Value::Inline(script) = &command.script else { return "" };
     &script[..script.floor_char_boundary(SCRIPT_BYTES_MAX)]
 }

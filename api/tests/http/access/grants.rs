@@ -58,7 +58,7 @@ async fn two_clusters() -> Fixture {
 }
 
 /// Each case: method and path, body, status.
-async fn expect(fixture: &Fixture, token: &str, cases: Vec<(&str, Value, u16)>) {
+pub(super) async fn expect(fixture: &Fixture, token: &str, cases: Vec<(&str, Value, u16)>) {
     for (request, body, status) in cases {
         let (method, path) = request.split_once(' ').unwrap();
         let answer = fixture.send_as(token, method.parse().unwrap(), path, body.clone()).await;

@@ -3,6 +3,7 @@
 pub(super) mod audit;
 pub(super) mod credentials;
 pub(super) mod grants;
+pub(super) mod jobs;
 pub(super) mod password;
 pub(super) mod providers;
 pub(super) mod session;
@@ -106,6 +107,7 @@ async fn every_route_asks_for_its_role() {
         "/api/docs/page.css",
         "/api/docs/page.js",
         "/api/openapi.json",
+        "/api/v1/jobs/{name}/webhook",
         "/api/v1/login",
         "/api/v1/login/providers",
         "/api/v1/login/providers/{name}",

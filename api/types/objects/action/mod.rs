@@ -8,6 +8,7 @@ mod copy;
 mod deploy_node;
 mod email;
 mod fabric;
+mod host_options;
 mod in_project;
 mod jmx_invoke;
 mod pause;
@@ -38,6 +39,7 @@ pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, NodeStep, Provider};
 pub use self::email::{EmailAction, SmtpSecurity};
 pub use self::fabric::FabricAction;
+pub use self::host_options::{ActionDocument, HostOptions};
 pub use self::jmx_invoke::JmxInvokeAction;
 pub use self::pause::PauseAction;
 pub use self::puppet::PuppetAction;
@@ -170,6 +172,7 @@ impl From<&rscaler_model::ActionKind> for ActionKind {
             rscaler_model::ActionKind::Email(action) => ActionKind::Email(action.into()),
             rscaler_model::ActionKind::InProject(action) => (&**action).into(),
             rscaler_model::ActionKind::SyncProject(action) => ActionKind::SyncProject(action.into()),
+            rscaler_model::ActionKind::Extended(_) => kind.plain().into(),
         }
     }
 }
@@ -217,8 +220,8 @@ pub struct ActionOptions {
     /// Start it on no further nodes once more than this share has failed, such as `25%`.
     #[serde(default)]
     pub max_failures: Percent,
-    /// The name of an environment variable in which commands of later steps get what this action printed: at most 4 KiB of text,
-    /// without the last line end. If the action ran on several nodes, a command gets the result of its own node.
+    /// The name of a variable in which later steps get what this action printed: at most 4 KiB of text, without the last line end.
+    /// A node gets its own result, or else the one on which all nodes of the action agree.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "version")]
     pub result: Option<String>,
@@ -239,6 +242,16 @@ impl Document for Action {
     }
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        Ok(Fields::Ready(Spec::Action(Arc::new(self.checked()?))))
+    }
+
+    fn show(action: &rscaler_model::Action) -> Self {
+        action.into()
+    }
+}
+
+impl Action {
+    fn checked(self) -> Result<rscaler_model::Action, Vec<FieldError>> {
         if let ActionKind::DeployNode(deploy) = &self.of
             && deploy.ec2_profile.is_some() == deploy.provider.is_some()
         {
@@ -249,11 +262,7 @@ impl Document for Action {
             email.check_addresses()?;
         }
         in_project::check(&self.of).map_err(|error| vec![error])?;
-        Ok(Fields::Ready(Spec::Action(Arc::new(self.into()))))
-    }
-
-    fn show(action: &rscaler_model::Action) -> Self {
-        action.into()
+        Ok(self.into())
     }
 }
 

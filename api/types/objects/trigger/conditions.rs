@@ -116,7 +116,7 @@ impl Document for Trigger {
                 rscaler_model::NoData::FireAfter(after) => NoData::FireAfter(after.into()),
             },
             enabled: trigger.enabled,
-            steps: trigger.steps.iter().map(Into::into).collect(),
+            steps: Step::show_all(&trigger.steps),
             notify: notify.to.clone(),
             group_wait: Some(notify.group_wait.into())
                 .filter(|wait| *wait != group_wait(trigger.per, &notify.depends_on)),

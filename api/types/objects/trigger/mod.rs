@@ -15,10 +15,11 @@ use utoipa::ToSchema;
 
 use self::conditions::{Aggregate, Condition, Escalation, FLAPPING, Match, NoData, Per, Trigger, yes};
 use super::counter::query::expression_error;
+use super::job::JobCall;
 use super::rule::{cluster_selectors, is_zero, show_clusters};
 use crate::documents::read::read_beside;
 use crate::documents::resource::COMMON;
-use crate::{Document, FieldError, Fields, Filter, Span, Step};
+use crate::{Argument, Arguments, Document, FieldError, Fields, Filter, Span, Step};
 
 const INTERVAL: Span = Span::secs(15);
 /// As in Alertmanager. The alerts of one evaluation come together anyway.
@@ -97,6 +98,14 @@ pub struct TriggerDocument {
     /// The actions that run when it fires, one after the other: up to 64.
     #[serde(default)]
     steps: Vec<Step>,
+    /// The job that it runs, in place of `steps`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    job: Option<Name>,
+    /// Values for the parameters of the job.
+    #[serde(default, skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    with: Arguments,
     /// How many of its runs may be open at a time, and so how many hosts it repairs at once. The others wait. Empty: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     at_once: Option<u32>,
@@ -179,6 +188,7 @@ impl Document for TriggerDocument {
     fn show(trigger: &ExtendedTrigger) -> Self {
         let view = TriggerView::from(trigger);
         let (first, expression, notify) = (view.conditions.map(Trigger::show), view.expression, view.notify);
+        let JobCall { job, with } = JobCall::of(view.steps);
         let rule = expression.map(|it| &it.rule);
         let unless_zero = |time: Option<Duration>| time.filter(|it| !it.is_zero()).map(Span::from);
         let give_up = |it: rscaler_model::GiveUp| GiveUp {
@@ -205,7 +215,9 @@ impl Document for TriggerDocument {
             cooldown: view.cooldown.into(),
             no_data: first.as_ref().map(|it| it.no_data),
             enabled: view.enabled,
-            steps: view.steps.iter().map(Into::into).collect(),
+            steps: Step::show_all(view.steps),
+            job,
+            with,
             at_once: view.brakes.at_once,
             give_up: view.brakes.give_up.map(give_up),
             notify: notify.to.clone(),
@@ -244,10 +256,15 @@ impl TryFrom<TriggerDocument> for ExtendedTrigger {
             is_per_node: it.per_node,
         });
         let brakes = Brakes { at_once: trigger.at_once, give_up };
-        let source = match trigger.expr.take() {
+        let call = JobCall { job: trigger.job.take(), with: std::mem::take(&mut trigger.with) };
+        let mut source = match trigger.expr.take() {
             Some(expr) => TriggerSource::Expression(trigger.with_expression(expr)?),
             None => TriggerSource::Conditions(trigger.with_conditions()?.try_into()?),
         };
+        call.put_into(match &mut source {
+            TriggerSource::Expression(trigger) => &mut trigger.steps,
+            TriggerSource::Conditions(trigger) => &mut trigger.steps,
+        })?;
         Ok(ExtendedTrigger { source, brakes })
     }
 }
@@ -367,6 +384,7 @@ mod tests {
         for (fields, is_first) in [
             (WHEN.to_string(), true),
             (format!("{WHEN}, at_once: 1, give_up: {{after: 3, within: 1h, per_node: true}}"), false),
+            (format!("{WHEN}, job: release, with: {{version: '2'}}"), true),
             ("expr: up == 0, cluster: web, keep_firing_for: 1m, group: a, position: 2, annotations: {a: b}".to_string(), false),
         ] {
             let stored = read(&fields).unwrap();
@@ -387,6 +405,8 @@ mod tests {
             ("expr: up, annotations: {summary: '{{ $mount }}'}".to_string(), "/annotations/summary"),
             ("expr: up, labels: {team: '{{ if'}".to_string(), "/labels/team"),
             ("cluster: web".to_string(), "/when"),
+            ("expr: up, job: release, steps: [{action: a}]".to_string(), "/job"),
+            ("expr: up, with: {version: '2'}".to_string(), "/with"),
         ] {
             assert_eq!(read(&fields).unwrap_err()[0].pointer, pointer, "{fields}");
         }

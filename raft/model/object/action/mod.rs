@@ -9,12 +9,14 @@ mod command;
 mod copy;
 mod deploy_node;
 mod email;
+mod extended;
 mod fabric;
 mod in_project;
 mod jmx_invoke;
 mod pause;
 mod puppet;
 mod remove_node;
+mod rollout;
 mod spread;
 mod sync_project;
 mod terminal;
@@ -31,6 +33,7 @@ pub use self::command::CommandAction;
 pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, DeployPart};
 pub use self::email::{EmailAction, SmtpSecurity};
+pub use self::extended::{ExtendedAction, Fab, HostOptions};
 pub use self::fabric::FabricAction;
 pub use self::in_project::{ProjectAction, Tool};
 pub use self::jmx_invoke::JmxInvokeAction;
@@ -41,7 +44,7 @@ pub use self::spread::{Order, Spread};
 pub use self::sync_project::SyncProjectAction;
 pub use self::terminal::TerminalAction;
 pub use self::webhook::{Preset, WebhookAction};
-use super::{KindInfo, ObjectContent};
+use super::{Kind, KindInfo, ObjectContent};
 use crate::{DAY, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
 use crate::{level, stored};
 
@@ -81,14 +84,6 @@ impl Action {
         [self].into_iter().chain(inner).flat_map(|action| &action.parameters).collect()
     }
 
-    /// Whether one `fab` runs for all nodes of a step, as in a checkout. Several nodes then have a single task.
-    pub fn is_one_fab(&self) -> bool {
-        let spread = &self.spread;
-        self.kind.in_project().is_some_and(|action| matches!(action.tool, Tool::Fabric(_)))
-            && (spread.parallelism, spread.canary, spread.batch) == (0, 0, 0)
-            && spread.health.is_none()
-    }
-
     /// What a peer needs to run it.
     pub fn needs(&self) -> BTreeSet<Need> {
         let labels = self.peer_labels.iter().cloned().map(Need::Label);
@@ -108,6 +103,9 @@ impl ObjectContent for Action {
 
     fn refer(&self, references: &mut References) {
         self.kind.content().refer(references);
+        if let Some(profile) = &self.kind.options().ssh_profile {
+            references.add("/ssh_profile", Kind::SshProfile, profile);
+        }
         if let Some(health) = &self.spread.health {
             references.value("/health", health);
         }
@@ -117,7 +115,7 @@ impl ObjectContent for Action {
         errors.duration("/timeout", self.timeout, Duration::from_secs(1), DAY);
         self.retry.check("/retry", errors);
         self.spread.check(&self.kind, errors);
-        Parameter::check_all(&self.parameters, |name| is_variable(name) && !is_reserved(name), errors);
+        Parameter::check_all(&self.parameters, is_free_variable, errors);
         errors.peer_labels(&self.peer_labels);
         if let Some(variable) = &self.result {
             errors.require(
@@ -132,6 +130,7 @@ impl ObjectContent for Action {
             );
         }
         self.kind.content().check(self.timeout, errors);
+        self.kind.options().check(errors);
     }
 }
 
@@ -171,6 +170,9 @@ pub enum ActionKind {
     /// Fetches the repository of a project.
     #[since(level::PROJECTS)]
     SyncProject(SyncProjectAction),
+    /// One of the others, with further settings. [`ActionKind::plain`] looks through it.
+    #[since(level::JOBS)]
+    Extended(Box<ExtendedAction>),
 }
 
 /// What a kind of action has to define. Other code uses this trait, so that it does not depend on the kinds.
@@ -254,7 +256,7 @@ pub trait ActionContent {
 impl ActionKind {
     /// The project and the path of its script, if that is part of a project.
     pub fn in_project(&self) -> Option<&ProjectAction> {
-        if let ActionKind::InProject(action) = self { Some(action) } else { None }
+        if let ActionKind::InProject(action) = self.plain() { Some(action) } else { None }
     }
 
     /// Whether it adds or removes a node.
@@ -285,6 +287,7 @@ impl ActionKind {
             ActionKind::Email(email) => email,
             ActionKind::InProject(action) => &**action,
             ActionKind::SyncProject(sync) => sync,
+            ActionKind::Extended(extended) => extended.kind.content(),
         }
     }
 }
@@ -294,6 +297,11 @@ const OWN_VARIABLES: [&str; 3] = ["_s", "_i", "_f"];
 
 fn is_reserved(variable: &str) -> bool {
     SHELL_VARIABLES.contains(&variable) || variable.starts_with("LD_") || variable.starts_with("RSCALER_")
+}
+
+/// Whether a parameter may have this name.
+pub(super) fn is_free_variable(name: &str) -> bool {
+    is_variable(name) && !is_reserved(name)
 }
 
 /// Whether a text can be the name of an environment variable.

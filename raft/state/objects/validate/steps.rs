@@ -7,16 +7,26 @@ use rscaler_model::{
     When,
 };
 
-pub(super) fn check(draft: &Draft<'_>, steps: &[Step], errors: &mut ValidationErrors) {
+/// `open` are the parameters whose values come with each start.
+pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], errors: &mut ValidationErrors) {
     let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
     for (position, Step { action, target, options, .. }) in steps.iter().enumerate() {
-        let Some(action) = action_named(action) else { continue };
+        let Some(action) = action_named(action).filter(|_| *target != Target::Job) else { continue };
         let at = |field: &str| format!("/steps/{position}/{field}");
-        errors.require(
-            *target != Target::Nowhere || !action.kind.content().needs_node(),
-            &at("target"),
-            "a command needs a target: cluster, firing-node, last-node or a node",
-        );
+        if *target == Target::Nowhere && action.kind.content().needs_node() {
+            let has_script =
+                draft.state().has_jobs() && (action.kind.is_fabric() || action.kind.is_playbook());
+            match action.why_needs_target() {
+                _ if !has_script => {
+                    errors.fail(
+                        &at("target"),
+                        "a command needs a target: cluster, firing-node, last-node or a node",
+                    );
+                }
+                Some(why) => errors.fail(&at("target"), format!("this step needs a target: {why}")),
+                None => {}
+            }
+        }
         errors.require(
             !action.kind.changes_nodes() || !matches!(target, Target::Selected(_) | Target::OtherNodes),
             &at("target"),
@@ -24,7 +34,7 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], errors: &mut ValidationEr
         );
         let takes_place = matches!(action.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_));
         errors.require(
-            !takes_place || options.when != When::Failed,
+            !takes_place || options.when != When::Failed && !options.when.outlasts_cancel(),
             &at("when"),
             "its node would be counted as coming or leaving from the start of each run: use a trigger of its own",
         );
@@ -35,14 +45,17 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], errors: &mut ValidationEr
                 "this is too short for its action",
             );
         }
-        Parameter::check_arguments(&action.all_parameters(action_named), &options.with, &at("with"), errors);
+        let mut parameters = action.all_parameters(action_named);
+        parameters
+            .retain(|it| options.with.contains_key(&it.name) || open.iter().all(|open| open.name != it.name));
+        Parameter::check_arguments(&parameters, &options.with, &at("with"), errors);
         // Only credentials of objects are sealed again when the keys change.
         let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
         errors.require(!options.with.values().any(is_sealed), &at("with"), "write `{secret: NAME}`");
     }
 }
 
-/// Refuses a change of parameters after which a trigger, a schedule or a scaling policy could not start its run.
+/// Refuses a change of an action or a job after which a job, a trigger, a schedule or a scaling policy could not start its run.
 pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
     let asked = |spec: Option<&Spec>| {
         let action = spec?.get::<Action>()?;
@@ -54,7 +67,8 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
     };
     let changed: Vec<&Name> =
         keys.iter().filter(|key| key.0 == Kind::Action).filter(has_changed).map(|key| &key.1).collect();
-    if changed.is_empty() {
+    let is_changed_job = |name: &Name| keys.iter().any(|key| key.0 == Kind::Job && key.1 == *name);
+    if changed.is_empty() && keys.iter().all(|key| key.0 != Kind::Job) {
         return Ok(());
     }
     let is_changed = |name: &Name| {
@@ -62,21 +76,28 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
         let inner = action.map_or(&[][..], |action| action.kind.content().inner_steps());
         inner.iter().chain([name]).any(|name| changed.contains(&name))
     };
-    let users =
-        [Kind::Trigger, Kind::Schedule, Kind::ScalingPolicy].into_iter().flat_map(|kind| draft.of_kind(kind));
+    let users = [Kind::Job, Kind::Trigger, Kind::Schedule, Kind::ScalingPolicy]
+        .into_iter()
+        .flat_map(|kind| draft.of_kind(kind));
     for (name, object) in users {
         let mut errors = ValidationErrors::default();
         let steps = match &object.spec {
             spec if let Some(trigger) = spec.trigger() => trigger.steps,
             Spec::Schedule(schedule) => &schedule.steps,
-            Spec::ScalingPolicy(policy) => {
+            Spec::Job(job) => &job.steps,
+            Spec::ScalingPolicy(policy) if !changed.is_empty() => {
                 super::scaling_policy::check_parameters(draft, policy, &mut errors);
                 &[]
             }
             _ => continue,
         };
-        if steps.iter().any(|step| is_changed(&step.action)) {
-            check(draft, steps, &mut errors);
+        match (&object.spec, Step::naming_job(steps)) {
+            (spec, Some(call)) if is_changed_job(&call.action) || !changed.is_empty() => {
+                super::job::check_call(draft, spec, &mut errors);
+            }
+            _ if !steps.iter().any(|step| is_changed(&step.action)) => {}
+            (Spec::Job(job), _) => super::job::check(draft, job, &mut errors),
+            _ => check(draft, steps, &[], &mut errors),
         }
         if let Some((pointer, detail)) = errors.found.first() {
             let kind = object.spec.kind();

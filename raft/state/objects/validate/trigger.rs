@@ -15,7 +15,7 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, trigger: TriggerView<'_>, er
     if let Some(trigger) = trigger.conditions {
         check_conditions(draft, trigger, errors);
     }
-    super::steps::check(draft, trigger.steps, errors);
+    super::steps::check(draft, trigger.steps, &[], errors);
 }
 
 fn check_conditions(draft: &Draft<'_>, trigger: &Trigger, errors: &mut ValidationErrors) {

@@ -106,6 +106,7 @@ impl<'a> Schemas<'a> {
                 let keys: Vec<String> = properties(schema).map(|(key, _)| format!("{key}: ...")).collect();
                 format!("`{{{}}}`", keys.join(", "))
             }
+            None if schema.as_object().is_some_and(|rules| rules.is_empty()) => "any value".to_string(),
             _ => panic!("the reference can't describe this schema yet: {schema}"),
         }
     }

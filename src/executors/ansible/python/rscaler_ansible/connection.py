@@ -6,9 +6,10 @@ import shlex
 from contextlib import chdir, suppress
 from subprocess import TimeoutExpired
 
-from ansible.errors import AnsibleConnectionFailure
+from ansible import constants
+from ansible._internal._datatag._tags import Origin
+from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.plugins.connection.ssh import Connection
-from ansible.utils.display import Display
 
 SEND = Connection._send_initial_data
 RESOLVE = Connection._resolve_option_variables
@@ -34,13 +35,15 @@ TRANSPORT_OPTION = re.compile(
 ARGUMENT_OPTIONS = ("ssh_args", "ssh_common_args", "ssh_extra_args", "scp_extra_args", "sftp_extra_args")
 
 
-def adapt(nodes, ssh_config, target_count):
+def adapt(nodes, ssh_config, target_count, names_login):
     home = os.path.expanduser("~")
     os.makedirs(os.path.join(home, ".ansible"), exist_ok=True)
     own_arguments = f"-F {shlex.quote(ssh_config)} {SHARED_CONNECTIONS if target_count <= SHARED_CONNECTIONS_MAX else ''}"
 
     def resolve(connection, variables, templar):
         connection.node_name = variables.get("rscaler_node")
+        # Such a variable of the project wins over `remote_user`, and the gateway checks it.
+        connection.has_user_variable = any(Origin.get_tag(variables.get(name)) for name in ("ansible_user", "ansible_ssh_user"))
         return RESOLVE(connection, variables, templar)
 
     def set_options(connection, task_keys=None, var_options=None, direct=None):
@@ -52,9 +55,8 @@ def adapt(nodes, ssh_config, target_count):
         if node is None:
             # The program `ssh` of the sandbox connects to it, or says why not.
             return
-        wanted = (task_keys or {}).get("remote_user")
-        if wanted and wanted != options["remote_user"] == node.user:
-            Display().warning(f"`remote_user: {wanted}` has no effect: the SSH profile of a node says who logs in")
+        if not (connection.has_user_variable or connection._play_context.become):
+            check_user(node, (task_keys or {}).get("remote_user"), names_login)
         for name in ARGUMENT_OPTIONS:
             options[name] = shlex.join(without_transport(connection._split_ssh_args(options[name] or "")))
         options.update(password=None, private_key=None, private_key_file=None, pkcs11_provider="")
@@ -85,13 +87,26 @@ def adapt(nodes, ssh_config, target_count):
 
         return call
 
-    Connection.node = Connection.node_name = None
+    Connection.node = Connection.node_name = Connection.has_user_variable = None
     Connection._send_initial_data = send
     Connection._resolve_option_variables = resolve
     Connection.set_options = set_options
     Connection._build_command = build_command
     Connection._bare_run, Connection.reset = in_home(RUN), in_home(RESET)
     Connection._file_transport_command = transfer
+
+
+def check_user(node, wanted, names_login):
+    """Refuses to work as another user than the playbook asks for. An action may overrule it, but never in favour of root."""
+    if node.user == "root":
+        wanted = wanted or constants.DEFAULT_REMOTE_USER
+    elif names_login:
+        return
+    if wanted and node.user and wanted != node.user:
+        raise AnsibleError(
+            f"the playbook asks for `remote_user: {wanted}`, but {node.name} is reached as `{node.user}`: "
+            f"give the action an `ssh_profile` whose user is `{wanted}`"
+        )
 
 
 def without_transport(arguments):

@@ -38,7 +38,7 @@ def adapt(nodes, job):
         excluded.clear()
         foreign.clear()
         listed = match_hosts(manager, nodes, os.path.dirname(job["playbook"]), excluded, job)
-        added = add_nodes(manager._inventory, nodes, listed, job["is_project"])
+        added = add_nodes(manager._inventory, nodes, listed, job["is_project"], job["has_target"])
         clusters = {node.cluster for node in nodes.by_name.values() if node.is_target}
         excluded.update(host for host, node in nodes.of_host.items() if not node.is_target)
         # Templates often ask all hosts for their facts, and nobody gathers those of other clusters.
@@ -123,23 +123,24 @@ class ReadableFiles(DataLoader):
             return super().load_from_file(*arguments, **options)
 
 
-def add_nodes(inventory, nodes, listed, is_project):
+def add_nodes(inventory, nodes, listed, is_project, has_target):
     """Adds the nodes that the project does not list, and puts nodes into the groups of their clusters and labels."""
     own_groups = set(inventory.groups)
     # If a project lists hosts, it takes further nodes only into groups that it has left for them.
     has_hosts = any(name not in constants.LOCALHOST for name in inventory.hosts)
+    nodes.has_inventory = is_project and has_hosts
     filled = {group.name for host in nodes.of_host for group in inventory.hosts[host].get_groups()}
     vacant = own_groups - filled - {"all", "ungrouped"}
     added, left_out = [], []
     for node in nodes.by_name.values():
         if node in listed:
             continue
-        is_welcome = not (is_project and has_hosts) or vacant.intersection(node.groups())
+        is_welcome = not nodes.has_inventory or vacant.intersection(node.groups())
         if is_welcome and node.name not in inventory.hosts:
             inventory.add_host(node.name, "all")
             nodes.assign(node.name, node)
             added.append(node)
-        elif node.is_target:
+        elif node.is_target and has_target:
             left_out.append(node)
     for host, node in nodes.of_host.items():
         if node in listed:

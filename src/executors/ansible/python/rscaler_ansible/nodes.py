@@ -43,6 +43,8 @@ class Nodes:
             self.by_hostname[plain(node.hostname)].append(node)
         # By the names of the inventory's hosts.
         self.of_host: dict[str, Node] = {}
+        # Whether a project lists hosts, so that it takes only some of the nodes.
+        self.has_inventory = False
         # The hosts of the inventory that are no nodes.
         self.others: set[str] = set()
         # The addresses and ports that the inventory has for each node.

@@ -11,7 +11,7 @@ from ansible import constants
 from ansible.cli import CLI
 from rscaler_gateway import Failure
 
-from . import confinement, connection, inventory, questions, requirements, templates, variables, vault
+from . import confinement, connection, inventory, questions, requirements, results, targets, templates, variables, vault
 from .nodes import Node, Nodes
 from .report import Report
 
@@ -21,16 +21,18 @@ POLL_INTERVAL = 0.01
 
 def run(job, control):
     nodes = Nodes([Node(**node) for node in job["nodes"]])
-    targets = [node for node in nodes.by_name.values() if node.is_target]
+    own = [node for node in nodes.by_name.values() if node.is_target]
     confinement.adapt()
-    connection.adapt(nodes, job["ssh_config"], len(targets))
+    connection.adapt(nodes, job["ssh_config"], len(own), job["names_login"])
     inventory.adapt(nodes, job)
+    if not job["has_target"]:
+        targets.require_choice(nodes)
     variables.adapt(nodes)
     vault.adapt(job["vault_password"])
     questions.use(control.ask)
     if constants.config.get_config_value_and_origin("DEFAULT_INTERNAL_POLL_INTERVAL")[1] == "default":
         constants.DEFAULT_INTERNAL_POLL_INTERVAL = POLL_INTERVAL
-    if all(node.sudo_password for node in targets):
+    if all(node.sudo_password for node in own):
         constants.DEFAULT_BECOME_ASK_PASS = False
     if job["installed"]:
         requirements.link(job["installed"], constants.DEFAULT_ROLES_PATH, constants.COLLECTIONS_PATHS)
@@ -54,6 +56,8 @@ def run(job, control):
         raise Failure(report.explain(), exit_code or 1)
     if job["is_test"]:
         templates.check()
+    elif job["has_target"]:
+        targets.tell_left_out(nodes, report.hosts)
 
 
 def arguments(job):
@@ -64,7 +68,7 @@ def arguments(job):
         "--tags": job["tags"],
         "--skip-tags": job["skip_tags"],
         "--forks": [job["forks"]] if job["forks"] else [],
-        "--extra-vars": [json.dumps(job["variables"] | literals)],
+        "--extra-vars": [json.dumps(results.as_variables(job["results"]) | job["variables"] | literals)],
     }
     return [
         *(flag for flag, is_given in flags.items() if is_given),

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import IO, Any, NamedTuple
 
 from fabric import network, state, tasks  # type: ignore[import-not-found]
 from fabric.task_utils import crawl, merge  # type: ignore[import-not-found]
-from rscaler_fabric.hosts import LOCAL, Choice, Host, Step  # type: ignore[import-not-found]
+from rscaler_fabric.hosts import LOCAL, Choice, Host, Reason, Step  # type: ignore[import-not-found]
 from rscaler_fabric.traits import Traits  # type: ignore[import-not-found]
 from rscaler_fabric.turns import Turn  # type: ignore[import-not-found]
 from rscaler_fabric.watch1 import Given, InTurn, Watched, install  # type: ignore[import-not-found]
 
 FABRIC_HOSTS = tasks.Task.get_hosts_and_effective_roles
 FABRIC_EXECUTE = tasks._execute
+FABRIC_POOL_SIZE = tasks.Task.get_pool_size
 env = state.env
 
 
@@ -49,6 +50,11 @@ class Call(NamedTuple):
         return *((self.hosts, self.roles) if self.hosts or self.roles else decorated), self.excluded
 
     @property
+    def runs_once_only(self) -> bool:
+        """Whether it acts on its first host alone, which leaves no order of hosts to keep."""
+        return bool(getattr(self.task, "once_as", None) and not (self.traits.executes or self.traits.connects_elsewhere))
+
+    @property
     def sets_stage(self) -> bool:
         """Whether it only prepares the tasks after it, as `staging` does in `fab staging deploy`."""
         return bool(self.traits.chooses_hosts and not (self.is_last or self.traits.needs_host or self.traits.executes))
@@ -65,12 +71,16 @@ class Chooser:
         self.choice = Choice.STEP
         self.host_string: str | None = None
         self.names_hosts = False
+        # Whether all tasks that do the work name the same hosts.
+        self.has_one_choice = False
         # Why it is not known whether the next tasks are for the nodes of the step.
         self.doubt: str | None = None
         env.hosts = [OfStep(name) for name in step.names]
         self.settings = self.of_step = self.read_settings()
         tasks.Task.get_hosts_and_effective_roles = lambda task, *arguments: self.hosts_of(task, *arguments[:3])
         tasks._execute = self.execute_on
+        if step.parallelism:
+            tasks.Task.get_pool_size = lambda *arguments: min(FABRIC_POOL_SIZE(*arguments), step.parallelism)
         install()
 
     def begin(self, calls: Sequence[tuple[Any, ...]]) -> None:
@@ -82,12 +92,12 @@ class Chooser:
             self.calls.append(Call(name, named(name), Traits(named(name), named), hosts, roles, excluded, at == len(known)))
         self.host_string = env.host_string
         self.note_changes(Choice.FILE)
-        if self.calls and all(getattr(call.task, "once_as", None) for call in self.calls):
-            self.step.gather(f"`{'`, `'.join(call.name for call in self.calls)}` runs once for all hosts", despite_batches=True)
-        why = why_together(self.calls)
-        if why:
-            self.step.gather(why)
-        self.step.tell_if_side_by_side(sum(not call.sets_stage for call in self.calls))
+        if self.calls and all(call.runs_once_only for call in self.calls):
+            self.step.hand_over(f"`{'`, `'.join(call.name for call in self.calls)}` runs once for all hosts")
+        working = [call for call in self.calls if not call.sets_stage]
+        self.has_one_choice = all(call.own_choice == working[0].own_choice for call in working)
+        self.step.gather(why_together(self.calls, self.has_one_choice))
+        self.step.tell_choice()
         self.names_hosts = any(call.traits.names_hosts or call.traits.chooses_hosts for call in self.calls)
 
     def execute(self, execute: Callable[[], object]) -> None:
@@ -104,6 +114,7 @@ class Chooser:
         self.note_changes(Choice.TASK)
         if call.is_last:
             self.step.require_work()
+            self.step.tell_left_out()
 
     def read_settings(self) -> tuple[object, ...]:
         hosts = [(host, isinstance(host, OfStep)) for host in as_list(env.hosts)]
@@ -125,6 +136,7 @@ class Chooser:
             given, roles, choice = self.from_env(), env.roles, self.choice
         if call is None:
             if is_own or self.read_settings() != self.settings:
+                self.check_inner(getattr(task, "name", "execute"), self.resolve(given), choice if is_own else Choice.TASK)
                 return given, roles
             if choice is Choice.STEP and is_chosen(env.host_string):
                 # As without `--hosts`, it stays on the host that the script has chosen.
@@ -140,20 +152,38 @@ class Chooser:
             given, choice = self.step.names, Choice.STEP
         if not given:
             if call.traits.needs_host and not call.traits.executes:
-                raise self.step.failure(f"`{call.name}` has no hosts left, by {choice.value}")
-            self.step.gather(f"`{call.name}` has no hosts, so it runs once")
+                if self.step.names:
+                    raise self.step.failure(f"`{call.name}` has no hosts left, by {choice.value}")
+                if not call.traits.connects_elsewhere:
+                    raise self.step.failure(f"`{call.name}` needs hosts, and the script names none: give the run a target")
+            self.step.gather([Reason(f"`{call.name}` has no hosts, so it runs once")])
             self.step.has_work = True
             return [], roles
-        own = self.step.select(call.name, self.resolve(given), choice, call.traits.needs_host and not env.skip_bad_hosts)
+        needs_nodes = call.traits.needs_host and not env.skip_bad_hosts
+        if env.skip_bad_hosts and not self.step.is_limited:
+            self.step.require_agreement(call.name, [host for host in self.resolve(given) if host.node], choice, False)
+        own = self.step.select(call.name, self.resolve(given), choice, needs_nodes, self.has_one_choice and not call.traits.executes)
         if not own:
             raise Skipped
         return Share([host.given for host in own], given, choice), roles
+
+    def check_inner(self, name: str, hosts: Sequence[Host], choice: Choice) -> None:
+        """A task executes another one on hosts that it has chosen."""
+        self.step.require_agreement(name, hosts, choice, False)
+        if not self.step.apart_for or all(host.is_local for host in hosts):
+            return
+        # A task that takes its node out of a balancer has read the node's name by now. One that has not is the same for each node.
+        if Watched.turns and not Watched.turns[-1].is_used:
+            raise self.step.conflict(f"the script executes `{name}` on hosts that it chooses itself")
+        for host in hosts:
+            self.step.visit(host.node)
 
     def execute_on(self, task: Any, host: str, settings: dict[str, Any], *arguments: Any) -> object:
         """Replaces the function with which Fabric runs a task on one host. `env.all_hosts` has those of other jobs, too."""
         share = settings["all_hosts"]
         settings = {**settings, "all_hosts": getattr(share, "all", share)}
         if not isinstance(share, Share) or share.choice is not Choice.STEP:
+            self.step.reached.update(it.node for it in self.resolve([host] if isinstance(host, str) and share else []))
             return FABRIC_EXECUTE(task, host, settings, *arguments)
         *_, queue, _ = arguments
         if queue is not None and not share.shared:
@@ -161,14 +191,17 @@ class Chooser:
         turn, doubt, name = Turn(share.shared), self.doubt, settings["command"]
         if doubt:
             advice = "Use `with settings(host_string=...)` for one command, or `env.hosts` for the next tasks"
-            turn.before_use = lambda: self.step.doubt(f"{doubt}, so it is not clear where `{name}` is to run. {advice}")
+            turn.refusal = self.step.failure(f"{doubt}, so it is not clear where `{name}` is to run. {advice}")
+        own_uses = Watched.own_uses
         settings.update(host_string=Given.of(host, turn), host=Given.of(host, turn))
         result = FABRIC_EXECUTE(InTurn(task, turn), host, settings, *arguments)
         names_hosts = self.names_hosts or Watched.own_uses or self.read_settings() != self.of_step
         if names_hosts and queue is None and host == share[0] and not turn.is_used and not hasattr(task, "once_as"):
             # Fabric is in a loop over this list.
             del share[1:]
-            self.step.tell_once_only(name)
+            self.step.end_unused(name, Watched.own_uses > own_uses)
+        else:
+            self.step.reached.add(host)
         return result
 
     def from_env(self) -> list[str]:
@@ -179,9 +212,8 @@ class Chooser:
         named = merge([host for host in hosts if not isinstance(host, OfStep)], as_list(env.roles), [], env.roledefs)
         if not named and not env.roles and self.host_string:
             named = [self.host_string]
-        # With `env.hosts.append`, scripts add further hosts to those of `fab --hosts`.
-        adds = not (env.roles or self.host_string) and not any(host.node in self.step.nodes for host in self.resolve(named))
-        hosts = [host for host in hosts if isinstance(host, OfStep)] + named if adds else named
+        # What `env.hosts.append` adds to the step's nodes is the script's choice, as it is without `--hosts`.
+        hosts = named if named or env.roles else [host for host in hosts if isinstance(host, OfStep)]
         excluded = as_list(env.exclude_hosts)
         nodes = {host.node for host in self.resolve(excluded)}
         return [str(host) for host in hosts if host not in excluded and host not in nodes]
@@ -201,29 +233,27 @@ class Skipped(Exception):
     """The task that was about to begin is for other hosts."""
 
 
-def why_together(calls: Sequence[Call]) -> str | None:
-    """Why the hosts can't run these tasks each by itself."""
-    working = [call for call in calls if not call.sets_stage]
+def why_together(calls: Sequence[Call], has_one_choice: bool) -> Iterator[Reason]:
     for at, call in enumerate(calls):
         traits = call.traits
         if traits.once and not call.sets_stage:
-            return f"`{traits.once}` runs once for all hosts"
+            yield Reason(f"`{traits.once}` runs once for all hosts")
+        # `Chooser.check_inner` looks at these when they are known.
         if traits.executes_elsewhere:
-            return f"`{call.name}` executes tasks on hosts of their own, so it runs once for all"
+            yield Reason(f"`{call.name}` executes tasks on hosts of their own, so it runs once for all", True, True)
         if traits.is_serial and not call.sets_stage:
-            return f"`{call.name}` has `@serial`, so the hosts take turns"
+            yield Reason(f"`{call.name}` has `@serial`, so the hosts take turns", needs_only_turns=True)
         if traits.keeps_state and not call.sets_stage:
-            return f"`{call.name}` changes global variables, so the hosts take turns"
+            yield Reason(f"`{call.name}` changes global variables, so the hosts take turns", is_guess=True)
         if traits.shares_files:
-            return f"`{call.name}` has fixed names in /tmp, so the hosts take turns"
+            yield Reason(f"`{call.name}` has fixed names in /tmp, so the hosts take turns", True, True)
         if traits.connects_elsewhere and not call.sets_stage:
-            return f"`{call.name}` connects to hosts of its own, so the hosts take turns"
+            yield Reason(f"`{call.name}` connects to hosts of its own, so the hosts take turns", True, True)
         follows_work = any(not earlier.sets_stage for earlier in calls[:at])
         if traits.chooses_hosts and not call.is_last and (traits.asks or follows_work or not call.sets_stage):
-            return f"`{call.name}` chooses the hosts once for all"
-    if any(call.own_choice != working[0].own_choice for call in working):
-        return "the tasks are for different hosts, so they run one after the other for all"
-    return None
+            yield Reason(f"`{call.name}` chooses the hosts once for all", not traits.asks, not traits.asks)
+    if not has_one_choice:
+        yield Reason("the tasks are for different hosts, so they run one after the other for all")
 
 
 def is_chosen(host_string: str | None) -> bool:

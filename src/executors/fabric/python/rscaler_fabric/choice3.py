@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
 from typing import Any
 
 from fabric import Connection  # type: ignore[import-not-found]
-from rscaler_fabric.hosts import Choice, Host, Step  # type: ignore[import-not-found]
+from rscaler_fabric.hosts import Choice, Host, Reason, Step  # type: ignore[import-not-found]
 from rscaler_fabric.profile import ProfileUser  # type: ignore[import-not-found]
 from rscaler_fabric.traits import Traits  # type: ignore[import-not-found]
 from rscaler_fabric.watch3 import Given  # type: ignore[import-not-found]
 
-WITHOUT_HOSTS = 'If the script is meant to run without `--hosts`, write the first task as "NAME --hosts="'
+WITHOUT_HOSTS = "If the script is meant to run without `--hosts`, run the action without a target"
+OWN_STEP = "run this task in a step of its own"
+EACH = "write `fab: each` and `parallelism: 1`"
+# A task that has one of these names knows that its `c` is a connection.
+OF_CONNECTION = {"host", "original_host", "local", "put"}
 
 
 class Chooser:
@@ -32,24 +35,39 @@ class Chooser:
         """The calls to make. Each is made before the next is asked for. None is made if one of them is refused."""
         traits = [(call, Traits(call.task)) for call in calls]
         self.names_hosts = any(it.connects_elsewhere or getattr(call, "hosts", None) for call, it in traits)
-        why = "the tasks have no hosts, so they run once" if self.is_local else why_together(traits)
-        if why:
-            self.step.gather(why)
+        self.step.gather([Reason("the tasks have no hosts, so they run once")] if self.is_local else why_together(traits))
+        choices = [self.hosts_of(call) for call in calls]
+        # Whether the script has chosen for all tasks, and never a node of the step.
+        is_whole_choice = not any(host.node in self.step.nodes for hosts, _ in choices for host in hosts)
         planned = []
-        for call, it in traits:
-            hosts, choice = self.hosts_of(call)
-            planned.append((call, it, self.step.select(name_of(call), hosts, choice), choice))
+        for (call, it), (hosts, choice) in zip(traits, choices):
+            planned.append((call, it, self.step.select(name_of(call), hosts, choice, True, is_whole_choice), choice))
+            is_beside_others = choice is Choice.STEP and any(other is Choice.DECORATOR for _, other in choices)
+            refusal = is_beside_others and it.needs_host and self.refusal_if_local(call, it, "other tasks name theirs", OWN_STEP)
+            if refusal:
+                raise refusal
+        self.step.has_work |= self.is_local and any(choice is Choice.STEP for _, choice in choices)
         self.step.require_work()
-        self.step.tell_if_side_by_side(len(calls))
+        self.step.tell_choice()
         for call, it, hosts, choice in planned:
-            if not hosts:
+            if not hosts and not (choice is Choice.STEP and self.is_local):
                 continue
             yield from self.executor.expand_calls(call.pre, apply_hosts=False)
             if choice is Choice.STEP:
-                yield from self.on_step(call, it.connects_elsewhere)
+                yield from self.on_step(call, it)
             else:
+                self.step.reached.update(host.node for host in hosts)
                 yield from (self.executor.parameterize(call, dict(host.given)) for host in hosts)
             yield from self.executor.expand_calls(call.post, apply_hosts=False)
+        self.step.tell_left_out()
+
+    def refusal_if_local(self, call: Any, traits: Any, why: str, advice: str) -> BaseException | None:
+        """Without `--hosts`, `c.run` of a task that names no hosts is local. A script that has hosts of its own may rely on that."""
+        if self.is_local or self.step.apart_for or traits.names & OF_CONNECTION:
+            return None
+        text = f"`{name_of(call)}` names no hosts, and {why}: its `c.run` may be meant to be local, or for the target"
+        refusal: BaseException = self.step.failure(f"{text}. {WITHOUT_HOSTS}. Otherwise {advice}")
+        return refusal
 
     def hosts_of(self, call: Any) -> tuple[list[Host], Choice]:
         """The hosts of a task, and who has chosen them."""
@@ -62,27 +80,28 @@ class Chooser:
         config, hosts = self.executor.config, self.executor.normalize_hosts(hosts)
         return [Host(host, host["host"], self.node_of(Connection(**{**host, "config": config}))) for host in hosts], choice
 
-    def on_step(self, call: Any, opens_connections: bool) -> Iterator[Any]:
+    def on_step(self, call: Any, traits: Any) -> Iterator[Any]:
         """The calls of a task that names no hosts."""
         if self.is_local:
             yield call
             return
         if self.doubt:
-            self.step.doubt(f"{self.doubt}, so it is not clear where `{name_of(call)}` is to run. {WITHOUT_HOSTS}")
+            raise self.step.failure(f"{self.doubt}, so it is not clear where `{name_of(call)}` is to run. {WITHOUT_HOSTS}")
         hosts = [host for host in self.step.hosts() if self.step.is_own(host)]
         for host in hosts:
             on_host = self.executor.parameterize(call, {"host": host.given})
             given = Given(on_host, self.check_setting)
-            if opens_connections:
-                text = f"`{name_of(call)}` opens connections, and its `c` is a node of the step, too. {WITHOUT_HOSTS}"
-                given.turn.before_use = partial(self.step.tell, text)
+            if traits.connects_elsewhere:
+                given.turn.refusal = self.refusal_if_local(call, traits, "it opens connections of its own", EACH)
+            own_uses = Given.own_uses
             yield on_host
             if given.turn.is_used or host is not hosts[0]:
+                self.step.reached.add(host.node)
                 continue
             if given.is_redirected:
                 self.follow(name_of(call), given)
             if given.is_redirected or self.names_hosts or Given.own_uses:
-                self.step.tell_once_only(name_of(call))
+                self.step.end_unused(name_of(call), Given.own_uses > own_uses)
                 return
 
     def follow(self, task: str, given: Given) -> None:
@@ -90,10 +109,9 @@ class Chooser:
         if given.is_used_elsewhere:
             self.doubt = f"`{task}` sets `c.host`, and runs commands with `c`"
             return
-        if self.step.is_rolling:
-            raise self.step.failure(f"`{task}` sets `c.host`, but `canary`, `batch` and `health` allow only the step's nodes")
-        self.step.gather(f"`{task}` chooses the host once for all")
+        self.step.gather([Reason(f"`{task}` chooses the host once for all")])
         connection, config = given.connection, self.executor.config
+        self.step.require_agreement(task, [Host(connection.host, connection.host, self.node_of(connection))], Choice.ASSIGNMENT, True)
         config.host, self.is_local = connection.host, True
         if not isinstance(connection.user, ProfileUser):
             config.user = connection.user
@@ -104,24 +122,22 @@ class Chooser:
         """Without `--hosts`, `c.host` is the setting of that name."""
         setting = connection.config.get("host")
         if setting and setting != connection.host:
-            self.step.doubt(f"`c.host` is a node of this step, but the script's setting `host` is {setting}. {WITHOUT_HOSTS}")
+            raise self.step.failure(f"`c.host` is a node of this step, but the script's setting `host` is {setting}. {WITHOUT_HOSTS}")
 
 
 def name_of(call: Any) -> str:
     return str(call.called_as or call.name)
 
 
-def why_together(calls: Sequence[tuple[Any, Any]]) -> str | None:
-    """Why the hosts can't run these tasks each by itself."""
+def why_together(calls: Sequence[tuple[Any, Any]]) -> Iterator[Reason]:
     for call, traits in calls:
         for other in [*call.pre, *call.post]:
-            return f"`{other.name}` runs once for all hosts"
+            yield Reason(f"`{other.name}` runs once for all hosts")
         if traits.connects_elsewhere:
-            return f"`{call.name}` connects to hosts of its own, so the hosts take turns"
+            yield Reason(f"`{call.name}` connects to hosts of its own, so the hosts take turns", True, True)
         if traits.shares_files:
-            return f"`{call.name}` has fixed names in /tmp, so the hosts take turns"
+            yield Reason(f"`{call.name}` has fixed names in /tmp, so the hosts take turns", True, True)
         if traits.keeps_state:
-            return f"`{call.name}` changes global variables, so the hosts take turns"
+            yield Reason(f"`{call.name}` changes global variables, so the hosts take turns", is_guess=True)
         if getattr(call, "hosts", None) != getattr(calls[0][0], "hosts", None):
-            return "the tasks are for different hosts, so they run one after the other for all"
-    return None
+            yield Reason("the tasks are for different hosts, so they run one after the other for all")

@@ -25,7 +25,6 @@ from fabric.task_utils import crawl
 from rscaler_gateway import Failure
 
 from .choice1 import Chooser, Skipped
-from .hosts import Step
 from .nodes import look_up, sudo_password_of
 from .profile import HostPassword, ProfilePort, ProfileUser
 from .results import Results
@@ -41,9 +40,9 @@ HOST_OPTIONS = {"host", "hosts", "role", "roles", "exclude_hosts", "task"}
 FAILED_COMMAND = re.compile(r"\w+\(\) received nonzero return code (\d+) while executing!\s+Requested: (.*?)\nExecuted: ", re.S)
 
 
-def run(job, control):
+def run(job, control, step):
     """Runs the real `fab`, whose parts that need a terminal or the network are replaced."""
-    ask, step = control.ask, Step(job, Failure)
+    ask = control.ask
     network.connect = connect
     network._password_prompt = lambda *_: ask(f"Password for sudo on {state.env.host_string}", secret=True)
     io.get_password, io.set_password = sudo_password, keep_sudo_password
@@ -84,6 +83,11 @@ def load(job, step, path):
         for name, arguments, options, *_ in calls:
             check_arguments(name, arguments, options, job["parameters"])
         sys.exit(0)
+    for name, arguments, options, *_ in calls:
+        task = crawl(name, state.commands)
+        for result, why in parameters_for(task, len(arguments), job["results"]["missing"] if task else {}).items():
+            if result not in options:
+                raise Failure(why)
     chooser.begin(calls)
     main.execute = partial(execute, chooser, job["parameters"])
     return loaded
@@ -159,10 +163,12 @@ def runs_once(step, function):
 
     @wraps(function)
     def guarded(*arguments, **options):
-        if not (step.is_together or step.is_rolling or step.is_preparing):
+        if step.apart_for and not step.is_preparing:
+            raise step.conflict(f"`{name}` runs once for all hosts")
+        if not (step.is_together or step.is_preparing):
             raise Failure(
                 f"`{name}` has `@runs_once`, which was not known before the hosts began side by side: "
-                "import it at the top of the fabfile, or make the script a project without `parallelism`"
+                "import it at the top of the fabfile, or write `fab: one`"
             )
         return function(*arguments, **options)
 

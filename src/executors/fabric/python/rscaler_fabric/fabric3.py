@@ -28,7 +28,6 @@ from rscaler_gateway import Failure
 
 from . import alias, watch3
 from .choice3 import Chooser
-from .hosts import Step
 from .nodes import look_up, sudo_password_of
 from .profile import HostPassword, ProfileUser
 from .typist import Keyboard, Typist
@@ -45,14 +44,13 @@ UNKNOWN_PASSWORD = "\0password for "
 BOOLEANS = dict.fromkeys(["true", "yes", "on", "1"], True) | dict.fromkeys(["false", "no", "off", "0"], False)
 
 
-def run(job, control):
+def run(job, control, step):
     """Runs the real `fab`, whose parts that need a terminal or the network are replaced."""
     settings = {
         "load_ssh_configs": False,
         "sudo": {"password": job["sudo_password"]},
         "user": job["user"],
     }
-    step = Step(job, Failure)
     alias.install()
     watch3.install()
     Config.global_defaults = staticmethod(lambda: merge_dicts(FABRIC_DEFAULTS(), settings))
@@ -63,7 +61,7 @@ def run(job, control):
     invoke.context.FailingResponder = SudoResponder
     Remote.send_start_message = partialmethod(start_command, control)
     Runner.handle_stdin = pass_input
-    Collection.to_contexts = partialmethod(to_contexts, job["parameters"])
+    Collection.to_contexts = partialmethod(to_contexts, job["parameters"], job["results"]["missing"])
     Executor.expand_calls = partialmethod(expand_calls, step)
     if job["is_check"]:
         program.execute = lambda: None
@@ -88,7 +86,7 @@ def run(job, control):
         raise
 
 
-def to_contexts(collection, parameters, *arguments, **options):
+def to_contexts(collection, parameters, missing, *arguments, **options):
     """Makes parameters the defaults of the tasks' arguments. On a command line, a value such as `--force` would be an option."""
     contexts = FABRIC_CONTEXTS(collection, *arguments, **options)
     for argument in (argument for context in contexts for argument in context.args.values()):
@@ -96,6 +94,8 @@ def to_contexts(collection, parameters, *arguments, **options):
             argument.default = converted(argument.name, parameters[argument.name], argument.kind)
             if argument.kind is list:
                 argument._value = argument.default
+        elif argument.name in missing:
+            argument.default = Exit(missing[argument.name])
     return contexts
 
 

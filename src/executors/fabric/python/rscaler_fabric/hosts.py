@@ -1,14 +1,14 @@
 """Decides on which hosts a job runs a task.
 
-In a project, a single job runs the tasks for all nodes, as one `fab` does, unless the action says how to spread them.
-Otherwise each node has a job, which runs the tasks for that node. If a script can't work like that, the jobs are
-gathered: the first one goes on for all hosts, and the others end. All jobs run the same script, so they come to the same decision
-without talking to each other.
+With `fab: one`, a single job runs the tasks for all nodes. Otherwise each node has a job, which runs the tasks for that node.
+If a script can't work like that, it is refused. Only if the action leaves the choice open, the jobs are gathered instead: the
+first one goes on for all hosts, and the others end. All jobs run the same script, so they come to the same decision without talking
+to each other.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from typing import Any, NamedTuple
 
@@ -26,6 +26,7 @@ class Choice(Enum):
     FILE = "`env.hosts` or `env.roles` of the script"
     TASK = "`env.hosts` or `env.roles` of an earlier task"
     ARGUMENT = "its arguments"
+    ASSIGNMENT = "what it assigns to `c.host`"
 
 
 class Host(NamedTuple):
@@ -44,6 +45,16 @@ class Host(NamedTuple):
         return self.node is None and self.shown in LOCAL
 
 
+class Reason(NamedTuple):
+    """Why the hosts can't run the tasks each by itself."""
+
+    text: str
+    # Whether it is enough that they take turns.
+    needs_only_turns: bool = False
+    # Whether the code only hints at it. `fab: each` then knows better.
+    is_guess: bool = False
+
+
 class HandedOver(SystemExit):
     """Ends a job, because the first one does its work. Its task then gets the result of that one."""
 
@@ -53,20 +64,25 @@ class Step:
 
     def __init__(self, job: Mapping[str, Any], failure: Callable[[str], BaseException]) -> None:
         step = job["step"]
-        self.own: str = job["host"]
+        self.own: str | None = job["host"]
+        # Empty if the step has no target.
         self.names: list[str] = step["nodes"]
         self.nodes = set(self.names)
-        self.first: str = step["first"]
-        self.is_project: bool = step["is_project"]
+        self.first: str | None = step["first"]
+        self.is_stated: bool = step["is_stated"]
+        self.parallelism: int = step["parallelism"]
         self.is_together: bool = step["is_together"] or len(self.names) == 1
-        self.is_rolling: bool = step["is_rolling"] and not self.is_together
-        self.is_limited: bool = step["is_limited"] or self.is_rolling
+        # The field of the action that forbids to gather the jobs.
+        self.apart_for: str | None = None if self.is_together else step["apart_for"]
+        self.is_limited: bool = step["is_limited"] or self.apart_for is not None
         self.failure = failure
         # Whether the script is being loaded, or a task only chooses the hosts. Each job has to do that.
         self.is_preparing = True
         self.has_work = False
         self.idle: list[str] = []
         self.told: set[str] = set()
+        # The nodes for which this job has run a task, or to which it has connected.
+        self.reached: set[str | None] = set()
 
     def hosts(self) -> list[Host]:
         return [Host(name, name, {"name": name}) for name in self.names]
@@ -74,33 +90,62 @@ class Step:
     def tell(self, text: str) -> None:
         if text not in self.told:
             self.told.add(text)
-            print(f"[{self.own}] {text}")
+            print(f"[{self.own}] {text}" if self.own else text)
 
-    def tell_once_only(self, task: str) -> None:
+    def end_unused(self, task: str, has_connected: bool) -> None:
+        """A task has not used its node, in a script that has hosts of its own. So it is not repeated for the other nodes."""
+        if self.apart_for and has_connected:
+            raise self.conflict(f"`{task}` works only on hosts of its own, and would do that again for each host")
         if self.is_together and len(self.names) > 1:
             self.tell(f"`{task}` does not use the nodes of the step, and the script has hosts of its own, so it runs once")
 
-    def tell_if_side_by_side(self, task_count: int) -> None:
-        if task_count > 1 and not (self.is_together or self.is_rolling) and self.own == self.first:
-            self.tell("unlike with `fab`, each host runs all tasks without waiting for the others, even if they fail")
+    def tell_choice(self) -> None:
+        """Says what was chosen for an action that lacks the field `fab`. If the jobs were gathered, that has been said."""
+        if self.is_stated or self.is_together or self.own != self.first:
+            return
+        if self.parallelism == 1:
+            self.tell("each host has a `fab` of its own, and they take turns")
+        else:
+            self.tell("each host has a `fab` of its own, and they run side by side; with `fab: one` they take turns")
 
-    def doubt(self, text: str) -> None:
-        """`fab` would act on other hosts without `--hosts` than with it. Only a script outside a project is taken to need it."""
-        if self.is_project:
-            raise self.failure(text)
-        self.tell(text)
+    def conflict(self, why: str) -> BaseException:
+        advice = "Remove that field, or move this work into a step of its own"
+        return self.failure(f"{why}. But with `{self.apart_for}`, each host has a `fab` of its own. {advice}")
 
-    def gather(self, why: str, despite_batches: bool = False) -> None:
-        """Leaves the rest to the first job, unless the action wants to go from node to node."""
+    def gather(self, reasons: Iterable[Reason]) -> None:
+        """Leaves the rest to the first job if there is a reason, or refuses the script if the action does not allow that."""
+        for reason in reasons:
+            if self.is_together:
+                return
+            if not self.apart_for:
+                self.hand_over(reason.text)
+            elif not (reason.needs_only_turns and self.parallelism == 1 or reason.is_guess and self.is_stated):
+                raise self.conflict(reason.text)
+
+    def hand_over(self, why: str) -> None:
         if self.is_together:
             return
-        if self.is_rolling and not despite_batches:
-            self.tell(f"{why}, but each host runs the script by itself, because the action has `canary`, `batch` or `health`")
-        elif self.own == self.first:
-            self.is_together, self.is_rolling = True, False
-        else:
+        if self.own != self.first:
             self.tell(f"{why}: see {self.first}")
             raise HandedOver
+        self.tell(f"{why}: one `fab` serves all hosts, as with `fab: one`")
+        self.is_together, self.apart_for = True, None
+
+    def visit(self, node: str | None) -> None:
+        """The script is about to work on a node. One that has a job of its own must wait for its turn."""
+        if self.apart_for and node != self.own and node in self.nodes:
+            raise self.conflict(f"the script turns to {node} while it is the turn of {self.own}")
+        self.reached.add(node)
+
+    def require_agreement(self, task: str, hosts: Sequence[Host], choice: Choice, is_whole_choice: bool) -> None:
+        """Refuses hosts that the script has chosen in place of the target. A single task may be for further hosts, as a migration is."""
+        outside = [host for host in hosts if host.node not in self.nodes and not host.is_local]
+        replaces_target = choice in (Choice.FILE, Choice.TASK) or is_whole_choice and len(outside) == len(hosts)
+        if self.nodes and outside and replaces_target:
+            raise self.failure(
+                f"the target is {listed(self.hosts())}, but `{task}` is for {listed(outside)}, by {choice.value}. "
+                "Run the action without a target to let the script choose, or give a target that has these hosts"
+            )
 
     def within_limits(self, task: str, hosts: Sequence[Host], choice: Choice) -> list[Host]:
         """Leaves out those of the script's standing hosts that this step is not meant for, and says so."""
@@ -118,20 +163,25 @@ class Step:
             self.tell(f"`{task}` leaves out {listed([host for host in hosts if not stays(host)])}: {why}")
         return kept
 
-    def select(self, task: str, hosts: Sequence[Host], choice: Choice, needs_nodes: bool = True) -> list[Host]:
-        """Those of a task's hosts on which this job runs it. If it `needs_nodes`, it begins only if it may reach all of them."""
+    def select(
+        self, task: str, hosts: Sequence[Host], choice: Choice, needs_nodes: bool = True, is_whole_choice: bool = False
+    ) -> list[Host]:
+        """Those of a task's hosts on which this job runs it. If it `needs_nodes`, it begins only if it may reach all of them.
+
+        `is_whole_choice` says that no task of the run has other hosts.
+        """
         kept = self.within_limits(task, hosts, choice)
         others = [host for host in kept if host.node not in self.nodes]
-        for host in others if needs_nodes else []:
-            if host.node is None and not host.is_local:
-                raise self.failure(f"`{task}` is for {host.shown}, by {choice.value}, but {host.found['error']}")
-            if self.is_rolling and not host.is_local:
-                raise self.failure(
-                    f"`{task}` is for {host.shown}, by {choice.value}, but an action with `canary`, `batch` or `health` "
-                    "runs only on the nodes of its step"
-                )
-        if others and not self.is_rolling:
-            self.gather(f"`{task}` is also for other hosts than those of this step, so it runs once for all")
+        if needs_nodes:
+            for host in others:
+                if host.node is None and not host.is_local:
+                    raise self.failure(f"`{task}` is for {host.shown}, by {choice.value}, but {host.found['error']}")
+            self.require_agreement(task, kept, choice, is_whole_choice)
+        remote = [host for host in others if not host.is_local]
+        if remote and needs_nodes and self.apart_for:
+            raise self.conflict(f"`{task}` is for {listed(remote)}, by {choice.value}")
+        if others and not self.apart_for:
+            self.hand_over(f"`{task}` is also for other hosts than those of this step, so it runs once for all")
         own = [host for host in kept if self.is_own(host)]
         only_for = f"`{task}` is only for {listed(hosts)}" + ("" if choice is Choice.DECORATOR else f", by {choice.value}")
         if kept:
@@ -146,8 +196,14 @@ class Step:
     def is_own(self, host: Host) -> bool:
         return self.is_together or self.own == (host.node if host.node in self.nodes else self.first)
 
+    def tell_left_out(self) -> None:
+        """Call it after the last task."""
+        left_out = [host for host in self.hosts() if host.node not in self.reached]
+        if self.is_together and self.reached and left_out:
+            self.tell(f"left out, because the script has no task for them: {listed(left_out)}")
+
     def require_work(self) -> None:
-        """Call it after the last task. Fails if no job had anything to do."""
+        """Fails if no job has anything to do."""
         if self.idle and not self.has_work:
             raise self.failure(f"no task is for a host of this step: {'; '.join(self.idle)}")
 

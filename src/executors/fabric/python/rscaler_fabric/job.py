@@ -2,15 +2,16 @@
 
 The peer sends it as
     {"fabfile": "/dir/deploy.py", "root": "/dir", "tasks": ["deploy:version=2.5"], "host": "web01", "user": "deploy",
-     "step": {"nodes": ["web01", "web02"], "first": "web01", "is_limited": false, "is_rolling": false,
-              "is_project": false, "is_together": false},
-     "sudo_password": "...", "is_check": false}
+     "step": {"nodes": ["web01", "web02"], "first": "web01", "is_limited": false, "apart_for": "batch", "is_stated": false,
+              "parallelism": 1, "is_together": false},
+     "results": {"values": {"release": "r42"}, "missing": {"backup": "why"}}, "sudo_password": "...", "is_check": false}
 
 The tasks are written as on the command line of `fab`. Each node of a step has its own job: see `hosts`. `user` is the login user of
 the host's SSH profile. The gateway gives the passwords of other nodes. A job that `is_check` loads the script, and only looks
 whether it has the tasks.
 
 `environment` has the job's variables. A task gets each of `parameters` for which it has an argument, unless `tasks` gives that.
+The `results` of earlier steps count as both.
 
 The job works in `root`, its own copy of the script's files.
 """
@@ -23,9 +24,10 @@ import sys
 import threading
 import traceback
 
-from rscaler_gateway import Control
+from rscaler_gateway import Control, Failure
 
-from .hosts import HandedOver
+from .hosts import HandedOver, Step
+from .missing import guard_environment
 from .nodes import use_gateway
 from .profile import HostPassword, ProfileUser
 from .typist import Keyboard
@@ -36,8 +38,11 @@ def run(adapter):
     job = control.receive()
     job["user"] = ProfileUser(job["user"] or "rscaler")
     job["sudo_password"] = None if job["sudo_password"] is None else HostPassword(job["sudo_password"])
-    os.environ.update(job["environment"])
-    use_gateway()
+    os.environ.update({**job["results"]["values"], **job["environment"]})
+    job["parameters"] = {**job["results"]["values"], **job["parameters"]}
+    guard_environment(job["results"]["missing"])
+    step = Step(job, Failure)
+    use_gateway(step.visit)
     builtins.input = lambda text="": control.ask(str(text).strip())
     getpass.getpass = lambda prompt="Password: ", *_, **__: control.ask(prompt.strip(), secret=True)
     # It is no file. So local commands of Fabric 3 run without a terminal, even with `pty=True`: a confined process can't open one.
@@ -47,7 +52,7 @@ def run(adapter):
 
     exit_code, reason = 0, None
     try:
-        adapter.run(job, control)
+        adapter.run(job, control, step)
     except BaseException as error:
         if isinstance(error, HandedOver):
             control.send({"result": "handed_over"})

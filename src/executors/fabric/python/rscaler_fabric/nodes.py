@@ -13,8 +13,14 @@ TIMEOUT = 120
 PARAMIKO_OPEN = paramiko.Transport.open_channel
 
 
-def use_gateway():
-    paramiko.SSHClient.connect = log_in
+def use_gateway(visit):
+    """`visit` gets the name of each node to which the script connects, and may refuse it."""
+
+    def visit_and_log_in(client, hostname, port=22, username=None, **_):
+        visit(look_up(hostname, port, username or None).get("name"))
+        log_in(client, hostname, port, username)
+
+    paramiko.SSHClient.connect = visit_and_log_in
     paramiko.Transport.open_channel = open_channel
 
 
@@ -35,7 +41,7 @@ def chosen_port(port):
     return int(port) if port and not isinstance(port, ProfilePort) else None
 
 
-def log_in(client, hostname, port=22, username=None, **_):
+def log_in(client, hostname, port, username):
     """Replaces `SSHClient.connect`. Addresses, keys, passwords and jump hosts are the peer's concern."""
     transport = client._transport = paramiko.Transport(connect(f"ssh {hostname} {chosen_port(port) or 22}"))
     transport.banner_timeout = transport.auth_timeout = TIMEOUT

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dis
 import os
+import re
 import sys
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -16,6 +17,8 @@ from typing import Any
 # The settings of Fabric 1 that choose hosts.
 HOST_SETTINGS = {"hosts", "roles", "roledefs", "exclude_hosts", "host_string"}
 CURRENT_HOST = {"host", "host_string"}
+# As in `"ssh %(host_string)s" % env`.
+HOST_IN_FORMAT = re.compile(r"[({](?:env\.)?host(?:_string)?[)}]")
 CHANGING = {"append", "extend", "insert", "remove", "pop", "clear", "update", "setdefault"}
 REMOTE = {"run", "sudo", "put", "open_shell", "reboot", "rsync_project", "upload_project", "upload_template"}
 LOCAL = {"local", "lcd", "open", "get", "system", "subprocess", "shutil", "tarfile", "write_text"}
@@ -113,7 +116,7 @@ class Traits:
             self.names.update(code.co_names)
             self.texts.update(texts)
             self.chooses_hosts |= chooses_hosts(code)
-            self.needs_host |= reads_host(code)
+            self.needs_host |= reads_host(code) or "env" in code.co_names and any(map(HOST_IN_FORMAT.search, texts))
             self.keeps_state |= any(step.opname == "STORE_GLOBAL" for step in dis.get_instructions(code))
             self.names_tmp |= any(map(is_tmp, texts)) and names_own_tmp(code)
             if "execute" in code.co_names:

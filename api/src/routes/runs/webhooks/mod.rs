@@ -1,0 +1,109 @@
+//! The webhooks of jobs. `sender` checks that a request knows the secret, and `payload` finds what it asks for.
+
+mod payload;
+mod sender;
+
+use rscaler_access::Access;
+use rscaler_command::{Command, Reply, StartJob};
+use rscaler_model::{Actor, Job, Kind, MIB, Name, Scope};
+use rscaler_types::{Problem, WebhookAnswer};
+use warp::http::StatusCode;
+
+use self::payload::{Payload, Wanted};
+use crate::request::Request;
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+
+/// A push with hundreds of commits, or a group of hundreds of alerts, takes a fraction of this.
+const BODY_BYTES_MAX: usize = MIB;
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::post("/api/v1/jobs/{name}/webhook", Access::Public, "Starts a job for another program", deliver)
+            .describe(
+                "It needs no token, but the secret of the job's `webhook`: as GitHub's signature, as GitLab's token or signature, \
+                 as a bearer token, or as the password of basic authentication. The body is JSON of at most 1 MiB.",
+            )
+            .takes("application/json")
+            .answers::<WebhookAnswer>(202, "It has started a run.")
+            .answers::<WebhookAnswer>(200, "It has started none: it is a repetition, or the webhook does not select it."),
+    ]
+}
+
+async fn deliver(mut request: Request) -> Answer {
+    let name = request.name(0, Kind::Job)?;
+    request.query()?.finish()?;
+    let body = request.bytes_of_anybody(BODY_BYTES_MAX).await?;
+    let job = authenticate(&request, &name, &body).await?;
+    let payload = Payload::read(&request.headers, &body)?;
+    let (mut answer, mut refusal) = (WebhookAnswer::default(), None);
+    for wanted in payload.select(&job) {
+        let started = match wanted {
+            Ok(Ok(wanted)) => start(&request, &name, wanted).await,
+            Ok(Err(why)) => {
+                answer.ignored.push(why);
+                continue;
+            }
+            Err(problem) => Err(problem),
+        };
+        match started {
+            Ok(Reply::Run(run)) => answer.runs.push(run.0),
+            Ok(Reply::Repeated(run)) => answer.repeated.push(run.0),
+            Ok(other) => return Err(Problem::internal(&format!("an unexpected reply: {other:?}"))),
+            // Alertmanager tries again only after a status from 500 on.
+            Err(problem) if problem.status == 429 && payload.has_alerts() => {
+                return Err(Problem::unavailable(problem.detail));
+            }
+            Err(problem) if problem.status >= 429 => return Err(problem),
+            // The other alerts still get their runs.
+            Err(problem) => refusal = refusal.or(Some(problem)),
+        }
+    }
+    if let Some(problem) = refusal {
+        tracing::warn!(job = %name, reason = problem.detail, "a request to a webhook was refused");
+        return Err(problem);
+    }
+    let Some(last) = answer.runs.last().copied() else { return reply::ok(&answer) };
+    request.ctx.wait_for(|state| state.run(rscaler_model::RunId(last)).map(drop)).await;
+    reply::json(StatusCode::ACCEPTED, &answer)
+}
+
+/// Returns the job if the request knows its secret. The refusal does not tell whether there is such a job.
+async fn authenticate(request: &Request, name: &Name, body: &[u8]) -> Result<Job, Problem> {
+    let ctx = &request.ctx;
+    let known = || {
+        let (job, secret) = ctx.handle().read(|state| {
+            let job = state.job(name)?;
+            let credential = job.webhook.as_ref()?.secret.as_ref()?;
+            Some((
+                job.clone(),
+                ctx.open_credential(state, (Kind::Job, name, "webhook/secret"), credential).ok()?,
+            ))
+        })?;
+        sender::knows(&secret, &request.headers, body, ctx.now()).then_some(job)
+    };
+    if let Some(job) = known() {
+        return Ok(job);
+    }
+    // Counted first, so that guesses are slow, and can't cause any number of requests to the leader.
+    ctx.limiter().check_wrong_token(request.address)?;
+    ctx.handle().linearize().await?;
+    known().ok_or_else(|| {
+        ctx.login_failures().count(request.address, None);
+        Problem::unauthenticated("the secret is wrong or missing, or there is no such job with a webhook")
+    })
+}
+
+async fn start(request: &Request, job: &Name, wanted: Wanted) -> Result<Reply, Problem> {
+    let Wanted { with, choices, delivery } = wanted;
+    let handle = request.ctx.handle();
+    // What would be refused or start nothing is kept out of the log.
+    if let Some(run) = handle.read(|state| state.run_of_delivery(job, &delivery)) {
+        return Ok(Reply::Repeated(run));
+    }
+    let with = super::jobs::prepare(request, job, with)?;
+    let start =
+        StartJob { job: job.clone(), scope: Scope::default(), with, choices, delivery: Some(delivery) };
+    handle.read(|state| state.check_delivery_rate(job).and_then(|()| state.preview_job(&start)))?;
+    Ok(handle.submit(request.origin_of(Actor::System, None), Command::StartJob(Box::new(start))).await?)
+}

@@ -1,0 +1,287 @@
+//! Finds the runs that a request to a webhook asks for: whether it is selected, its values, and what identifies it.
+
+use std::time::Duration;
+
+use rscaler_command::Delivery;
+use rscaler_model::secrets::sha256;
+use rscaler_model::{DAY, Job, JobChoices, JobWebhook, matches_any};
+use rscaler_types::{Argument, Arguments, Problem};
+use serde_json::Value;
+use warp::http::HeaderMap;
+
+use super::sender::header;
+use crate::query::unescape;
+use crate::request::json_of;
+
+/// The headers in which senders identify a delivery, with the same value in each repetition.
+const ID_HEADERS: [&str; 4] = ["x-github-delivery", "idempotency-key", "webhook-id", "x-gitlab-event-uuid"];
+/// GitHub lets people deliver a request again for three days.
+const ID_KEPT: Duration = Duration::from_secs(7 * DAY.as_secs());
+/// Without an id, the same body is a repetition for this long. Later it is taken to be meant again.
+const BODY_KEPT: Duration = Duration::from_secs(600);
+/// The longest text that is compared with patterns.
+const COMPARED_BYTES_MAX: usize = 4096;
+
+/// A request to a webhook.
+pub(super) struct Payload {
+    body: Value,
+    /// What GitHub or GitLab says has happened.
+    event: Option<String>,
+    delivery: Delivery,
+}
+
+/// A run that a request asks for.
+pub(super) struct Wanted {
+    pub(super) with: Arguments,
+    pub(super) choices: JobChoices,
+    pub(super) delivery: Delivery,
+}
+
+/// A run, or why the webhook does not select it. An error if it is selected, but lacks a value.
+type Selection = Result<Result<Wanted, String>, Problem>;
+
+impl Payload {
+    pub(super) fn read(headers: &HeaderMap, bytes: &[u8]) -> Result<Payload, Problem> {
+        // Unless it is told otherwise, GitHub sends a form with the JSON in one field.
+        let body = match bytes.strip_prefix(b"payload=") {
+            Some(field) => json_of(unescape(&String::from_utf8_lossy(field))?.as_bytes())?,
+            None if bytes.is_empty() => Value::Null,
+            None => json_of(bytes)?,
+        };
+        let delivery = match ID_HEADERS.iter().find_map(|name| header(headers, name)) {
+            Some(id) => Delivery { ids: vec![id_of(&[b"id/", id.as_bytes()])], kept_for: ID_KEPT },
+            None => Delivery { ids: vec![id_of(&[b"body/", bytes])], kept_for: BODY_KEPT },
+        };
+        let event =
+            header(headers, "x-github-event").or(header(headers, "x-gitlab-event")).map(str::to_string);
+        Ok(Payload { body, event, delivery })
+    }
+
+    /// Whether it comes from Alertmanager.
+    pub(super) fn has_alerts(&self) -> bool {
+        self.body["groupKey"].is_string() && self.body["alerts"].is_array()
+    }
+
+    pub(super) fn select(&self, job: &Job) -> Vec<Selection> {
+        let Some(webhook) = &job.webhook else { return Vec::new() };
+        let ignored = |why: &str| vec![Ok(Err(why.to_string()))];
+        match self.event.as_deref() {
+            Some("ping") => return ignored("a ping starts no run; the secret is right"),
+            _ if webhook.events.is_empty() => {}
+            Some(event) if is_among(&webhook.events, event) => {}
+            _ => {
+                return ignored(&format!(
+                    "the webhook takes only these events: {}",
+                    webhook.events.join(", ")
+                ));
+            }
+        }
+        if !self.has_alerts() {
+            return vec![Fields { body: &self.body, alert: None }.select(
+                job,
+                webhook,
+                self.delivery.clone(),
+            )];
+        }
+        let paths = || webhook.conditions.keys().chain(webhook.with.values()).chain(&webhook.reference);
+        let is_for_each = paths().any(|path| parts(path)[0] == "alert");
+        let asks_for_status = webhook
+            .conditions
+            .keys()
+            .any(|path| matches!(parts(path).join(".").as_str(), "status" | "alert.status"));
+        let alerts = self.body["alerts"].as_array().into_iter().flatten();
+        let is_news = |alert: &&Value| match (is_for_each, asks_for_status) {
+            (true, true) => true,
+            (false, true) => alert["status"] == self.body["status"],
+            (_, false) => alert["status"] == "firing",
+        };
+        let alerts: Vec<&Value> = alerts.filter(is_news).collect();
+        let select = |alerts: &[&Value], alert| {
+            Fields { body: &self.body, alert }.select(job, webhook, delivery_of(alerts))
+        };
+        match alerts.len() {
+            0 => ignored("no alert fires"),
+            count if count > Delivery::IDS_MAX => {
+                vec![Err(Problem::too_large(format!(
+                    "at most {} alerts at once: set `max_alerts`",
+                    Delivery::IDS_MAX
+                )))]
+            }
+            _ if is_for_each => alerts.iter().map(|alert| select(&[alert], Some(*alert))).collect(),
+            _ => vec![select(&alerts, None)],
+        }
+    }
+}
+
+/// Alertmanager has no ids. It tells of the same alerts again at each interval, from each of its peers, and whenever their group changes.
+fn delivery_of(alerts: &[&Value]) -> Delivery {
+    let id = |alert: &&Value| {
+        let told = [&alert["fingerprint"], &alert["labels"], &alert["startsAt"], &alert["status"]];
+        id_of(&[b"alert/", serde_json::json!(told).to_string().as_bytes()])
+    };
+    Delivery { ids: alerts.iter().map(id).collect(), kept_for: ID_KEPT }
+}
+
+fn id_of(parts: &[&[u8]]) -> u128 {
+    sha256(parts).into_iter().take(16).fold(0, |id, byte| id << 8 | u128::from(byte))
+}
+
+fn is_among(patterns: &[String], text: &str) -> bool {
+    text.len() <= COMPARED_BYTES_MAX && matches_any(patterns, text)
+}
+
+/// The keys of a path. One that begins with `/` is a JSON pointer, for keys that have dots.
+fn parts(path: &str) -> Vec<String> {
+    match path.strip_prefix('/') {
+        Some(pointer) => pointer.split('/').map(|key| key.replace("~1", "/").replace("~0", "~")).collect(),
+        None => path.split('.').map(str::to_string).collect(),
+    }
+}
+
+/// What paths refer to.
+struct Fields<'a> {
+    body: &'a Value,
+    /// The alert that the run is for.
+    alert: Option<&'a Value>,
+}
+
+impl Fields<'_> {
+    fn select(&self, job: &Job, webhook: &JobWebhook, delivery: Delivery) -> Selection {
+        for (path, patterns) in &webhook.conditions {
+            match self.text(path) {
+                Ok(Some(text)) if is_among(patterns, &text) => {}
+                Ok(None) => return Ok(Err(format!("the body has no field `{path}`"))),
+                Ok(Some(_)) => return Ok(Err(format!("`{path}` is not {}", patterns.join(" or ")))),
+                Err(problem) => return Err(problem),
+            }
+        }
+        let lacking = |path: &str, purpose: &str| {
+            Problem::field("", format!("the body has no field `{path}`, which is {purpose}"))
+        };
+        let mut with = Arguments::new();
+        for (name, path) in &webhook.with {
+            match self.text(path)? {
+                Some(text) => _ = with.insert(name.clone(), Argument::Text(text)),
+                None if job.parameters.iter().any(|it| it.name == *name && it.default.is_some()) => {}
+                None => return Err(lacking(path, &format!("the value of `{name}`"))),
+            }
+        }
+        let reference =
+            webhook.reference.as_ref().map(|path| self.text(path)?.ok_or_else(|| lacking(path, "the ref")));
+        let choices = JobChoices { reference: reference.transpose()?, ..JobChoices::default() };
+        Ok(Ok(Wanted { with, choices, delivery }))
+    }
+
+    /// `None` if the field is missing or `null`.
+    fn text(&self, path: &str) -> Result<Option<String>, Problem> {
+        let parts = parts(path);
+        let (root, keys) = match self.alert {
+            Some(alert) if parts[0] == "alert" => (alert, &parts[1..]),
+            _ => (self.body, &parts[..]),
+        };
+        let found = keys.iter().try_fold(root, |value, key| match value {
+            Value::Array(items) => items.get(key.parse::<usize>().ok()?),
+            other => other.get(key),
+        });
+        match found {
+            None if path == "ref_name" => Ok(self.body["ref"].as_str().map(short_ref)),
+            None | Some(Value::Null) => Ok(None),
+            Some(Value::String(text)) => Ok(Some(text.clone())),
+            // The version 1.10 has become 1.1 by now.
+            Some(Value::Number(number)) if number.is_f64() => Err(Problem::field(
+                "",
+                format!("`{path}` is a number with a fraction: send it in quotes, so that it stays as it is"),
+            )),
+            Some(plain @ (Value::Bool(_) | Value::Number(_))) => Ok(Some(plain.to_string())),
+            Some(_) => Err(Problem::field(
+                "",
+                format!("`{path}` has several values: name one of them in the job's webhook"),
+            )),
+        }
+    }
+}
+
+fn short_ref(reference: &str) -> String {
+    reference
+        .strip_prefix("refs/heads/")
+        .or(reference.strip_prefix("refs/tags/"))
+        .unwrap_or(reference)
+        .to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use serde_json::json;
+
+    use super::*;
+
+    /// For each run that the request asks for: its value and its ids, or the reason for none.
+    fn selected(
+        conditions: &[(&str, &str)],
+        path: &str,
+        body: &str,
+    ) -> Vec<Result<(String, Vec<u128>), String>> {
+        let webhook = JobWebhook {
+            secret: None,
+            events: Vec::new(),
+            conditions: conditions
+                .iter()
+                .map(|(path, pattern)| (path.to_string(), vec![pattern.to_string()]))
+                .collect(),
+            with: [("value".to_string(), path.to_string())].into(),
+            reference: None,
+        };
+        let rscaler_model::Spec::Job(job) = rscaler_state::testing::job(|job| job.webhook = Some(webhook))
+        else {
+            panic!()
+        };
+        let show = |selection: Selection| {
+            let Wanted { with, delivery, .. } = selection.map_err(|problem| problem.detail)??;
+            Ok((json!(with["value"]).as_str().unwrap().to_string(), delivery.ids))
+        };
+        Payload::read(&HeaderMap::new(), body.as_bytes())
+            .unwrap()
+            .select(&job)
+            .into_iter()
+            .map(show)
+            .collect()
+    }
+
+    #[test]
+    fn fields_select_and_give_values_as_they_were_sent() {
+        let body = r#"{"ref": "refs/tags/v1.10", "deleted": false, "n": 7, "f": 1.10, "a.b": "$(x)", "list": [{"id": "c"}]}"#;
+        let value =
+            |conditions: &[_], path| selected(conditions, path, body).remove(0).map(|(value, _)| value);
+        for (path, expected) in [("ref_name", "v1.10"), ("n", "7"), ("/a.b", "$(x)"), ("list.0.id", "c")] {
+            assert_eq!(
+                value(&[("ref", "refs/tags/v*"), ("deleted", "false")], path),
+                Ok(expected.to_string())
+            );
+        }
+        assert_eq!(value(&[("ref", "refs/heads/*")], "n"), Err("`ref` is not refs/heads/*".to_string()));
+        for (path, why) in [("f", "in quotes"), ("list", "several values"), ("missing", "no field `missing`")]
+        {
+            assert!(value(&[], path).unwrap_err().contains(why), "{path}");
+        }
+        assert_eq!(selected(&[], "a", "payload=%7B%22a%22%3A%22b+c%22%7D")[0].as_ref().unwrap().0, "b c");
+    }
+
+    #[test]
+    fn alerts_are_known_again_in_a_changed_group_and_resolved_ones_start_nothing() {
+        let alert = |host: &str, status: &str| json!({"status": status, "labels": {"host": host}, "startsAt": "2026-01-01T00:00:00Z"});
+        let group = |status: &str, alerts: &[Value]| {
+            json!({"groupKey": "g", "status": status, "alerts": alerts}).to_string()
+        };
+        let both = group("firing", &[alert("a", "firing"), alert("b", "firing")]);
+        let later = group("firing", &[alert("a", "resolved"), alert("b", "firing")]);
+        let each = selected(&[], "alert.labels.host", &both);
+        assert_eq!(each.iter().map(|run| &run.as_ref().unwrap().0).collect::<Vec<_>>(), ["a", "b"]);
+        assert_eq!(selected(&[], "alert.labels.host", &later), each[1..]);
+        let ids = |body| selected(&[], "groupKey", body).remove(0).unwrap().1;
+        assert_eq!(ids(&later), ids(&both)[1..]);
+        let over = group("resolved", &[alert("b", "resolved")]);
+        assert_eq!(selected(&[], "groupKey", &over), [Err("no alert fires".to_string())]);
+        assert!(selected(&[("status", "resolved")], "groupKey", &over)[0].is_ok());
+    }
+}

@@ -1,0 +1,97 @@
+//! Who may start a job: a grant that names it, and a webhook's secret.
+
+use ring::hmac;
+use serde_json::{Value, json};
+
+use super::grants::expect;
+use crate::support::{Answer, Fixture, http, start};
+
+const JOBS: &str = r#"
+{kind: secret, name: db-password, value: "hunter2hunter2"}
+---
+{kind: action, name: install, type: command, script: "true", env: {PASSWORD: {secret: db-password}}, parameters: [{name: version, pattern: 'v[0-9]+'}]}
+---
+kind: job
+name: release
+cluster: web
+parameters: [{name: version, required: true}]
+steps: [{action: install, target: cluster, approve: true}]
+webhook: {secret: a-long-secret, events: [push], match: {ref: "refs/tags/*"}, with: {version: ref_name}}
+---
+{kind: job, name: wipe, cluster: web, steps: [{action: tidy, target: cluster}]}
+"#;
+
+async fn with_jobs() -> Fixture {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.apply(JOBS).await;
+    fixture
+}
+
+#[tokio::test]
+async fn a_grant_for_a_job_starts_and_follows_it_and_does_nothing_else() {
+    let fixture = with_jobs().await;
+    assert_eq!(fixture.post("/api/v1/jobs/wipe/run", json!({})).await.status, 202);
+    let grants = json!([{"role": "operator", "jobs": ["release"]}]);
+    let ci = fixture.token("ci", json!({"grants": grants})).await;
+    assert_eq!(fixture.get("/api/v1/tokens/ci").await.json()["grants"], grants);
+    let (none, version) = (|| json!({}), || json!({"with": {"version": "v2"}}));
+    let posing = json!({"command": "true", "labels": "rscaler/job=release"});
+    let cases = vec![
+        ("POST jobs/release/plan", version(), 200),
+        ("POST jobs/release/run", version(), 202),
+        ("GET runs/2", Value::Null, 200),
+        ("POST runs/2/approve", none(), 403),
+        ("POST runs/2/cancel", none(), 202),
+        ("POST runs/2/retry", none(), 202),
+        ("GET runs/1", Value::Null, 403),
+        ("POST runs/1/cancel", none(), 403),
+        ("POST jobs/wipe/run", none(), 403),
+        ("POST actions/install/run", version(), 403),
+        ("POST clusters/web/run", json!({"command": "true"}), 403),
+        ("POST nodes/run", json!({"command": "true", "nodes": ["web01"]}), 403),
+        ("POST nodes/run", posing, 422),
+        ("PATCH jobs/release", json!({"overlap": "allow"}), 403),
+    ];
+    expect(&fixture, &ci, cases).await;
+
+    let of_web = fixture.token("web", json!({"grants": [{"role": "operator", "clusters": ["web"]}]})).await;
+    let cases = vec![("POST jobs/wipe/run", none(), 202), ("POST /api/v1/jobs/release/run", version(), 403)];
+    expect(&fixture, &of_web, cases).await;
+    let admin = json!({"name": "root", "grants": [{"role": "admin", "jobs": ["release"]}]});
+    assert_eq!(fixture.post("/api/v1/tokens", admin).await.pointers(), ["/grants/0/role"]);
+}
+
+async fn push(fixture: &Fixture, secret: &str, [event, id]: [&str; 2], body: String) -> Answer {
+    let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()), body.as_bytes());
+    let request = http().post(format!("{}/api/v1/jobs/release/webhook", fixture.url()));
+    let request = request.header("X-GitHub-Event", event).header("X-GitHub-Delivery", id);
+    let request = request.header("X-Hub-Signature-256", format!("sha256={}", hex::encode(signature)));
+    Answer::read(request.header("Content-Type", "application/json").body(body).send().await.unwrap()).await
+}
+
+#[tokio::test]
+async fn a_webhook_starts_one_run_for_each_selected_delivery_that_knows_the_secret() {
+    let fixture = with_jobs().await;
+    let body = |reference: &str| json!({"ref": reference, "commits": "x".repeat(100_000)}).to_string();
+    let secret = "a-long-secret";
+    for (secret, headers, body, status, field) in [
+        ("another", ["push", "1"], body("refs/tags/v2"), 401, "detail"),
+        (secret, ["ping", "2"], "{}".to_string(), 200, "ignored"),
+        (secret, ["issues", "3"], body("refs/tags/v2"), 200, "ignored"),
+        (secret, ["push", "4"], body("refs/heads/main"), 200, "ignored"),
+        (secret, ["push", "5"], body("refs/tags/v2;reboot"), 422, "detail"),
+        (secret, ["push", "6"], body("refs/tags/v2"), 202, "runs"),
+        (secret, ["push", "6"], body("refs/tags/v2"), 200, "repeated"),
+    ] {
+        let answer = push(&fixture, secret, headers, body).await;
+        assert!(
+            answer.status == status && answer.json()[field] != json!([]),
+            "{headers:?}: {}",
+            answer.text()
+        );
+    }
+    let runs = fixture.get("/api/v1/runs?job=release&cause=webhook").await;
+    assert_eq!(runs.each("started_with"), [json!({"with": {"version": "v2"}})]);
+    assert_eq!(fixture.get("/api/v1/jobs/release").await.json()["webhook"]["secret"], json!({"set": true}));
+}

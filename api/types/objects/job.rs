@@ -1,0 +1,165 @@
+use std::collections::BTreeMap;
+
+use rscaler_model::{Kind, Name, Spec};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::documents::extended::LaterFields;
+use crate::{
+    Argument, Arguments, Credential, Document, FieldError, Fields, Filter, OneOrMore, Overlap, Parameter,
+    Step, show_arguments,
+};
+
+/// Steps with parameters, such as those of a release. A person, a program, a webhook, a trigger or a schedule starts them.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Job {
+    /// The cluster that the targets `cluster` and `last-node` refer to. Empty: each start names it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// The values that it asks for. Each reaches the steps whose action has a parameter of the same name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parameters: Vec<Parameter>,
+    /// The actions that run, one after the other: 1 to 64.
+    pub steps: Vec<Step>,
+    /// If an earlier run has not ended, a new one waits (`queue`, the default), is refused (`skip`), or begins at once (`allow`).
+    #[serde(default = "queue")]
+    #[schema(default = "queue")]
+    pub overlap: Overlap,
+    /// The refs that a start may choose for its projects, such as `v*`. Absent: all. An empty list: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refs: Option<Vec<String>>,
+    /// Actions of type email or webhook that send a message when a step waits for approval, and when a run of its webhook fails.
+    /// Absent: those of the settings. An empty list: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub notify: Option<Vec<Name>>,
+    /// Lets GitHub, GitLab, Alertmanager or any program that knows a secret start it, at `/api/v1/jobs/NAME/webhook`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub webhook: Option<JobWebhook>,
+}
+
+fn queue() -> Overlap {
+    Overlap::Queue
+}
+
+/// Which requests start a job, and with which values. A field of the body is named by its path, such as `repository.name`.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct JobWebhook {
+    /// What the sender has to know: the text itself, or `{secret: NAME}`.
+    secret: Credential,
+    /// Only these events of GitHub or GitLab, such as `push` or `Tag Push Hook`. Empty: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    events: Vec<String>,
+    /// Only requests in which each of these fields has one of its values. `*` stands for any text.
+    #[serde(default, rename = "match", skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(example = json!({"ref": "refs/tags/v*"}))]
+    conditions: BTreeMap<String, OneOrMore>,
+    /// For each parameter, the field that has its value.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(example = json!({"version": "ref_name"}))]
+    with: BTreeMap<String, String>,
+    /// The field that has the branch, tag or commit for the job's projects.
+    #[serde(default, rename = "ref", skip_serializing_if = "Option::is_none")]
+    reference: Option<String>,
+}
+
+impl Document for Job {
+    const KIND: Kind = Kind::Job;
+    const FILTERS: &'static [Filter<rscaler_model::Job>] =
+        &[("cluster", "Only jobs of this cluster.", |job, _, name| {
+            job.cluster.as_ref().is_some_and(|cluster| cluster.as_str() == name)
+        })];
+    type Content = rscaler_model::Job;
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        let Job { cluster, parameters, steps, overlap, refs, notify, webhook } = self;
+        let (steps, overlap) = (Step::convert_all(steps)?, overlap.into());
+        let parameters = parameters.into_iter().map(Into::into).collect();
+        let mut job = rscaler_model::Job { cluster, parameters, steps, overlap, refs, notify, webhook: None };
+        let Some(JobWebhook { secret, events, conditions, with, reference }) = webhook else {
+            return Ok(Fields::Ready(Spec::Job(Box::new(job))));
+        };
+        if matches!(&secret, Credential::Text(text) if text.trim().is_empty()) {
+            return Err(vec![FieldError::new(
+                "/webhook/secret",
+                "with an empty secret, anybody could start the job",
+            )]);
+        }
+        Ok(Fields::Credentials(Box::new(move |seal| {
+            let secret = seal("webhook/secret", Some(secret))?;
+            let conditions = conditions.into_iter().map(|(path, patterns)| (path, patterns.0)).collect();
+            job.webhook = Some(rscaler_model::JobWebhook { secret, events, conditions, with, reference });
+            Ok(Spec::Job(Box::new(job)))
+        })))
+    }
+
+    fn show(job: &rscaler_model::Job) -> Self {
+        let webhook = job.webhook.clone().map(|webhook| JobWebhook {
+            secret: webhook.secret.as_ref().map_or(Credential::Set, Into::into),
+            events: webhook.events,
+            conditions: webhook
+                .conditions
+                .into_iter()
+                .map(|(path, patterns)| (path, OneOrMore(patterns)))
+                .collect(),
+            with: webhook.with,
+            reference: webhook.reference,
+        });
+        Job {
+            cluster: job.cluster.clone(),
+            parameters: job.parameters.iter().map(Into::into).collect(),
+            steps: Step::show_all(&job.steps),
+            overlap: job.overlap.into(),
+            refs: job.refs.clone(),
+            notify: job.notify.clone(),
+            webhook,
+        }
+    }
+}
+
+/// The fields with which a trigger or a schedule names a job.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct JobCall {
+    /// The job that it runs, in place of `steps`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub(super) job: Option<Name>,
+    /// Values for the parameters of the job.
+    #[serde(skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub(super) with: Arguments,
+}
+
+impl LaterFields for JobCall {
+    const REPLACED: &'static [&'static str] = &["steps"];
+}
+
+impl JobCall {
+    pub(super) fn of(steps: &[rscaler_model::Step]) -> JobCall {
+        let call = |step: &rscaler_model::Step| JobCall {
+            job: Some(step.action.clone()),
+            with: show_arguments(&step.options.with),
+        };
+        rscaler_model::Step::naming_job(steps).map(call).unwrap_or_default()
+    }
+
+    /// Makes the stored steps stand for the job, if one is named.
+    pub(super) fn put_into(self, steps: &mut Vec<rscaler_model::Step>) -> Result<(), Vec<FieldError>> {
+        let wrong = |pointer, detail| Err(vec![FieldError::new(pointer, detail)]);
+        match self.job {
+            None if self.with.is_empty() => Ok(()),
+            None => wrong("/with", "this goes with `job`; each step has a `with` of its own"),
+            Some(_) if !steps.is_empty() => wrong("/job", "give `job` or `steps`, not both"),
+            Some(job) => {
+                let with = self.with.into_iter().map(|(name, argument)| (name, argument.into())).collect();
+                steps.push(rscaler_model::Step::of_job(job, with));
+                Ok(())
+            }
+        }
+    }
+}

@@ -1,0 +1,220 @@
+//! Starts of jobs, and what their runs show.
+
+use rscaler_model::{JobChoices, MachineStage, Name};
+use rscaler_state::{RunExtras, StepPreview};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::documents::extended::{Extended, LaterFields};
+use crate::objects::target::target_of;
+use crate::{Argument, Arguments, LastRun, Run, Target, When, show_arguments};
+
+/// The most nodes that a plan names for a step.
+const NODES_SHOWN_MAX: usize = 1000;
+
+/// What the start of a job chooses.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct JobRequest {
+    /// Values for the parameters of the job.
+    #[serde(skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub with: Arguments,
+    /// The cluster, for a job that has none of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// The node for steps with the target `node`, `firing-node` or `other-nodes`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub node: Option<Name>,
+    /// The branch, tag or commit of the projects that come from git. It counts only for this run.
+    #[serde(rename = "ref", skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
+    /// Playbooks run only tasks with one of these tags, in place of the tags of their actions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub tags: Vec<String>,
+    /// Playbooks also skip tasks with one of these tags.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub skip_tags: Vec<String>,
+    /// Playbooks only show what would change, and all other steps are skipped.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub check: bool,
+}
+
+impl JobRequest {
+    /// Its ref, tags and check mode.
+    pub fn choices(&self) -> JobChoices {
+        let JobRequest { reference, tags, skip_tags, check, .. } = self.clone();
+        JobChoices { reference, tags, skip_tags, check }
+    }
+}
+
+/// What a job would do if it were started now.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct JobPlan {
+    /// Its steps, in order.
+    pub steps: Vec<PlannedStep>,
+    /// The runs of the job that have not ended.
+    pub open_runs: Vec<u64>,
+}
+
+/// A step of a plan.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PlannedStep {
+    /// The name of its action.
+    #[schema(value_type = Option<String>)]
+    pub action: Option<Name>,
+    /// What the action does, in one line.
+    pub summary: String,
+    /// Where it runs. Absent if it needs no node, or if its script chooses.
+    pub target: Option<Target>,
+    /// Whether its script chooses the nodes.
+    pub script_chooses: bool,
+    /// On how many nodes it would run.
+    pub count: usize,
+    /// The first 1000 of them, in their order.
+    #[schema(value_type = Vec<String>)]
+    pub nodes: Vec<Name>,
+    /// The nodes of its target on which it would not run.
+    pub left_out: Vec<LeftOutNode>,
+    /// The values that it gets.
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub with: Arguments,
+    /// After which results of the earlier steps it runs.
+    pub when: When,
+    /// Whether it waits until a person approves it.
+    pub approve: bool,
+    /// Whether check mode skips it.
+    pub skipped: bool,
+    /// Why it would fail, with the nodes as they are now.
+    pub problem: Option<String>,
+}
+
+impl From<StepPreview> for PlannedStep {
+    fn from(preview: StepPreview) -> PlannedStep {
+        let (step, problem) = (preview.step, preview.nodes.clone().err());
+        let nodes = preview.nodes.unwrap_or_default();
+        PlannedStep {
+            summary: preview.action.summary(),
+            target: target_of(&step.target),
+            script_chooses: step.target == rscaler_model::Target::Script,
+            count: nodes.len(),
+            nodes: nodes.into_iter().take(NODES_SHOWN_MAX).collect(),
+            left_out: preview.left_out.iter().take(NODES_SHOWN_MAX).map(Into::into).collect(),
+            with: show_arguments(&step.with),
+            when: step.when.into(),
+            approve: step.approval.is_some(),
+            skipped: preview.is_skipped,
+            action: step.action,
+            problem,
+        }
+    }
+}
+
+/// A node that fits the target of a step, and on which the step does not run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LeftOutNode {
+    /// The index of the step, counted from 0.
+    pub step: u32,
+    /// The name of the node.
+    #[schema(value_type = String)]
+    pub node: Name,
+    /// Why it is left out.
+    pub reason: String,
+}
+
+impl From<&rscaler_state::LeftOut> for LeftOutNode {
+    fn from(it: &rscaler_state::LeftOut) -> LeftOutNode {
+        let reason = if it.stage == MachineStage::Leaving {
+            "it is being removed"
+        } else {
+            "it is still being set up"
+        };
+        LeftOutNode { step: it.step, node: it.node.clone(), reason: reason.to_string() }
+    }
+}
+
+/// What a job is doing, and what it did last.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct JobState {
+    /// The name of the job.
+    #[schema(value_type = String)]
+    pub name: Name,
+    /// Its runs that have not ended, oldest first.
+    pub open_runs: Vec<u64>,
+    /// Its newest run, if that is still kept.
+    pub last_run: Option<LastRun>,
+}
+
+impl JobState {
+    /// Joins its parts.
+    pub fn new(name: Name, open_runs: Vec<u64>, last_run: Option<LastRun>) -> JobState {
+        JobState { name, open_runs, last_run }
+    }
+}
+
+/// What has become of a request to the webhook of a job.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct WebhookAnswer {
+    /// The runs that it has started.
+    pub runs: Vec<u64>,
+    /// The runs that an earlier delivery of the same request has started.
+    pub repeated: Vec<u64>,
+    /// Why it has started no run, or none for some of its alerts.
+    pub ignored: Vec<String>,
+}
+
+/// A run with all its fields.
+pub type RunDocument = Extended<Run, RunNotes>;
+
+/// The further fields of a run.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct RunNotes {
+    /// The job whose steps it has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub job: Option<Name>,
+    /// With `job`: the values, the ref, the tags and check mode that it was started with.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub started_with: Option<JobRequest>,
+    /// The first 100 nodes that fit the target of a step, but were not in service.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<LeftOutNode>,
+    /// How many more there were.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub more_left_out: Option<u32>,
+}
+
+impl LaterFields for RunNotes {}
+
+impl From<&RunExtras> for RunNotes {
+    fn from(extras: &RunExtras) -> RunNotes {
+        let started_with = extras.job.as_ref().map(|job| {
+            let JobChoices { reference, tags, skip_tags, check } = job.choices.clone();
+            JobRequest {
+                with: show_arguments(&job.with),
+                cluster: None,
+                node: None,
+                reference,
+                tags,
+                skip_tags,
+                check,
+            }
+        });
+        RunNotes {
+            job: extras.job.as_ref().map(|job| job.name.clone()),
+            started_with,
+            left_out: extras.left_out.iter().map(Into::into).collect(),
+            more_left_out: Some(extras.more_left_out).filter(|count| *count > 0),
+        }
+    }
+}

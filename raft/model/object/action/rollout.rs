@@ -1,0 +1,148 @@
+//! What the fields of a rollout mean for Fabric and Ansible, which go from host to host by themselves.
+
+use super::{Action, Fab, Spread};
+
+impl Spread {
+    /// Whether nodes have to wait for the results of others.
+    #[doc(hidden)]
+    pub fn is_rolling(&self) -> bool {
+        self.canary > 0 || self.batch > 0 || self.health.is_some()
+    }
+
+    /// Whether it goes on after some failures, but not after all.
+    #[doc(hidden)]
+    pub fn tolerates_failures(&self) -> bool {
+        (1..100).contains(&self.max_failures_percent)
+    }
+}
+
+impl Action {
+    /// Whether one `fab` runs for all nodes of a step, as in a checkout. Several nodes then have a single task.
+    pub fn is_one_fab(&self) -> bool {
+        let is_plain_project =
+            || self.kind.in_project().is_some() && self.spread.parallelism == 0 && !self.spread.is_rolling();
+        self.kind.is_fabric() && self.kind.options().fab.map_or_else(is_plain_project, |fab| fab == Fab::One)
+    }
+
+    /// The spread with which a `fab` for each node is as careful as one for all: the nodes take turns, and the first failure
+    /// ends the step, unless the action says otherwise. `None` if its own will do.
+    #[doc(hidden)]
+    pub fn careful_spread(&self) -> Option<Spread> {
+        let (fab, mut spread) = (self.kind.options().fab, self.spread.clone());
+        if !self.kind.is_fabric() || fab == Some(Fab::One) {
+            return None;
+        }
+        // Without a project or the field, nodes have always gone side by side, whatever became of the others.
+        let is_independent = fab.is_none() && self.kind.in_project().is_none();
+        if spread.parallelism == 0 && (spread.is_rolling() || spread.tolerates_failures() && !is_independent)
+        {
+            spread.parallelism = 1;
+        }
+        let stops =
+            spread.is_rolling() || spread.parallelism == 1 || spread.parallelism > 0 && !is_independent;
+        if stops && spread.max_failures_percent == 100 {
+            spread.max_failures_percent = 0;
+        }
+        (spread != self.spread).then_some(spread)
+    }
+
+    /// A field that can't hold because one program serves all nodes, with what to do instead.
+    #[doc(hidden)]
+    pub fn idle_field(&self) -> Option<(&'static str, &'static str)> {
+        let field = self.field_between_nodes()?;
+        match field {
+            "max_failures" if self.kind.is_playbook() => {
+                Some((field, "Ansible decides when to stop: write `max_fail_percentage` in the play"))
+            }
+            _ if self.kind.is_playbook() => {
+                Some((field, "Ansible goes from host to host by itself: write `serial` in the play"))
+            }
+            _ if self.kind.options().fab == Some(Fab::One) => Some((
+                field,
+                "one `fab` for all hosts can't do this: with `fab: each`, the hosts take turns and the field holds",
+            )),
+            _ => None,
+        }
+    }
+
+    /// Why it can't run without a target. `None` if its script may choose the hosts.
+    #[doc(hidden)]
+    pub fn why_needs_target(&self) -> Option<String> {
+        if !self.kind.is_fabric() && !self.kind.is_playbook() {
+            return Some("only Fabric scripts and playbooks can choose their own hosts".to_string());
+        }
+        let each = (self.kind.options().fab == Some(Fab::Each)).then_some("fab: each");
+        let field = self.field_between_nodes().or(each)?;
+        Some(format!("for `{field}`, the hosts must be known before the script begins"))
+    }
+
+    /// The first field that asks for a decision between one node and the next.
+    fn field_between_nodes(&self) -> Option<&'static str> {
+        let spread = &self.spread;
+        let fields = [
+            ("canary", spread.canary > 0),
+            ("batch", spread.batch > 0),
+            ("health", spread.health.is_some()),
+            // One `fab` stops at the first failure anyway.
+            (
+                "max_failures",
+                spread.tolerates_failures() || spread.max_failures_percent == 0 && self.kind.is_playbook(),
+            ),
+        ];
+        fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{action, action_kinds};
+    use crate::{ActionKind, HostOptions, ProjectAction, Tool, Value};
+
+    fn fabric(is_project: bool, fab: Option<Fab>, spread: Spread) -> Action {
+        let kinds = action_kinds();
+        let script =
+            kinds.iter().find_map(|it| if let ActionKind::Fabric(it) = it { Some(it.clone()) } else { None });
+        let (script, project) = (script.expect("an example"), kinds.iter().find_map(ActionKind::in_project));
+        let kind = match project.filter(|_| is_project) {
+            Some(it) => {
+                ActionKind::InProject(Box::new(ProjectAction { tool: Tool::Fabric(script), ..it.clone() }))
+            }
+            None => ActionKind::Fabric(script),
+        };
+        Action { kind: kind.with_options(HostOptions { fab, ..HostOptions::default() }), spread, ..action() }
+    }
+
+    #[test]
+    fn in_a_rollout_the_nodes_take_turns_and_the_first_failure_ends_it() {
+        let plain = Spread::default;
+        let health = Some(Value::Inline("true".to_string()));
+        for (is_project, fab, spread, careful) in [
+            (true, None, plain(), (0, 100)),
+            (true, None, Spread { health, ..plain() }, (1, 0)),
+            (true, None, Spread { parallelism: 3, ..plain() }, (3, 0)),
+            (true, None, Spread { max_failures_percent: 50, ..plain() }, (1, 50)),
+            (false, None, plain(), (0, 100)),
+            (false, None, Spread { parallelism: 3, ..plain() }, (3, 100)),
+            (false, None, Spread { parallelism: 1, ..plain() }, (1, 0)),
+            (false, None, Spread { canary: 1, ..plain() }, (1, 0)),
+            (false, Some(Fab::Each), plain(), (0, 100)),
+            (
+                false,
+                Some(Fab::Each),
+                Spread { batch: 4, parallelism: 2, max_failures_percent: 25, ..plain() },
+                (2, 25),
+            ),
+            (false, Some(Fab::One), Spread { parallelism: 3, ..plain() }, (3, 100)),
+        ] {
+            let action = fabric(is_project, fab, spread.clone());
+            let found = action.careful_spread().unwrap_or(action.spread.clone());
+            assert_eq!(
+                (found.parallelism, found.max_failures_percent),
+                careful,
+                "{is_project} {fab:?} {spread:?}"
+            );
+            assert_eq!(Action { spread: found, ..action }.careful_spread(), None, "a retry changes nothing");
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Jobs: named steps with parameters, which a person, a webhook, a trigger or a schedule starts.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use wildmatch::WildMatch;
+
+use super::action::is_free_variable;
+use super::{Action, Kind, KindInfo, ObjectContent, Overlap};
+use crate::level::JOBS;
+use crate::{
+    Argument, Arguments, Credential, KIB, Name, Parameter, References, Step, Target, ValidationErrors, stored,
+};
+
+/// The most patterns in a list, and the most fields that a webhook looks at.
+const PARTS_MAX: usize = 32;
+const PART_BYTES_MAX: usize = 255;
+
+/// Steps with parameters.
+#[stored(fields = 7)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Job {
+    /// The cluster that targets such as [`Target::Cluster`] refer to. `None` if each start names it.
+    pub cluster: Option<Name>,
+    /// Each reaches the steps whose action has a parameter of its name.
+    pub parameters: Vec<Parameter>,
+    /// 1 to 64, in order.
+    pub steps: Vec<Step>,
+    /// What happens if an earlier run has not ended.
+    pub overlap: Overlap,
+    /// Patterns for the refs that a start may choose. `None` allows all.
+    pub refs: Option<Vec<String>>,
+    /// The actions that tell of its approvals, and of failed runs of its webhook. `None` for those of the settings.
+    pub notify: Option<Vec<Name>>,
+    /// `None` if no other program can start it without a token.
+    pub webhook: Option<JobWebhook>,
+}
+
+/// Which requests of other programs start a job, and with which values. A *path* names a field of a request's body.
+#[stored(fields = 5)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct JobWebhook {
+    /// What a sender has to know. A webhook without one is refused.
+    pub secret: Option<Credential>,
+    /// Patterns for the event that GitHub or GitLab names in a header. Empty for all.
+    pub events: Vec<String>,
+    /// For each path, patterns of which its value must match one.
+    pub conditions: BTreeMap<String, Vec<String>>,
+    /// The path of each parameter's value.
+    pub with: BTreeMap<String, String>,
+    /// The path of the ref.
+    pub reference: Option<String>,
+}
+
+/// Whether one of the patterns, in which `*` and `?` stand for any text and any character, matches the whole text.
+pub fn matches_any(patterns: &[String], text: &str) -> bool {
+    patterns.iter().any(|pattern| WildMatch::new(pattern).matches(text))
+}
+
+impl Job {
+    /// The most runs of a job that have not ended, unless they may overlap.
+    pub const WAITING_MAX: usize = 100;
+
+    /// The values of its parameters for a start that gives `with`.
+    pub fn values(&self, with: &Arguments) -> Arguments {
+        let value = |parameter: &Parameter| {
+            let default = || parameter.default.clone().map(Argument::Text);
+            Some((parameter.name.clone(), with.get(&parameter.name).cloned().or_else(default)?))
+        };
+        self.parameters.iter().filter_map(value).collect()
+    }
+
+    /// Adds what is wrong with the values that a start gives.
+    pub fn check_values(&self, with: &Arguments, errors: &mut ValidationErrors) {
+        let parameters = Vec::from_iter(&self.parameters);
+        match with.keys().find(|name| parameters.iter().all(|parameter| parameter.name != **name)) {
+            Some(name) => {
+                errors.fail(&format!("/with/{name}"), Parameter::unknown_to(Kind::Job, &parameters, name))
+            }
+            None => Parameter::check_arguments(&parameters, with, "/with", errors),
+        }
+    }
+
+    /// Its steps with the values that their actions ask for. A step's own value wins. `find` looks up an action.
+    pub fn steps_with<'a>(&self, with: &Arguments, find: impl Fn(&Name) -> Option<&'a Action>) -> Vec<Step> {
+        let values = self.values(with);
+        let mut steps = self.steps.clone();
+        for step in &mut steps {
+            let asked = find(&step.action).into_iter().flat_map(|action| action.all_parameters(&find));
+            for (name, value) in asked.filter_map(|parameter| values.get_key_value(&parameter.name)) {
+                step.options.with.entry(name.clone()).or_insert_with(|| value.clone());
+            }
+        }
+        steps
+    }
+
+    pub(crate) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+        self.webhook.iter_mut().map(|webhook| &mut webhook.secret).collect()
+    }
+}
+
+impl ObjectContent for Job {
+    fn info() -> KindInfo {
+        KindInfo { names: &["job", "jobs"], level: JOBS, bytes_max: 128 * KIB, refers: true }
+    }
+
+    fn credentials(&self) -> Vec<(&'static str, Option<&Credential>)> {
+        vec![("webhook/secret", self.webhook.as_ref().and_then(|webhook| webhook.secret.as_ref()))]
+    }
+
+    fn refer(&self, references: &mut References) {
+        if let Some(cluster) = &self.cluster {
+            references.add("/cluster", Kind::Cluster, cluster);
+        }
+        Step::refer_all(&self.steps, references);
+        references.add_all("/notify", Kind::Action, self.notify.as_deref().unwrap_or_default());
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        errors.require(!self.steps.is_empty(), "/steps", "give 1 to 64 steps");
+        errors.require(Step::naming_job(&self.steps).is_none(), "/steps", "a job can't name another job");
+        Step::check_all(&self.steps, errors);
+        Parameter::check_all(&self.parameters, is_free_variable, errors);
+        check_texts(self.refs.iter().flatten(), "/refs", errors);
+        if let Some(webhook) = &self.webhook {
+            webhook.check(self, errors);
+        }
+    }
+}
+
+impl JobWebhook {
+    fn check(&self, job: &Job, errors: &mut ValidationErrors) {
+        errors.require(self.secret.is_some(), "/webhook/secret", "a webhook needs a secret");
+        check_texts(self.events.iter(), "/webhook/events", errors);
+        check_texts(self.conditions.keys(), "/webhook/match", errors);
+        for patterns in self.conditions.values() {
+            errors.require(!patterns.is_empty(), "/webhook/match", "give each field a value");
+            check_texts(patterns.iter(), "/webhook/match", errors);
+        }
+        check_texts(self.with.values(), "/webhook/with", errors);
+        check_texts(self.reference.iter(), "/webhook/ref", errors);
+        for name in self.with.keys().filter(|name| job.parameters.iter().all(|it| it.name != **name)).take(1)
+        {
+            errors.fail("/webhook/with", format!("the job has no parameter `{name}`"));
+        }
+        for missing in job.parameters.iter().filter(|it| it.is_needed() && !self.with.contains_key(&it.name))
+        {
+            errors.fail("/webhook/with", format!("name the field that has the value for `{}`", missing.name));
+        }
+        let is_open =
+            |target: &Target| target.needs_run_node() || target.needs_run_cluster() && job.cluster.is_none();
+        if let Some(position) = job.steps.iter().position(|step| is_open(&step.target)) {
+            let detail =
+                "a webhook names no host and no cluster: give the job a `cluster`, or name the hosts here";
+            errors.fail(&format!("/steps/{position}/target"), detail);
+        }
+    }
+}
+
+fn check_texts<'a>(texts: impl Iterator<Item = &'a String>, pointer: &str, errors: &mut ValidationErrors) {
+    let fit =
+        texts.enumerate().all(|(at, text)| at < PARTS_MAX && (1..=PART_BYTES_MAX).contains(&text.len()));
+    errors.require(fit, pointer, "at most 32 texts of 1 to 255 bytes");
+}

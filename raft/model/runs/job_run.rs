@@ -1,0 +1,80 @@
+//! What a run knows of the job whose steps it has.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Action, Arguments, GitSource, Name, Overlap, ValidationErrors, stored};
+
+const TAGS_MAX: usize = 100;
+const TAG_BYTES_MAX: usize = 128;
+
+/// The job of a run, as it was when the run was created.
+#[stored(fields = 5)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct JobRun {
+    /// The name of the job.
+    pub name: Name,
+    /// The job's own cluster, if it has one.
+    pub cluster: Option<Name>,
+    /// What happens if an earlier run of the job has not ended.
+    pub overlap: Overlap,
+    /// The values of the job's parameters. Typed secrets are erased.
+    pub with: Arguments,
+    /// What else its start has chosen.
+    pub choices: JobChoices,
+}
+
+/// What the start of a job may choose besides values.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct JobChoices {
+    /// The branch, tag or commit of the projects that come from git.
+    pub reference: Option<String>,
+    /// Replaces the tags of its playbooks, unless it is empty.
+    pub tags: Vec<String>,
+    /// Its playbooks skip these, besides their own.
+    pub skip_tags: Vec<String>,
+    /// Whether its playbooks only show what would change. All other steps are then skipped.
+    pub check: bool,
+}
+
+impl JobChoices {
+    /// Adds what is wrong with them, whatever the job is.
+    pub fn validate(&self, errors: &mut ValidationErrors) {
+        let is_reference = self.reference.as_deref().is_none_or(GitSource::is_reference);
+        errors.require(is_reference, "/ref", "a branch, a tag or a whole commit hash, such as `main`");
+        let is_tag =
+            |tag: &String| (1..=TAG_BYTES_MAX).contains(&tag.len()) && !tag.contains(char::is_control);
+        for (tags, pointer) in [(&self.tags, "/tags"), (&self.skip_tags, "/skip_tags")] {
+            let fit = tags.len() <= TAGS_MAX && tags.iter().all(is_tag);
+            errors.require(fit, pointer, "at most 100 tags, such as `config`");
+        }
+    }
+
+    /// The field of the first choice that only a playbook can follow.
+    pub fn first_for_playbooks(&self) -> Option<&'static str> {
+        let all = [
+            ("check", self.check),
+            ("tags", !self.tags.is_empty()),
+            ("skip_tags", !self.skip_tags.is_empty()),
+        ];
+        all.into_iter().find_map(|(field, is_chosen)| is_chosen.then_some(field))
+    }
+
+    /// The action with these choices. `None` if they don't change it.
+    pub fn applied_to(&self, action: &Action) -> Option<Action> {
+        self.first_for_playbooks().filter(|_| action.kind.is_playbook())?;
+        let mut action = action.clone();
+        let playbook = action.kind.playbook_mut()?;
+        playbook.check |= self.check;
+        playbook.skip_tags.extend(self.skip_tags.iter().cloned());
+        if !self.tags.is_empty() {
+            playbook.tags.clone_from(&self.tags);
+        }
+        Some(action)
+    }
+
+    /// Whether a step with this action is left out, because it would change something in a check.
+    pub fn skips(&self, action: &Action) -> bool {
+        self.check && !action.kind.is_playbook()
+    }
+}

@@ -1,0 +1,87 @@
+//! Checks jobs together with their actions, and triggers and schedules together with the job that they name.
+
+use super::super::config::Draft;
+use super::{receivers, steps};
+use rscaler_model::{
+    Action, Aggregate, Argument, Credential, Job, Kind, Name, Spec, Step, Target, ValidationErrors,
+};
+
+pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors) {
+    steps::check(draft, &job.steps, &job.parameters, errors);
+    let notify = job.notify.as_deref().unwrap_or_default();
+    receivers::check(|action| draft.spec(Kind::Action, action), notify, "/notify", errors);
+    let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
+    if job.steps.iter().any(|step| action_named(&step.action).is_none()) {
+        return;
+    }
+    for (position, parameter) in job.parameters.iter().enumerate() {
+        let at = |field: &str| format!("/parameters/{position}/{field}");
+        let name = &parameter.name;
+        let mut is_reached = false;
+        for step in job.steps.iter().filter(|step| !step.options.with.contains_key(name)) {
+            let asked = action_named(&step.action).into_iter().flat_map(|it| it.all_parameters(action_named));
+            for theirs in asked.filter(|theirs| theirs.name == *name) {
+                is_reached = true;
+                let action = &step.action;
+                let detail =
+                    format!("write `secret: {}`, as action `{action}` does for `{name}`", theirs.secret);
+                errors.require(theirs.secret == parameter.secret, &at("secret"), &detail);
+                if let Some(Err(why)) = parameter.default.as_deref().map(|default| theirs.accept(default)) {
+                    errors.fail(&at("default"), format!("for action `{action}`, {why}"));
+                }
+                let is_given = job.webhook.as_ref().is_none_or(|webhook| webhook.with.contains_key(name));
+                let detail =
+                    format!("name the field that has the value for `{name}`, which action `{action}` needs");
+                errors.require(
+                    is_given || parameter.default.is_some() || !theirs.is_needed(),
+                    "/webhook/with",
+                    &detail,
+                );
+            }
+        }
+        let detail = format!("no step would get it: give an action of the job a parameter `{name}`");
+        errors.require(is_reached, &at("name"), &detail);
+    }
+}
+
+/// Checks a trigger or a schedule, if it names a job.
+pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut ValidationErrors) {
+    let (own, clusters, has_node): (&[Step], Vec<Option<&Name>>, bool) = match (spec, spec.trigger()) {
+        (Spec::Schedule(schedule), _) => {
+            (&schedule.steps, Vec::from_iter(schedule.cluster.as_ref().map(Some)), false)
+        }
+        (_, Some(trigger)) => {
+            let has_node = trigger.conditions.is_none_or(|it| it.aggregate == Aggregate::Each);
+            (trigger.steps, trigger.clusters().collect(), has_node)
+        }
+        _ => return,
+    };
+    let Some(Step { action: name, options, .. }) = Step::naming_job(own) else { return };
+    let Some(job) = draft.spec(Kind::Job, name).and_then(Spec::get::<Job>) else { return };
+    let known = errors.found.len();
+    job.check_values(&options.with, errors);
+    let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
+    errors.require(!options.with.values().any(is_sealed), "/with", "write `{secret: NAME}`");
+    if errors.found.len() == known {
+        let mut of_steps = ValidationErrors::default();
+        let steps = job.steps_with(&options.with, |name| draft.spec(Kind::Action, name)?.get());
+        steps::check(draft, &steps, &[], &mut of_steps);
+        let of_values = of_steps.found.into_iter().filter(|(pointer, _)| pointer.contains("/with"));
+        errors.found.extend(of_values.map(|(_, detail)| ("/with".to_string(), detail)));
+    }
+    let uses = |is_open: fn(&Target) -> bool| job.steps.iter().any(|step| is_open(&step.target));
+    let detail = format!("job `{name}` acts on the host that fired, and here none does");
+    errors.require(has_node || !uses(Target::needs_run_node), "/job", &detail);
+    match &job.cluster {
+        None => {
+            let detail = format!("job `{name}` needs a cluster, and has none of its own");
+            errors.require(!clusters.is_empty() || !uses(Target::needs_run_cluster), "/cluster", &detail);
+        }
+        // A trigger may well watch one cluster and repair another.
+        Some(_) if spec.trigger().is_some() && !uses(Target::needs_run_node) => {}
+        Some(cluster) => {
+            let detail = format!("job `{name}` acts only on cluster `{cluster}`");
+            errors.require(clusters.iter().all(|it| *it == Some(cluster)), "/job", &detail);
+        }
+    }
+}

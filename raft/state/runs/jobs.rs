@@ -1,0 +1,228 @@
+//! Starts the runs of jobs, and lets those of one job take turns.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::brakes::Hold;
+use super::extras::LeftOut;
+use super::plans::Planned;
+use super::{new_run, refuse_fields};
+use crate::State;
+use rscaler_command::{Outcome, Rejection, RejectionKind, Reply, StartJob};
+use rscaler_model::{
+    Action, Actor, Argument, Arguments, Cause, Credential, Job, JobChoices, JobRun, Kind, Name, Origin,
+    Overlap, Run, RunId, RunStep, Scope, Step, Target, ValidationErrors, matches_any,
+};
+
+/// What a step would do if its job were started now.
+#[non_exhaustive]
+pub struct StepPreview {
+    /// The step, as a run would get it.
+    pub step: RunStep,
+    /// Its action, with what the start has chosen.
+    pub action: Arc<Action>,
+    /// Its nodes in their order, or why it would fail.
+    pub nodes: Result<Vec<Name>, String>,
+    /// The nodes of its target that are not in service.
+    pub left_out: Vec<LeftOut>,
+    /// Whether check mode skips it.
+    pub is_skipped: bool,
+}
+
+impl State {
+    /// The job with this name.
+    #[doc(hidden)]
+    pub fn job(&self, name: &Name) -> Option<&Job> {
+        self.spec(Kind::Job, name)?.get()
+    }
+
+    /// The steps that a trigger or a schedule runs: its own, or those of the job that it names.
+    #[doc(hidden)]
+    pub fn steps_behind<'a>(&'a self, steps: &'a [Step]) -> &'a [Step] {
+        Step::naming_job(steps).and_then(|step| self.job(&step.action)).map_or(steps, |job| &job.steps)
+    }
+
+    /// The newest run of each job that is still kept.
+    #[doc(hidden)]
+    pub fn last_runs_of_jobs(&self) -> BTreeMap<&Name, RunId> {
+        self.runs.extras.iter().filter_map(|(id, it)| Some((&it.job.as_ref()?.name, *id))).collect()
+    }
+
+    /// The runs of a job that have not ended, oldest first.
+    #[doc(hidden)]
+    pub fn open_runs_of(&self, job: &Name) -> impl Iterator<Item = RunId> + use<'_> {
+        self.runs.open_of_jobs.get(job).into_iter().flatten().copied()
+    }
+
+    pub(crate) fn start_job(&mut self, origin: &Origin, start: &StartJob) -> Outcome {
+        let mut cause = Cause::Person(origin.clone());
+        if let Some(delivery) = &start.delivery {
+            if let Some(run) = self.run_of_delivery(&start.job, delivery) {
+                return Ok(Reply::Repeated(run));
+            }
+            self.check_delivery_rate(&start.job)?;
+            cause = Cause::Webhook { job: start.job.clone(), origin: origin.clone() };
+        }
+        let (scope, steps) = self.plan_start(start)?;
+        let run = self.create_run(cause, scope, steps, None)?;
+        if let Some(delivery) = &start.delivery {
+            self.keep_delivery(&start.job, delivery, run);
+        }
+        self.dispatch();
+        Ok(Reply::Run(run))
+    }
+
+    /// # Errors
+    /// Why the start would be refused.
+    #[doc(hidden)]
+    pub fn preview_job(&self, start: &StartJob) -> Result<Vec<StepPreview>, Rejection> {
+        let (scope, steps) = self.plan_start(start)?;
+        let scope = self.scope_for_job(scope, &steps)?;
+        let run = new_run(RunId(0), Cause::Person(Actor::System.into()), scope, self.globals.clock.wall);
+        let preview = |(index, planned): (u32, Planned)| {
+            let (step, action) = planned.into_parts();
+            StepPreview {
+                nodes: self.nodes_of_step(&action, &step.target, &run),
+                left_out: self.left_out_of(&action, &step.target, &run, index),
+                is_skipped: start.choices.skips(&action),
+                step,
+                action,
+            }
+        };
+        Ok((0..).zip(steps).map(preview).collect())
+    }
+
+    fn plan_start(&self, start: &StartJob) -> Result<(Scope, Vec<Planned>), Rejection> {
+        let job = self.job(&start.job).ok_or_else(|| Rejection::not_found(Kind::Job, &start.job))?;
+        let mut errors = ValidationErrors::default();
+        job.check_values(&start.with, &mut errors);
+        self.check_choices(job, &start.choices, &mut errors);
+        if let (Some(own), Some(given)) = (&job.cluster, &start.scope.cluster) {
+            errors.require(own == given, "/cluster", &format!("the job is for cluster `{own}`"));
+        }
+        let uses = |is_open: fn(&Target) -> bool| job.steps.iter().any(|step| is_open(&step.target));
+        let detail = "no step of the job has the target `node`, `firing-node` or `other-nodes`";
+        errors.require(start.scope.node.is_none() || uses(Target::needs_run_node), "/node", detail);
+        refuse_fields(errors)?;
+        let steps = self.plan_job(&start.job, &start.with, &start.choices)?;
+        self.check_requested(&steps)?;
+        Ok((self.checked_scope(start.scope.clone())?, steps))
+    }
+
+    /// Refuses what no step could follow.
+    fn check_choices(&self, job: &Job, choices: &JobChoices, errors: &mut ValidationErrors) {
+        choices.validate(errors);
+        let kinds = || job.steps.iter().filter_map(|step| Some(&self.action(&step.action)?.kind));
+        if let Some(field) = choices.first_for_playbooks().filter(|_| !kinds().any(|kind| kind.is_playbook()))
+        {
+            errors.fail(
+                &format!("/{field}"),
+                format!("`{field}` is for playbooks, and no step of the job runs one"),
+            );
+        }
+        let changes_nodes = kinds().any(|kind| kind.changes_nodes());
+        errors.require(
+            !choices.check || !changes_nodes,
+            "/check",
+            "a job that adds or removes hosts has no check mode",
+        );
+        let Some(reference) = choices.reference.as_ref().filter(|_| errors.found.is_empty()) else { return };
+        let mut projects = kinds().filter_map(|kind| self.project(&kind.in_project()?.project));
+        let detail = "a ref is for projects that come from git, and no step of the job works in one";
+        errors.require(projects.any(|project| project.git.is_some()), "/ref", detail);
+        match job.refs.as_deref() {
+            Some([]) => errors.fail("/ref", "the job allows no other ref than that of its project"),
+            Some(refs) if !matches_any(refs, reference) => {
+                errors.fail("/ref", format!("the job allows only these refs: {}", refs.join(", ")));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn plan_job(
+        &self,
+        name: &Name,
+        with: &Arguments,
+        choices: &JobChoices,
+    ) -> Result<Vec<Planned>, Rejection> {
+        let job = self.job(name).ok_or_else(|| Rejection::not_found(Kind::Job, name))?;
+        let mut values = job.values(with);
+        for value in values.values_mut().filter(|it| matches!(it, Argument::Hidden(Credential::Sealed(_)))) {
+            *value = Argument::Erased;
+        }
+        let (cluster, overlap, choices) = (job.cluster.clone(), job.overlap, choices.clone());
+        let run = Arc::new(JobRun { name: name.clone(), cluster, overlap, with: values, choices });
+        let plan = |step: &Step| {
+            let planned = self.plan_step(step)?.changed(|action| run.choices.applied_to(action));
+            Ok(planned.of_job(Some(&run)))
+        };
+        job.steps_with(with, |action| self.action(action)).iter().map(plan).collect()
+    }
+
+    /// The scope of a new run. A job's own cluster wins, and all that its steps refer to must be known before the first begins.
+    pub(super) fn scope_for_job(&self, mut scope: Scope, steps: &[Planned]) -> Result<Scope, Rejection> {
+        let Some(job) = steps.first().and_then(Planned::job) else { return Ok(scope) };
+        scope.cluster = job.cluster.clone().or(scope.cluster);
+        for (step, number) in steps.iter().zip(1..) {
+            let node = scope.node.as_ref().and_then(|name| Some((name, &self.node(name)?.cluster)));
+            let lack = match (step.target(), node) {
+                (target, _) if target.needs_run_cluster() && scope.cluster.is_none() => {
+                    "a cluster".to_string()
+                }
+                (target, _) if !target.needs_run_node() || !step.action().kind.content().needs_node() => {
+                    continue;
+                }
+                (_, None) => "a host".to_string(),
+                (_, Some((name, of))) => match &job.cluster {
+                    Some(own) if own != of => {
+                        format!("a host of cluster `{own}`, and `{name}` belongs to `{of}`")
+                    }
+                    _ => continue,
+                },
+            };
+            let message = format!("step {number} of job `{}` needs {lack}", job.name);
+            return Err(Rejection::new(RejectionKind::Invalid, message));
+        }
+        Ok(scope)
+    }
+
+    /// Refuses a new run of a job that can't wait for the earlier ones.
+    pub(super) fn check_overlap(&self, job: &JobRun) -> Result<(), Rejection> {
+        let (name, mut open) = (&job.name, self.open_runs_of(&job.name));
+        match job.overlap {
+            Overlap::Skip if let Some(run) = open.next() => Err(Rejection::conflict(format!(
+                "run {run} of job `{name}` has not ended, and the job has `overlap: skip`"
+            ))),
+            Overlap::Queue if open.count() >= Job::WAITING_MAX => {
+                Err(State::too_many(format!("{} runs of job `{name}` are waiting already", Job::WAITING_MAX)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Holds a step while an earlier run of its job has not ended. Returns whether it has.
+    pub(super) fn waits_for_job(&mut self, run: &Run, index: u32) -> bool {
+        let Some(job) = self.job_of(run.id).filter(|job| job.overlap == Overlap::Queue) else { return false };
+        let waits = self.open_runs_of(&job.name).next().is_some_and(|first| first < run.id);
+        if waits {
+            self.hold_run(run.id, index, Hold::Job(job.name.clone()));
+        }
+        waits
+    }
+
+    /// Called for a run that has not ended, when it is created or loaded.
+    pub(super) fn index_job_run(&mut self, id: RunId) {
+        if let Some(job) = self.job_of(id).map(|job| job.name.clone()) {
+            self.runs.open_of_jobs.entry(job).or_default().insert(id);
+        }
+    }
+
+    pub(super) fn end_job_run(&mut self, id: RunId) {
+        let Some(job) = self.job_of(id).map(|job| job.name.clone()) else { return };
+        let open = self.runs.open_of_jobs.entry(job.clone()).or_default();
+        open.remove(&id);
+        if open.is_empty() {
+            self.runs.open_of_jobs.remove(&job);
+        }
+    }
+}

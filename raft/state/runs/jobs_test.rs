@@ -1,0 +1,180 @@
+//! Jobs: their values, their turns, their webhooks, and the steps that clean up after a cancel.
+#![allow(clippy::unwrap_used)]
+
+use std::sync::Arc;
+
+use crate::testing::*;
+use rscaler_command::{Command, Delivery, EndingResult, RejectionKind, Reply};
+use rscaler_model::*;
+
+const ONE: fn() -> Target = || Target::Named(name("web01"));
+
+fn version(required: bool) -> Parameter {
+    Parameter { name: "version".to_string(), required, ..Parameter::default() }
+}
+
+fn with(value: &str) -> Arguments {
+    [("version".to_string(), Argument::Text(value.to_string()))].into()
+}
+
+/// Has the actions `plain` and `install`, which needs a version, and the job `release` with a step of `plain` on `web01`.
+fn plane(change: impl FnOnce(&mut Job)) -> Driver {
+    let mut driver = Driver::with_peers(1);
+    driver.use_level();
+    driver.fleet(&["web01", "web02"]);
+    driver.put("plain", Spec::Action(Arc::new(command(|_| ()))));
+    driver.put("install", Spec::Action(Arc::new(command(|it| it.parameters = vec![version(true)]))));
+    let release = job(|it| {
+        it.steps = vec![step("plain", ONE(), |_| ())];
+        change(it);
+    });
+    driver.put("release", release);
+    driver
+}
+
+fn installing(job: &mut Job) {
+    job.parameters = vec![version(false)];
+    job.steps.push(step("install", Target::Cluster, |_| ()));
+}
+
+fn start(driver: &mut Driver, command: Command) -> RunId {
+    let started = driver.apply(command);
+    let Ok(Reply::Run(run)) = started else { panic!("{started:?}") };
+    run
+}
+
+fn release(driver: &mut Driver) -> RunId {
+    start(driver, start_job("release", |_| ()))
+}
+
+fn states(driver: &Driver, run: RunId) -> Vec<StepState> {
+    driver.state.run(run).unwrap().steps.iter().map(|step| step.state).collect()
+}
+
+#[test]
+fn a_value_reaches_the_steps_that_ask_for_it_and_a_missing_one_is_refused_before_the_first() {
+    let mut driver = plane(installing);
+    assert!(driver.apply(start_job("release", |_| ())).unwrap_err().message.contains("`version`"));
+    let run = start(&mut driver, start_job("release", |it| it.with = with("2")));
+    let steps = &driver.state.run(run).unwrap().steps;
+    assert_eq!((&steps[0].with, &steps[1].with), (&Arguments::new(), &with("2")));
+    assert!(driver.state.context_of(driver.task(1)).contains(&("RSCALER_JOB", "release".to_string())));
+}
+
+#[test]
+fn runs_of_a_job_take_turns_also_across_a_restart_and_a_retry() {
+    let mut driver = plane(|_| ());
+    let [first, second, third] = [(); 3].map(|()| release(&mut driver));
+    driver.restart();
+    driver.pass(1000);
+    assert_eq!(driver.task_states().len(), 1);
+    assert_eq!(driver.state.why_held(second).unwrap(), "step 1 waits for an earlier run of job `release`");
+    driver.apply(Command::CancelRun(second)).unwrap();
+    driver.carry_out(1, EndingResult::Failed);
+    let again = start(&mut driver, retry(first));
+    driver.pass(1000);
+    assert_eq!(
+        (states(&driver, third), states(&driver, again)),
+        (vec![StepState::Running], vec![StepState::Waiting])
+    );
+}
+
+#[test]
+fn a_job_may_refuse_a_second_run_or_let_it_overlap() {
+    let mut driver = plane(|it| it.overlap = Overlap::Skip);
+    release(&mut driver);
+    assert_eq!(driver.apply(start_job("release", |_| ())).unwrap_err().kind, RejectionKind::Conflict);
+    let mut driver = plane(|it| it.overlap = Overlap::Allow);
+    let runs = [(); 2].map(|()| release(&mut driver));
+    assert_eq!(runs.map(|run| states(&driver, run)[0]), [StepState::Running; 2]);
+}
+
+#[test]
+fn a_schedule_runs_the_job_that_it_names_and_keeps_it_from_changes_that_would_break_it() {
+    let mut driver = plane(installing);
+    let naming =
+        |with| schedule(|it| (it.cluster, it.steps) = (None, vec![Step::of_job(name("release"), with)]));
+    assert_eq!(driver.refused("nightly", naming(Arguments::new())).fields[0].pointer, "/with");
+    driver.put("nightly", naming(with("3")));
+    let run = start(&mut driver, Command::ExecuteSchedule(name("nightly")));
+    assert_eq!(driver.state.job_of(run).unwrap().with, with("3"));
+    assert_eq!(driver.state.run(run).unwrap().scope.cluster, Some(name("web")));
+    let without_version = job(|it| it.steps = vec![step("plain", ONE(), |_| ())]);
+    assert!(
+        driver.refused("release", without_version).message.contains("schedule `nightly` could no longer run")
+    );
+    assert!(driver.try_delete(Kind::Job, "release").is_err());
+}
+
+#[test]
+fn a_parameter_or_a_choice_that_no_step_would_follow_is_refused() {
+    let mut driver = plane(|_| ());
+    let idle =
+        job(|it| (it.parameters, it.steps) = (vec![version(false)], vec![step("plain", ONE(), |_| ())]));
+    assert_eq!(driver.refused("idle", idle).fields[0].pointer, "/parameters/0/name");
+    for (pointer, start) in [
+        ("/check", start_job("release", |it| it.choices.check = true)),
+        ("/tags", start_job("release", |it| it.choices.tags = vec!["a".to_string()])),
+        ("/ref", start_job("release", |it| it.choices.reference = Some("v2".to_string()))),
+        ("/node", start_job("release", |it| it.scope.node = Some(name("web02")))),
+        ("/cluster", start_job("release", |it| it.scope.cluster = Some(name("db")))),
+    ] {
+        assert_eq!(driver.apply(start).unwrap_err().fields[0].pointer, pointer);
+    }
+}
+
+fn cleaning(job: &mut Job) {
+    let whens = [When::Always, When::Cancelled, When::Finally];
+    job.steps.extend(whens.map(|when| step("plain", ONE(), |it| it.when = when)));
+}
+
+#[test]
+fn marked_steps_clean_up_after_a_cancel_even_of_a_paused_run() {
+    use StepState::{Cancelled, Skipped, Succeeded};
+    let mut driver = plane(cleaning);
+    let (run, waiting) = (release(&mut driver), release(&mut driver));
+    driver.begin(1);
+    driver.apply(Command::CancelRun(waiting)).unwrap();
+    assert_eq!(
+        states(&driver, waiting),
+        [Skipped; 4],
+        "it has done nothing, so it must not disturb the other"
+    );
+    driver.apply(Command::PauseRun { run, paused: true }).unwrap();
+    driver.apply(Command::CancelRun(run)).unwrap();
+    driver.finish(1, EndingResult::Cancelled);
+    driver.carry_out(2, EndingResult::Succeeded);
+    driver.carry_out(3, EndingResult::Succeeded);
+    assert_eq!(states(&driver, run), [Cancelled, Skipped, Succeeded, Succeeded]);
+    assert_eq!(driver.run_state(run), RunState::Cancelled);
+}
+
+#[test]
+fn only_a_second_cancel_ends_a_step_that_cleans_up() {
+    let mut driver = plane(cleaning);
+    let run = release(&mut driver);
+    (1..=2).for_each(|task| driver.carry_out(task, EndingResult::Succeeded));
+    assert_eq!(states(&driver, run)[2..], [StepState::Skipped, StepState::Running]);
+    driver.begin(3);
+    driver.apply(Command::CancelRun(run)).unwrap();
+    assert!(!driver.task(3).cancel_requested);
+    driver.apply(Command::CancelRun(run)).unwrap();
+    assert!(driver.task(3).cancel_requested);
+}
+
+#[test]
+fn a_repeated_delivery_starts_one_run_and_their_rate_is_limited() {
+    let mut driver = plane(|_| ());
+    let deliver =
+        |id| start_job("release", |it| it.delivery = Some(Delivery { ids: vec![id], kept_for: secs(90) }));
+    let first = start(&mut driver, deliver(0));
+    driver.restart();
+    assert_eq!(driver.apply(deliver(0)), Ok(Reply::Repeated(first)));
+    for id in 1..60 {
+        let run = start(&mut driver, deliver(id));
+        driver.apply(Command::CancelRun(run)).unwrap();
+    }
+    assert!(matches!(driver.apply(deliver(60)).unwrap_err().kind, RejectionKind::Later { .. }));
+    driver.pass(91_000);
+    assert_ne!(start(&mut driver, deliver(0)), first);
+}
