@@ -315,6 +315,8 @@ for: 20s
 cooldown: 1m
 steps: [{action: tidy, target: firing-node}]
 ---
+{kind: job, name: clean, cluster: web, steps: [{action: tidy, target: cluster}]}
+---
 {kind: schedule, name: nightly, cron: "0 3 1 1 *", enabled: false, steps: [{action: tidy, target: {labels: role=db}}]}
 ---
 {kind: maintenance-window, name: upgrade, node: web02, from: "2026-01-01T00:00:00Z", to: "2026-01-01T01:00:00Z", reason: kernel}

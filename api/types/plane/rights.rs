@@ -73,7 +73,7 @@ struct GrantDocument {
     #[schema(value_type = String, example = "team=shop")]
     labels: Labels,
     /// It holds only for these jobs and their runs. An operator can start, follow and cancel them, but approve no step and run nothing else.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "some_jobs")]
     #[schema(value_type = Vec<String>)]
     jobs: Vec<Name>,
     /// Whether terminals may be opened and replayed there. Default: yes for operators and admins.
@@ -82,6 +82,13 @@ struct GrantDocument {
     /// Whether the secrets of these clusters or with these labels may be set, and given to scripts. Default: yes for admins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     secrets: Option<bool>,
+}
+
+/// Who takes the last job out of a grant means to allow less, and not all that the role can do.
+fn some_jobs<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<Name>, D::Error> {
+    let jobs = Vec::deserialize(deserializer)?;
+    let message = "name at least one job, or remove the grant: without `jobs` it allows much more";
+    if jobs.is_empty() { Err(serde::de::Error::custom(message)) } else { Ok(jobs) }
 }
 
 impl From<GrantDocument> for Grant {

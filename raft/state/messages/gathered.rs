@@ -14,7 +14,8 @@ use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::triggers::windows::{OpenWindows, WindowTarget};
 use rscaler_model::level::ALERTS;
 use rscaler_model::{
-    Alert, Cause, Detail, Elapsed, Kind, Name, Notification, Occasion, Run, RunId, Schedule, Status, stored,
+    Alert, Cause, Detail, Elapsed, Kind, Name, Notification, Occasion, Run, RunId, Schedule, Status, Step,
+    stored,
 };
 
 /// How long failed runs are gathered for one message.
@@ -54,10 +55,17 @@ impl State {
     }
 
     fn receivers_of(&self, (kind, name): &(Kind, Name)) -> &[Name] {
+        let of_job = |job: &Name| self.job(job)?.notify.as_deref();
+        let behind = |steps: &[Step]| of_job(&Step::naming_job(steps)?.action);
         self.receivers(match kind {
-            Kind::Trigger => self.any_trigger(name).and_then(|trigger| trigger.notify.to.as_deref()),
-            Kind::Job => self.job(name).and_then(|job| job.notify.as_deref()),
-            _ => self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>()?.notify.as_deref()),
+            Kind::Trigger => {
+                self.any_trigger(name).and_then(|it| it.notify.to.as_deref().or(behind(it.steps)))
+            }
+            Kind::Job => of_job(name),
+            _ => {
+                let schedule = self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>());
+                schedule.and_then(|it| it.notify.as_deref().or(behind(&it.steps)))
+            }
         })
     }
 

@@ -294,6 +294,10 @@ impl State {
         // What happens from now on, and what ends here, bears the present time and not that of the backup.
         self.globals.clocks = PeerClocks::default();
         self.set_wall(founder.joined.max(self.globals.clock.wall));
+        // A run may have succeeded since the backup was made, and then there is nothing to undo. This comes before its tasks are lost.
+        for run in self.runs.open().clone() {
+            self.forgo_clean_up(run);
+        }
         for peer in self.sessions().chain(self.stalled_sessions()).map(|(peer, _)| peer).collect::<Vec<_>>() {
             self.drop_peer_session(peer);
         }

@@ -8,14 +8,18 @@ use rscaler_model::{Actor, Alert, Argument, Arguments, Cause, Run, Task};
 const RETRIES_FOLLOWED: usize = 32;
 
 impl State {
-    /// The values of the parameters of a task's action, with their defaults. A parameter without a value is left out.
+    /// The values of the parameters of a task's action, with their defaults. A parameter without a value is left out,
+    /// and so is a default that the result of an earlier step replaces.
     pub fn arguments_of(&self, task: &Task) -> Arguments {
         let step = self.run(task.run).and_then(|run| run.steps.get(task.step as usize));
         let Some((step, action)) = step.and_then(|step| Some((step, self.plan(&step.plan)?))) else {
             return Arguments::new();
         };
         let values = action.parameters.iter().filter_map(|parameter| {
-            let default = || parameter.default.clone().map(Argument::Text);
+            let mut earlier = self.steps_with_results(task);
+            let is_result =
+                earlier.any(|(_, step, variable)| step.tasks.count > 0 && *variable == parameter.name);
+            let default = || parameter.default.clone().filter(|_| !is_result).map(Argument::Text);
             Some((parameter.name.clone(), step.with.get(&parameter.name).cloned().or_else(default)?))
         });
         values.collect()

@@ -1,6 +1,6 @@
 //! Remembers the requests that webhooks have taken, so that a repeated one starts no second run, whichever peer it reaches.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -56,6 +56,10 @@ impl State {
         let now = self.globals.clock.elapsed;
         let mut all = self.runs.deliveries.remove(job).map(Arc::unwrap_or_clone).unwrap_or_default();
         all.retain(|taken| now < taken.until);
+        // Alertmanager tells of all alerts of a group each time. Each must count once.
+        let ids = BTreeSet::from_iter(&delivery.ids);
+        all.iter_mut().for_each(|taken| taken.ids.retain(|id| !ids.contains(id)));
+        all.retain(|taken| !taken.ids.is_empty() || now < taken.at + PERIOD);
         all.push(Taken {
             ids: delivery.ids.clone(),
             run,

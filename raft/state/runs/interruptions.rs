@@ -7,12 +7,19 @@ use rscaler_model::{EventKind, Origin, Run, RunId, RunState, StepState, TaskId, 
 impl State {
     pub(crate) fn cancel_run_for(&mut self, origin: &Origin, id: RunId) -> Outcome {
         if let Some(run) = self.runs.by_id.get(&id).filter(|run| run.state == RunState::Running) {
-            if run.cancel_requested && cleans_up(run) {
-                self.change_extras(id, |extras| extras.is_aborted = true);
+            if run.cancel_requested {
+                self.forgo_clean_up(id);
             }
             self.record(origin.clone(), EventKind::RunChanged(id), format!("run {id} was asked to stop"));
         }
         self.cancel_run(id)
+    }
+
+    /// A cancel of this run then ends all of its steps.
+    pub(crate) fn forgo_clean_up(&mut self, id: RunId) {
+        if self.run(id).is_some_and(|run| cleans_up(run)) {
+            self.change_extras(id, |extras| extras.is_aborted = true);
+        }
     }
 
     pub(crate) fn cancel_run(&mut self, id: RunId) -> Outcome {

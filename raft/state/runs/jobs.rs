@@ -10,8 +10,8 @@ use super::{new_run, refuse_fields};
 use crate::State;
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply, StartJob};
 use rscaler_model::{
-    Action, Actor, Argument, Arguments, Cause, Credential, Job, JobChoices, JobRun, Kind, Name, Origin,
-    Overlap, Run, RunId, RunStep, Scope, Step, Target, ValidationErrors, matches_any,
+    Action, Actor, Approval, Argument, Arguments, Cause, Credential, Job, JobChoices, JobRun, Kind, Name,
+    Origin, Overlap, Run, RunId, RunStep, Scope, Step, Target, ValidationErrors, matches_any,
 };
 
 /// What a step would do if its job were started now.
@@ -103,6 +103,10 @@ impl State {
         let uses = |is_open: fn(&Target) -> bool| job.steps.iter().any(|step| is_open(&step.target));
         let detail = "no step of the job has the target `node`, `firing-node` or `other-nodes`";
         errors.require(start.scope.node.is_none() || uses(Target::needs_run_node), "/node", detail);
+        let takes_cluster =
+            job.cluster.is_some() || uses(Target::needs_run_cluster) || uses(Target::needs_run_node);
+        let detail = "no step of the job has the target `cluster`: they choose their hosts themselves";
+        errors.require(start.scope.cluster.is_none() || takes_cluster, "/cluster", detail);
         refuse_fields(errors)?;
         let steps = self.plan_job(&start.job, &start.with, &start.choices)?;
         self.check_requested(&steps)?;
@@ -152,8 +156,16 @@ impl State {
         }
         let (cluster, overlap, choices) = (job.cluster.clone(), job.overlap, choices.clone());
         let run = Arc::new(JobRun { name: name.clone(), cluster, overlap, with: values, choices });
+        // An approval may be meant for the steps after it, too, so it outlasts a step that check mode skips.
+        let mut approval = None;
         let plan = |step: &Step| {
             let planned = self.plan_step(step)?.changed(|action| run.choices.applied_to(action));
+            let planned = if run.choices.skips(planned.action()) {
+                approval = Approval::stricter(approval, step.options.approval);
+                planned
+            } else {
+                planned.approved_by(approval.take())
+            };
             Ok(planned.of_job(Some(&run)))
         };
         job.steps_with(with, |action| self.action(action)).iter().map(plan).collect()

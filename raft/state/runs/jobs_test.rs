@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use crate::testing::*;
-use rscaler_command::{Command, Delivery, EndingResult, RejectionKind, Reply};
+use rscaler_command::{Command, Delivery, EndingResult, Progress, RejectionKind, Reply, RetryRun};
 use rscaler_model::*;
 
 const ONE: fn() -> Target = || Target::Named(name("web01"));
@@ -112,12 +112,14 @@ fn a_parameter_or_a_choice_that_no_step_would_follow_is_refused() {
     let idle =
         job(|it| (it.parameters, it.steps) = (vec![version(false)], vec![step("plain", ONE(), |_| ())]));
     assert_eq!(driver.refused("idle", idle).fields[0].pointer, "/parameters/0/name");
+    driver.put("anywhere", job(|it| (it.cluster, it.steps) = (None, vec![step("plain", ONE(), |_| ())])));
     for (pointer, start) in [
         ("/check", start_job("release", |it| it.choices.check = true)),
         ("/tags", start_job("release", |it| it.choices.tags = vec!["a".to_string()])),
         ("/ref", start_job("release", |it| it.choices.reference = Some("v2".to_string()))),
         ("/node", start_job("release", |it| it.scope.node = Some(name("web02")))),
         ("/cluster", start_job("release", |it| it.scope.cluster = Some(name("db")))),
+        ("/cluster", start_job("anywhere", |it| it.scope.cluster = Some(name("web")))),
     ] {
         assert_eq!(driver.apply(start).unwrap_err().fields[0].pointer, pointer);
     }
@@ -177,4 +179,110 @@ fn a_repeated_delivery_starts_one_run_and_their_rate_is_limited() {
     assert!(matches!(driver.apply(deliver(60)).unwrap_err().kind, RejectionKind::Later { .. }));
     driver.pass(91_000);
     assert_ne!(start(&mut driver, deliver(0)), first);
+}
+
+#[test]
+fn alerts_that_are_told_again_and_again_push_no_others_out_of_memory() {
+    let mut driver = plane(|it| it.overlap = Overlap::Allow);
+    let deliver = |ids| start_job("release", |it| it.delivery = Some(Delivery { ids, kept_for: DAY }));
+    let first = start(&mut driver, deliver(vec![0]));
+    for last in 440..446 {
+        driver.pass(61_000);
+        start(&mut driver, deliver((1..last).collect()));
+    }
+    assert_eq!(driver.apply(deliver(vec![0])), Ok(Reply::Repeated(first)));
+}
+
+#[test]
+fn nothing_cleans_up_after_a_restore_because_the_run_may_have_succeeded_since() {
+    let mut driver = plane(cleaning);
+    let run = release(&mut driver);
+    driver.begin(1);
+    driver.state.refound(driver.index, founder(1));
+    assert_eq!(states(&driver, run)[2..], [StepState::Skipped; 2]);
+}
+
+#[test]
+fn a_run_is_not_repeated_past_what_its_job_has_become() {
+    let mut driver = plane(|_| ());
+    let run = release(&mut driver);
+    driver.carry_out(1, EndingResult::Failed);
+    driver.pass(1000);
+    driver.put("release", job(|it| it.steps = vec![step("plain", ONE(), |it| it.approval = Some(APPROVAL))]));
+    assert!(driver.apply(retry(run)).unwrap_err().message.contains("has been changed"));
+}
+
+const APPROVAL: Approval = Approval { role: Role::Operator, within: DAY };
+
+#[test]
+fn a_check_waits_for_the_approval_of_a_step_that_it_skips() {
+    let mut driver = plane(|_| ());
+    let playbook = AnsibleAction {
+        playbook: Value::Inline("[]".to_string()),
+        files: Vec::new(),
+        variables: Default::default(),
+        tags: Vec::new(),
+        skip_tags: Vec::new(),
+        check: false,
+        diff: false,
+        vault_password: None,
+        network: false,
+    };
+    driver.put("site", Spec::Action(Arc::new(command(|it| it.kind = ActionKind::Ansible(playbook)))));
+    let steps = vec![step("plain", ONE(), |it| it.approval = Some(APPROVAL)), step("site", ONE(), |_| ())];
+    driver.put("release", job(|it| it.steps = steps));
+    let run = start(&mut driver, start_job("release", |it| it.choices.check = true));
+    assert!(driver.task_states().is_empty() && driver.run_state(run) == RunState::Running);
+}
+
+/// Starts a job with these steps. `build` has the result `version`, and `use` has a default for it.
+fn with_results(steps: &[(&str, Target)]) -> (Driver, RunId) {
+    let mut driver = plane(|_| ());
+    driver.put("build", Spec::Action(Arc::new(command(|it| it.result = Some("version".to_string())))));
+    let parameter = Parameter { default: Some("old".to_string()), ..version(false) };
+    driver.put("use", Spec::Action(Arc::new(command(|it| it.parameters = vec![parameter]))));
+    let go_on = |(action, target): &(&str, Target)| Step {
+        on_failure: OnFailure::Continue,
+        ..step(action, target.clone(), |_| ())
+    };
+    driver.put("release", job(|it| it.steps = steps.iter().map(go_on).collect()));
+    let run = release(&mut driver);
+    (driver, run)
+}
+
+fn print(driver: &mut Driver, task: u64, text: &str) {
+    driver.begin(task);
+    let chunk = OutputChunk { attempt: 1, stream: Stream::Stdout, bytes: text.as_bytes().into() };
+    driver.report(task, Progress::Output { chunks: vec![chunk], missed_bytes: 0 });
+    driver.finish(task, EndingResult::Succeeded);
+}
+
+#[test]
+fn a_host_gets_its_own_newest_result_and_neither_a_stale_one_nor_a_default() {
+    let steps = [("build", ONE()), ("build", Target::Named(name("web02"))), ("use", Target::Cluster)];
+    let (mut driver, _) = with_results(&steps);
+    print(&mut driver, 1, "one");
+    print(&mut driver, 2, "two");
+    let given = [3, 4].map(|task| driver.state.results_for(driver.task(task)).unwrap().remove(0).1);
+    assert_eq!(given, ["one", "two"]);
+    assert_eq!(driver.state.arguments_of(driver.task(3)), Arguments::new());
+
+    let (mut driver, _) = with_results(&[("build", ONE()), ("build", ONE()), ("use", Target::Cluster)]);
+    print(&mut driver, 1, "one");
+    driver.carry_out(2, EndingResult::Failed);
+    assert_eq!([3, 4].map(|task| driver.state.results_for(driver.task(task)).unwrap().len()), [0, 0]);
+}
+
+#[test]
+fn a_retry_of_the_failed_hosts_does_not_mix_an_old_result_with_a_new_one() {
+    let repeats = |second: &str| {
+        let steps = [("build", ONE()), (second, Target::Cluster), ("use", Target::Cluster)];
+        let (mut driver, run) = with_results(&steps);
+        print(&mut driver, 1, "one");
+        driver.carry_out(2, EndingResult::Succeeded);
+        (3..=5).for_each(|task| driver.carry_out(task, EndingResult::Failed));
+        driver.apply(Command::RetryRun(RetryRun { run, failed_only: true, ..RetryRun::default() }))
+    };
+    assert!(repeats("use").unwrap_err().message.contains("the result `version`"));
+    assert!(repeats("plain").is_ok());
 }

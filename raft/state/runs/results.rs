@@ -1,6 +1,6 @@
 //! Results of steps: what the tasks of a run printed, for its later steps.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::State;
 use rscaler_model::{Name, Order, RunStep, Stream, Task, TaskState};
@@ -36,20 +36,31 @@ impl State {
         task: &Task,
         node: Option<&Name>,
     ) -> Result<BTreeMap<String, StepResult>, String> {
-        let mut results = BTreeMap::new();
-        let steps = self.run(task.run).into_iter().flat_map(|run| &run.steps).take(task.step as usize);
-        for (step, number) in steps.zip(1..) {
-            let Some(variable) = self.plan(&step.plan).and_then(|action| action.result.as_ref()) else {
+        let (mut results, mut own) = (BTreeMap::new(), BTreeSet::new());
+        for (number, step, variable) in self.steps_with_results(task) {
+            let is_own = self.task_on(step, node).or(self.task_on(step, None)).is_some();
+            // Several steps may fill one variable. The newest that ran counts, but a node's own result outlasts those of others.
+            if results.contains_key(variable) && (step.tasks.count == 0 || !is_own && own.contains(variable))
+            {
                 continue;
-            };
+            }
             let explained = |why: String| format!("step {number} has no result for `{variable}`: {why}");
             let result = self.result_on(step, node).map_err(explained)?.map_err(explained);
-            // Several steps may fill one variable, each on its own nodes.
-            if result.is_ok() || !results.contains_key(variable) {
-                results.insert(variable.clone(), result);
-            }
+            _ = if is_own && result.is_ok() { own.insert(variable) } else { own.remove(variable) };
+            results.insert(variable.clone(), result);
         }
         Ok(results)
+    }
+
+    /// The steps before a task whose actions have a `result`: each with its number, and the name of its variable.
+    pub(super) fn steps_with_results(
+        &self,
+        task: &Task,
+    ) -> impl Iterator<Item = (u32, &RunStep, &String)> + use<'_> {
+        let steps = self.run(task.run).into_iter().flat_map(|run| &run.steps).take(task.step as usize);
+        (1..)
+            .zip(steps)
+            .filter_map(|(number, step)| Some((number, step, self.plan(&step.plan)?.result.as_ref()?)))
     }
 
     fn result_on(&self, step: &RunStep, node: Option<&Name>) -> Result<StepResult, String> {

@@ -6,7 +6,8 @@ use super::plans::Planned;
 use crate::State;
 use rscaler_command::{Outcome, Rejection, Reply, RetryRun};
 use rscaler_model::{
-    Approval, Argument, Cause, Origin, Run, RunState, RunStep, StepState, Target, TaskState, When,
+    Action, ActionKind, Approval, Argument, Cause, Kind, Origin, Run, RunState, RunStep, StepState, Target,
+    TaskState, Value, When,
 };
 
 impl State {
@@ -31,6 +32,10 @@ impl State {
             let message =
                 format!("a `when: {when}` step of run {id} may have undone what succeeded: repeat all of it");
             return Err(Rejection::conflict(message));
+        }
+        self.check_job_unchanged(&run)?;
+        if retry.failed_only && self.has_jobs() {
+            self.check_results_unmixed(&run)?;
         }
         let (mut steps, mut approval) = (Vec::new(), None);
         // Steps that belong to an earlier one are put into the run again.
@@ -60,6 +65,47 @@ impl State {
         let again = self.create_run(Cause::Person(origin.clone()), scope, steps, Some(id))?;
         self.dispatch();
         Ok(Reply::Run(again))
+    }
+
+    /// The old steps would pass by an approval or a limit that the job has got since.
+    fn check_job_unchanged(&self, run: &Run) -> Result<(), Rejection> {
+        let Some(job) = self.job_of(run.id).map(|job| &job.name) else { return Ok(()) };
+        let what = match self.object(Kind::Job, job) {
+            Some(object) if object.meta.updated <= run.created => return Ok(()),
+            Some(_) => "changed",
+            None => "deleted",
+        };
+        Err(Rejection::conflict(format!(
+            "job `{job}` has been {what} since run {} began: start a job instead",
+            run.id
+        )))
+    }
+
+    /// A step with a result is repeated, and may print another. No node must do one step with the old result, and the next with the new.
+    fn check_results_unmixed(&self, run: &Run) -> Result<(), Rejection> {
+        let has_succeeded = |step: &RunStep| {
+            step.tasks
+                .iter()
+                .any(|task| self.task(task).is_some_and(|task| task.state == TaskState::Succeeded))
+        };
+        let is_repeated = |step: &RunStep| step.when != When::Succeeded || step.state != StepState::Succeeded;
+        for (index, step) in run.steps.iter().enumerate() {
+            let Some(variable) = self.plan(&step.plan).and_then(|action| action.result.as_ref()) else {
+                continue;
+            };
+            let may_read =
+                |step: &&RunStep| self.plan(&step.plan).is_some_and(|action| may_read(action, variable));
+            let mut readers = run.steps[index + 1..].iter().filter(may_read);
+            if readers.any(|step| step.when == When::Succeeded && has_succeeded(step))
+                && readers.any(is_repeated)
+            {
+                return Err(Rejection::conflict(format!(
+                    "some hosts have used the result `{variable}` of run {}, which may differ next time: repeat all of it",
+                    run.id
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// What is left to do of a step.
@@ -96,5 +142,15 @@ impl State {
             )));
         }
         Ok((!nodes.is_empty()).then(|| planned.at(Target::These(nodes))))
+    }
+}
+
+/// Only the text of an inline script shows that it does not.
+fn may_read(action: &Action, variable: &str) -> bool {
+    let may_name = |text: &Value| !matches!(text, Value::Inline(text) if !text.contains(variable));
+    match action.kind.plain() {
+        _ if action.parameters.iter().any(|parameter| parameter.name == variable) => true,
+        ActionKind::Command(command) => may_name(&command.script) || command.args.iter().any(may_name),
+        _ => action.kind.is_fabric() || action.kind.is_playbook(),
     }
 }

@@ -122,6 +122,18 @@ fn an_approval_is_announced_and_one_that_comes_after_the_recovery_can_start_noth
 }
 
 #[test]
+fn the_receivers_of_a_job_hear_of_an_approval_if_its_trigger_names_none() {
+    let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
+    let steps = vec![step("tidy", Target::FiringNode, |it| it.approval = approval)];
+    let mut driver = driver(Vec::new(), Brakes::default());
+    driver.put("repair", job(|it| (it.steps, it.notify) = (steps, Some(vec![name("tell")]))));
+    let steps = vec![Step::of_job(name("repair"), Arguments::new())];
+    driver.put("hot", trigger(|it| (it.per, it.steps) = (Per::Node, steps)));
+    load(&mut driver, &["web01"], 9.0);
+    assert!(driver.told(15).concat().starts_with("tell: A run of trigger hot waits for approval"));
+}
+
+#[test]
 fn a_trigger_with_conditions_can_repair_each_series() {
     let mut driver = driver(Vec::new(), Brakes::default());
     driver.put("hot", trigger(|it| it.per = Per::Series));

@@ -51,6 +51,9 @@ impl Job<'_> {
         let is_test = handle.read(|state| state.is_test(&work.task));
         let own = if is_test { Vec::new() } else { handle.read(|state| state.nodes_of_task(&work.task))? };
         let has_target = is_test || !own.is_empty();
+        let others = self.others(handle, &own);
+        // Without a target, the playbook chooses among all.
+        let (own, others) = if has_target { (own, others) } else { (others, own) };
         Ok(json!({
             "directory": tree.directory,
             "playbook": tree.script,
@@ -61,7 +64,7 @@ impl Job<'_> {
             "installed": self.installed.required,
             "bundled": self.installed.bundled,
             "ssh_config": self.ssh_config,
-            "nodes": self.nodes(handle, targets, &own, has_target)?,
+            "nodes": self.nodes(handle, targets, (&own, &others), has_target)?,
             "has_target": has_target,
             "names_login": work.action.kind.options().ssh_profile.is_some(),
             "results": Results::of(handle, work, &own)?,
@@ -78,23 +81,25 @@ impl Job<'_> {
         }))
     }
 
-    /// The nodes of the step in its order, and then the others that the task may reach. Only the former have their sudo passwords.
-    /// Without a target, the playbook chooses among all.
-    fn nodes(
-        &self,
-        handle: &Handle,
-        targets: &Targets,
-        own: &[Name],
-        has_target: bool,
-    ) -> Result<Vec<serde_json::Value>, String> {
-        let others: Vec<Name> = handle.read(|state| {
+    /// The nodes that the task may reach besides its `own`.
+    fn others(&self, handle: &Handle, own: &[Name]) -> Vec<Name> {
+        handle.read(|state| {
             let (own, reach) = (BTreeSet::from_iter(own), Reach::of(state, &self.work.task));
             // A machine that is still being made, or is being removed, is no more a part of its cluster here than for a step.
             let is_other =
                 |name: &&Name| !own.contains(name) && state.is_in_service(name) && reach.allows(state, name);
             state.objects_of(Kind::Node).map(|(name, _)| name).filter(is_other).cloned().collect()
-        });
-        let (own, others) = if has_target { (own, &others[..]) } else { (&others[..], own) };
+        })
+    }
+
+    /// The nodes of the step in its order, and then the others. Only the former have their sudo passwords.
+    fn nodes(
+        &self,
+        handle: &Handle,
+        targets: &Targets,
+        (own, others): (&[Name], &[Name]),
+        has_target: bool,
+    ) -> Result<Vec<serde_json::Value>, String> {
         let mut nodes = Vec::new();
         for name in own {
             let node = handle.read(|state| node(state, targets, name, true));

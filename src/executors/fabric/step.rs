@@ -26,6 +26,8 @@ pub(super) struct Step {
     parallelism: u32,
     /// Whether this job runs the script for all nodes, whatever the script is like. That is what `fab` does in a checkout.
     is_together: bool,
+    /// Whether this job is a canary, after which several nodes may begin at once or fail.
+    is_canary: bool,
 }
 
 impl Step {
@@ -38,6 +40,8 @@ impl Step {
         let is_for_all = task.node.is_none() && !state.is_test(task);
         let all = is_for_all.then(|| state.nodes_of_task(task)).transpose()?;
         let first = all.iter().flatten().cloned().chain(nodes_of(state, step)).next();
+        let is_canary = (spread.parallelism != 1 || spread.tolerates_failures())
+            && step.tasks.iter().take(spread.canary as usize).any(|canary| canary == task.id);
         for _ in 0..RETRIES_FOLLOWED {
             let Some(earlier) = repeated(state, run, step) else { break };
             (run, step) = earlier;
@@ -60,6 +64,7 @@ impl Step {
             first,
             is_limited: !is_cluster && step.target != Target::Script,
             apart_for: fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field)),
+            is_canary,
             is_stated: fab.is_some(),
             parallelism: spread.parallelism,
             is_together: work.action.is_one_fab() || task.node.is_none(),

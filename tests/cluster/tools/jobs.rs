@@ -55,6 +55,21 @@ async fn a_result_reaches_each_kind_of_step_or_the_run_fails_and_names_it() {
         );
     }
     assert_eq!(run(&["*"], "ansible", &["web01", "web02"]).1, "web01:1 web02:2", "each host has its own");
+
+    let local = "from fabric.api import local\ndef use(): local('echo /srv/$release')";
+    let chosen = playbook("chosen", "web01", json!([{"raw": format!("{SAY} {{{{ release }}}}")}]));
+    apply(
+        &fleet.plane,
+        &[
+            json!({"kind": "action", "name": "local", "type": "fabric", "fabfile": local, "tasks": ["use"]}),
+            chosen,
+            json!({"kind": "job", "name": "free", "cluster": "web", "steps": [{"action": "build", "target": "cluster"}, {"action": "chosen"}]}),
+        ],
+    );
+    let (succeeds, _, said) = run(&["web00", "web01"], "local", &["web02"]);
+    assert!(!succeeds && said.contains("no result for `release`"), "{said}");
+    let said = text(&fleet.plane.cli(&["jobs", "run", "free"]));
+    assert_eq!(fleet.take(), "web01:1", "also without a target: {said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

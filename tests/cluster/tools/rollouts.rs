@@ -199,6 +199,7 @@ async fn a_fab_for_each_host_follows_each_field_and_keeps_the_care_of_fab_alone(
         fleet.expect(action, json!({"batch": 2}), &[0], "+0");
         fleet.expect(action, json!({"parallelism": 1}), &[0], "+0");
     }
+    fleet.expect(&each, json!({"max_failures": "0%"}), &[0], "+0");
     assert!(
         fleet
             .run(&inline, json!({}), &[])
@@ -242,6 +243,8 @@ async fn a_script_that_conflicts_with_a_rollout_ends_before_it_goes_beyond_the_c
         json!({"fab": "each"}),
         &["`@serial`", "`fab: each`"],
     );
+    let idle_canary = json!({"canary": 1, "parallelism": 2});
+    fleet.expect_refusal(&project("three.py", &["second"]), idle_canary, &["web00 is a canary"]);
     let (succeeds, logged, said) = fleet.run(&project("one.py", &["by_name"]), json!({"canary": 1}), &[]);
     assert!(!succeeds && logged == "+0 -0" && said.contains("turns to web01"), "{logged}: {said}");
     fleet.expect_refusal(

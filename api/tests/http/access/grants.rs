@@ -23,6 +23,8 @@ const OTHERS: &str = r#"
 ---
 {kind: schedule, name: vault, every: 1h, steps: [{action: tidy, target: {node: vault}}]}
 ---
+{kind: job, name: vault, steps: [{action: tidy, target: {node: vault}}]}
+---
 {kind: scaling-policy, name: vault, cluster: vault, min: 0, max: 4, deploy: add}
 ---
 {kind: maintenance-window, name: vault, node: vault2, from: "2026-01-01T00:00:00Z", to: "2026-01-01T01:00:00Z"}

@@ -1,10 +1,11 @@
 //! Who may start a job: a grant that names it, and a webhook's secret.
 
+use reqwest::Method;
 use ring::hmac;
 use serde_json::{Value, json};
 
 use super::grants::expect;
-use crate::support::{Answer, Fixture, http, start};
+use crate::support::{ADMIN, Answer, Fixture, http, start};
 
 const JOBS: &str = r#"
 {kind: secret, name: db-password, value: "hunter2hunter2"}
@@ -56,10 +57,12 @@ async fn a_grant_for_a_job_starts_and_follows_it_and_does_nothing_else() {
     expect(&fixture, &ci, cases).await;
 
     let of_web = fixture.token("web", json!({"grants": [{"role": "operator", "clusters": ["web"]}]})).await;
-    let cases = vec![("POST jobs/wipe/run", none(), 202), ("POST /api/v1/jobs/release/run", version(), 403)];
+    let cases = vec![("POST jobs/wipe/run", none(), 202), ("POST jobs/release/run", version(), 403)];
     expect(&fixture, &of_web, cases).await;
     let admin = json!({"name": "root", "grants": [{"role": "admin", "jobs": ["release"]}]});
     assert_eq!(fixture.post("/api/v1/tokens", admin).await.pointers(), ["/grants/0/role"]);
+    let no_job = json!({"name": "none", "grants": [{"role": "operator", "clusters": ["web"], "jobs": []}]});
+    assert_eq!(fixture.post("/api/v1/tokens", no_job).await.status, 422, "it would allow all, not nothing");
 }
 
 async fn push(fixture: &Fixture, secret: &str, [event, id]: [&str; 2], body: String) -> Answer {
@@ -94,4 +97,18 @@ async fn a_webhook_starts_one_run_for_each_selected_delivery_that_knows_the_secr
     let runs = fixture.get("/api/v1/runs?job=release&cause=webhook").await;
     assert_eq!(runs.each("started_with"), [json!({"with": {"version": "v2"}})]);
     assert_eq!(fixture.get("/api/v1/jobs/release").await.json()["webhook"]["secret"], json!({"set": true}));
+}
+
+#[tokio::test]
+async fn an_alert_that_is_resolved_fills_no_parameter() {
+    let fixture = with_jobs().await;
+    let webhook = json!({"events": null, "match": null, "with": {"version": "alerts.0.labels.version"}});
+    assert_eq!(
+        fixture.send_as(ADMIN, Method::PATCH, "jobs/release", json!({"webhook": webhook})).await.status,
+        200
+    );
+    let alert = |status, version| json!({"status": status, "labels": {"version": version}});
+    let group = json!({"groupKey": "{}", "status": "firing", "alerts": [alert("resolved", "v1"), alert("firing", "v2")]});
+    assert_eq!(push(&fixture, "a-long-secret", ["", ""], group.to_string()).await.status, 202);
+    assert_eq!(fixture.get("/api/v1/runs").await.each("started_with"), [json!({"with": {"version": "v2"}})]);
 }

@@ -34,8 +34,9 @@ impl Action {
         }
         // Without a project or the field, nodes have always gone side by side, whatever became of the others.
         let is_independent = fab.is_none() && self.kind.in_project().is_none();
-        if spread.parallelism == 0 && (spread.is_rolling() || spread.tolerates_failures() && !is_independent)
-        {
+        let counts_failures = spread.tolerates_failures() && !is_independent
+            || fab.is_some() && spread.max_failures_percent == 0;
+        if spread.parallelism == 0 && (spread.is_rolling() || counts_failures) {
             spread.parallelism = 1;
         }
         let stops =

@@ -13,8 +13,8 @@ use super::sender::header;
 use crate::query::unescape;
 use crate::request::json_of;
 
-/// The headers in which senders identify a delivery, with the same value in each repetition.
-const ID_HEADERS: [&str; 4] = ["x-github-delivery", "idempotency-key", "webhook-id", "x-gitlab-event-uuid"];
+/// The headers in which senders identify a delivery, with the same value in each repetition. The first is signed.
+const ID_HEADERS: [&str; 4] = ["webhook-id", "x-github-delivery", "idempotency-key", "x-gitlab-event-uuid"];
 /// GitHub lets people deliver a request again for three days.
 const ID_KEPT: Duration = Duration::from_secs(7 * DAY.as_secs());
 /// Without an id, the same body is a repetition for this long. Later it is taken to be meant again.
@@ -96,8 +96,11 @@ impl Payload {
             (_, false) => alert["status"] == "firing",
         };
         let alerts: Vec<&Value> = alerts.filter(is_news).collect();
+        // So `alerts.0` is not one that is resolved.
+        let mut body = self.body.clone();
+        body["alerts"] = alerts.iter().copied().cloned().collect();
         let select = |alerts: &[&Value], alert| {
-            Fields { body: &self.body, alert }.select(job, webhook, delivery_of(alerts))
+            Fields { body: &body, alert }.select(job, webhook, delivery_of(alerts))
         };
         match alerts.len() {
             0 => ignored("no alert fires"),

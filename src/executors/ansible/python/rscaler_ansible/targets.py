@@ -20,7 +20,8 @@ def require_choice(nodes: Nodes) -> None:
     def batches(executor: Any, play: Any) -> Any:
         patterns = [it for it in split_host_pattern(play.hosts) if not it.startswith(("!", "&"))]
         if not nodes.has_inventory and (not patterns or {"all", "*"} & set(patterns)):
-            raise AnsibleError("`hosts: all` would be every host of the fleet: give the run a target, or the project an inventory")
+            advice = "give the run a target, or the project an inventory"
+            raise AnsibleError(f"`hosts: all` would be every host of the fleet: {advice}")
         return BATCHES(executor, play)
 
     PlaybookExecutor._get_serialized_batches = batches
@@ -30,4 +31,5 @@ def tell_left_out(nodes: Nodes, reached: Collection[str]) -> None:
     """The inventory has warned of those that it lacks."""
     idle = {node for node in nodes.of_host.values() if node.is_target} - {nodes.of_host.get(host) for host in reached}
     if idle:
-        Display().warning(f"left out, because the playbook has no task for them: {listing(node.name for node in idle)}")
+        names = listing(node.name for node in idle)  # type: ignore[no-untyped-call]
+        Display().warning(f"left out, because the playbook has no task for them: {names}")

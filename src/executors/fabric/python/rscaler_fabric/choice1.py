@@ -162,7 +162,8 @@ class Chooser:
         needs_nodes = call.traits.needs_host and not env.skip_bad_hosts
         if env.skip_bad_hosts and not self.step.is_limited:
             self.step.require_agreement(call.name, [host for host in self.resolve(given) if host.node], choice, False)
-        own = self.step.select(call.name, self.resolve(given), choice, needs_nodes, self.has_one_choice and not call.traits.executes)
+        is_whole_choice = self.has_one_choice and not call.traits.executes
+        own = self.step.select(call.name, self.resolve(given), choice, needs_nodes, is_whole_choice)
         if not own:
             raise Skipped
         return Share([host.given for host in own], given, choice), roles
@@ -172,7 +173,7 @@ class Chooser:
         self.step.require_agreement(name, hosts, choice, False)
         if not self.step.apart_for or all(host.is_local for host in hosts):
             return
-        # A task that takes its node out of a balancer has read the node's name by now. One that has not is the same for each node.
+        # A task that takes its node out of a balancer has read the node's name by now. Any other is the same for each node.
         if Watched.turns and not Watched.turns[-1].is_used:
             raise self.step.conflict(f"the script executes `{name}` on hosts that it chooses itself")
         for host in hosts:

@@ -40,7 +40,7 @@ class Chooser:
         # Whether the script has chosen for all tasks, and never a node of the step.
         is_whole_choice = not any(host.node in self.step.nodes for hosts, _ in choices for host in hosts)
         planned = []
-        for (call, it), (hosts, choice) in zip(traits, choices):
+        for (call, it), (hosts, choice) in zip(traits, choices):  # noqa: B905 - `strict` needs Python 3.10
             planned.append((call, it, self.step.select(name_of(call), hosts, choice, True, is_whole_choice), choice))
             is_beside_others = choice is Choice.STEP and any(other is Choice.DECORATOR for _, other in choices)
             refusal = is_beside_others and it.needs_host and self.refusal_if_local(call, it, "other tasks name theirs", OWN_STEP)
@@ -62,7 +62,7 @@ class Chooser:
         self.step.tell_left_out()
 
     def refusal_if_local(self, call: Any, traits: Any, why: str, advice: str) -> BaseException | None:
-        """Without `--hosts`, `c.run` of a task that names no hosts is local. A script that has hosts of its own may rely on that."""
+        """Without `--hosts`, `c.run` of a task that names no hosts is local. A script with its own hosts may rely on that."""
         if self.is_local or self.step.apart_for or traits.names & OF_CONNECTION:
             return None
         text = f"`{name_of(call)}` names no hosts, and {why}: its `c.run` may be meant to be local, or for the target"
@@ -111,7 +111,8 @@ class Chooser:
             return
         self.step.gather([Reason(f"`{task}` chooses the host once for all")])
         connection, config = given.connection, self.executor.config
-        self.step.require_agreement(task, [Host(connection.host, connection.host, self.node_of(connection))], Choice.ASSIGNMENT, True)
+        chosen = Host(connection.host, connection.host, self.node_of(connection))
+        self.step.require_agreement(task, [chosen], Choice.ASSIGNMENT, True)
         config.host, self.is_local = connection.host, True
         if not isinstance(connection.user, ProfileUser):
             config.user = connection.user
@@ -122,7 +123,8 @@ class Chooser:
         """Without `--hosts`, `c.host` is the setting of that name."""
         setting = connection.config.get("host")
         if setting and setting != connection.host:
-            raise self.step.failure(f"`c.host` is a node of this step, but the script's setting `host` is {setting}. {WITHOUT_HOSTS}")
+            conflict = f"`c.host` is a node of this step, but the script's setting `host` is {setting}"
+            raise self.step.failure(f"{conflict}. {WITHOUT_HOSTS}")
 
 
 def name_of(call: Any) -> str:

@@ -2,8 +2,8 @@
 
 With `fab: one`, a single job runs the tasks for all nodes. Otherwise each node has a job, which runs the tasks for that node.
 If a script can't work like that, it is refused. Only if the action leaves the choice open, the jobs are gathered instead: the
-first one goes on for all hosts, and the others end. All jobs run the same script, so they come to the same decision without talking
-to each other.
+first one goes on for all hosts, and the others end. All jobs run the same script, so they come to the same decision without
+talking to each other.
 """
 
 from __future__ import annotations
@@ -79,6 +79,7 @@ class Step:
         # Whether the script is being loaded, or a task only chooses the hosts. Each job has to do that.
         self.is_preparing = True
         self.has_work = False
+        self.is_idle_canary: bool = step["is_canary"]
         self.idle: list[str] = []
         self.told: set[str] = set()
         # The nodes for which this job has run a task, or to which it has connected.
@@ -138,7 +139,7 @@ class Step:
         self.reached.add(node)
 
     def require_agreement(self, task: str, hosts: Sequence[Host], choice: Choice, is_whole_choice: bool) -> None:
-        """Refuses hosts that the script has chosen in place of the target. A single task may be for further hosts, as a migration is."""
+        """Refuses hosts that the script has chosen in place of the target. A single task, like a migration, may have others."""
         outside = [host for host in hosts if host.node not in self.nodes and not host.is_local]
         replaces_target = choice in (Choice.FILE, Choice.TASK) or is_whole_choice and len(outside) == len(hosts)
         if self.nodes and outside and replaces_target:
@@ -183,6 +184,7 @@ class Step:
         if others and not self.apart_for:
             self.hand_over(f"`{task}` is also for other hosts than those of this step, so it runs once for all")
         own = [host for host in kept if self.is_own(host)]
+        self.is_idle_canary &= not own
         only_for = f"`{task}` is only for {listed(hosts)}" + ("" if choice is Choice.DECORATOR else f", by {choice.value}")
         if kept:
             self.has_work = True
@@ -203,9 +205,11 @@ class Step:
             self.tell(f"left out, because the script has no task for them: {listed(left_out)}")
 
     def require_work(self) -> None:
-        """Fails if no job has anything to do."""
+        """Fails if no job has anything to do, or if a canary would pass without a test."""
         if self.idle and not self.has_work:
             raise self.failure(f"no task is for a host of this step: {'; '.join(self.idle)}")
+        if self.is_idle_canary and self.apart_for:
+            raise self.failure(f"{self.own} is a canary, but no task is for it: leave it out of the target, or set `order`")
 
 
 def listed(hosts: Sequence[Host]) -> str:

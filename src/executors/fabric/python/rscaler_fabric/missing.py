@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import os
+import re
+import sys
 from collections.abc import Mapping
 
-from rscaler_gateway import Failure  # type: ignore[import-not-found]
+from rscaler_gateway import Failure
+
+STARTS_PROGRAM = {"subprocess.Popen", "os.system", "os.exec"}
 
 
 def guard_environment(missing: Mapping[str, str]) -> None:
@@ -23,5 +27,14 @@ def guard_environment(missing: Mapping[str, str]) -> None:
         def __contains__(self, name: object) -> bool:
             return name in set(self)
 
+    def check_command(event: str, arguments: tuple[object, ...]) -> None:
+        """A local shell would go on with an empty text. With `${name:-text}`, the command provides for that."""
+        if event in STARTS_PROGRAM:
+            for braced, plain in re.findall(r"\$\{(\w+)(?!\w|:?[-+=])|\$(\w+)", str(arguments[:2])):
+                name = braced or plain
+                if name in missing and name not in os.environ:
+                    raise Failure(missing[name])
+
     if missing:
         os.environ.__class__ = Guarded
+        sys.addaudithook(check_command)
