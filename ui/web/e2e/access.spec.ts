@@ -7,7 +7,9 @@ import { CLIENT, type RunningProvider, startProvider } from "./provider";
 const GROUPS = { staff: "readers", "cn=web,ou=teams": "web-team" };
 /** The pages of the menu, and the lists below them. */
 const PAGES = [
-  ..."/ /hosts /outputs /monitor /triggers /runs /tasks /run /schedules /sessions /peers /events /admin".split(" "),
+  ..."/ /hosts /outputs /monitor /triggers /runs /tasks /run /jobs /schedules /sessions /peers /events /admin".split(
+    " ",
+  ),
   ..."/dashboards /notifications /actions".split(" "),
   ..."clusters counters secrets maintenance-windows users users/ada settings"
     .split(" ")

@@ -81,3 +81,37 @@ test("an action is run from the list, its failed host comes first, and a search 
   await page.getByRole("button", { name: "As last time: all hosts" }).click();
   await expect(page.getByRole("button", { name: /Run on \d+ hosts/ })).toBeEnabled();
 });
+
+test("a job is written, run with a value, and found in its history", async ({ page }) => {
+  const parameters = [{ name: "version", required: true }];
+  expect(
+    (await ask("POST", "actions", { name: "ship", type: "command", script: 'echo "shipped $version"', parameters }, 0))
+      .ok,
+  ).toBe(true);
+  await logIn(page, "ada", 0, "/jobs");
+  await page.getByRole("link", { name: "New job" }).click();
+  await page.getByRole("textbox", { name: "Name" }).fill("shipping");
+  await page.getByRole("combobox", { name: "Action" }).fill("ship");
+  await page.getByRole("option", { name: "ship", exact: true }).click();
+  await page.getByRole("combobox", { name: "Runs on" }).click();
+  await page.getByRole("option", { name: "One host" }).click();
+  await page.getByRole("combobox", { name: "Host", exact: true }).fill("web01");
+  await page.getByRole("option", { name: "web01" }).click();
+  await page.getByRole("button", { name: "Let the job ask for version" }).click();
+  await accessible(page);
+  await shot(page, "job-form");
+  await page.getByRole("button", { name: "Create job" }).click();
+
+  await page.getByRole("button", { name: "Run shipping" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog.getByRole("button", { name: "Run", exact: true })).toBeDisabled();
+  await dialog.getByRole("textbox", { name: "version" }).fill("2.5");
+  await expect(dialog.getByRole("region", { name: "Plan" })).toHaveText("ship on web01 · version=2.5");
+  await accessible(page);
+  await dialog.getByRole("button", { name: "Run", exact: true }).click();
+  await expect(page.getByRole("log")).toHaveText("shipped 2.5");
+
+  await page.getByRole("link", { name: "shipping", exact: true }).click();
+  await expect(page.getByRole("table", { name: "Runs of shipping" })).toContainText(/version=2\.5.*succeeded/);
+  await accessible(page);
+});

@@ -15,6 +15,7 @@ const PAGES: [string, string, string | RegExp][] = [
   ["runs", "/runs", "Runs"],
   ["tasks", "/tasks", "Tasks"],
   ["new-run", "/run", "Run a command"],
+  ["jobs", "/jobs", "Jobs"],
   ["schedules", "/schedules", "Schedules"],
   ["events", "/events", "Audit log"],
   ["peers", "/peers", "Control plane"],

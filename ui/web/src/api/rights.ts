@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { useRef } from "react";
-import { allows, type Grant, isLimited, type Right, type Where } from "../lib/plane/rights";
-import { objects } from "./queries";
+import { allows, type Grant, isForJobs, isLimited, placesOfRun, type Right, type Where } from "../lib/plane/rights";
+import { objects, run } from "./queries";
 import { useSession } from "./session";
 
 function byName<T extends { name: string }>(list: T[]): Map<string, T> {
@@ -26,4 +26,12 @@ export function useRights(): (right: Right, where?: Where) => boolean {
 /** Whether the person who is logged in has this right there. The page does not offer what they may not do. */
 export function useMay(right: Right, where: Where = "everywhere"): boolean {
   return useRights()(right, where);
+}
+
+/** Whether the person may cancel a task, answer it and read its files. Only its run knows to which job it belongs. */
+export function useMayOperate(task: { run: number; node?: string | null }): boolean {
+  const now = useSession();
+  const enabled = now.phase === "in" && now.session.grants.some(isForJobs);
+  const job = useQuery({ ...run(task.run), enabled }).data?.job;
+  return useMay("operator", placesOfRun({ node: task.node, job }));
 }

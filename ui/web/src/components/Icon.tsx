@@ -6,6 +6,7 @@ const PATHS = {
   run: "M4.5 3v10l8-5z",
   runs: "M2.5 4h11M2.5 8h11M2.5 12h6",
   schedule: "M2.5 4h11v9.5h-11zM2.5 7h11M5.5 2.5v3M10.5 2.5v3",
+  job: "M2.5 3v4l3.2-2zM8.5 5h5M2.5 9.5h11M2.5 13h11",
   project: "M2.5 3.5h4L8 5.5h5.5v7h-11z",
   outputs: "M2.5 3.5h11v9h-11zM5 6.5l1.7 1.5L5 9.5M8.5 10h2.5",
   admin: "M2.5 5h6M11.5 5h2M10 3.5v3M2.5 11h2M7.5 11h6M6 9.5v3",

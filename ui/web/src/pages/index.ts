@@ -7,6 +7,7 @@ import { page as events } from "./events/page";
 import { page as home } from "./home/page";
 import { page as hosts } from "./hosts/page";
 import { page as jmx } from "./jmx/page";
+import { page as jobs } from "./jobs/page";
 import { page as monitor } from "./monitor/page";
 import { page as notifications } from "./notifications/page";
 import { page as outputs } from "./outputs/page";
@@ -31,6 +32,7 @@ export const PAGES = [
   notifications,
   control,
   actions,
+  jobs,
   schedules,
   projects,
   terminals,

@@ -2,7 +2,7 @@ import { ActionIcon, Button, PasswordInput, Select, Switch, Textarea, TextInput 
 import { type ChangeEvent, useState } from "react";
 import { labelOf, optionText } from "../../lib/forms/fieldNames";
 import { errorsBelow, type Path, toPointer, valueAt, withValue } from "../../lib/forms/pointer";
-import { blank, type Field, isKept, isOffered } from "../../lib/forms/schema";
+import { blank, type Field, isKept, isOffered, TYPED } from "../../lib/forms/schema";
 import { emptyIn, formOf, formsFor, isFlat, narrowed } from "../../lib/forms/variants";
 import { LazyEditor } from "../editor/LazyEditor";
 import { Icon } from "../Icon";
@@ -14,6 +14,7 @@ import { Masked } from "./Masked";
 import { NumberField } from "./NumberField";
 import { Lines, Notify, Text, Texts } from "./TextInputs";
 import { useNewPair } from "./useNewPair";
+import { Variables } from "./Variables";
 
 /** The input for a field, with inputs for all that it contains. */
 export function FieldInput(part: Part) {
@@ -76,7 +77,7 @@ export function FieldInput(part: Part) {
     case "object":
       return <Group {...part} field={field} />;
     default:
-      return null;
+      return field.name === TYPED ? <Variables {...part} /> : null;
   }
 }
 
@@ -307,7 +308,13 @@ function Pairs(part: Part) {
           <div key={name} className="row" style={{ alignItems: "flex-end", flexWrap: "nowrap" }}>
             <div style={{ flex: 1 }}>
               <FieldInput
-                field={{ ...field.item, description: "", required: false }}
+                field={{
+                  ...field.item,
+                  description: "",
+                  required: false,
+                  // Some maps take a text or a list of texts.
+                  ...(Array.isArray(pairs[name]) && { type: "lines" }),
+                }}
                 path={[...path, name]}
                 state={state}
                 label={name}

@@ -1,5 +1,6 @@
 import type { Kind } from "../../api/kinds";
 import type { Field } from "../../lib/forms/schema";
+import { ActionFields } from "./ActionFields";
 import { FileFields } from "./FileFields";
 import type { FormState } from "./field";
 import { SchemaForm } from "./SchemaForm";
@@ -17,6 +18,8 @@ export function KindFields({
   isNew: boolean;
 }) {
   switch (kind) {
+    case "action":
+      return <ActionFields {...form} isNew={isNew} />;
     case "file":
       return <FileFields {...form} />;
     case "secret":

@@ -6,13 +6,13 @@ import { RunTable } from "./RunTable";
 
 const RUNS = 50;
 
-type Owner = "node" | "cluster" | "schedule" | "action";
+type Owner = "node" | "cluster" | "schedule" | "action" | "job";
 
 export function lastRuns(of: Owner, name: string) {
   return runs({ [of]: name }, RUNS);
 }
 
-/** The last runs on a host or a cluster, or those of a schedule or an action. */
+/** The last runs on a host or a cluster, or those of a schedule, an action or a job. */
 export function LastRuns({ of, name }: { of: Owner; name: string }) {
   const query = useQuery(lastRuns(of, name));
   const isPlace = of === "node" || of === "cluster";

@@ -1,9 +1,11 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { plural } from "../../lib/graphs/value";
+import { choicesOf, leftOutTexts } from "../../lib/jobs/jobs";
+import { jobPath } from "../../lib/navigation/paths";
 import { runState } from "../../lib/runs/questions";
 import { causeText, failuresText, isTerminal, placeText, stepText, tasksOf } from "../../lib/runs/runs";
-import { Badge, When } from "../parts";
+import { Badge, When, Words } from "../parts";
 import { type Column, Table } from "../Table";
 import { Took } from "./Took";
 import { useLost } from "./useLost";
@@ -12,16 +14,62 @@ type Run = Schemas["Run"];
 
 export function RunTable({ label, items }: { label: string; items: Run[] }) {
   const lostIn = useLost(items);
-  return <Table label={label} items={items} id={(run) => run.id} columns={runColumns(lostIn)} />;
+  const columns = runColumns(lostIn);
+  return (
+    <Table
+      label={label}
+      items={items}
+      id={(run) => run.id}
+      columns={items.some(({ job }) => job) ? columns.toSpliced(1, 0, JOB) : columns}
+    />
+  );
 }
+
+/** What a run waits for, and which hosts it has left out. */
+function Notes({ run: { state, reason, left_out: left = [], more_left_out: more } }: { run: Run }) {
+  return (
+    <>
+      {state === "running" && reason && (
+        <div className="desc">
+          <Words text={reason} />
+        </div>
+      )}
+      {left.length > 0 && (
+        <div className="desc">
+          {leftOutTexts(left, more).map((text) => (
+            <div key={text}>
+              <Words text={text} />
+            </div>
+          ))}
+        </div>
+      )}
+    </>
+  );
+}
+
+const JOB: Column<Run> = {
+  title: "Job",
+  cell: ({ job, started_with: started }) =>
+    job && (
+      <>
+        <Link className="link" to={jobPath(job)}>
+          {job}
+        </Link>
+        <div className="desc">{choicesOf(started).join(" · ")}</div>
+      </>
+    ),
+};
 
 const runColumns = (lostIn: ReturnType<typeof useLost>): Column<Run>[] => [
   {
     title: "Run",
     cell: (run) => (
-      <Link to={isTerminal(run) ? `/sessions/${run.id}` : `/runs/${run.id}`}>
-        <span className="quiet num">#{run.id}</span> {stepText(run)}
-      </Link>
+      <>
+        <Link to={isTerminal(run) ? `/sessions/${run.id}` : `/runs/${run.id}`}>
+          <span className="quiet num">#{run.id}</span> {stepText(run)}
+        </Link>
+        <Notes run={run} />
+      </>
     ),
   },
   { title: "State", tight: true, cell: (run) => <Badge state={runState(run)} /> },

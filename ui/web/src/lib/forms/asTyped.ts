@@ -4,7 +4,7 @@
  */
 
 import type { Document, Pair } from "yaml";
-import { type Field, isOffered } from "./schema";
+import { type Field, isOffered, TYPED } from "./schema";
 
 type Yaml = typeof import("yaml");
 type Value = Record<string, unknown>;
@@ -15,11 +15,14 @@ const NUMBER = /^([+-]?(0|[1-9]\d*)(\.\d*)?(e[+-]?\d+)?|0x[\da-f]+)$/i;
 export function valuesAsTyped(yaml: Yaml, document: Document): unknown {
   // Among the values for parameters, `True` is the text `true`.
   const isArguments = (pair: unknown) => yaml.isPair(pair) && String((pair as Pair).key) === "with";
+  const isTyped = (pair: unknown) => yaml.isPair(pair) && String((pair as Pair).key) === TYPED;
   yaml.visit(document, {
     Scalar(_key, scalar, path) {
       const { value, source } = scalar;
       if (value === null && source === "") {
         scalar.value = undefined;
+      } else if (path.some(isTyped)) {
+        return;
       } else if (typeof value === "number" || (typeof value === "boolean" && !path.some(isArguments))) {
         scalar.value = JSON.stringify(value) === source ? value : source;
       }

@@ -36,6 +36,8 @@ export function refersTo(name: string): Kind | null {
     modules: "file",
     hiera: "file",
     project: "project",
+    job: "job",
+    jobs: "job",
   };
   return kinds[name] ?? null;
 }

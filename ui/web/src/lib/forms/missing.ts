@@ -3,7 +3,8 @@
 import type { Kind } from "../../api/kinds";
 import { numberError } from "../typed/number";
 import { type Path, toPointer } from "./pointer";
-import { type Field, isOffered } from "./schema";
+import { type Field, isOffered, TYPED } from "./schema";
+import { NO_VARIABLES } from "./variables";
 
 type Value = Record<string, unknown>;
 
@@ -48,6 +49,9 @@ function missingWithin(field: Field, given: unknown, here: Path): Map<string, st
   }
   if (field.type === "texts" && field.needsOne && Array.isArray(given) && given.length === 0) {
     return new Map([[toPointer(here), "Add at least one."]]);
+  }
+  if (field.name === TYPED && (typeof given !== "object" || Array.isArray(given))) {
+    return new Map([[toPointer(here), NO_VARIABLES]]);
   }
   if (field.type === "object") {
     return missingIn(field.fields, given as Value, here);

@@ -26,7 +26,7 @@ it("makes a form of every kind, without what cannot be written", () => {
     for (const hidden of ["version", "created", "updated", "kind"]) {
       expect(one(list, hidden)).toBeUndefined();
     }
-    expect(list.filter((field) => field.type === "any")).toEqual([]);
+    expect(list.filter((field) => field.type === "any" && field.name !== "extra_vars")).toEqual([]);
   }
 });
 

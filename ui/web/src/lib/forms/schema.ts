@@ -105,6 +105,9 @@ const LINES = new Set([
   "excludeObjectNames",
 ]);
 
+/** The field whose values keep the types that they have in YAML. */
+export const TYPED = "extra_vars";
+
 /** Lists of single words. If there is only one, the API also takes and returns it without a list. */
 const WORDS = new Set(["instance_type"]);
 
@@ -220,7 +223,7 @@ export function fieldOf(name: string, given: Schema, all: Schemas, required = fa
       if (schema.properties) {
         return { ...base, type: "object", fields: fieldsOf(schema, all, depth + 1) };
       }
-      if (typeof schema.additionalProperties === "object") {
+      if (typeof schema.additionalProperties === "object" && name !== TYPED) {
         const item = fieldOf("value", schema.additionalProperties, all, true, depth + 1);
         return {
           ...base,
@@ -311,8 +314,10 @@ const FIRST = [
     "repository",
     "ref",
     "tasks",
+    "fab",
     "files",
     "variables",
+    "extra_vars",
     "vault_password",
     "check",
     "noop",
@@ -388,7 +393,8 @@ export function fieldsOf(schema: Schema, all: Schemas, depth = 0): Field[] {
     if (isOfSource && SOURCE_LATER.includes(field.name)) {
       return 1 + SOURCE_LATER.indexOf(field.name) / 100;
     }
-    const first = FIRST.indexOf(field.name);
+    // Actions on hosts that exist seldom need a profile of their own.
+    const first = field.name === "ssh_profile" && field.only?.includes("command") ? -1 : FIRST.indexOf(field.name);
     if (first >= 0) {
       return first - 100;
     }

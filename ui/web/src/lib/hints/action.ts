@@ -1,11 +1,11 @@
-import { type Hints, SECRET_ONLY, withRare } from "./hint";
+import { type Hints, PARAMETERS, SECRET_ONLY, withRare } from "./hint";
 
 /** The fields that most actions leave empty. */
 const RARE = [
   ..."batch batch_pause canary order health parallelism max_failures on_executor_loss peer_labels result retry labels ca".split(
     " ",
   ),
-  ..."command:args command:env command:stdin webhook:signing_key webhook:headers webhook:body email:subject email:body".split(
+  ..."command:ssh_profile command:args command:env command:stdin webhook:signing_key webhook:headers webhook:body email:subject email:body".split(
     " ",
   ),
 ];
@@ -14,6 +14,9 @@ function unlessService(...services: string[]) {
   return ({ preset }: Record<string, unknown>) => !services.includes(String(preset));
 }
 
+/** Ansible goes from host to host by itself. */
+const NOT_FOR_PLAYBOOKS = { isFor: ({ type }: Record<string, unknown>) => type !== "ansible" };
+
 export const action: Hints = withRare(RARE, {
   type: {
     about: {
@@ -21,7 +24,7 @@ export const action: Hints = withRare(RARE, {
       pause: "Waits between two steps.",
       "jmx-invoke": "Calls an operation in a JVM, such as a garbage collection.",
       copy: "Puts a stored file on each host.",
-      fabric: "Runs tasks of a Fabric script for each host.",
+      fabric: "Runs tasks of a Fabric script on the hosts.",
       puppet: "Applies a Puppet manifest to each host. Its default timeout is 5m.",
       ansible: "Runs an Ansible playbook for all hosts together. Its default timeout is 5m.",
       "add-node": "Adds a machine that your own script has created to the cluster. Its default timeout is 5m.",
@@ -35,29 +38,34 @@ export const action: Hints = withRare(RARE, {
   },
   timeout: "Each attempt is stopped after this time, at most 24h. If empty, 60s, unless its type says otherwise.",
   batch: {
+    ...NOT_FOR_PLAYBOOKS,
     label: "Batch size",
     hint: "For a rolling change: each group of this many hosts waits for the one before. If empty, there are no groups.",
   },
-  batch_pause: { label: "Pause between groups", hint: "Such as 1m. It also follows the canaries." },
-  canary: { label: "Canaries", hint: "This many hosts go first. If it fails on one of them, it starts on no other." },
+  batch_pause: {
+    ...NOT_FOR_PLAYBOOKS,
+    label: "Pause between groups",
+    hint: "Such as 1m. It also follows the canaries.",
+  },
+  canary: {
+    ...NOT_FOR_PLAYBOOKS,
+    label: "Canaries",
+    hint: "This many hosts go first. If it fails on one of them, it starts on no other.",
+  },
   order: {
     label: "Order of hosts",
     hint: "A label to sort them by, such as rank; -rank reverses it. If empty, by name.",
   },
   health: {
+    ...NOT_FOR_PLAYBOOKS,
     label: "Health check",
     hint: "A script that runs on each host afterwards, without sudo, until it succeeds. If the timeout comes first, no further group begins.",
   },
   parameters: "Values that it asks for when it is run. Scripts get them as environment variables.",
-  "parameters.name": "Letters, digits and underscores.",
-  "parameters.description": "Shown to the person who enters it.",
-  "parameters.default": "The value if none is given.",
-  "parameters.choices": "If empty, any value.",
-  "parameters.pattern": "A regular expression for the whole value.",
-  "parameters.required": "",
-  "parameters.secret": "It is masked in the output, and erased when the run ends.",
+  ...PARAMETERS,
   parallelism: { label: "Hosts at a time", hint: "If empty, as many as the peers can handle." },
   max_failures: {
+    ...NOT_FOR_PLAYBOOKS,
     label: "Failures allowed",
     hint: "If more than this share of the hosts fails, such as 25%, it starts on no others.",
   },
@@ -69,7 +77,7 @@ export const action: Hints = withRare(RARE, {
   peer_labels: "If only some peers may run it, enter their labels, such as zone=eu-1.",
   result: {
     label: "Pass output on as",
-    hint: "Commands of later steps get what it printed in an environment variable of this name.",
+    hint: "Later steps get what it printed in a variable of this name.",
   },
   retry: "If empty, it is tried once. A notification is tried ten times.",
   "retry.attempts": "Including the first one.",
@@ -94,6 +102,10 @@ export const action: Hints = withRare(RARE, {
     label: "Environment variables",
     hint: "Every viewer can read what you type here, so take passwords from a secret.",
   },
+  "command:ssh_profile": {
+    label: "Log in with SSH profile",
+    hint: "To log in as another user. If empty, the profile of each host.",
+  },
   "command:stdin": { label: "Standard input" },
   "command:sudo": { label: "Run as root (sudo)" },
 
@@ -117,6 +129,15 @@ export const action: Hints = withRare(RARE, {
   "fabric:fabfile": "For Fabric 1, 2 or 3.",
   "fabric:path": { label: "Path in the project", hint: "The fabfile, or its directory if it is a package." },
   "fabric:tasks": "With their arguments, as you would type them after fab.",
+  "fabric:fab": {
+    label: "How fab runs",
+    hint: "If empty, rscaler guesses it from the script.",
+    options: { one: "one fab for all hosts", each: "a fab for each host" },
+    about: {
+      one: "As in your checkout: one host after the other, and the first failure ends the script.",
+      each: "Each host has its own output and result. Canaries, batches and health checks need this.",
+    },
+  },
   "fabric:files": "Stored files that the script imports or uploads.",
   "fabric:network": {
     label: "Allow network access",
@@ -139,6 +160,10 @@ export const action: Hints = withRare(RARE, {
   "ansible:variables": {
     label: "Extra variables",
     hint: "They override those of the playbook. Take passwords from a secret.",
+  },
+  "ansible:extra_vars": {
+    label: "Extra variables with types",
+    hint: "As YAML or JSON. Numbers, lists, true and false keep their types. Every viewer can read them.",
   },
   "ansible:vault_password":
     "Only for encrypted files and variables. Take it from a secret; without it, a person is asked.",

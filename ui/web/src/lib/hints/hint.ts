@@ -47,3 +47,14 @@ export function withRare(rare: string[], hints: Hints): Hints {
   const marked = (hint: Hint = ""): Hint => ({ ...(typeof hint === "string" ? { hint } : hint), isRare: true });
   return { ...hints, ...Object.fromEntries(rare.map((key) => [key, marked(hints[key] ?? COMMON[key])])) };
 }
+
+/** The parameters of actions and jobs. */
+export const PARAMETERS: Hints = {
+  "parameters.name": "Letters, digits and underscores.",
+  "parameters.description": "Shown to the person who enters it.",
+  "parameters.default": "The value if none is given.",
+  "parameters.choices": "If empty, any value.",
+  "parameters.pattern": "A regular expression for the whole value.",
+  "parameters.required": "",
+  "parameters.secret": "It is masked in the output, and erased when the run ends.",
+};

@@ -11,6 +11,7 @@ import { dashboard } from "./dashboard";
 import { ec2Profile } from "./ec2Profile";
 import { COMMON, type Hints } from "./hint";
 import { identityProvider } from "./identityProvider";
+import { job } from "./job";
 import { jvmProfile } from "./jvmProfile";
 import { maintenanceWindow } from "./maintenanceWindow";
 import { node } from "./node";
@@ -34,6 +35,7 @@ export const HINTS: Partial<Record<Kind, Hints>> = {
   "ec2-profile": ec2Profile,
   group: RIGHTS,
   "identity-provider": identityProvider,
+  job,
   "jvm-profile": jvmProfile,
   "maintenance-window": maintenanceWindow,
   node,

@@ -11,12 +11,13 @@ export const RIGHTS: Hints = {
   terminals: { hint: "Open terminals and replay them. By default, operators and admins may.", options: YES_OR_NO },
   secrets: { hint: "Set secrets and give them to scripts. By default, only admins may.", options: YES_OR_NO },
   grants: {
-    label: "Roles for some clusters or labels",
-    hint: "They add to the role above. If one has both clusters and labels, both must fit.",
+    label: "Roles for some clusters, labels or jobs",
+    hint: "They add to the role above. If one has several of these, all must fit.",
   },
   "grants.role": "",
   "grants.clusters": "With their hosts, triggers and runs.",
   "grants.labels": "Of a host or of its cluster.",
+  "grants.jobs": "Only these jobs. An operator can start and cancel them, but approve no step and run nothing else.",
   "grants.terminals": { options: YES_OR_NO, isRare: true },
   "grants.secrets": { options: YES_OR_NO, isRare: true },
 };

@@ -1,6 +1,6 @@
 import { MISSED, OVERLAP } from "../runs/schedules";
 import type { Hints } from "./hint";
-import { STEPS, TARGET } from "./steps";
+import { JOB_CALL, STEPS, TARGET } from "./steps";
 
 export const schedule: Hints = {
   cluster: "Needed if a step runs on all hosts of the cluster, or on the newest.",
@@ -9,6 +9,7 @@ export const schedule: Hints = {
   every: { label: "Or every", hint: "An interval instead of times. 1h runs on each full hour." },
   steps: "What runs at each time, one after the other.",
   ...STEPS,
+  ...JOB_CALL,
   "steps.target": { ...TARGET, without: ["node", "firing-node", "other-nodes"] },
   notify: { label: "Notify", hint: "Mail or webhook actions that send a message if a run fails." },
   missed: {

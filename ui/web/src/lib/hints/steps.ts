@@ -16,13 +16,29 @@ export const TARGET = {
 export const WHEN = {
   label: "Runs if",
   hint: "If empty, only if the run has not stopped.",
-  options: { succeeded: "the run has not stopped", failed: "an earlier step failed", always: "in any case" },
+  options: {
+    succeeded: "the run has not stopped",
+    failed: "an earlier step failed",
+    always: "the run is not cancelled",
+    cancelled: "the run is cancelled",
+    finally: "in any case",
+  },
   // Only the run of a trigger has an alert.
   without: ["firing"],
   isRare: true as const,
 };
 
-/** The steps of triggers and schedules. */
+/** For the steps of what a trigger may start. */
+export const WHEN_FIRING = {
+  ...WHEN,
+  options: { ...WHEN.options, firing: "the alert still fires, and the run has not stopped" },
+  without: [],
+};
+
+/** The job that a trigger or a schedule runs in place of steps. */
+export const JOB_CALL: Hints = { job: "", with: { label: "Values for parameters" } };
+
+/** The steps of jobs, triggers and schedules. */
 export const STEPS: Hints = {
   "steps.action": "",
   "steps.on_failure": {

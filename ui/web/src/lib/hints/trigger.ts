@@ -1,5 +1,5 @@
 import { COMPARISONS, type Hints } from "./hint";
-import { STEPS, WHEN } from "./steps";
+import { JOB_CALL, STEPS, WHEN_FIRING } from "./steps";
 
 export const trigger: Hints = {
   expr: { label: "Expression" },
@@ -35,11 +35,8 @@ export const trigger: Hints = {
   for: { label: "Pending for", hint: "Enter a time such as 5m to ignore short peaks. If empty, it fires at once." },
   steps: "What runs when it fires, one after the other.",
   ...STEPS,
-  "steps.when": {
-    ...WHEN,
-    options: { ...WHEN.options, firing: "the alert still fires, and the run has not stopped" },
-    without: [],
-  },
+  "steps.when": WHEN_FIRING,
+  ...JOB_CALL,
   per: {
     label: "Runs its steps",
     hint: "If empty, for each alert of an expression. With counters, for each host if a step runs on the host that fired, otherwise once.",

@@ -71,7 +71,10 @@ export function gapOf({ nodes, stands, counters, triggers, usual }: Fleet): Gap 
 /** Triggers whose only effect is a message to the default receivers. With `notify: []` somebody has chosen silence. */
 function unheard(triggers: readonly Schemas["Trigger"][]): Gap | null {
   const names = triggers
-    .filter(({ enabled, notify, escalate, steps }) => enabled !== false && !notify && !escalate && !steps?.length)
+    .filter(
+      ({ enabled, notify, escalate, steps, job }) =>
+        enabled !== false && !notify && !escalate && !steps?.length && !job,
+    )
     .map(({ name }) => name);
   const who = names.length === 1 ? `The trigger ${names[0]} notifies` : `${plural(names.length, "trigger")} notify`;
   return names.length === 0

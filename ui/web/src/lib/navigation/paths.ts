@@ -28,6 +28,10 @@ export function schedulePath(schedule: string): string {
   return `/schedules/${name(schedule)}`;
 }
 
+export function jobPath(job: string): string {
+  return `/jobs/${name(job)}`;
+}
+
 export function projectPath(project: string): string {
   return `/projects/${name(project)}`;
 }

@@ -14,6 +14,10 @@ export interface Place {
   cluster?: string | null | undefined;
   node?: string | null | undefined;
   labels?: Labels | undefined;
+  /** The job to which this belongs. Grants for jobs hold only here. */
+  job?: string | null | undefined;
+  /** Nothing but the job is known, so a grant for any cluster or label may do. */
+  isOpen?: true;
 }
 
 /** Where a right must hold. With several places, it must hold in all of them. */
@@ -41,7 +45,13 @@ function gives({ role, terminals, secrets }: Grant, right: Right): boolean {
   }
 }
 
-function covers({ clusters = [], labels = "" }: Grant, place: Place, fleet?: Fleet): boolean {
+function covers({ clusters = [], labels = "", jobs = [] }: Grant, place: Place, fleet?: Fleet): boolean {
+  if (jobs.length > 0 && !jobs.includes(place.job ?? "")) {
+    return false;
+  }
+  if (place.isOpen) {
+    return true;
+  }
   const node = fleet?.nodes.get(place.node ?? "");
   const cluster = node?.cluster ?? place.cluster ?? "";
   // A host has its own labels and those of its cluster, even if both have the same key.
@@ -52,6 +62,10 @@ function covers({ clusters = [], labels = "" }: Grant, place: Place, fleet?: Fle
   return (clusters.length === 0 || clusters.includes(cluster)) && wanted.every((label) => has.includes(label));
 }
 
+export function isForJobs({ jobs = [] }: Grant): boolean {
+  return jobs.length > 0;
+}
+
 export function isLimited(grant: Grant): boolean {
   return !covers(grant, {});
 }
@@ -60,7 +74,8 @@ export function isLimited(grant: Grant): boolean {
 export function allows(grants: readonly Grant[], right: Right, where: Where, fleet?: Fleet): boolean {
   const giving = grants.filter((grant) => gives(grant, right));
   if (where === "somewhere") {
-    return giving.length > 0;
+    // A grant for jobs lets its holder look around, but act only on those jobs.
+    return giving.some((grant) => right === "viewer" || !isForJobs(grant));
   }
   const places = where === "everywhere" ? [] : [where].flat();
   return (places.length > 0 ? places : [{}]).every((place) => giving.some((grant) => covers(grant, place, fleet)));
@@ -111,6 +126,7 @@ const PLACES: Partial<Record<Kind, (object: Document) => Where>> = {
   dashboard: ({ cluster }) => (cluster ? { cluster: String(cluster) } : "everywhere"),
   trigger: (trigger) => placesOfTrigger(trigger as Schemas["Trigger"]),
   schedule: namedPlace,
+  job: (job) => placeOfJob(job as Schemas["Job"]),
   "scaling-policy": namedPlace,
   "maintenance-window": placeOfWindow,
   counter: ({ clusters }) => ((clusters ?? []) as string[]).map((cluster) => (cluster === "*" ? {} : { cluster })),
@@ -118,15 +134,26 @@ const PLACES: Partial<Record<Kind, (object: Document) => Where>> = {
 };
 
 /** Where a run acts, as far as its tasks tell. */
-export function placesOfRun({ cluster, node }: Place, tasks: readonly Place[] = []): Where {
-  const places = tasks.filter((task) => task.node).map((task) => ({ node: task.node, cluster }));
-  return places.length > 0 ? places : cluster || node ? { cluster, node } : "somewhere";
+export function placesOfRun({ cluster, node, job }: Place, tasks: readonly Place[] = []): Where {
+  const places = tasks.filter((task) => task.node).map((task) => ({ node: task.node, cluster, job }));
+  if (places.length > 0) {
+    return places;
+  }
+  return cluster || node ? { cluster, node, job } : job ? { job, isOpen: true } : "somewhere";
+}
+
+export function placeOfJob({ name, cluster }: Pick<Schemas["Job"], "name" | "cluster">): Where {
+  return placesOfRun({ cluster, job: name });
 }
 
 /** Such as `operator of web, without terminals`. */
 export function grantText(grant: Grant): string {
-  const { role, clusters = [], labels } = grant;
-  const place = [clusters.length > 0 && `of ${clusters.join(", ")}`, labels && `where ${labels}`].filter(Boolean);
+  const { role, clusters = [], labels, jobs = [] } = grant;
+  const place = [
+    jobs.length > 0 && `for ${jobs.length > 1 ? "jobs" : "job"} ${jobs.join(", ")}`,
+    clusters.length > 0 && `of ${clusters.join(", ")}`,
+    labels && `where ${labels}`,
+  ].filter(Boolean);
   const unusual = (["terminals", "secrets"] as const)
     .filter((right) => gives(grant, right) !== gives({ role }, right))
     .map((right) => `${grant[right] ? "with" : "without"} ${right}`);

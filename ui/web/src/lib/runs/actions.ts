@@ -1,7 +1,7 @@
 /** An action as its page shows it: how its runs went, and what uses it. */
 
 import type { Schemas } from "../../api/client";
-import { scalingPath, schedulePath } from "../navigation/paths";
+import { jobPath, scalingPath, schedulePath } from "../navigation/paths";
 
 export type Action = Schemas["Action"];
 
@@ -31,6 +31,7 @@ export function isFound({ name, type, description = "", labels = {} }: Action, s
 export interface Referrers {
   triggers: readonly Schemas["Trigger"][];
   schedules: readonly Schemas["Schedule"][];
+  jobs?: readonly Schemas["Job"][];
   policies: readonly Schemas["ScalingPolicy"][];
   actions: readonly Action[];
   /** The receivers of the settings. */
@@ -45,7 +46,10 @@ export interface Use {
 }
 
 /** The objects that name an action, and for what. */
-export function usesOf(action: string, { triggers, schedules, policies, actions, defaults }: Referrers): Use[] {
+export function usesOf(
+  action: string,
+  { triggers, schedules, jobs = [], policies, actions, defaults }: Referrers,
+): Use[] {
   const inSteps = (steps: readonly { action: string }[] = []) =>
     steps.map((step, at) => step.action === action && (steps.length > 1 ? `step ${at + 1}` : "its only step"));
   const inList = (names: readonly string[] | null | undefined, how: string) => names?.includes(action) && how;
@@ -56,6 +60,9 @@ export function usesOf(action: string, { triggers, schedules, policies, actions,
     how: ways.filter(Boolean).join(", "),
   });
   return [
+    ...jobs.map(({ name, steps, notify }) =>
+      used("Job", name, jobPath(name), [...inSteps(steps), inList(notify, "receiver")]),
+    ),
     ...schedules.map(({ name, steps, notify }) =>
       used("Schedule", name, schedulePath(name), [...inSteps(steps), inList(notify, "receiver")]),
     ),

@@ -18,7 +18,8 @@ function isUnfinished({ type, failed, not_begun: notBegun, tasks }: Step): boole
 /** Whether a run has failed hosts, and the API would repeat it on them alone. */
 export function canRepeatFailed({ state, steps }: Run): boolean {
   const isRefused = steps.some(
-    ({ type, when, tasks }) => CHANGES_HOSTS.has(type) || (when === "failed" && tasks.length > 0),
+    ({ type, when, tasks }) =>
+      CHANGES_HOSTS.has(type) || ((when === "failed" || when === "cancelled") && tasks.length > 0),
   );
   const hasSeveral = steps.flatMap(({ tasks }) => tasks).length > 1;
   return state !== "succeeded" && !isRefused && hasSeveral && steps.some(isUnfinished);
@@ -28,7 +29,13 @@ export function canRepeatFailed({ state, steps }: Run): boolean {
 export function failedPartTexts({ steps }: Run): string[] {
   const texts = steps.filter(isUnfinished).map((step) => {
     const { type, failed, not_begun: notBegun, when, details } = step;
-    if (type === "ansible" || when === "always" || details?.result) {
+    if (
+      type === "ansible" ||
+      (type === "fabric" && step.tasks.length === 1) ||
+      when === "always" ||
+      when === "finally" ||
+      details?.result
+    ) {
       return `${doneText(step)} runs again on all its hosts.`;
     }
     const parts =

@@ -25,12 +25,17 @@ const COMMON = new Set([
   "max_failures",
   "result",
   "peer_labels",
+  "ssh_profile",
 ]);
 
 /** The fields that objects of all kinds have. */
 const OF_OBJECTS = new Set(["kind", "name", "description", "labels", "version", "created", "updated"]);
 
-type Action = NonNullable<Schemas["RunStep"]["details"]>;
+/** The action of a step. A stored one has some more fields. */
+type Action = NonNullable<Schemas["RunStep"]["details"]> & {
+  fab?: Schemas["Fab"] | null;
+  extra_vars?: Schemas["ExtraVars"] | null;
+};
 type Option = string | false | 0 | null | undefined;
 
 /** All that a step does: its options, and its script unless the name of the step says it already. */
@@ -87,6 +92,10 @@ function commonOptionsOf(details: Action): Option[] {
   const attempts = details.retry?.attempts ?? 1;
   return [
     details.timeout && `at most ${spanText(parseSpan(details.timeout) ?? 0)} each`,
+    "ssh_profile" in details &&
+      !["add-node", "deploy-node"].includes(details.type) &&
+      details.ssh_profile &&
+      `logs in with SSH profile ${details.ssh_profile}`,
     details.parallelism && `${details.parallelism} at once`,
     details.order && `in the order of ${details.order}`,
     details.canary && `${plural(details.canary, "canary", "canaries")} first`,
@@ -129,6 +138,7 @@ function ownDetailsOf(action: Action, stdinBytes?: number | null): { script: str
       const options = [
         isHere ? `tasks: ${tasks.join(" ")}` : `fabfile: ${fabfile ? textOf(fabfile) : action.path}`,
         files.length > 0 && `files: ${files.join(", ")}`,
+        action.fab && (action.fab === "one" ? "one fab for all hosts" : "a fab for each host"),
         network && "may open TCP connections",
       ];
       return { script: isHere ? fabfile : `fab ${tasks.join(" ")}`, options };
@@ -138,6 +148,7 @@ function ownDetailsOf(action: Action, stdinBytes?: number | null): { script: str
       const options = [
         files.length > 0 && `files: ${files.join(", ")}`,
         ...Object.entries(variables).map(([name, value]) => `${name}=${textOf(value)}`),
+        ...Object.entries(action.extra_vars ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value)}`),
         tags.length > 0 && `tags: ${tags.join(", ")}`,
         skip_tags.length > 0 && `without the tags ${skip_tags.join(", ")}`,
         check && "only shows what would change",

@@ -4,7 +4,7 @@ import { listText, plural, valueText } from "../graphs/value";
 import { spanText } from "../time";
 import { nodeOf } from "../triggers/evidence";
 import { isMessage, MESSAGE_TYPES, receiverOf, titleOf } from "../triggers/messages";
-import { targetText } from "./steps";
+import { SCRIPT_CHOOSES, targetText } from "./steps";
 
 type Run = Schemas["Run"];
 
@@ -36,9 +36,16 @@ export function isTerminal({ steps }: Run): boolean {
 /** Types of actions whose task acts on all hosts of its step. */
 const FOR_ALL_HOSTS = new Set(["ansible"]);
 
+/** Types of actions whose script may serve all hosts in one task, and may choose them. */
+const SCRIPTS = new Set(["ansible", "fabric"]);
+
+function isUpToScript({ type, target, nodes }: Schemas["RunStep"]): boolean {
+  return SCRIPTS.has(type) && !target && !nodes?.length;
+}
+
 /** Where a task acts. */
 export function hostText({ node, type }: Pick<Schemas["Task"], "node" | "type">): string {
-  return node ?? (FOR_ALL_HOSTS.has(type) ? "all hosts" : MESSAGE_TYPES.includes(type) ? "message" : "no host");
+  return node ?? (SCRIPTS.has(type) ? "all hosts" : MESSAGE_TYPES.includes(type) ? "message" : "no host");
 }
 
 /** Where a run acts: its node, the nodes that were named or selected, or its cluster. */
@@ -49,7 +56,14 @@ export function placeText(run: Run): string {
   const named = listText(run.steps[0]?.nodes ?? []);
   const target = run.steps.find((step) => step.target)?.target;
   const chosen = target && typeof target === "object" ? targetText(target, run.cluster) : null;
-  return run.node ?? (named || (run.steps.length === 1 && chosen) || run.cluster || chosen || "–");
+  return (
+    run.node ??
+    (named ||
+      (run.steps.length === 1 && chosen) ||
+      run.cluster ||
+      chosen ||
+      (run.steps.some(isUpToScript) ? SCRIPT_CHOOSES : "–"))
+  );
 }
 
 /**
@@ -100,6 +114,8 @@ export function causeText(cause: Schemas["Cause"]): string {
       return `${actor ?? "somebody"} ${cause.schedule ? `ran schedule ${cause.schedule}` : `executed ${cause.trigger}`}`;
     case "schedule":
       return `schedule ${cause.schedule}`;
+    case "webhook":
+      return cause.address ? `webhook from ${cause.address}` : "webhook";
     case "notification":
       return "notification";
     case "scaling":
@@ -109,7 +125,7 @@ export function causeText(cause: Schemas["Cause"]): string {
   }
 }
 
-/** Why a run failed. The name of its step is replaced by “It” if there is only one. */
+/** Why a run failed, or what it waits for. The name of its step is replaced by “It” if there is only one. */
 export function reasonText({ reason, steps }: Run, tasks: readonly Schemas["Task"][]): string | null {
   const [step, ...others] = steps;
   if (step && others.length === 0 && FOR_ALL_HOSTS.has(step.type)) {
@@ -226,11 +242,24 @@ export function tookText(ms: number): string {
   return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : spanText(ms);
 }
 
-export function stepPlace({ target, nodes = [] }: Schemas["RunStep"], run: Run): string {
+export function stepPlace(step: Schemas["RunStep"], run: Run): string {
+  const { target, nodes = [] } = step;
+  if (isUpToScript(step)) {
+    return SCRIPT_CHOOSES;
+  }
   if (!target || target === "node" || target === "firing-node") {
     return listText(nodes) || placeText(run);
   }
   return targetText(target, run.cluster);
+}
+
+/** Whether a cancelled run has steps left that clean up. A second cancel ends them. */
+export function cleansUp({ cancel_requested: isCancelled, steps }: Run): boolean {
+  const isLeft = (state: string) => ["waiting", "running", NEEDS_APPROVAL].includes(state);
+  return (
+    Boolean(isCancelled) &&
+    steps.some(({ when, state }) => (when === "finally" || when === "cancelled") && isLeft(state))
+  );
 }
 
 export const NEEDS_APPROVAL = "needs-approval";

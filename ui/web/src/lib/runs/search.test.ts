@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { filterOf } from "./search";
 
 it("leaves scaling and messages out only while nothing is searched for", () => {
-  expect(filterOf({}, "utc")).toEqual({ cause: "person,trigger,execute,schedule" });
+  expect(filterOf({}, "utc")).toEqual({ cause: "person,trigger,execute,schedule,webhook" });
   expect(filterOf({ search: " shop-2 " }, "utc")).toEqual({ text: "shop-2" });
   expect(filterOf({ cause: "all" }, "utc")).toEqual({});
 });

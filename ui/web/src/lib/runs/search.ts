@@ -6,6 +6,7 @@ import { inputMoment, type Zone } from "../time";
 export const PARTS = [
   "search",
   "action",
+  "job",
   "by",
   "state",
   "cause",
@@ -24,11 +25,12 @@ export const CAUSES = [
   { value: "person,execute", label: "People" },
   { value: "trigger", label: "Triggers" },
   { value: "schedule", label: "Schedules" },
+  { value: "webhook", label: "Webhooks" },
   { value: "scaling", label: "Scaling" },
   { value: "notification", label: "Messages" },
 ];
 
-const USUAL_CAUSES = "person,trigger,execute,schedule";
+const USUAL_CAUSES = "person,trigger,execute,schedule,webhook";
 
 /** Scaling and messages would fill the plain list. Any search includes them, so that it misses nothing. */
 export function isPlain(search: Search): boolean {

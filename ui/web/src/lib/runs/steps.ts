@@ -3,6 +3,9 @@
 import type { Schemas } from "../../api/client";
 import { parseSpan, spanText } from "../time";
 
+/** Where a Fabric script or a playbook without a target acts. */
+export const SCRIPT_CHOOSES = "hosts that the script chooses";
+
 /** Where a step acts. `cluster` is that of its trigger, schedule or run. */
 export function targetText(target: Schemas["Target"], cluster: string | null | undefined): string {
   if (typeof target === "string") {
@@ -51,6 +54,8 @@ export function whenText(when: Schemas["When"] | undefined): string | null {
     succeeded: null,
     failed: "only after a failure",
     always: "also after a failure",
+    cancelled: "only after a cancel",
+    finally: "also after a failure or a cancel",
     firing: "only if the alert still fires",
   };
   return words[when ?? "succeeded"];

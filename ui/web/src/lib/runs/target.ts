@@ -1,6 +1,7 @@
 /** Where a new run acts: on the host or cluster of the page before, or on what a person chooses. It is never guessed. */
 
 import { plural } from "../graphs/value";
+import { SCRIPT_CHOOSES } from "./steps";
 
 /** The limit of the API. */
 const NAMED_MAX = 1000;
@@ -24,7 +25,7 @@ export function runFrom(pathname: string, search: string): string {
 
 /** The cluster or the hosts that were chosen. */
 export interface Chosen {
-  target: "cluster" | "nodes" | "selector" | "all";
+  target: "cluster" | "nodes" | "selector" | "all" | "script";
   cluster: string;
   nodes: readonly string[];
 }
@@ -48,6 +49,9 @@ export function targetOf(
     return nodes.length === 0
       ? { missing: "Choose the hosts that it runs on." }
       : onHosts(nodes.length, nodes.length > 3 ? plural(nodes.length, "host") : nodes.join(", "));
+  }
+  if (target === "script") {
+    return { on: SCRIPT_CHOOSES };
   }
   if (target === "all") {
     return allTarget(all?.length);

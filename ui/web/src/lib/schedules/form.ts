@@ -1,6 +1,7 @@
 /** The form of a schedule: its defaults, and the mistakes that can be found without the API. */
 
 import type { Schemas } from "../../api/client";
+import { needsEach } from "../forms/fab";
 import { toPointer } from "../forms/pointer";
 
 type Action = Schemas["Action"];
@@ -11,6 +12,11 @@ const WITHOUT_HOST = new Set(["pause", "webhook", "email", "sync-project", "add-
 
 export function needsHost(action: Action | undefined): boolean {
   return action !== undefined && !WITHOUT_HOST.has(action.type);
+}
+
+/** Whether an action can do without a target, because its script chooses the hosts. */
+export function choosesHosts(action: Action | undefined): boolean {
+  return (action?.type === "ansible" || (action?.type === "fabric" && action.fab !== "each")) && !needsEach(action);
 }
 
 export function needsCluster({ target }: Step): boolean {
@@ -34,16 +40,21 @@ export function parametersOf(name: string | undefined, actions: readonly Action[
 
 /**
  * Gives the first step that lacks hosts those of the step before it, or the `usual` ones. The cluster is filled in only if there is
- * no other. `null` if no step lacks hosts.
+ * no other. A script that can choose its hosts lacks none, unless it was just put into the step at `fresh`. `null` if no step lacks
+ * hosts.
  */
 export function withTarget(
   draft: Draft,
   actions: readonly Action[],
   clusters: readonly string[],
   usual: Schemas["Target"] = "cluster",
+  fresh: number | null = null,
 ): Draft | null {
   const steps = stepsOf(draft);
-  const at = steps.findIndex((step) => !step.target && needsHost(actions.find(({ name }) => name === step.action)));
+  const at = steps.findIndex((step, index) => {
+    const action = actions.find(({ name }) => name === step.action);
+    return !step.target && needsHost(action) && (index === fresh || !choosesHosts(action));
+  });
   if (at < 0) {
     return null;
   }
@@ -73,7 +84,17 @@ export function mistakesIn(draft: Draft, actions: readonly Action[] | undefined)
   if (!draft.cluster && steps.some(needsCluster)) {
     found.set("/cluster", "Choose the cluster.");
   }
-  for (const [at, { action, target, with: given = {} }] of steps.entries()) {
+  return new Map([...found, ...mistakesInSteps(draft, actions)]);
+}
+
+/** The same for the steps alone. `passed` are the parameters of their job, which reach the actions. */
+export function mistakesInSteps(
+  draft: Draft,
+  actions: readonly Action[] | undefined,
+  passed?: readonly string[],
+): Map<string, string> {
+  const found = new Map<string, string>();
+  for (const [at, { action, target, with: given = {} }] of stepsOf(draft).entries()) {
     if (action && actions && !actions.some(({ name }) => name === action)) {
       found.set(`/steps/${at}/action`, `There is no action \`${action}\`.`);
     }
@@ -81,8 +102,11 @@ export function mistakesIn(draft: Draft, actions: readonly Action[] | undefined)
       found.set(`/steps/${at}/target`, "Enter a cluster, labels or names.");
     }
     for (const { name, required, default: fallback } of parametersOf(action, actions ?? [])) {
-      if (required && typeof fallback !== "string" && !Object.hasOwn(given ?? {}, name)) {
-        found.set(toPointer(["steps", at, "with", name]), "This is needed.");
+      if (required && typeof fallback !== "string" && !Object.hasOwn(given ?? {}, name) && !passed?.includes(name)) {
+        found.set(
+          toPointer(["steps", at, "with", name]),
+          passed ? "Enter a value, or let the job ask for it." : "This is needed.",
+        );
       }
     }
   }

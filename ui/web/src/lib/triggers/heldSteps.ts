@@ -2,6 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { listText } from "../graphs/value";
+import { workOf } from "../jobs/jobs";
 import { onlyCluster } from "./clusters";
 import { coveringTrigger, type Labelled, mutes, type Window } from "./maintenance";
 import { FIRINGS_TOLD, type Trigger } from "./triggers";
@@ -9,7 +10,7 @@ import { FIRINGS_TOLD, type Trigger } from "./triggers";
 type Host = Labelled & { cluster: string };
 
 function actionsOf(triggers: readonly Trigger[]): string[] {
-  return [...new Set(triggers.flatMap(({ steps = [] }) => steps.map(({ action }) => action)))];
+  return [...new Set(triggers.flatMap(workOf))];
 }
 
 /** The actions that triggers don't run while these windows last. */
@@ -19,7 +20,7 @@ export function heldActions(
   hosts: readonly Host[],
 ): string[] {
   const holding = windows.filter(({ only }) => only !== "messages");
-  const acting = triggers.filter(({ enabled, steps }) => enabled !== false && steps?.length);
+  const acting = triggers.filter(({ enabled }) => enabled !== false);
   return actionsOf(acting.filter((trigger) => coveringTrigger(holding, trigger, hosts).length > 0));
 }
 

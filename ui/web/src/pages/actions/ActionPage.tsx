@@ -9,6 +9,7 @@ import { Empty, Head, Loaded, Section } from "../../components/parts";
 import { Definition } from "../../components/runs/Definition";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { needToChange } from "../../lib/plane/rights";
+import { choosesHosts } from "../../lib/schedules/form";
 import { Figures } from "./Figures";
 import { UsedBy } from "./UsedBy";
 
@@ -53,12 +54,15 @@ export function ActionPage() {
 
 function Buttons({ name }: { name: string }) {
   const may = useRights();
+  const action = useQuery(objects("action")).data?.find((one) => one.name === name);
+  // The form would leave the hosts to a script that can choose them.
+  const step = { action: name, ...(choosesHosts(action) && { target: "cluster" }) };
   const encoded = encodeURIComponent(name);
   return (
     <>
       <HistoryButton kind="action" name={name} />
       {may(...needToChange("schedule")) && (
-        <Button component={Link} to="/admin/schedules/+new" state={{ start: { name, steps: [{ action: name }] } }}>
+        <Button component={Link} to="/admin/schedules/+new" state={{ start: { name, steps: [step] } }}>
           Schedule
         </Button>
       )}

@@ -25,13 +25,16 @@ export function DeleteButton({
   name,
   version,
   onDelete,
+  list,
 }: {
   kind: Kind;
   name: string;
   /** The version that is shown: if there is a newer one, nothing is deleted. */
   version: number | undefined;
   /** Called with `true` before the object is deleted, and with `false` if that failed. */
-  onDelete: (isGone: boolean) => void;
+  onDelete?: (isGone: boolean) => void;
+  /** The page to open afterwards, if not the usual list. */
+  list?: string;
 }) {
   const navigate = useNavigate();
   const [isAsking, setAsking] = useState(false);
@@ -42,15 +45,15 @@ export function DeleteButton({
     onError: sayProblem,
   });
   const remove = async () => {
-    onDelete(true);
+    onDelete?.(true);
     try {
       await client.cancelQueries({ queryKey: [kind, "one", name] });
       const headers: Record<string, string> = version ? { "if-match": `"${version}"` } : {};
       await send("DELETE", `/api/v1/${path}/${encodeURIComponent(name)}`, undefined, headers);
       say(`${name} is deleted.`);
-      void navigate(`/admin/${path}`, DONE);
+      void navigate(list ?? `/admin/${path}`, DONE);
     } catch (problem) {
-      onDelete(false);
+      onDelete?.(false);
       sayProblem(problem);
     }
   };

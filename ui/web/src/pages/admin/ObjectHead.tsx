@@ -7,7 +7,7 @@ import { HistoryButton } from "../../components/HistoryButton";
 import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
 import { placeOf } from "../../lib/navigation/menu";
-import { clusterPath, mbeansPath, projectPath, scalingPath } from "../../lib/navigation/paths";
+import { clusterPath, jobPath, mbeansPath, projectPath, scalingPath } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 import { MENU } from "..";
@@ -56,6 +56,7 @@ export function ObjectLinks({ kind, object, isDirty }: { kind: Kind; object: Doc
           </LinkButton>
         ))}
       {kind === "action" && <LinkButton to={`/actions/${name}`}>Action page</LinkButton>}
+      {kind === "job" && <LinkButton to={jobPath(object.name)}>Job page</LinkButton>}
       {kind === "trigger" && <LinkButton to={`/triggers/${name}`}>State</LinkButton>}
       {kind === "action" && may("operator") && MESSAGE_TYPES.includes(String(object["type"])) && (
         <TestMessage name={object.name} isDirty={isDirty} />

@@ -6,6 +6,7 @@ import { KINDS, type Kind, kindOfPath, writable } from "../../api/kinds";
 import { description, object } from "../../api/queries";
 import { useRights } from "../../api/rights";
 import { Empty, Trouble, Wait } from "../../components/parts";
+import { withFab } from "../../lib/forms/fab";
 import { neededAtFirst } from "../../lib/forms/missing";
 import { blank, fieldsOf, isKept } from "../../lib/forms/schema";
 import { withHints } from "../../lib/hints";
@@ -86,7 +87,7 @@ export function ObjectLoader({
   // A copy gets neither the name nor the credentials, which cannot be read.
   const copied = isNew && saved && Object.entries(saved).filter(([key, value]) => key !== "name" && !isKept(value));
   const original = copied ? Object.fromEntries(copied) : (saved ?? { ...blank(fields), ...preset });
-  const start = saved ? original : { ...original, ...given };
+  const start = saved ? original : { ...original, ...(kind === "action" && given ? withFab(given) : given) };
   return (
     <Editor
       Form={Form}

@@ -34,6 +34,7 @@ export function RunSearch({ people }: { people: string[] }) {
         onChange={(event) => text.onChange(event.currentTarget.value)}
       />
       {shows("action") && <Named kind="action" label="Action" />}
+      {shows("job") && <Named kind="job" label="Job" />}
       {shows("by") && (
         <Autocomplete size="xs" w={110} aria-label="Person" placeholder="Person" data={people} {...person} />
       )}
@@ -66,7 +67,7 @@ function useTyped(name: string) {
   return { value, onChange };
 }
 
-function Named({ kind, label }: { kind: keyof typeof PLACES | "action"; label: string }) {
+function Named({ kind, label }: { kind: keyof typeof PLACES | "action" | "job"; label: string }) {
   const { filter, set } = useFilter([kind]);
   const value = filter[kind];
   // Runs outlast the objects that they name.

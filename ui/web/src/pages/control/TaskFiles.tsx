@@ -1,10 +1,9 @@
 import { useQuery } from "@tanstack/react-query";
 import { taskFiles } from "../../api/queries";
-import { useMay } from "../../api/rights";
+import { useMayOperate } from "../../api/rights";
 import { Icon } from "../../components/Icon";
 import { bytesText } from "../../lib/graphs/value";
 import { BASE_PATH } from "../../lib/plane/basePath";
-import { placesOfRun } from "../../lib/plane/rights";
 import type { Task } from "./TaskTerminal";
 import "./TaskFiles.css";
 
@@ -13,7 +12,7 @@ const WITH_FILES = new Set(["ansible", "fabric"]);
 
 /** The files that a task has left behind, such as those that a script fetched from its host. */
 export function TaskFiles({ task }: { task: Task }) {
-  const mayRead = useMay("operator", placesOfRun({ node: task.node }));
+  const mayRead = useMayOperate(task);
   const files = useQuery({ ...taskFiles(task.id), enabled: mayRead && WITH_FILES.has(task.type) }).data ?? [];
   return (
     files.length > 0 && (

@@ -4,10 +4,9 @@ import { type FormEvent, type KeyboardEvent, useEffect, useId, useLayoutEffect, 
 import type { Schemas } from "../../api/client";
 import { useUnsaved } from "../../api/live";
 import { tasks } from "../../api/queries";
-import { useMay } from "../../api/rights";
+import { useMayOperate } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import type { OutputLine } from "../../lib/output/output";
-import { placesOfRun } from "../../lib/plane/rights";
 import {
   answeredBy,
   askingAlike,
@@ -31,7 +30,7 @@ export function TaskQuestion({ task, lines }: { task: Task; lines: readonly Outp
   const sent = useSentAnswers();
   const shown = shownQuestion(task, draft, sent);
   const closed = draft && closedBy(task, draft, sent);
-  const mayAnswer = useMay("operator", placesOfRun({ node: task.node }));
+  const mayAnswer = useMayOperate(task);
   // Once somebody has answered here, the next question gets the focus.
   const [isAnswering, setAnswering] = useState(false);
   useUnsaved(!closed && shown !== null && !shown.isSent && shown.text !== firstAnswer(shown.task.question));

@@ -1,13 +1,12 @@
 import { Button } from "@mantine/core";
 import { Link } from "react-router";
 import { api, must, type Schemas } from "../../api/client";
-import { useMay } from "../../api/rights";
+import { useMayOperate } from "../../api/rights";
 import { sayProblem } from "../../app/toast";
 import { Badge } from "../../components/parts";
 import { Took } from "../../components/runs/Took";
 import { Terminal } from "../../components/terminal/Terminal";
 import { useOutput } from "../../components/terminal/useOutput";
-import { placesOfRun } from "../../lib/plane/rights";
 import { taskState } from "../../lib/runs/questions";
 import { hasEnded, hostText } from "../../lib/runs/runs";
 import { TaskFiles } from "./TaskFiles";
@@ -16,7 +15,7 @@ import { TaskQuestion } from "./TaskQuestion";
 export type Task = Schemas["Task"];
 
 export function TaskTerminal({ task, search, showsStep }: { task: Task; search: string; showsStep?: boolean }) {
-  const mayRun = useMay("operator", placesOfRun({ node: task.node }));
+  const mayRun = useMayOperate(task);
   const output = useOutput(task);
   return (
     <Terminal

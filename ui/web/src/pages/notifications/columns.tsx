@@ -61,6 +61,7 @@ function Users({ name }: { name: string }) {
   const { notify: usual, heartbeat } = useQuery(settings).data ?? {};
   const triggers = useQuery(objects("trigger")).data;
   const schedules = useQuery(objects("schedule")).data;
+  const jobs = useQuery(objects("job")).data ?? [];
   const [showsAll, setShowsAll] = useState(false);
   if (!usual || !triggers || !schedules) {
     return null;
@@ -68,6 +69,7 @@ function Users({ name }: { name: string }) {
   const links = [
     ...usersOf(name, triggers, usual).map((one) => ({ text: one.name, to: `/triggers/${one.name}` })),
     ...usersOf(name, schedules, usual).map((one) => ({ text: one.name, to: `/schedules/${one.name}` })),
+    ...usersOf(name, jobs, usual).map((one) => ({ text: one.name, to: `/jobs/${one.name}` })),
   ];
   const shown = showsAll ? links : links.slice(0, USERS_SHOWN);
   return (

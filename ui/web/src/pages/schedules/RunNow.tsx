@@ -7,7 +7,7 @@ import { useMay } from "../../api/rights";
 import { useStandstill } from "../../components/hooks/useStandstill";
 import { Icon } from "../../components/Icon";
 import { Trouble } from "../../components/parts";
-import { StepList } from "../../components/runs/StepList";
+import { WorkList } from "../../components/runs/WorkList";
 import { placesOfRun } from "../../lib/plane/rights";
 import type { Schedule } from "../../lib/runs/schedules";
 
@@ -29,13 +29,8 @@ export function RunNow({ schedule, ...look }: { schedule: Schedule } & ButtonPro
   );
 }
 
-function Question({
-  schedule: { name, steps, cluster, enabled },
-  onCancel,
-}: {
-  schedule: Schedule;
-  onCancel: () => void;
-}) {
+function Question({ schedule, onCancel }: { schedule: Schedule; onCancel: () => void }) {
+  const { name, cluster, enabled } = schedule;
   const navigate = useNavigate();
   const still = useStandstill();
   const [once] = useState(() => new Once());
@@ -47,7 +42,7 @@ function Question({
   return (
     <div className="stack">
       <div>
-        <StepList steps={steps} cluster={cluster} />
+        <WorkList work={schedule} cluster={cluster} />
       </div>
       <p className="quiet">{enabled === false ? "The schedule stays disabled." : "Its next times stay as they are."}</p>
       {still && <p>Nothing can be started without a leader: {still.answering}.</p>}

@@ -10,7 +10,7 @@ import { HistoryButton } from "../../components/HistoryButton";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
 import { LastRuns } from "../../components/runs/LastRuns";
-import { StepList } from "../../components/runs/StepList";
+import { WorkList } from "../../components/runs/WorkList";
 import { plural } from "../../lib/graphs/value";
 import { needToChange } from "../../lib/plane/rights";
 import { blockingRun, MISSED, OVERLAP, type Schedule, timesText } from "../../lib/runs/schedules";
@@ -108,7 +108,7 @@ function Facts({ schedule }: { schedule: Schedule }) {
       <dd>{timesText(schedule)}</dd>
       <dt>Steps</dt>
       <dd>
-        <StepList steps={schedule.steps} cluster={schedule.cluster} />
+        <WorkList work={schedule} cluster={schedule.cluster} />
       </dd>
       <dt>If a run fails</dt>
       <dd>

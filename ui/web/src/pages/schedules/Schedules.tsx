@@ -9,6 +9,7 @@ import { Badge, Empty, Head, Loaded, Trouble, When } from "../../components/part
 import { LastRun } from "../../components/runs/LastRun";
 import { type Column, Table } from "../../components/Table";
 import { listText } from "../../lib/graphs/value";
+import { workOf } from "../../lib/jobs/jobs";
 import { schedulePath } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
 import { type Schedule, timesText } from "../../lib/runs/schedules";
@@ -66,7 +67,7 @@ const COLUMNS: Column<Row>[] = [
     cell: ({ schedule }) => <Badge state={schedule.enabled === false ? "disabled" : "enabled"} />,
   },
   { title: "Times", cell: ({ schedule }) => timesText(schedule) },
-  { title: "Steps", minor: true, cell: ({ schedule }) => listText(schedule.steps.map(({ action }) => action)) },
+  { title: "Steps", minor: true, cell: ({ schedule }) => listText(workOf(schedule)) },
   {
     title: "Next",
     minor: true,

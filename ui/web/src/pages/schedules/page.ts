@@ -23,7 +23,7 @@ export const page: Page = {
       text: "Schedules",
       icon: "schedule",
       group: "Runs",
-      more: "cron times jobs",
+      more: "cron times",
       under: ["/admin/schedules"],
     },
   ],

@@ -6,13 +6,20 @@ import { api, Once } from "../../api/client";
 import { sayProblem } from "../../app/toast";
 import { useStandstill } from "../../components/hooks/useStandstill";
 import { Icon } from "../../components/Icon";
+import { useSteps } from "../../components/runs/WorkList";
+import { workOf } from "../../lib/jobs/jobs";
 import type { Trigger } from "../../lib/triggers/triggers";
 
 export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] }) {
   const [open, setOpen] = useState(false);
   const still = useStandstill();
-  const { steps = [] } = trigger;
-  const needsNode = steps.some((step) => step.target === "firing-node" || step.target === "node");
+  const steps = useSteps(trigger);
+  const needsNode = steps.some(
+    (step) =>
+      step.target === "firing-node" ||
+      step.target === "node" ||
+      (Boolean(trigger.job) && step.target === "other-nodes"),
+  );
   const [chosen, setChosen] = useState<string | null>(null);
   // The host may have left the cluster since it was chosen.
   const node = nodes.find((name) => name === chosen) ?? null;
@@ -41,10 +48,7 @@ export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] 
       </Button>
       <Modal opened={open} onClose={() => setOpen(false)} title={`Run the steps of ${trigger.name}`} size="sm">
         <div className="stack">
-          <p>
-            Its steps run now, whatever its condition, its cooldown and mutes say:{" "}
-            {steps.map((step) => step.action).join(", ")}.
-          </p>
+          <p>Its steps run now, whatever its condition, its cooldown and mutes say: {workOf(trigger).join(", ")}.</p>
           {needsNode && (
             <Select
               label="On the host"

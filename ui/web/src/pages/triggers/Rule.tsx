@@ -1,9 +1,10 @@
 import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../api/queries";
 import { Badge } from "../../components/parts";
-import { StepList } from "../../components/runs/StepList";
+import { WorkList } from "../../components/runs/WorkList";
 import { unitsOf } from "../../lib/fleet/fleet";
 import { plural } from "../../lib/graphs/value";
+import { workOf } from "../../lib/jobs/jobs";
 import { parseSpan, spanText } from "../../lib/time";
 import { clustersText, onlyCluster } from "../../lib/triggers/clusters";
 import type { Window } from "../../lib/triggers/maintenance";
@@ -14,7 +15,6 @@ import { Receivers } from "./Receivers";
 export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[] }) {
   const counters = useQuery(objects("counter")).data ?? [];
   const units = unitsOf(counters);
-  const { steps = [] } = trigger;
   const kept = parseSpan(trigger.keep_firing_for ?? "0s") ?? 0;
   const cooldown = parseSpan(trigger.cooldown ?? "0s") ?? 0;
   return (
@@ -34,11 +34,11 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
             ),
         )}
       </dd>
-      {steps.length > 0 && (
+      {workOf(trigger).length > 0 && (
         <>
           <dt>Then</dt>
           <dd>
-            <StepList steps={steps} cluster={onlyCluster(trigger)} />{" "}
+            <WorkList work={trigger} cluster={onlyCluster(trigger)} />{" "}
             <Held of={trigger} windows={windows} part="steps" text="does not run" />
           </dd>
           <dt>Brakes</dt>

@@ -135,7 +135,9 @@ function Actions({ trigger, state }: { trigger: Trigger; state: Schemas["Trigger
     <>
       {mayRun && state?.notified && !state.acknowledged && <Acknowledge name={trigger.name} />}
       {mayRun && <Mute scope={{ field: "trigger", value: trigger.name }} cluster={onlyCluster(trigger)} />}
-      {mayRun && Boolean(trigger.steps?.length) && <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />}
+      {mayRun && Boolean(trigger.job || trigger.steps?.length) && (
+        <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />
+      )}
       {mayConfigure && (
         <Button component={Link} to={`/admin/triggers/${trigger.name}`}>
           Edit

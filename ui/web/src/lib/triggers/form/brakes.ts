@@ -2,8 +2,9 @@ type Value = Record<string, unknown>;
 
 export const GIVE_UP = { after: 3, within: "1h", per_node: true };
 
-export function hasSteps({ steps }: Value): boolean {
-  return Array.isArray(steps) && steps.length > 0;
+/** Whether it runs something: steps of its own, or those of a job. */
+export function hasSteps({ steps, job }: Value): boolean {
+  return typeof job === "string" || (Array.isArray(steps) && steps.length > 0);
 }
 
 /** A trigger after a change of its steps. A new one gets brakes with its first step, and all lose them with their last. */

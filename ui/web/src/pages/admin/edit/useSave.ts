@@ -17,7 +17,7 @@ export interface Task {
 }
 
 /** After one of these is created, its own page shows what it does. Others stay in their form, with the next steps. */
-const WITH_PAGE = new Set<Kind>(["trigger", "schedule", "action"]);
+const WITH_PAGE = new Set<Kind>(["trigger", "schedule", "action", "job"]);
 
 /** Saves an object. A new one gets its own page; `onSaved` is called if it had one already. */
 export function useSave({ kind, name, saved }: Edited, edit: Edit, onSaved: (stored: Value) => void, task: Task = {}) {

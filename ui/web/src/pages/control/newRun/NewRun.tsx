@@ -1,12 +1,14 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { type KeyboardEvent, useEffect, useState } from "react";
+import { useEffect, useState } from "react";
 import { Link, useLocation, useSearchParams } from "react-router";
 import { ApiError } from "../../../api/client";
 import { objects } from "../../../api/queries";
 import { useMay } from "../../../api/rights";
 import { Confirm } from "../../../components/Confirm";
 import { NoHosts } from "../../../components/runs/NoHosts";
+import { onEnter } from "../../../components/runs/onEnter";
+import { choosesHosts } from "../../../lib/schedules/form";
 import { AsLastTime } from "./AsLastTime";
 import "../../../components/form/form.css";
 import { Unsaved } from "../../../components/editor/Unsaved";
@@ -60,7 +62,13 @@ function NewRunForm() {
   const selected = useSelected(wanted);
   const parameters = useParameters(wanted);
   const nodes = useQuery(objects("node")).data;
-  const target = wanted.target === "selector" ? selected.target : targetOf(wanted, nodes);
+  const action = useQuery(objects("action")).data?.find(({ name }) => name === wanted.action);
+  const mayLeaveToScript = useMay("operator") && wanted.kind === "action" && choosesHosts(action);
+  const chosen = wanted.target === "selector" ? selected.target : targetOf(wanted, nodes);
+  const target =
+    wanted.target === "script" && !mayLeaveToScript
+      ? { missing: "This cannot choose its own hosts. Choose where it runs." }
+      : chosen;
   const missing = missingFor(wanted, target) ?? missingValue(wanted, parameters);
   const fields = start.error instanceof ApiError ? start.error.fields : [];
   const [asks, setAsks] = useState(false);
@@ -94,7 +102,7 @@ function NewRunForm() {
         style={{ maxWidth: 820 }}
       >
         <NoHosts />
-        <Where {...part} />
+        <Where {...part} mayLeaveToScript={mayLeaveToScript} />
         {wanted.kind === "action" && wanted.action && "missing" in target && <AsLastTime {...part} />}
         {wanted.target === "selector" && <Selector {...part} selected={selected} />}
         <What {...part} />
@@ -132,16 +140,6 @@ function NewRunForm() {
       <Unsaved dirty={!["", params.get("command"), ...earlierCommands()].includes(wanted.command)} />
     </>
   );
-}
-
-/** Enter in a field must not start the run: that takes the button, or Ctrl and Enter. */
-function onEnter(event: KeyboardEvent<HTMLFormElement>) {
-  if (event.key === "Enter" && event.target instanceof HTMLInputElement) {
-    event.preventDefault();
-    if (event.ctrlKey || event.metaKey) {
-      event.currentTarget.requestSubmit();
-    }
-  }
 }
 
 function StartKeys() {

@@ -9,8 +9,12 @@ const OPTIONS_MAX = 200;
 /** More hosts than this come from the list of hosts, and would fill the screen. */
 const PILLS_MAX = 100;
 
-/** Chooses a cluster, some or all hosts, or that a selector chooses them. */
-export function Where({ wanted: { target, cluster, nodes, search }, set }: Part) {
+/** Chooses a cluster, some or all hosts, or that a selector or the script chooses them. */
+export function Where({
+  wanted: { target, cluster, nodes, search },
+  set,
+  mayLeaveToScript,
+}: Part & { mayLeaveToScript: boolean }) {
   const may = useRights();
   const clusters = useNames("cluster").filter((name) => may("operator", { cluster: name }));
   const hosts = useNames("node").filter((node) => may("operator", { node }));
@@ -24,6 +28,9 @@ export function Where({ wanted: { target, cluster, nodes, search }, set }: Part)
           { value: "nodes", label: "On hosts" },
           { value: "selector", label: "By labels or names" },
           ...(may("operator") ? [{ value: "all", label: "All hosts" }] : []),
+          ...(mayLeaveToScript || target === "script"
+            ? [{ value: "script", label: "Hosts that the script chooses" }]
+            : []),
         ]}
         value={target}
         onChange={(value) => set({ target: value as Wanted["target"] })}

@@ -15,6 +15,12 @@ export function useStart(wanted: Wanted) {
       const { cluster, nodes } = wanted;
       const body = requestOf(wanted) as Schemas["RunRequest"];
       const [node, ...others] = nodes;
+      if (wanted.target === "script") {
+        const path = { name: wanted.action };
+        return once.ask(["script", body], (header) =>
+          api.POST("/api/v1/actions/{name}/run", { params: { path, header }, body: { with: body.with ?? {} } }),
+        );
+      }
       if (wanted.target === "cluster") {
         return once.ask(["cluster", cluster, body], (header) =>
           api.POST("/api/v1/clusters/{name}/run", { params: { path: { name: cluster }, header }, body }),

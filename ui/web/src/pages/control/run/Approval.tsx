@@ -37,8 +37,9 @@ export function Approval({ run }: { run: Run }) {
   );
 }
 
-function Decide({ run: { id, steps, cluster, node }, step }: { run: Run; step: number }) {
+function Decide({ run: { id, steps, cluster, node, job }, step }: { run: Run; step: number }) {
   const role = steps[step]?.approval?.role ?? "operator";
+  // Without the job: a grant for it does not let its holder approve.
   const may = useMay(role, placesOfRun({ cluster, node }));
   const decide = useMutation({
     mutationFn: (verb: "approve" | "reject") =>
@@ -47,7 +48,12 @@ function Decide({ run: { id, steps, cluster, node }, step }: { run: Run; step: n
     onError: sayProblem,
   });
   if (!may) {
-    return <p>To approve or reject it, you need the role of an {role}.</p>;
+    return (
+      <p>
+        To approve or reject it, you need the role of an {role}
+        {job && " for its hosts"}.
+      </p>
+    );
   }
   const isSent = decide.isPending || decide.isSuccess;
   return (

@@ -1,8 +1,10 @@
 import { Link } from "react-router";
 import { When, Words } from "../../../components/parts";
+import { LeftOut } from "../../../components/runs/LeftOut";
 import { Took } from "../../../components/runs/Took";
 import { searchOf } from "../../../lib/graphs/range";
-import { projectPath, scalingPath, schedulePath } from "../../../lib/navigation/paths";
+import { choicesOf } from "../../../lib/jobs/jobs";
+import { jobPath, projectPath, scalingPath, schedulePath } from "../../../lib/navigation/paths";
 import { detailsOf } from "../../../lib/runs/details";
 import { causeText, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs/runs";
 import { isMessage, titleOf } from "../../../lib/triggers/messages";
@@ -43,13 +45,23 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
           </span>
         )}
       </div>
+      {run.job && (
+        <p className="anywhere">
+          Job{" "}
+          <Link className="link" to={jobPath(run.job)}>
+            {run.job}
+          </Link>
+          <span className="quiet">{choicesOf(run.started_with).map((choice) => ` · ${choice}`)}</span>
+        </p>
+      )}
+      <LeftOut hosts={run.left_out} more={run.more_left_out} namesSteps={others.length > 0} />
       {run.projects?.map(({ project, version, commit, sync_failure: failure }) => (
         <p key={project} className="quiet small">
           Project{" "}
           <Link className="link" to={projectPath(project)}>
             {project}
           </Link>
-          , version {version}
+          , {version === 0 ? "at the ref of its start" : `version ${version}`}
           {commit && `, commit ${commit.slice(0, 12)}`}.{failure && ` It could not be fetched for this run: ${failure}`}
         </p>
       ))}

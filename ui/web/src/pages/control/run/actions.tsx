@@ -1,23 +1,40 @@
 import { Button } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
+import { useState } from "react";
 import { api, must } from "../../../api/client";
 import { say, sayProblem } from "../../../app/toast";
+import { Confirm } from "../../../components/Confirm";
 import { Icon } from "../../../components/Icon";
+import { cleansUp } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 
-export function CancelRun({ run: { id, cancel_requested: isAsked } }: { run: Run }) {
+export function CancelRun({ run }: { run: Run }) {
+  const { id, cancel_requested: isAsked } = run;
+  const isCleaning = cleansUp(run);
+  const [isAsking, setAsking] = useState(false);
   const cancel = async () => {
     await must(api.POST("/api/v1/runs/{id}/cancel", { params: { path: { id } } }));
     say("It is being cancelled.");
   };
   return (
-    <Button
-      leftSection={<Icon name="close" size={14} />}
-      disabled={isAsked}
-      onClick={() => void cancel().catch(sayProblem)}
-    >
-      {isAsked ? "Being cancelled" : "Cancel"}
-    </Button>
+    <>
+      <Button
+        leftSection={<Icon name="close" size={14} />}
+        disabled={isAsked && !isCleaning}
+        onClick={() => (isCleaning ? setAsking(true) : void cancel().catch(sayProblem))}
+      >
+        {isCleaning ? "Cancel the clean-up" : isAsked ? "Being cancelled" : "Cancel"}
+      </Button>
+      <Confirm
+        open={isAsking}
+        title="Cancel the clean-up?"
+        text="The run is cancelled already. This also ends its steps that clean up, so their work may stay undone."
+        verb="Cancel it"
+        stay="Let it finish"
+        onYes={() => cancel().catch(sayProblem)}
+        onClose={() => setAsking(false)}
+      />
+    </>
   );
 }
 

@@ -2,17 +2,19 @@ import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../../api/queries";
 import { Section } from "../../../components/parts";
 import { NotifyInput } from "../../../components/receivers/NotifyInput";
+import { mistakesInCall } from "../../../lib/jobs/form";
+import { asksForCluster } from "../../../lib/jobs/start";
 import { type Draft, mistakesIn, needsCluster, stepsOf } from "../../../lib/schedules/form";
 import { type FormProps, ObjectForm } from "../../admin/edit/ObjectForm";
 import { ObjectPage } from "../../admin/ObjectPage";
 import { errorAt, Inputs, MoreOptions, setAt } from "./inputs";
 import "./ScheduleForm.css";
-import { Steps } from "./Steps";
 import { Times } from "./Times";
 import { usePreview } from "./usePreview";
+import { Work } from "./Work";
 
 /** The fields that have inputs of their own. All others get the usual ones. */
-const OWN = ["name", "cron", "time_zone", "every", "steps", "notify"];
+const OWN = ["name", "cron", "time_zone", "every", "steps", "job", "with", "notify"];
 
 export function ScheduleEditor() {
   return <ObjectPage kind="schedule" Form={ScheduleForm} />;
@@ -23,10 +25,15 @@ function ScheduleForm({ edited, form }: FormProps) {
   const { fields, saved } = edited;
   const draft: Draft = form.state.value;
   const actions = useQuery(objects("action")).data;
+  const jobs = useQuery(objects("job")).data;
   const preview = usePreview(draft);
   const state = { ...form.state, errors: new Map([...form.state.errors, ...preview.errors]) };
-  const submit = () => form.submit(new Map([...mistakesIn(draft, actions), ...preview.errors]));
-  const own = stepsOf(draft).some(needsCluster) ? [...OWN, "cluster"] : OWN;
+  const submit = () =>
+    form.submit(new Map([...mistakesIn(draft, actions), ...mistakesInCall(draft, jobs, actions), ...preview.errors]));
+  const own =
+    stepsOf(draft).some(needsCluster) || asksForCluster(jobs?.find(({ name }) => name === draft.job))
+      ? [...OWN, "cluster"]
+      : OWN;
   const steps = fields.find(({ name }) => name === "steps");
   return (
     <div className="schedule-form">
@@ -36,7 +43,7 @@ function ScheduleForm({ edited, form }: FormProps) {
           <Times state={state} preview={preview} />
         </Section>
         <Section title="What it runs">
-          <Steps
+          <Work
             fields={steps?.type === "list" && steps.item.type === "object" ? steps.item.fields : []}
             state={state}
           />

@@ -7,25 +7,29 @@ import { NameField } from "../../../components/form/NameField";
 import { Icon } from "../../../components/Icon";
 import { ParameterInput } from "../../../components/runs/ParameterInput";
 import { toPointer, valueAt } from "../../../lib/forms/pointer";
-import { needsHost, parametersOf, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
+import { ownParameters } from "../../../lib/jobs/form";
+import { choosesHosts, needsHost, parametersOf, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
 import { errorAt, MoreOptions, type Parts, setAt } from "./inputs";
 import { type Owner, Reach, Target } from "./Target";
 
 const STEPS_MAX = 64;
 const OWN = ["action", "target", "with"];
 
-/** The steps of a schedule or a trigger, in order. `fields` are those of one step. */
+/** The steps of a job, a schedule or a trigger, in order. `fields` are those of one step. */
 export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) {
   const actions = useQuery(objects("action")).data;
   const clusters = useQuery(objects("cluster")).data?.map(({ name }) => name);
   const steps = stepsOf(state.value);
+  // The step that has just got its action. A script there begins with hosts, too: that it chooses them must be asked for.
+  const fresh = useRef<number | null>(null);
   // An action may also come from another page or from a dialog, and be read only later.
   useEffect(() => {
     const next =
       actions &&
       clusters &&
-      withTarget(state.value, actions, clusters, owner.hasFiringHost ? "firing-node" : "cluster");
+      withTarget(state.value, actions, clusters, owner.hasFiringHost ? "firing-node" : "cluster", fresh.current);
     if (next) {
+      fresh.current = null;
       state.onChange(next);
     }
   });
@@ -33,6 +37,7 @@ export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) 
   const [moved, setMoved] = useState<number[]>([]);
   const keys = steps.map((_, at) => moved[at] ?? Math.max(0, ...moved) + at + 1);
   const arrange = (change: <T>(list: T[]) => T[]) => {
+    fresh.current = null;
     setMoved(change(keys));
     setAt(state, ["steps"], change(steps));
   };
@@ -60,6 +65,9 @@ export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) 
             fields={fields}
             path={["steps", at]}
             state={state}
+            onFresh={() => {
+              fresh.current = at;
+            }}
           />
         </section>
       ))}
@@ -77,10 +85,17 @@ export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) 
   );
 }
 
-function StepInputs({ step, actions, ...parts }: Parts & Owner & { step: Step; actions: Schemas["Action"][] }) {
+interface StepProps extends Parts, Owner {
+  step: Step;
+  actions: Schemas["Action"][];
+  onFresh: () => void;
+}
+
+function StepInputs({ step, actions, onFresh, ...parts }: StepProps) {
   const { fields, path, state } = parts;
   const action = actions.find(({ name }) => name === step.action);
   const parameters = parametersOf(step.action, actions);
+  const Input = parts.isJob ? ValueInJob : Value;
   // The values that the chosen action does not ask for. They come back with one that does.
   const aside = useRef<Step["with"]>({});
   const choose = (name: string) => {
@@ -89,6 +104,9 @@ function StepInputs({ step, actions, ...parts }: Parts & Owner & { step: Step; a
     const all = Object.entries({ ...aside.current, ...given });
     const kept = all.filter(([key]) => asked.has(key));
     aside.current = Object.fromEntries(all.filter(([key]) => !asked.has(key)));
+    if (!step.target && !choosesHosts(action)) {
+      onFresh();
+    }
     setAt(state, path, { ...rest, action: name, ...(kept.length > 0 && { with: Object.fromEntries(kept) }) });
   };
   return (
@@ -103,7 +121,7 @@ function StepInputs({ step, actions, ...parts }: Parts & Owner & { step: Step; a
           error={errorAt(state, [...path, "action"])}
           onChange={choose}
         />
-        {(needsHost(action) || step.target) && <Target {...parts} step={step} isNeeded={needsHost(action)} />}
+        {(needsHost(action) || step.target) && <Target {...parts} step={step} action={action} />}
       </div>
       {needsHost(action) && <Reach target={step.target} cluster={state.value["cluster"]} type={action?.type} />}
       {parameters.length > 0 && (
@@ -111,7 +129,7 @@ function StepInputs({ step, actions, ...parts }: Parts & Owner & { step: Step; a
           <legend>Parameters</legend>
           <div className="two">
             {parameters.map((one) => (
-              <Value key={one.name} parameter={one} path={[...path, "with", one.name]} state={state} />
+              <Input key={one.name} parameter={one} path={[...path, "with", one.name]} state={state} />
             ))}
           </div>
         </fieldset>
@@ -129,8 +147,33 @@ function StepInputs({ step, actions, ...parts }: Parts & Owner & { step: Step; a
   );
 }
 
+type ValueProps = Omit<Parts, "fields"> & { parameter: Schemas["Parameter"] };
+
+/** A step of a job may leave a value to the job's parameter of the same name. */
+function ValueInJob({ parameter, path, state }: ValueProps) {
+  const asked = ownParameters(state.value);
+  if (asked.some(({ name }) => name === parameter.name)) {
+    const passed = { ...parameter, required: false, default: null, description: "If empty, the value of the job." };
+    return <Value parameter={passed} path={path} state={state} />;
+  }
+  return (
+    <div>
+      <Value parameter={parameter} path={path} state={state} />
+      {valueAt(state.value, path) === undefined && (
+        <button
+          type="button"
+          className="linkish small"
+          onClick={() => setAt(state, ["parameters"], [...asked, parameter])}
+        >
+          Let the job ask for {parameter.name}
+        </button>
+      )}
+    </div>
+  );
+}
+
 /** Every viewer can read a schedule, so a secret parameter takes the name of a secret. */
-function Value({ parameter, path, state }: Omit<Parts, "fields"> & { parameter: Schemas["Parameter"] }) {
+export function Value({ parameter, path, state }: ValueProps) {
   return parameter.secret ? (
     <NameField
       kind="secret"

@@ -1,6 +1,7 @@
 import { Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useRef } from "react";
+import type { Schemas } from "../../../api/client";
 import { selectedNodes } from "../../../api/queries";
 import { NameField } from "../../../components/form/NameField";
 import { useNames } from "../../../components/hooks/useNames";
@@ -9,7 +10,7 @@ import { Words } from "../../../components/parts";
 import { valueAt } from "../../../lib/forms/pointer";
 import { isFlat } from "../../../lib/forms/variants";
 import { plural } from "../../../lib/graphs/value";
-import { choiceOf, needsCluster, type Step, stepsOf } from "../../../lib/schedules/form";
+import { choiceOf, choosesHosts, needsCluster, needsHost, type Step, stepsOf } from "../../../lib/schedules/form";
 import { errorAt, Inputs, type Parts, setAt } from "./inputs";
 
 const NAMED_MAX = 8;
@@ -20,6 +21,8 @@ export interface Owner {
   isTrigger?: boolean;
   /** Whether it fires for each host, so that a step can run there. */
   hasFiringHost?: boolean;
+  /** A job has an input of its own for the cluster, and its start may name a host. */
+  isJob?: boolean;
 }
 
 const CHOICES = [
@@ -35,12 +38,17 @@ const CHOICES = [
 ];
 
 /** Chooses the hosts of the step at `path`. */
-export function Target(props: Parts & Owner & { step: Step; isNeeded: boolean }) {
-  const { step, isNeeded, fields, path, state, isTrigger, hasFiringHost } = props;
+export function Target(props: Parts & Owner & { step: Step; action: Schemas["Action"] | undefined }) {
+  const { step, action, fields, path, state, isTrigger, isJob, hasFiringHost } = props;
+  const isUpToScript = choosesHosts(action);
   const clusters = useNames("cluster");
   const place = [...path, "target"];
   const choice = choiceOf(step.target);
-  const unfit = ["node", ...(hasFiringHost ? [] : ["firing-node", "other-nodes"]), ...(isNeeded ? ["none"] : [])];
+  const unfit = [
+    ...(isJob ? [] : ["node"]),
+    ...(hasFiringHost || isJob ? [] : ["firing-node", "other-nodes"]),
+    ...(needsHost(action) && !isUpToScript ? ["none"] : []),
+  ];
   const offered = CHOICES.filter(({ value }) => value === choice || !unfit.includes(value));
   const aside = useRef(new Map<string | null, unknown>());
   const choose = (next: string | null) => {
@@ -54,12 +62,15 @@ export function Target(props: Parts & Owner & { step: Step; isNeeded: boolean })
       <Select
         label="Runs on"
         allowDeselect={false}
-        data={offered.map(({ value, label }) => ({ value, label }))}
+        data={offered.map(({ value, label }) => ({
+          value,
+          label: value === "none" && isUpToScript ? "Hosts that the script chooses" : label,
+        }))}
         value={choice}
         error={errorAt(state, place)}
         onChange={choose}
       />
-      {needsCluster(step) && !isTrigger && (
+      {needsCluster(step) && !isTrigger && !isJob && (
         <Select
           label={stepsOf(state.value).filter(needsCluster).length > 1 ? "Cluster (the same for all steps)" : "Cluster"}
           required

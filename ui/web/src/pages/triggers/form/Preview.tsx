@@ -106,7 +106,9 @@ export function Preview({ form }: { form: TriggerFormState }) {
 function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<typeof useTrial>["data"] }) {
   const { value, parts, isTestable } = form;
   const verdict = result && verdictOf(result, result.past, parts !== null && form.unknown.length === 0);
-  const steps = (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => step?.action || []);
+  const steps = value["job"]
+    ? [`job ${value["job"]}`]
+    : (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => step?.action || []);
   const isOff = value["enabled"] === false;
   const { base } = form.edit;
   // An edit keeps the alerts that fire already, and runs no steps for them.

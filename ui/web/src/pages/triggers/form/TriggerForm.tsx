@@ -11,7 +11,7 @@ import { hasSteps, withBrakes } from "../../../lib/triggers/form/brakes";
 import { fitsForm } from "../../../lib/triggers/form/conditions";
 import { isUnusual } from "../../../lib/triggers/form/unusual";
 import { ObjectForm } from "../../admin/edit/ObjectForm";
-import { Steps } from "../../schedules/form/Steps";
+import { Work } from "../../schedules/form/Work";
 import { Brakes } from "./Brakes";
 import { ConditionInput } from "./ConditionInput";
 import { ExpressionInput } from "./ExpressionInput";
@@ -31,6 +31,8 @@ const UNFOLDED = [
   "for",
   "notify",
   "steps",
+  "job",
+  "with",
   "expr",
   "clusters",
   "annotations",
@@ -83,8 +85,8 @@ export function TriggerForm({ form }: Props) {
         {form.parts && (
           <TextInput label="Runbook (optional)" placeholder="https://" {...text("annotations", "runbook_url")} />
         )}
-        <Fold title="Run steps when it fires" isNeeded={isUnusual(value, "steps") || Boolean(errorAt("/steps"))}>
-          <Steps
+        <Fold title="Run steps when it fires" isNeeded={hasSteps(value) || Boolean(errorAt("/steps"))}>
+          <Work
             fields={steps?.type === "list" && steps.item.type === "object" ? steps.item.fields : []}
             state={{ ...form.state, onChange: changeSteps }}
             isTrigger

@@ -7,7 +7,8 @@ import { useNames } from "../../../components/hooks/useNames";
 import { Words } from "../../../components/parts";
 import { missingIn } from "../../../lib/forms/missing";
 import { type Path, withValue } from "../../../lib/forms/pointer";
-import { mistakesIn } from "../../../lib/schedules/form";
+import { mistakesInCall } from "../../../lib/jobs/form";
+import { mistakesInSteps } from "../../../lib/schedules/form";
 import { clustersOf, onlyCluster } from "../../../lib/triggers/clusters";
 import { beginning, onCounter, onExpression } from "../../../lib/triggers/form/beginning";
 import { byForm, conditionsOf, hasExpression } from "../../../lib/triggers/form/conditions";
@@ -27,6 +28,7 @@ export function useTriggerForm(given: Edited) {
   const clusters = useNames("cluster").filter((cluster) => may("admin", { cluster }));
   const counters = useQuery(objects("counter")).data ?? [];
   const actions = useQuery(objects("action")).data;
+  const jobs = useQuery(objects("job")).data;
   const taken = useNames("trigger");
   const choices = { clusters, counters, mayWatchAll: may("admin") };
   const [begun] = useState(() => (saved || params.has("copy") ? null : beginning(Object.fromEntries(params), choices)));
@@ -55,7 +57,8 @@ export function useTriggerForm(given: Edited) {
       fields.filter(({ name }) => name !== "when"),
       value,
     ),
-    ...[...mistakesIn(value, actions)].filter(([pointer]) => pointer.startsWith("/steps/")),
+    ...mistakesInSteps(value, actions),
+    ...[...mistakesInCall(value, jobs, actions)].filter(([pointer]) => pointer !== "/cluster"),
     ...ofConditions,
   ]);
   const isStored = saved || base.save.isPending || base.save.isSuccess;

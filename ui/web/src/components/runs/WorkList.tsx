@@ -1,0 +1,36 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import type { Schemas } from "../../api/client";
+import { objects } from "../../api/queries";
+import type { Job, Work } from "../../lib/jobs/jobs";
+import { jobPath } from "../../lib/navigation/paths";
+import { valuesOf } from "../../lib/runs/steps";
+import { StepList } from "./StepList";
+
+function useJob({ job }: Work): Job | undefined {
+  return useQuery({ ...objects("job"), enabled: Boolean(job) }).data?.find(({ name }) => name === job);
+}
+
+/** The steps that a trigger or a schedule runs: its own, or those of its job. */
+export function useSteps(work: Work): Schemas["Step"][] {
+  return useJob(work)?.steps ?? work.steps ?? [];
+}
+
+/** What a trigger or a schedule runs: its job with the values for it, if it has one, and the steps. */
+export function WorkList({ work, cluster }: { work: Work; cluster: string | null | undefined }) {
+  const job = useJob(work);
+  return (
+    <>
+      {work.job && (
+        <div>
+          Job{" "}
+          <Link className="link" to={jobPath(work.job)}>
+            {work.job}
+          </Link>
+          <span className="quiet">{valuesOf(work.with, job?.parameters).map((value) => ` · ${value}`)}</span>
+        </div>
+      )}
+      <StepList steps={job?.steps ?? work.steps ?? []} cluster={job?.cluster ?? cluster} />
+    </>
+  );
+}

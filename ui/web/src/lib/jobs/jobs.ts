@@ -1,0 +1,54 @@
+/** Jobs and their runs in words. */
+
+import type { Schemas } from "../../api/client";
+import { listText } from "../graphs/value";
+import { inPageWords } from "../plane/wording";
+import { valuesOf } from "../runs/steps";
+
+export type Job = Schemas["Job"];
+
+/** What a trigger or a schedule runs: steps of its own, or a job with values. */
+export type Work = Pick<Schemas["Schedule"], "steps" | "job" | "with">;
+
+export const JOB_OVERLAP = {
+  queue: "the new one waits for its turn",
+  skip: "the start is refused",
+  allow: "the new one begins at once",
+};
+
+/** The names of what is run: of the job, or of the actions. */
+export function workOf({ job, steps = [] }: Work): string[] {
+  return job ? [`job ${job}`] : steps.map(({ action }) => action);
+}
+
+/** The values and options with which a job was started. */
+export function choicesOf(started: Schemas["JobRequest"] | null | undefined): string[] {
+  const { with: given, ref, tags = [], skip_tags: skipped = [], check } = started ?? {};
+  const choices = [
+    ...valuesOf(given),
+    ref && `ref ${ref}`,
+    tags.length > 0 && `tags: ${tags.join(", ")}`,
+    skipped.length > 0 && `without the tags ${skipped.join(", ")}`,
+    check && "only shows what would change",
+  ];
+  return choices.filter((choice): choice is string => Boolean(choice));
+}
+
+/** One line for the hosts that are left out for the same reason, and, if `namesSteps`, of the same step. */
+export function leftOutTexts(
+  hosts: readonly Schemas["LeftOutNode"][],
+  more?: number | null,
+  namesSteps = false,
+): string[] {
+  const groups = new Map<string, { head: string; reason: string; names: Set<string> }>();
+  for (const { node, step, reason } of hosts) {
+    const head = namesSteps ? `Left out of step ${step + 1}` : "Left out";
+    const group = groups.get(head + reason) ?? { head, reason, names: new Set() };
+    groups.set(head + reason, group);
+    group.names.add(node);
+  }
+  const texts = [...groups.values()].map(
+    ({ head, reason, names }) => `${head}: ${listText([...names], 12)} (${inPageWords(reason)})`,
+  );
+  return more ? [...texts, `Left out besides: ${more} more`] : texts;
+}

@@ -1,0 +1,111 @@
+import { Checkbox, Switch } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { objects } from "../../api/queries";
+import { FieldInput } from "../../components/form/FieldInput";
+import { type FormState, useAside } from "../../components/form/field";
+import { Section } from "../../components/parts";
+import { NotifyInput } from "../../components/receivers/NotifyInput";
+import { partsOf } from "../../lib/forms/fieldNames";
+import type { Field } from "../../lib/forms/schema";
+import { ownParameters } from "../../lib/jobs/form";
+import { mistakesInSteps } from "../../lib/schedules/form";
+import { type FormProps, ObjectForm } from "../admin/edit/ObjectForm";
+import { ObjectPage } from "../admin/ObjectPage";
+import { errorAt, Inputs, MoreOptions, setAt } from "../schedules/form/inputs";
+import "../schedules/form/ScheduleForm.css";
+import { Steps } from "../schedules/form/Steps";
+
+/** The fields that have places of their own. All others are folded. */
+const OWN = ["name", "cluster", "description", "parameters", "steps", "overlap", "refs", "notify", "webhook"];
+
+export function JobEditor() {
+  return <ObjectPage kind="job" Form={JobForm} />;
+}
+
+/** What a job asks for, what it runs where, and what may start it. */
+function JobForm({ edited, form }: FormProps) {
+  const { fields, saved } = edited;
+  const { state } = form;
+  const { notify } = state.value;
+  const actions = useQuery(objects("action")).data;
+  const passed = ownParameters(state.value).map(({ name }) => name);
+  const submit = () => form.submit(mistakesInSteps(state.value, actions, passed));
+  const only = (...names: string[]) => names.flatMap((name) => fields.filter((one) => one.name === name));
+  return (
+    <div className="schedule-form">
+      <ObjectForm edited={edited} form={{ ...form, submit }}>
+        <Inputs fields={only(...(saved ? [] : ["name"]), "cluster", "description")} path={[]} state={state} />
+        <Inputs fields={only("parameters")} path={[]} state={state} />
+        <Section title="What it runs">
+          <Steps fields={only("steps").flatMap(partsOf)} state={state} isJob />
+        </Section>
+        <Section title="How it starts">
+          <div className="card pad stack">
+            <div className="two">
+              {only("overlap").map((field) => (
+                <FieldInput key={field.name} field={field} path={[field.name]} state={state} />
+              ))}
+              {only("refs").map((field) => (
+                <Refs key={field.name} field={field} state={state} />
+              ))}
+            </div>
+            <Webhook fields={only("webhook").flatMap(partsOf)} state={state} />
+          </div>
+        </Section>
+        <Section title="If it needs approval, or a run of its webhook fails">
+          <div className="card pad">
+            <NotifyInput
+              value={notify ? [notify].flat().map(String) : undefined}
+              error={errorAt(state, ["notify"])}
+              onChange={(names) => setAt(state, ["notify"], names)}
+            />
+          </div>
+        </Section>
+        <MoreOptions title="Labels" fields={fields.filter(({ name }) => !OWN.includes(name))} path={[]} state={state} />
+      </ObjectForm>
+    </div>
+  );
+}
+
+/** Without a value, a start may choose any ref; with an empty list, none. */
+function Refs({ field, state }: { field: Field; state: FormState }) {
+  const { refs } = state.value;
+  const isNone = Array.isArray(refs) && refs.length === 0;
+  return (
+    <div>
+      <FieldInput field={field} path={["refs"]} state={state} />
+      {(isNone || !refs) && (
+        <Checkbox
+          mt={8}
+          label="Allow no other ref"
+          checked={isNone}
+          onChange={() => setAt(state, ["refs"], isNone ? undefined : [])}
+        />
+      )}
+    </div>
+  );
+}
+
+function Webhook({ fields, state }: { fields: Field[]; state: FormState }) {
+  const { webhook } = state.value;
+  const aside = useAside(state);
+  const rank = ({ name }: Field) => ["secret", "events", "ref", "match", "with"].indexOf(name);
+  const toggle = () => {
+    setAt(state, ["webhook"], webhook ? undefined : (aside.get("/webhook#off") ?? {}));
+    aside.set("/webhook#off", webhook);
+  };
+  return (
+    <>
+      <Switch
+        label="Let a webhook start it"
+        description="For GitHub, GitLab, Alertmanager and other programs. The page of the job has the address."
+        checked={Boolean(webhook)}
+        error={errorAt(state, ["webhook"])}
+        onChange={toggle}
+      />
+      {Boolean(webhook) && (
+        <Inputs fields={fields.toSorted((a, b) => rank(a) - rank(b))} path={["webhook"]} state={state} />
+      )}
+    </>
+  );
+}
