@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 
 use crate::documents::extended::{Extended, LaterFields};
 use crate::objects::target::target_of;
-use crate::{Argument, Arguments, LastRun, Run, Target, When, show_arguments};
+use crate::{Argument, Arguments, HostOptions, LastRun, Run, Target, When, show_arguments};
 
 /// The most nodes that a plan names for a step.
 const NODES_SHOWN_MAX: usize = 1000;
@@ -192,6 +192,9 @@ pub struct RunNotes {
     /// How many more there were.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub more_left_out: Option<u32>,
+    /// For each step, the fields of its action that its `details` lack. Only with these, and only if a step has such a field.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub more_details: Vec<HostOptions>,
 }
 
 impl LaterFields for RunNotes {}
@@ -215,6 +218,7 @@ impl From<&RunExtras> for RunNotes {
             started_with,
             left_out: extras.left_out.iter().map(Into::into).collect(),
             more_left_out: Some(extras.more_left_out).filter(|count| *count > 0),
+            more_details: Vec::new(),
         }
     }
 }

@@ -270,7 +270,7 @@ fn steps(run: &Run) -> String {
 }
 
 /// Everything that each step of a run does.
-fn details(run: &Run) -> Result<String, Failure> {
+fn details(RunDocument { base: run, later, .. }: &RunDocument) -> Result<String, Failure> {
     let mut text = String::new();
     for used in &run.projects {
         let commit =
@@ -306,7 +306,9 @@ fn details(run: &Run) -> Result<String, Failure> {
         {
             text += &format!("  # {} by {by}\n", if approved { "approved" } else { "rejected" });
         }
-        for line in output::yaml(&output::value(&step.details)?)?.lines() {
+        let more = later.more_details.get(number - 1).cloned().unwrap_or_default();
+        let action = step.details.clone().map(|action| rscaler_types::ActionDocument::new(action, more));
+        for line in output::yaml(&output::value(&action)?)?.lines() {
             text += &format!("  {}\n", printable(line));
         }
         if let Some(bytes) = step.stdin_bytes {
@@ -384,7 +386,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             }
             output::items(format, std::slice::from_ref(&run), RUN_COLUMNS)?;
             let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
-            output::say(&details(&run.base)?)?;
+            output::say(&details(&run)?)?;
             run::left_out(&run.later).try_for_each(|line| output::say(&line))?;
             print_tasks(client, tasks).await
         }

@@ -209,6 +209,7 @@ async fn an_action_logs_in_with_its_own_profile_and_never_as_root_if_it_asks_for
         let said = run(action, Some("app"));
         assert!(said.contains(&format!("as {user}.")), "{said}");
     }
+    assert!(plane.cli_ok(&["runs", "show", "1"]).contains("ssh_profile: app"), "an approver must see it");
     assert!(run(command, None).contains("as root."));
     let ansible = json!({"type": "ansible", "playbook": site.to_string()});
     let said = run(ansible.clone(), Some("app"));

@@ -30,7 +30,8 @@ use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 use rscaler_types::{
-    Decision, List, RetryRequest, Run, RunDocument, RunNotes, RunStarted, Task, TaskState, UsedProject, read,
+    Decision, HostOptions, List, RetryRequest, Run, RunDocument, RunNotes, RunStarted, Task, TaskState,
+    UsedProject, read,
 };
 
 /// Maximum number of runs or tasks that are looked at for one page, because the state is locked meanwhile.
@@ -185,7 +186,14 @@ impl RunRows {
             Run { projects: self.projects, ..convert(&self.run, &self.actions, self.asking, self.clock) };
         run.cause.reason = run.cause.reason.or(self.alert);
         run.reason = run.reason.or(self.why_held);
-        RunDocument::new(run, self.extras.as_deref().map(RunNotes::from).unwrap_or_default())
+        let mut notes = self.extras.as_deref().map(RunNotes::from).unwrap_or_default();
+        let detailed = run.steps.iter().zip(&self.actions).filter(|(step, _)| step.details.is_some());
+        let more: Vec<_> =
+            detailed.flat_map(|(_, action)| action.as_deref().map(HostOptions::from)).collect();
+        if more.iter().any(|options| *options != HostOptions::default()) {
+            notes.more_details = more;
+        }
+        RunDocument::new(run, notes)
     }
 
     fn new(state: &State, run: &Arc<rscaler_model::Run>) -> RunRows {

@@ -106,9 +106,15 @@ impl Document for ActionDocument {
     }
 
     fn show(action: &rscaler_model::Action) -> Self {
+        Extended::new(action.into(), action.into())
+    }
+}
+
+impl From<&rscaler_model::Action> for HostOptions {
+    fn from(action: &rscaler_model::Action) -> HostOptions {
         let rscaler_model::HostOptions { ssh_profile, fab, extra_vars } = action.kind.options().clone();
         let extra_vars = extra_vars.and_then(|json| serde_json::from_str(&json).ok());
-        Extended::new(action.into(), HostOptions { ssh_profile, fab: fab.map(Into::into), extra_vars })
+        HostOptions { ssh_profile, fab: fab.map(Into::into), extra_vars }
     }
 }
 

@@ -276,7 +276,11 @@ function listSince<T extends { created: string }>(kind: "run" | "task", filter: 
 export function run(id: number) {
   return queryOptions({
     queryKey: ["run", "one", id],
-    queryFn: () => must(api.GET("/api/v1/runs/{id}", { params: { path: { id } } })),
+    queryFn: async () => {
+      const run = await must(api.GET("/api/v1/runs/{id}", { params: { path: { id } } }));
+      for (const [at, more] of (run.more_details ?? []).entries()) Object.assign(run.steps[at]?.details ?? {}, more);
+      return run;
+    },
   });
 }
 
