@@ -74,14 +74,20 @@ impl Fleet {
         project
     }
 
-    /// Runs tasks of the project on the cluster `web`. The script for Fabric 1 is at `path`.
-    pub(crate) fn run_in_project(&self, fabric: &str, path: &str, tasks: &[&str]) -> (Output, Arrived) {
+    /// Runs tasks of the project, with the cluster `web` as their target or without one. The script for Fabric 1 is at `path`.
+    pub(crate) fn run_in_project(
+        &self,
+        fabric: &str,
+        path: &str,
+        tasks: &[&str],
+        has_target: bool,
+    ) -> (Output, Arrived) {
         let (directory, path) =
             if fabric == "fabric1" { ("", path) } else { ("modern", "modern/fabfile.py") };
         let action = json!({"kind": "action", "name": "work", "type": "fabric", "project": "shop", "path": path,
                             "directory": directory, "tasks": tasks, "timeout": "5m"});
         self.plane.apply(&action.to_string());
-        (self.plane.cli(&ON_WEB), self.take_arrived())
+        (self.plane.cli(if has_target { &ON_WEB } else { &["run", "--action", "work"] }), self.take_arrived())
     }
 
     /// Runs them with `fab` alone. `with_hosts` gives it the nodes of `web`.
@@ -148,10 +154,18 @@ async fn a_project_leaves_the_same_on_its_hosts_as_with_fab_alone() {
         ("fabric1", &["release", "render", &on_second], [true, true, true]),
         ("fabric1", &["staging", "deploy"], [false, true, false]),
     ] {
-        let (output, through_rscaler) = fleet.run_in_project(fabric, "fabfile", tasks);
+        let has_target = !matches!(tasks[0], "migrate" | "by_role");
+        if !has_target {
+            let (output, arrived) = fleet.run_in_project(fabric, "fabfile", tasks, true);
+            assert!(
+                text(&output).contains("the target is") && arrived == Arrived::default(),
+                "{}",
+                text(&output)
+            );
+        }
+        let (output, through_rscaler) = fleet.run_in_project(fabric, "fabfile", tasks, has_target);
         assert!(output.status.success(), "{tasks:?}: {}", text(&output));
-        // In Fabric 3, `--hosts` would replace the hosts that the task names.
-        let (output, alone) = fleet.run_alone(fabric, &project, tasks, tasks != ["migrate"]);
+        let (output, alone) = fleet.run_alone(fabric, &project, tasks, has_target);
         assert!(output.status.success(), "{tasks:?} alone: {}", text(&output));
         assert_eq!(through_rscaler, alone, "{tasks:?}");
         assert_eq!(through_rscaler.map(|files| !files.is_empty()), changed, "{tasks:?}");

@@ -22,7 +22,7 @@ async fn a_project_runs_its_tasks_where_and_as_often_as_fab_does() {
         ("fabric3", &["migrate", "staging", "deploy"], !WITH_HOSTS, true, [0, 0, 2]),
         ("fabric3", &["build --hosts=", "configure", "deploy"], !WITH_HOSTS, true, [0, 0, 2]),
     ] {
-        let (output, arrived) = fleet.run_in_project(fabric, "fabfile.py", tasks);
+        let (output, arrived) = fleet.run_in_project(fabric, "fabfile.py", tasks, with_hosts);
         assert_eq!(output.status.success(), succeeds, "{tasks:?}: {}", text(&output));
         let (alone, arrived_alone) = fleet.run_alone(fabric, &project, tasks, with_hosts);
         assert_eq!(alone.status.success(), succeeds, "{tasks:?} alone: {}", text(&alone));
@@ -34,7 +34,7 @@ async fn a_project_runs_its_tasks_where_and_as_often_as_fab_does() {
         );
     }
 
-    let (output, arrived) = fleet.run_in_project("fabric1", "fabfile.py", &["by_path"]);
+    let (output, arrived) = fleet.run_in_project("fabric1", "fabfile.py", &["by_path"], WITH_HOSTS);
     assert_eq!(arrived.map(|files| files.len()), [1, 1, 0], "{}", text(&output));
 
     // These would reach other hosts with `--hosts` than without it.
@@ -42,7 +42,7 @@ async fn a_project_runs_its_tasks_where_and_as_often_as_fab_does() {
         ("fabric1", ["migrate", "mark"], "it is not clear where `mark` is to run"),
         ("fabric3", ["configure", "deploy"], "the script's setting `host`"),
     ] {
-        let (output, [first, second, _]) = fleet.run_in_project(fabric, "fabfile.py", &tasks);
+        let (output, [first, second, _]) = fleet.run_in_project(fabric, "fabfile.py", &tasks, WITH_HOSTS);
         assert!(!output.status.success() && text(&output).contains(why), "{}", text(&output));
         assert!(first.is_empty() && second.is_empty(), "{tasks:?}");
     }

@@ -39,10 +39,14 @@ class Chooser:
         choices = [self.hosts_of(call) for call in calls]
         # Whether the script has chosen for all tasks, and never a node of the step.
         is_whole_choice = not any(host.node in self.step.nodes for hosts, _ in choices for host in hosts)
+        # Hosts that are left out don't show that the script is meant to run without `--hosts`.
+        names_kept_hosts = any(
+            choice is Choice.DECORATOR and any(self.step.stays(host, choice) for host in hosts) for hosts, choice in choices
+        )
         planned = []
         for (call, it), (hosts, choice) in zip(traits, choices):  # noqa: B905 - `strict` needs Python 3.10
             planned.append((call, it, self.step.select(name_of(call), hosts, choice, True, is_whole_choice), choice))
-            is_beside_others = choice is Choice.STEP and any(other is Choice.DECORATOR for _, other in choices)
+            is_beside_others = choice is Choice.STEP and names_kept_hosts
             refusal = is_beside_others and it.needs_host and self.refusal_if_local(call, it, "other tasks name theirs", OWN_STEP)
             if refusal:
                 raise refusal
@@ -63,7 +67,7 @@ class Chooser:
 
     def refusal_if_local(self, call: Any, traits: Any, why: str, advice: str) -> BaseException | None:
         """Without `--hosts`, `c.run` of a task that names no hosts is local. A script with its own hosts may rely on that."""
-        if self.is_local or self.step.apart_for or traits.names & OF_CONNECTION:
+        if self.is_local or self.step.apart_for or traits.names & OF_CONNECTION or "run" not in traits.names:
             return None
         text = f"`{name_of(call)}` names no hosts, and {why}: its `c.run` may be meant to be local, or for the target"
         refusal: BaseException = self.step.failure(f"{text}. {WITHOUT_HOSTS}. Otherwise {advice}")

@@ -148,20 +148,20 @@ class Step:
                 "Run the action without a target to let the script choose, or give a target that has these hosts"
             )
 
+    def stays(self, host: Host, choice: Choice) -> bool:
+        """Whether this step is meant for one of the script's standing hosts."""
+        if choice not in (Choice.DECORATOR, Choice.FILE) or host.is_local or host.found.get("is_ambiguous"):
+            return True
+        if self.is_limited:
+            return host.node in self.nodes
+        return choice is Choice.FILE or not host.found.get("is_unknown")
+
     def within_limits(self, task: str, hosts: Sequence[Host], choice: Choice) -> list[Host]:
-        """Leaves out those of the script's standing hosts that this step is not meant for, and says so."""
-
-        def stays(host: Host) -> bool:
-            if choice not in (Choice.DECORATOR, Choice.FILE) or host.is_local or host.found.get("is_ambiguous"):
-                return True
-            if self.is_limited:
-                return host.node in self.nodes
-            return choice is Choice.FILE or not host.found.get("is_unknown")
-
-        kept = [host for host in hosts if stays(host)]
+        """Leaves out the hosts that don't stay, and says so."""
+        kept = [host for host in hosts if self.stays(host, choice)]
         if kept and len(kept) < len(hosts):
             why = "this step is only for the nodes that it names" if self.is_limited else "there is no such node"
-            self.tell(f"`{task}` leaves out {listed([host for host in hosts if not stays(host)])}: {why}")
+            self.tell(f"`{task}` leaves out {listed([host for host in hosts if host not in kept])}: {why}")
         return kept
 
     def select(
