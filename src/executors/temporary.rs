@@ -13,17 +13,21 @@ use tracing::warn;
 const PREFIX: &str = "rscaler-";
 
 /// A directory that is deleted in the background when this is dropped.
-pub(super) struct Directory(PathBuf);
+pub(super) struct Directory {
+    path: PathBuf,
+    /// Shows that it is in use to a peer in another container, to which the id of this process means nothing.
+    _lock: fs::File,
+}
 
 impl Directory {
     pub(super) fn path(&self) -> &Path {
-        &self.0
+        &self.path
     }
 }
 
 impl Drop for Directory {
     fn drop(&mut self) {
-        let path = std::mem::take(&mut self.0);
+        let path = std::mem::take(&mut self.path);
         if let Err(error) = std::thread::Builder::new().spawn(move || delete(&path)) {
             warn!(%error, "a temporary directory stays until the next start");
         }
@@ -33,7 +37,11 @@ impl Drop for Directory {
 /// Creates a directory whose name has the id of this process.
 pub(super) fn create() -> io::Result<Directory> {
     let prefix = format!("{PREFIX}{}-", std::process::id());
-    Ok(Directory(tempfile::Builder::new().prefix(&prefix).tempdir()?.keep()))
+    let directory = tempfile::Builder::new().prefix(&prefix).tempdir()?;
+    let lock = fs::File::open(directory.path())?;
+    // Some file systems have no locks. The id in the name must do there.
+    let _ = lock.try_lock();
+    Ok(Directory { path: directory.keep(), _lock: lock })
 }
 
 /// Deletes everything in a directory. Returns whether that worked.
@@ -64,9 +72,13 @@ fn run(command: &mut Command) -> bool {
 /// in a container, this peer may have the same process id as the one before it.
 pub fn delete_abandoned() {
     let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
-    for directory in entries.filter(|entry| is_abandoned(&entry.file_name())).map(|entry| entry.path()) {
-        delete(&directory);
-    }
+    let abandoned = entries.filter(|entry| is_abandoned(&entry.file_name())).map(|entry| entry.path());
+    abandoned.filter(|directory| !is_locked(directory)).for_each(|directory| delete(&directory));
+}
+
+fn is_locked(directory: &Path) -> bool {
+    let is_held = |file: fs::File| matches!(file.try_lock(), Err(fs::TryLockError::WouldBlock));
+    directory.is_dir() && fs::File::open(directory).is_ok_and(is_held)
 }
 
 fn is_abandoned(name: &OsStr) -> bool {
@@ -113,5 +125,12 @@ mod tests {
         for (name, expected) in cases {
             assert_eq!(is_abandoned(OsStr::new(&name)), expected, "{name}");
         }
+    }
+
+    #[test]
+    fn a_directory_is_locked_as_long_as_it_is_used() -> io::Result<()> {
+        assert!(is_locked(create()?.path()));
+        assert!(!is_locked(tempfile::tempdir()?.path()));
+        Ok(())
     }
 }
