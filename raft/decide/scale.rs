@@ -2,13 +2,15 @@
 //!
 //! - A *target* wants as many as bring the value for each node to the target. A value near the target changes nothing:
 //!   see `GROW_ABOVE` and `SHRINK_UP_TO`. Nodes that are on their way count already, so it never asks for the same node twice.
+//!   At once it doubles the cluster at most, or adds `GROWTH_MIN` nodes: the value may be that of one odd sample.
 //! - A *step* wants more or fewer nodes than now, once its condition has held for its `for`. After each change the condition
-//!   has to hold anew, and while a change is in progress the step wants nothing.
+//!   has to hold anew, and while new nodes are on their way or warm up, the step wants nothing.
 //! - A *schedule* wants nothing by itself. It sets bounds or the number of nodes when its time comes.
 //! - A *forecast* wants as many as the targets wanted at this time of earlier weeks, or only recommends that.
 //!
 //! The cluster grows if any rule wants more, as soon as `cooldown_out` has passed since it grew last. It shrinks only if no
-//! rule objects: all rules that want a number want fewer, no condition for more nodes holds, and all have data. This must have
+//! rule objects: all rules that want a number want fewer, no condition for more nodes holds, each measure with conditions for
+//! fewer nodes meets one of them, and all have data. This must have
 //! been so for `cooldown_in` without a break. Then it shrinks to the most that was wanted in that time, so that a short calm
 //! does not remove what the next peak needs. The bounds always hold, without any cooldown.
 //!
@@ -18,7 +20,7 @@ use std::time::Duration;
 
 use rscaler_model::{
     Aggregate, RuleInput, Scaling, ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy,
-    ScalingRule, Timestamp, Want,
+    ScalingRule, Timestamp, Want, level,
 };
 
 /// A target wants more nodes if its value is above this multiple of the target.
@@ -26,6 +28,8 @@ const GROW_ABOVE: f64 = 1.12;
 /// A target is content with fewer nodes if its value would be at most this multiple then. It is above 1, because all samples of
 /// `cooldown_in` have to agree, and the highest of them is above the average. `raft/tests/scaling` shows what both numbers cost.
 const SHRINK_UP_TO: f64 = 1.05;
+/// A target may add this many nodes at once, even if that more than doubles the cluster.
+const GROWTH_MIN: u32 = 4;
 
 /// What a decision is based on.
 #[derive(Clone, Debug)]
@@ -38,9 +42,9 @@ pub struct Situation<'a> {
     pub now: Timestamp,
     /// How many nodes the readings stand for: those in service, without new ones that are still warming up.
     pub serving: u32,
-    /// Whether nodes are being added or removed, or still warm up.
+    /// Whether the readings are unsettled, because new nodes take load and still warm up.
     pub is_changing: bool,
-    /// How many nodes may be removed.
+    /// How many nodes may be removed, or not be added after all.
     pub removable: u32,
     /// What each rule measures; `None` for a schedule, and if too few nodes have data.
     pub readings: Vec<Option<f64>>,
@@ -59,7 +63,7 @@ pub enum Held {
     Max(u32),
     /// This rule has no data.
     NoData(usize),
-    /// Nodes are being added or removed, or still warm up.
+    /// New nodes still warm up.
     Changing,
     /// No node may be removed: people have made or protected them.
     Fixed,
@@ -103,10 +107,22 @@ pub fn bounds(policy: &ScalingPolicy, row: &Scaling) -> (u32, u32) {
 
 /// Decides how many nodes a cluster should have.
 pub fn decide(situation: &Situation<'_>) -> Verdict {
+    decide_at_level(situation, level::FEATURE_LEVEL)
+}
+
+/// Decides as the peers of a feature level do, so that entries of an older log still have the same result.
+#[doc(hidden)]
+pub fn decide_at_level(situation: &Situation<'_>, level: u16) -> Verdict {
     let Situation { policy, row, now, .. } = situation;
-    let holding = holding(situation);
+    let (holding, is_careful) = (holding(situation), level >= level::SCALING);
     let rules = policy.rules.iter().enumerate();
-    let wants: Vec<Want> = rules.map(|(at, rule)| want(situation, at, rule, holding[at])).collect();
+    // Without nodes, a reading is one of the whole cluster. It must not count for nothing.
+    let serving = situation.serving.max(is_careful.into());
+    let mut wants: Vec<Want> =
+        rules.map(|(at, rule)| want(situation, (at, rule), holding[at], serving)).collect();
+    if is_careful {
+        restrain_steps(situation, &mut wants);
+    }
     let targets =
         policy.rules.iter().zip(&wants).filter(|(rule, _)| matches!(rule, ScalingRule::Target { .. }));
     let needed = targets.filter_map(|(_, want)| want.nodes()).max();
@@ -125,7 +141,9 @@ pub fn decide(situation: &Situation<'_>) -> Verdict {
         return verdict;
     };
     if most > row.desired {
-        verdict.grow(most.min(max), rule, max, situation);
+        let is_limited = is_careful && matches!(policy.rules[rule], ScalingRule::Target { .. });
+        let at_once = if is_limited { row.desired.saturating_add(row.desired.max(GROWTH_MIN)) } else { max };
+        verdict.grow(most.min(max).min(at_once), rule, max, situation);
     } else if most < row.desired {
         if let Some(blind) = blind {
             verdict.held = Some(Held::NoData(blind));
@@ -223,6 +241,23 @@ impl Verdict {
     }
 }
 
+/// A step adds no nodes while those that were ordered are missing. And it keeps other rules from shrinking the cluster until a
+/// condition for fewer nodes is met on its measure: an empty queue does not show that the workers are idle.
+fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want]) {
+    let (rules, desired) = (&situation.policy.rules, situation.row.desired);
+    let calm =
+        rules.iter().zip(&*wants).filter(|(_, want)| want.nodes().is_some_and(|nodes| nodes < desired));
+    let calm: Vec<&ScalingRule> = calm.map(|(rule, _)| rule).collect();
+    for (rule, want) in rules.iter().zip(wants).filter(|(rule, _)| matches!(rule, ScalingRule::Step { .. })) {
+        let is_met = || calm.iter().any(|other| removes(other) && other.measure() == rule.measure());
+        let objects = removes(rule) && *want == Want::Nothing && !calm.is_empty() && !is_met();
+        let waits = situation.serving < desired && want.nodes().is_some_and(|nodes| nodes > desired);
+        if objects || waits {
+            *want = Want::Nodes(desired);
+        }
+    }
+}
+
 fn removes(rule: &ScalingRule) -> bool {
     matches!(
         rule,
@@ -242,8 +277,13 @@ fn holding(situation: &Situation<'_>) -> Vec<Option<Timestamp>> {
     policy.rules.iter().enumerate().map(since).collect()
 }
 
-fn want(situation: &Situation<'_>, at: usize, rule: &ScalingRule, holding: Option<Timestamp>) -> Want {
-    let Situation { row, now, serving, is_changing, readings, .. } = situation;
+fn want(
+    situation: &Situation<'_>,
+    (at, rule): (usize, &ScalingRule),
+    holding: Option<Timestamp>,
+    serving: u32,
+) -> Want {
+    let Situation { row, now, is_changing, readings, .. } = situation;
     let reading = readings.get(at).copied().flatten();
     let desired = row.desired;
     match (rule, reading) {
@@ -254,7 +294,7 @@ fn want(situation: &Situation<'_>, at: usize, rule: &ScalingRule, holding: Optio
         }
         (ScalingRule::Target { .. } | ScalingRule::Step { .. }, None) => Want::NoData,
         (ScalingRule::Target { measure, value: target }, Some(value)) => {
-            let nodes = if measure.aggregate == Aggregate::Sum { 1.0 } else { f64::from(*serving) };
+            let nodes = if measure.aggregate == Aggregate::Sum { 1.0 } else { f64::from(serving) };
             Want::Nodes(needed(nodes * value / target, desired))
         }
         (ScalingRule::Step { hold, change, .. }, Some(_)) => {

@@ -145,9 +145,9 @@ mod tests {
         let replayed = replay(&policy, &past);
         let changes: Vec<_> =
             replayed.decisions.iter().map(|one| (one.at.0 / 60_000, one.from, one.to)).collect();
-        assert_eq!(changes, [(5, 4, 2), (60, 2, 8)]);
+        assert_eq!(changes, [(5, 4, 2), (60, 2, 6), (61, 6, 8)]);
         assert_eq!(replayed.real_node_ms, 8 * HOUR_MS);
-        assert_eq!(replayed.node_ms / 60_000, 5 * 4 + 55 * 2 + 60 * 8);
+        assert_eq!(replayed.node_ms / 60_000, 5 * 4 + 55 * 2 + 6 + 59 * 8);
         let next_week = replayed.demand.forecast(Timestamp(168 * HOUR_MS), Timestamp(180 * HOUR_MS));
         assert_eq!(next_week.map(|(_, nodes)| nodes).collect::<Vec<_>>(), [2, 8, 8]);
     }

@@ -68,6 +68,8 @@ fn it_grows_if_any_rule_asks_and_shrinks_only_if_all_agree() {
         ("one wants more", vec![fewer(), (target(), Some(3.0))], 15),
         ("one is content", vec![fewer(), (target(), Some(2.0))], 10),
         ("one has no data", vec![fewer(), (target(), None)], 10),
+        ("one is not calm yet", vec![(below(5.0, Remove(3)), Some(9.0)), (target(), Some(0.5))], 10),
+        ("one of two steps is enough", vec![fewer(), (below(0.5, Remove(5)), Some(1.0))], 7),
         ("both want fewer", vec![fewer(), (target(), Some(0.5))], 7),
     ];
     for (name, rules, expected) in cases {

@@ -1,6 +1,7 @@
 //! Finds out when schedules of scaling policies are due, and enters these times into the log. Only the leader does this, because
 //! peers may know different rules for time zones.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use rscaler_command::Command;
@@ -34,7 +35,10 @@ pub(crate) async fn run(handle: Handle) {
     let mut committed = handle.subscribe_to_work();
     loop {
         let (schedules, now) = handle.read(|state| (schedules(state), state.clock().wall));
-        let (due, next) = plan(&schedules, now);
+        let (mut due, next) = plan(&schedules, now);
+        if handle.read(State::scales_carefully) {
+            due.sort_by_key(|(at, _)| Reverse(*at));
+        }
         let mut wait = next.map_or(WAIT_MAX, |next| next.since(now).min(WAIT_MAX));
         for (at, schedule) in due {
             let Schedule { cluster, version, rule, .. } = schedule;

@@ -80,3 +80,22 @@ async fn suggestions_replace_nothing_and_are_made_once_for_each_cluster() {
         assert_eq!(fixture.get(&path).await.each("present"), vec![true; count]);
     }
 }
+
+#[tokio::test]
+async fn a_scaling_policy_is_tested_with_samples_that_are_rarer_than_its_looks() {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture
+        .apply(
+            "{kind: counter, name: jobs, type: push, interval: 1m, clusters: [web]}\n---
+{kind: scaling-policy, name: web, cluster: web, min: 1, max: 4, deploy: add, dry_run: true, rules: [{type: target, counter: jobs, value: 10}]}",
+        )
+        .await;
+    let now = fixture.handle.read(|state| state.clock().wall.0);
+    let sample =
+        |minutes: i64| json!({"counter": "jobs", "node": "web01", "t": now - minutes * 60_000, "v": 1});
+    let samples: Vec<_> = (1..=30).rev().map(sample).collect();
+    assert_eq!(fixture.post("/api/v1/samples", json!({"samples": samples})).await.status, 200);
+    let tested = fixture.post("/api/v1/scaling-policies/web/test", json!({"since": "1d"})).await.json();
+    assert_eq!(tested["decisions"][0]["to"], 1, "{tested}");
+}

@@ -279,7 +279,7 @@ pub fn explain(
         Some(Held::NoData(rule)) => {
             (format!("It keeps its size, because rule {} has no data.", rule + 1), None)
         }
-        Some(Held::Changing) => ("It does not shrink while nodes come, go or warm up.".to_string(), None),
+        Some(Held::Changing) => ("It does not shrink while new nodes warm up.".to_string(), None),
         Some(Held::Fixed) => {
             let why = "none may be removed: people have made or protected them";
             (format!("It needs only {}, but {why}.", nodes(wanted)), None)

@@ -229,8 +229,8 @@ impl State {
         let Some(action) = self.plan(&step.plan) else { return };
         // The label may have been set since the run began.
         if let (ActionKind::RemoveNode(remove), Target::Named(node)) = (&action.kind, &step.target)
-            && remove.part == RemovePart::LeaveService
-            && self.is_protected(node)
+            && (remove.part == RemovePart::LeaveService && self.is_protected(node)
+                || step.is_inner && self.is_spared(node))
         {
             return self.fail_step(id, index, &format!("node `{node}` has the label `protected: \"true\"`"));
         }

@@ -8,8 +8,8 @@ use crate::State;
 use crate::tasks::shorten;
 use rscaler_command::{MachineSeen, MachineState, Outcome, Reply};
 use rscaler_model::{
-    Actor, Elapsed, EventKind, FailureKind, Machine, MachineStage, Name, RemovePart, ReplaceReason, Scaling,
-    ScalingPolicy,
+    Actor, Cause, Elapsed, EventKind, FailureKind, Machine, MachineStage, Name, RemovePart, ReplaceReason,
+    Scaling, ScalingPolicy,
 };
 
 impl State {
@@ -126,11 +126,48 @@ impl State {
     pub(crate) fn use_surplus(&mut self, cluster: &Name, desired: u32) {
         let missing = desired.saturating_sub(self.size_of(cluster).staying());
         let surplus = self.machines_of(cluster).filter(|(_, machine)| {
-            machine.replace == Some(ReplaceReason::Surplus) && machine.stage != MachineStage::Leaving
+            machine.replace == Some(ReplaceReason::Surplus)
+                && machine.stage != MachineStage::Leaving
+                && !self.is_withdrawn(machine)
         });
         for node in surplus.take(missing as usize).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             self.change_machine(&node, |machine| machine.replace = None);
         }
+    }
+
+    /// Cancels the newest of its own orders that have no machine yet, as far as the cluster does not need them any more.
+    pub(crate) fn withdraw_orders(&mut self, cluster: &Name, desired: u32) {
+        if !self.scales_carefully() {
+            return;
+        }
+        let is_own = |machine: &Machine| {
+            machine
+                .run
+                .and_then(|run| self.run(run))
+                .is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }))
+        };
+        let coming: Vec<_> = self
+            .machines_of(cluster)
+            .filter(|(_, machine)| {
+                machine.stage < MachineStage::InService && machine.replace.is_none() && is_own(machine)
+            })
+            .collect();
+        let needless =
+            (self.size_of(cluster).serving as usize + coming.len()).saturating_sub(desired as usize);
+        let orders = coming.into_iter().filter(|(_, machine)| machine.instance.is_none());
+        let mut orders: Vec<_> =
+            orders.filter_map(|(node, machine)| Some((machine.run?, node.clone()))).collect();
+        orders.sort();
+        for (run, node) in orders.into_iter().rev().take(needless) {
+            self.replace(&node, ReplaceReason::Surplus, "is not needed any more: its order is withdrawn");
+            let _ = self.cancel_run(run);
+        }
+    }
+
+    /// Whether the run that makes a needless machine was cancelled.
+    pub(super) fn is_withdrawn(&self, machine: &Machine) -> bool {
+        let is_cancelled = machine.run.and_then(|run| self.run(run)).is_some_and(|run| run.cancel_requested);
+        self.scales_carefully() && is_cancelled && machine.replace == Some(ReplaceReason::Surplus)
     }
 
     pub(crate) fn replace(&mut self, node: &Name, reason: ReplaceReason, what: &str) {

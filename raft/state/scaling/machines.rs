@@ -351,6 +351,7 @@ impl State {
         for node in nodes {
             let Some(machine) = self.machine(&node).map(Arc::clone) else { continue };
             self.set_waiting(&node, None);
+            let is_withdrawn = self.is_withdrawn(&machine);
             match machine.stage {
                 MachineStage::InService => self.change_machine(&node, |machine| machine.run = None),
                 MachineStage::Leaving if self.has_skipped(run, &node) => {
@@ -360,7 +361,9 @@ impl State {
                     self.people_changed(&machine.cluster, 1);
                 }
                 MachineStage::Leaving => self.removal_failed(run, &node, &failure.reason),
-                MachineStage::Reserved if self.has_skipped(run, &node) => self.put_machine(&node, None),
+                MachineStage::Reserved if is_withdrawn || self.has_skipped(run, &node) => {
+                    self.put_machine(&node, None)
+                }
                 // Nothing was ordered.
                 MachineStage::Reserved => {
                     self.put_machine(&node, None);
@@ -371,7 +374,9 @@ impl State {
                         (machine.stage, machine.since, machine.run) = (MachineStage::Leaving, now.wall, None);
                         machine.not_before = now.elapsed;
                     });
-                    self.node_failed(&machine.cluster, failure.clone());
+                    if !is_withdrawn {
+                        self.node_failed(&machine.cluster, failure.clone());
+                    }
                     if !is_cancelled {
                         self.subnet_failed(&node, &machine);
                     }

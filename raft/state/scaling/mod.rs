@@ -12,9 +12,12 @@ pub(super) mod places;
 pub(super) mod removals;
 pub(super) mod renewal;
 pub(super) mod scaling_history;
+mod situation;
 pub(super) mod tables;
 pub(super) mod zones;
 
+#[cfg(test)]
+mod decisions_test;
 #[cfg(test)]
 mod scaling_simulation_test;
 #[cfg(test)]
@@ -31,13 +34,12 @@ pub(super) use tables::Tables;
 use super::tasks::shorten;
 use super::{Notice, State};
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
-use rscaler_decide::hold;
 use rscaler_decide::scale;
-use rscaler_decide::scale::{Reason, Situation, Verdict};
+use rscaler_decide::scale::{Reason, Verdict};
 use rscaler_model::{
-    ActionKind, Actor, Aggregate, Cause, Choose, Elapsed, EventKind, Kind, MachineStage, Name, Object,
-    OnFailure, Origin, RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingMeasure,
-    ScalingPolicy, ScalingRule, Scope, SeriesId, Spec, Target, Timestamp, cluster_of_place, cluster_place,
+    ActionKind, Actor, Cause, Choose, DAY, Elapsed, EventKind, Kind, Name, Object, OnFailure, Origin,
+    RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingPolicy, ScalingRule, Scope,
+    SeriesId, Spec, Target, Timestamp, cluster_of_place,
 };
 use rscaler_util::backoff;
 
@@ -50,6 +52,8 @@ const FAILURE_PAUSE: Duration = Duration::from_secs(30);
 const FAILURE_PAUSE_MAX: Duration = Duration::from_secs(900);
 /// After this time, a dry run records again what it has recorded before.
 const REPEATED_AFTER: Duration = Duration::from_secs(3600);
+/// How far back the last time of a new schedule is looked for.
+const SCHEDULE_PAST: Duration = Duration::from_secs(366 * DAY.as_secs());
 
 impl State {
     /// The scaling policy of a cluster.
@@ -67,96 +71,9 @@ impl State {
     pub fn scaling_verdict(&self, cluster: &Name) -> Option<(Verdict, Vec<RuleInput>)> {
         let (_, policy) = self.policy_of(cluster)?;
         let situation = self.situation(cluster, policy, self.scaling.clusters.get(cluster)?);
-        let verdict = scale::decide(&situation);
+        let verdict = scale::decide_at_level(&situation, self.level_in_log());
         let inputs = verdict.inputs(&situation);
         Some((verdict, inputs))
-    }
-
-    pub(super) fn situation<'a>(
-        &self,
-        cluster: &Name,
-        policy: &'a ScalingPolicy,
-        row: &'a Scaling,
-    ) -> Situation<'a> {
-        let now = self.globals.clock.wall;
-        let size = self.size_of(cluster);
-        let warm: Vec<&Name> = self.nodes_of(cluster).filter(|node| self.is_warm(node, policy)).collect();
-        let removable = self.machines_of(cluster).filter(|(node, machine)| {
-            machine.stage == MachineStage::InService && machine.replace.is_none() && !self.is_protected(node)
-        });
-        // Such a node takes load from the others already, so their readings are too low for the whole cluster.
-        let is_warming = self
-            .machines_of(cluster)
-            .any(|(node, machine)| machine.stage == MachineStage::InService && !self.is_warm(node, policy));
-        Situation {
-            policy,
-            row,
-            now,
-            serving: u32::try_from(warm.len()).unwrap_or(u32::MAX),
-            is_changing: size.coming + size.leaving > 0 || is_warming,
-            removable: u32::try_from(removable.count()).unwrap_or(u32::MAX),
-            readings: policy
-                .rules
-                .iter()
-                .map(|rule| self.read_for(cluster, &warm, rule.measure()?))
-                .collect(),
-        }
-    }
-
-    /// Whether the samples of a node count.
-    pub(super) fn is_warm(&self, node: &Name, policy: &ScalingPolicy) -> bool {
-        self.machine(node).is_none_or(|machine| {
-            machine.stage == MachineStage::InService
-                && self.globals.clock.wall.since(machine.since) >= policy.warm_up
-        })
-    }
-
-    /// One value for the cluster: that of its nodes or, if they have none, its own. `None` if only fewer than half of the nodes
-    /// have fresh samples.
-    fn read_for(&self, cluster: &Name, nodes: &[&Name], measure: &ScalingMeasure) -> Option<f64> {
-        let values: Vec<f64> = nodes.iter().filter_map(|node| self.value_on(measure, node)).collect();
-        if values.is_empty()
-            && let Some(own) = self.value_at(measure, &cluster_place(cluster.as_str()))
-        {
-            return Some(own);
-        }
-        if values.is_empty() || values.len() * 2 < nodes.len() {
-            return (measure.aggregate == Aggregate::Count).then_some(values.len() as f64);
-        }
-        let value = fold(&values, measure.aggregate);
-        // Nodes without samples have their share of the whole, too.
-        let is_sum = measure.aggregate == Aggregate::Sum;
-        Some(if is_sum { value * nodes.len() as f64 / values.len() as f64 } else { value })
-    }
-
-    /// The value of a counter on a node, over all its live series there that have fresh samples.
-    pub(super) fn value_on(&self, measure: &ScalingMeasure, node: &Name) -> Option<f64> {
-        self.value_at(measure, node.as_str())
-    }
-
-    fn value_at(&self, measure: &ScalingMeasure, place: &str) -> Option<f64> {
-        let now = self.globals.clock.wall;
-        let interval = self.counter(&measure.counter)?.interval;
-        let is_meant = |id: &SeriesId| match &measure.instance {
-            None => true,
-            Some(instance) => self
-                .series
-                .key(*id)
-                .is_some_and(|key| key.parts().instance_text().is_some_and(|it| it == *instance)),
-        };
-        let series = self.series.of_counter_on(measure.counter.as_str(), place);
-        let fresh = series.into_iter().filter(is_meant).filter_map(|id| {
-            let (at, value) = self.series.live_at(id).and_then(|_| self.series.latest(id))?;
-            hold::is_fresh(Timestamp(at), now, interval).then_some(value)
-        });
-        let values: Vec<f64> = fresh.collect();
-        (!values.is_empty()).then(|| fold(&values, measure.aggregate))
-    }
-
-    /// The last value of a counter on a node.
-    pub(crate) fn latest_on(&self, counter: &Name, node: &Name) -> Option<f64> {
-        let measure = ScalingMeasure { counter: counter.clone(), instance: None, aggregate: Aggregate::Avg };
-        self.value_on(&measure, node)
     }
 
     /// Looks at the clusters whose policies read these samples. Returns whether any run has begun.
@@ -206,7 +123,7 @@ impl State {
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
         let Some(before) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
         let situation = self.situation(cluster, policy, &before);
-        let verdict = scale::decide(&situation);
+        let verdict = scale::decide_at_level(&situation, self.level_in_log());
         // Most looks change nothing, and the row is too large to copy for each.
         if verdict.reason.is_some() || verdict.has_news(&before, situation.now) {
             let mut row = (*before).clone();
@@ -271,6 +188,7 @@ impl State {
         self.renew_some(cluster);
         let Some(row) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
         self.use_surplus(cluster, row.desired);
+        self.withdraw_orders(cluster, row.desired);
         let size = self.size_of(cluster);
         let now = self.globals.clock.elapsed;
         let missing = row.desired.saturating_sub(size.staying());
@@ -435,6 +353,19 @@ impl State {
             return Ok(Reply::Done);
         }
         *last = Some(at);
+        let (mut min, mut max, mut desired) = (*min, *max, *desired);
+        if self.scales_carefully() {
+            // Times that have passed come newest first, so that none of the older ones holds even for a moment.
+            for (other, _) in policy.rules.iter().zip(&row.scheduled).filter(|(_, last)| **last > Some(at)) {
+                let ScalingRule::Schedule { min: low, max: high, desired: size, .. } = other else {
+                    continue;
+                };
+                (min, max) = (min.filter(|_| low.is_none()), max.filter(|_| high.is_none()));
+                desired = desired.filter(|_| size.is_none());
+            }
+            // Bounds hold until the next schedule, but a size is meant for its moment.
+            desired = desired.filter(|_| at >= object.meta.updated);
+        }
         (row.min, row.max) = (min.or(row.min), max.or(row.max));
         let bounds = scale::bounds(policy, &row);
         if let Some(desired) = desired {
@@ -442,7 +373,7 @@ impl State {
             self.decide_without_rules(
                 cluster,
                 &mut row,
-                (*desired).clamp(bounds.0, bounds.1),
+                desired.clamp(bounds.0, bounds.1),
                 reason,
                 policy.dry_run,
             );
@@ -480,10 +411,11 @@ impl State {
         row.policy = Some(name.clone());
         let old = before.map(|before| before.rules).unwrap_or_default();
         if old != after.rules {
-            // The times of a new schedule count from now on.
+            // The leader then enters the last time of a new schedule, whose bounds hold at once.
             let last = |rule| *row.scheduled.get(old.iter().position(|old| old == rule)?)?;
-            let now = self.globals.clock.wall;
-            row.scheduled = after.rules.iter().map(|rule| last(rule).or(Some(now))).collect();
+            let since = self.globals.clock.wall
+                - if self.scales_carefully() { SCHEDULE_PAST } else { Duration::ZERO };
+            row.scheduled = after.rules.iter().map(|rule| last(rule).or(Some(since))).collect();
             (row.holding, row.low) = (Vec::new(), None);
         }
         row.min = edited_bound(row.min, &old, &after.rules, |(min, _)| min);
@@ -526,16 +458,4 @@ fn edited_bound(
     let setters: Vec<_> = old.iter().filter_map(bound).filter(|(_, bound)| Some(*bound) == set).collect();
     // If several could have set it, the greatest one removes no node by mistake.
     new().filter(|(times, _)| setters.iter().any(|(old, _)| old == times)).map(|(_, bound)| bound).max()
-}
-
-/// Combines values in their order.
-fn fold(values: &[f64], aggregate: Aggregate) -> f64 {
-    let sum = || values.iter().fold(0.0, |sum, value| sum + value);
-    match aggregate {
-        Aggregate::Each | Aggregate::Avg => sum() / values.len() as f64,
-        Aggregate::Sum => sum(),
-        Aggregate::Min => values.iter().copied().fold(f64::INFINITY, f64::min),
-        Aggregate::Max => values.iter().copied().fold(f64::NEG_INFINITY, f64::max),
-        Aggregate::Count => values.len() as f64,
-    }
 }

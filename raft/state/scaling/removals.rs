@@ -57,9 +57,23 @@ impl State {
         }
     }
 
+    /// Whether a node was protected while it was leaving. One that never served has the label only from its deployment.
+    pub(crate) fn is_spared(&self, node: &Name) -> bool {
+        self.scales_carefully()
+            && self.is_protected(node)
+            && self.machine_facts(node).is_none_or(|facts| !facts.never_served)
+    }
+
     /// Steps that were not reached may save what is on the disks, so they run before the machine is deleted.
     fn repeat_removal(&mut self, node: &Name) -> Option<RunId> {
         const WHY: &str = "its removal is not finished";
+        if self.is_spared(node) {
+            self.set_waiting(
+                node,
+                Some("it is out of service, and is deleted once its label `protected` is gone"),
+            );
+            return None;
+        }
         if let Some((name, arguments)) = self.machine_facts(node).and_then(|facts| facts.unfinished.clone()) {
             let step = self.plan_named(&name, &Target::Named(node.clone()), OnFailure::Stop).ok();
             let lost = match step.filter(|step| has_steps_to_come(step.action())) {

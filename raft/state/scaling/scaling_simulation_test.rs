@@ -41,6 +41,10 @@ impl World {
     fn new(seed: u64) -> World {
         let mut driver = Driver::new();
         (1..=PEERS).for_each(|peer| driver.admit(peer));
+        // The others decide as in the logs of earlier releases.
+        if !seed.is_multiple_of(4) {
+            driver.use_level();
+        }
         let mut world = World {
             driver,
             random: StdRng::seed_from_u64(seed),

@@ -57,7 +57,7 @@ pub(crate) fn policy(change: impl FnOnce(&mut ScalingPolicy)) -> Spec {
 }
 
 /// A cluster `web` with the action `add` and a peer that can make machines.
-fn driver() -> Driver {
+pub(super) fn driver() -> Driver {
     let mut driver = Driver::new();
     driver.admit(1);
     let work = ["ssh".to_string(), DEMO.to_string()].into();
@@ -68,7 +68,7 @@ fn driver() -> Driver {
     driver
 }
 
-fn open(driver: &Driver) -> Vec<(u64, String, String)> {
+pub(super) fn open(driver: &Driver) -> Vec<(u64, String, String)> {
     let state = &driver.state;
     let tasks = state.open_tasks().filter(|task| task.state != TaskState::Queued);
     tasks
@@ -80,7 +80,7 @@ fn open(driver: &Driver) -> Vec<(u64, String, String)> {
 }
 
 /// Does all that peers are asked to do. Returns what that was, in order.
-fn work(driver: &mut Driver) -> Vec<String> {
+pub(super) fn work(driver: &mut Driver) -> Vec<String> {
     let mut done = Vec::new();
     while let Some((task, what, node)) = open(driver).first().cloned() {
         driver.begin(task);
@@ -106,16 +106,16 @@ fn work(driver: &mut Driver) -> Vec<String> {
     done
 }
 
-fn nodes(driver: &Driver) -> Vec<String> {
+pub(super) fn nodes(driver: &Driver) -> Vec<String> {
     driver.state.nodes_of(&name("web")).map(Name::to_string).collect()
 }
 
-fn desired(driver: &Driver) -> u32 {
+pub(super) fn desired(driver: &Driver) -> u32 {
     driver.state.scaling(&name("web")).unwrap().desired
 }
 
 /// Lets time pass while each node reports this load every ten seconds.
-fn load(driver: &mut Driver, seconds: u64, load: f64) {
+pub(super) fn load(driver: &mut Driver, seconds: u64, load: f64) {
     for _ in 0..seconds / 10 {
         let at = driver.state.clock().wall.0 / 1000 - BEGIN;
         let all = nodes(driver);
@@ -455,7 +455,7 @@ fn a_dry_run_only_records_what_it_would_do() {
     assert!(open(&driver).is_empty());
 }
 
-fn set_desired(driver: &mut Driver, nodes: u32) {
+pub(super) fn set_desired(driver: &mut Driver, nodes: u32) {
     driver.apply(Command::SetDesired { cluster: name("web"), nodes }).unwrap();
 }
 
@@ -609,7 +609,7 @@ fn the_size_and_the_load_of_a_cluster_are_known_after_its_nodes_are_gone() {
 }
 
 /// A cluster with this many machines in service, and without rules.
-fn serving(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
+pub(super) fn serving(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
     let mut driver = driver();
     driver.put(
         "web",
@@ -622,7 +622,7 @@ fn serving(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
     driver
 }
 
-fn settle(driver: &mut Driver, seconds: u32) {
+pub(super) fn settle(driver: &mut Driver, seconds: u32) {
     for _ in 0..seconds {
         driver.pass(1_000);
         work(driver);

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_decide::scale_replay;
 use rscaler_decide::scale_replay::Past;
+use rscaler_decide::{hold, scale_replay};
 use rscaler_model::{Aggregate, Kind, Name, ScalingDecision, ScalingPolicy, ScalingRule, Timestamp};
-use rscaler_series::{Agg, Limits, Query, Selector};
+use rscaler_series::{Agg, Limits, Query, Selector, VALUE_MAX};
 use rscaler_state::{ACTUAL, SCALING_COUNTER, State, measure_instance, scaling_place};
 
 use crate::request::{Request, missing};
@@ -39,6 +39,8 @@ struct Setting {
     decisions: Vec<ScalingDecision>,
     /// How many nodes were in service, by time. Only recorded while the cluster has a policy.
     sizes: BTreeMap<i64, f64>,
+    /// For each rule, the time between the samples of its counter.
+    intervals: Vec<Duration>,
 }
 
 impl Setting {
@@ -49,10 +51,12 @@ impl Setting {
         let former = state.former_nodes_of(&policy.cluster, from);
         let former =
             former.filter(|former| caller.has_for_former(state, VIEW, former)).map(|former| former.place());
+        let interval = |rule: &ScalingRule| Some(state.counter(&rule.measure()?.counter)?.interval);
         Some(Setting {
             present: state.nodes_of(&policy.cluster).count(),
             nodes: state.nodes_of(&policy.cluster).map(Name::to_string).chain(former).collect(),
             decisions: decisions.collect(),
+            intervals: policy.rules.iter().map(|rule| interval(rule).unwrap_or_default()).collect(),
             policy,
             sizes: BTreeMap::new(),
         })
@@ -155,7 +159,13 @@ fn past(
     let steps = (0..).map(|step_number| first + step_number * step).take_while(|at| *at <= last);
     let at = |at: i64| {
         let nodes = setting.nodes_at(Timestamp(at));
-        let readings = measured.iter().map(|values| values.get(&at).copied()).collect();
+        // A sample counts until it is too old, as it does for the policy.
+        let reading = |(values, interval): (&BTreeMap<i64, f64>, &Duration)| {
+            let (taken, value) = values.range(..=at).next_back()?;
+            (value.abs() < VALUE_MAX && hold::is_fresh(Timestamp(*taken), Timestamp(at), *interval))
+                .then_some(*value)
+        };
+        let readings = measured.iter().zip(&setting.intervals).map(reading).collect();
         let later = due.split_off(&(at + 1, 0));
         let now = std::mem::replace(&mut due, later).into_keys().map(|(_, rule)| rule).collect();
         Past { at: Timestamp(at), nodes, readings, due: now }
