@@ -152,7 +152,7 @@ impl Caller {
     ) -> Result<(), Problem> {
         match kind {
             Kind::Secret => self.may_give(state, &name),
-            Kind::SshProfile | Kind::JvmProfile | Kind::Ec2Profile => {
+            Kind::SshProfile | Kind::JvmProfile | Kind::Ec2Profile | Kind::MachineProfile => {
                 let about = ResourceRef::Object(kind, name);
                 if self.has_for(state, role, &about) {
                     return Ok(());

@@ -81,6 +81,10 @@ impl Caller {
                 places.extend(places::of_trigger_steps(state, trigger));
                 what += " and all nodes that its steps act on";
             }
+            spec if let Some(policy) = spec.policy() => {
+                places.extend(places::of_policy_steps(state, policy));
+                what += " and all nodes that its steps act on";
+            }
             Spec::Schedule(_) | Spec::Job(_) => what += " and all nodes that its steps act on",
             Spec::Dashboard(_) => {
                 what += " (a dashboard belongs to the cluster that its field `cluster` names)"
@@ -136,13 +140,15 @@ impl Caller {
         before: Option<&Meta>,
         after: &Meta,
     ) -> Result<(), Problem> {
-        for (name, object) in
-            [Kind::Trigger, Kind::Schedule, Kind::Job].into_iter().flat_map(|kind| state.objects_of(kind))
+        for (name, object) in [Kind::Trigger, Kind::Schedule, Kind::Job, Kind::ScalingPolicy]
+            .into_iter()
+            .flat_map(|kind| state.objects_of(kind))
         {
             let steps = match &object.spec {
                 spec if let Some(trigger) = spec.trigger() => trigger.steps,
                 Spec::Schedule(schedule) => &schedule.steps,
                 Spec::Job(job) => &job.steps,
+                Spec::ExtendedPolicy(extended) => &extended.options.balancers,
                 _ => continue,
             };
             let of_job =

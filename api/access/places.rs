@@ -1,8 +1,8 @@
 //! Where things are, as far as grants are concerned. A right for something must hold in all of its places.
 
 use rscaler_model::{
-    Action, ClusterSelector, Kind, LabelCondition, MaintenanceWindow, Name, Object, Place, Run, RunId, Scope,
-    Spec, Step, Target, Timestamp, TriggerView, WindowScope,
+    Action, ClusterSelector, Kind, LabelCondition, MaintenanceWindow, Name, Object, Place, PolicyOptions,
+    Run, RunId, ScalingPolicy, Scope, Spec, Step, Target, Timestamp, TriggerView, WindowScope,
 };
 use rscaler_state::State;
 use rscaler_types::ResourceRef;
@@ -25,7 +25,7 @@ pub(crate) fn is_of_clusters(kind: Kind) -> bool {
         | K::MaintenanceWindow
         | K::Dashboard => true,
         K::Counter | K::Action | K::File | K::Secret | K::SshProfile | K::JvmProfile | K::Ec2Profile => false,
-        K::Project | K::RemoteStore | K::BackupPlan => false,
+        K::Project | K::RemoteStore | K::BackupPlan | K::MachineProfile => false,
         K::User | K::Token | K::Group | K::IdentityProvider => false,
     }
 }
@@ -69,6 +69,7 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         Spec::Trigger(trigger) => cluster(&trigger.cluster),
         Spec::ExtendedTrigger(trigger) => return of_trigger(state, (&**trigger).into()),
         Spec::ScalingPolicy(policy) => cluster(&policy.cluster),
+        Spec::ExtendedPolicy(extended) => cluster(&extended.policy.cluster),
         Spec::Dashboard(dashboard) => dashboard.cluster.as_ref().map(cluster).unwrap_or_default(),
         Spec::Schedule(schedule) => {
             let mut places = of_steps(state, schedule.cluster.as_ref(), &schedule.steps);
@@ -89,7 +90,11 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
             };
             return counter.clusters.iter().map(place).collect();
         }
-        Spec::Secret(_) | Spec::SshProfile(_) | Spec::JvmProfile(_) | Spec::Ec2Profile(_) => {
+        Spec::Secret(_)
+        | Spec::SshProfile(_)
+        | Spec::JvmProfile(_)
+        | Spec::Ec2Profile(_)
+        | Spec::MachineProfile(_) => {
             labels.get(CLUSTER_LABEL).map(|name| of_cluster(state, name)).unwrap_or_default().labelled(labels)
         }
         Spec::Action(_)
@@ -144,6 +149,20 @@ pub(crate) fn of_steps<'a>(state: &'a State, cluster: Option<&'a Name>, steps: &
         .collect()
 }
 
+/// The places on which the actions and the balancers of a scaling policy act.
+pub(crate) fn of_policy_steps<'a>(
+    state: &'a State,
+    (policy, options): (&'a ScalingPolicy, &'a PolicyOptions),
+) -> Vec<Place<'a>> {
+    let site = Site { state, cluster: Some(&policy.cluster), node: None, at: PRESENT };
+    let own = policy
+        .remove
+        .iter()
+        .chain([&policy.deploy])
+        .flat_map(|name| site.places(state.action(name), &Target::Cluster));
+    own.chain(of_steps(state, Some(&policy.cluster), &options.balancers)).collect()
+}
+
 /// The places on which a run acts, with the nodes that existed at the time `at`.
 pub(crate) fn of_run<'a>(state: &'a State, run: &'a Run, at: Timestamp) -> Vec<Place<'a>> {
     let site = Site::new(state, &run.scope, at);
@@ -174,7 +193,7 @@ impl<'a> Site<'a> {
         Site { state, cluster: scope.cluster.as_ref().or_else(of_node), node: scope.node.as_ref(), at }
     }
 
-    pub(crate) fn places(&self, action: Option<&Action>, target: &'a Target) -> Vec<Place<'a>> {
+    pub(crate) fn places(&self, action: Option<&'a Action>, target: &'a Target) -> Vec<Place<'a>> {
         let in_cluster = |name: Option<&'a Name>| {
             name.map(|name| of_cluster(self.state, name.as_str())).unwrap_or_default()
         };
@@ -196,6 +215,11 @@ impl<'a> Site<'a> {
             }
         };
         places.extend(changes_nodes.then(cluster));
+        let elsewhere = action
+            .into_iter()
+            .flat_map(|action| action.kind.inner())
+            .filter_map(|(_, it)| it.target.as_ref());
+        places.extend(elsewhere.flat_map(|target| self.places(None, target)));
         places
     }
 }

@@ -41,7 +41,8 @@ fn shape_of(kind: Kind) -> Shape {
         Kind::IdentityProvider => Shape::of::<Resource<rscaler_types::IdentityProvider>>(),
         Kind::MaintenanceWindow => Shape::of::<Resource<rscaler_types::WindowDocument>>(),
         Kind::Ec2Profile => Shape::of::<Resource<rscaler_types::Ec2Profile>>(),
-        Kind::ScalingPolicy => Shape::of::<Resource<rscaler_types::ScalingPolicy>>(),
+        Kind::ScalingPolicy => Shape::of::<Resource<rscaler_types::PolicyDocument>>(),
+        Kind::MachineProfile => Shape::of::<Resource<rscaler_types::MachineProfile>>(),
     }
 }
 

@@ -9,6 +9,7 @@
 mod candidates;
 mod instance;
 mod lists;
+pub mod policy;
 mod read;
 pub mod results;
 mod rollups;

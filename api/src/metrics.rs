@@ -62,6 +62,8 @@ struct Inner {
     open_tasks: Level,
     nodes_unassigned: Level,
     nodes_missing: Level,
+    rules_without_data: Level,
+    balancers_failing: Level,
     series: Level,
     series_max: Level,
     series_memory: Level,
@@ -141,6 +143,14 @@ impl Metrics {
             nodes_missing: level(
                 "scaling_nodes_missing",
                 "Nodes that scaled clusters should have in service and do not",
+            ),
+            rules_without_data: level(
+                "scaling_rules_without_data",
+                "Rules of scaling policies that have no data",
+            ),
+            balancers_failing: level(
+                "scaling_balancers_failing",
+                "Clusters whose balancers do not take the list of members",
             ),
             series: level("series", "Series of samples"),
             series_max: level("series_max", "Maximum number of series"),
@@ -255,6 +265,15 @@ impl Metrics {
                 Some(state.scaling(cluster)?.desired.saturating_sub(state.size_of(cluster).serving))
             });
             inner.nodes_missing.set(missing.map(i64::from).sum());
+            let verdicts =
+                state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| state.scaling_verdict(cluster));
+            let blind = verdicts
+                .flat_map(|(verdict, _)| verdict.wants)
+                .filter(|want| *want == rscaler_model::Want::NoData);
+            inner.rules_without_data.set(level(blind.count()));
+            let failures =
+                state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| state.balancing_failure(cluster));
+            inner.balancers_failing.set(level(failures.count()));
             inner.clock_ahead.set(state.clock_error(leadership.local).unwrap_or(0) / 1000);
         });
         let (mut series, mut next) = handle.read(|state| state.series().begin_status());

@@ -71,6 +71,7 @@ pub use objects::identity_provider::IdentityProvider;
 pub use objects::identity_provider::is_protected;
 pub use objects::job::{Job, JobCall, JobWebhook};
 pub use objects::jvm_profile::{JvmProfile, JvmTransport};
+pub use objects::machine_profile::MachineProfile;
 pub use objects::maintenance_window::{MaintenanceWindow, WindowDocument, WindowOpening, WindowPart};
 pub use objects::node::Node;
 pub use objects::parameter::show_arguments;
@@ -80,6 +81,7 @@ pub use objects::project::{
     UsedProject,
 };
 pub use objects::remote_store::RemoteStore;
+pub use objects::scaling_policy::later::{PolicyDocument, PolicyFields};
 pub use objects::scaling_policy::{Amount, ScalingPolicy, ScalingRule};
 pub use objects::schedule::{
     LastRun, Missed, Overlap, Schedule, ScheduleDocument, SchedulePreview, ScheduleState, ScheduleTimes,
@@ -129,6 +131,10 @@ pub use scaling::ec2_check::{
     Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Policy, Ec2Running,
 };
 pub use scaling::explain as explain_scaling;
+pub use scaling::later::{
+    CheckMachines, ClusterRelease, PreviewRequest, ScalingDocument, ScalingNotes, ScalingPreview, Shortage,
+    TestDocument,
+};
 pub use scaling::{
     ClusterScaling, Desired, Forecast, Machine, MachineStage, MachineWait, Renewal, RenewalRequest,
     RenewalStep, ReplaceReason, RuleWant, ScalingDecision, ScalingTest, TestScaling, TestedSize,

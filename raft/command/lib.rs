@@ -29,7 +29,7 @@ pub use self::projects::{NewVersion, ProjectChange};
 pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource, UNMEASURED};
 pub use self::rules::{Evaluation, RuleHealth};
 pub use self::runs::{Delivery, DueTimes, RetryRun, StartJob, StartRun, StartStep, What};
-pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
+pub use self::scaling::{MachineSeen, MachineState, PolicyReadings, RenewalChange};
 use rscaler_model::{
     Capabilities, File, Fingerprint, HostPath, Kind, Leveled, LogPosition, MachineReport, Name, Origin,
     OutputChunk, PeerId, PeerRole, PlaneSettings, Question, RequestId, RunId, Sealed, Settings, Spec,
@@ -426,6 +426,12 @@ pub enum Command {
     /// Starts a run of a job. The reply is [`Reply::Run`] or [`Reply::Repeated`].
     #[since(level::JOBS)]
     StartJob(Box<StartJob>),
+    /// A peer has evaluated the expressions of a scaling policy.
+    #[since(level::SCALING)]
+    ReadPolicy(Box<PolicyReadings>),
+    /// Replaces the machine of this node by a new one.
+    #[since(level::SCALING)]
+    ReplaceNode(Name),
 }
 
 impl Command {

@@ -1,9 +1,11 @@
 //! What the commands about machines and their clusters contain.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::level::MACHINE_FACTS;
-use rscaler_model::{Name, stored};
+use rscaler_model::level::{MACHINE_FACTS, SCALING};
+use rscaler_model::{Measured, Name, Purpose, Timestamp, stored};
 
 /// A change of [`super::Command::Renew`].
 #[stored(variants = 5, fields = 1)]
@@ -67,4 +69,31 @@ pub enum MachineState {
     /// It has another address than its node.
     #[since(MACHINE_FACTS)]
     Moved,
+    /// The provider is going to retire it.
+    #[since(SCALING)]
+    Retiring,
+    /// The provider can't be asked about it. Without a reason: it can be asked again.
+    #[since(SCALING)]
+    Unseen,
+}
+
+/// The results of the expressions of a scaling policy.
+#[stored(fields = 5)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct PolicyReadings {
+    /// The cluster of the policy.
+    pub cluster: Name,
+    /// The uid and the version of the policy that was evaluated.
+    pub version: (u64, u64),
+    /// The time for which it was evaluated.
+    pub at: Timestamp,
+    /// One for each expression.
+    pub results: BTreeMap<Purpose, Measured>,
+    /// For expressions without results: a metric of which they have found no series. Its name may be mistyped.
+    pub unmatched: BTreeMap<Purpose, String>,
+}
+
+impl PolicyReadings {
+    /// The most results of one expression.
+    pub const VALUES_MAX: usize = 20_000;
 }

@@ -133,6 +133,8 @@ variants!(machine_states: MachineState {
     MachineState::Unhealthy => MachineState::Unhealthy,
     MachineState::Healthy => MachineState::Healthy,
     MachineState::Moved => MachineState::Moved,
+    MachineState::Retiring => MachineState::Retiring,
+    MachineState::Unseen => MachineState::Unseen,
 });
 
 fn report(progress: Progress) -> TaskReport {
@@ -270,7 +272,26 @@ variants!(pub commands: Command {
         choices: rscaler_model::testing::jobs::job_run().choices,
         delivery: Some(Delivery { ids: vec![300], kept_for: std::time::Duration::from_secs(600) }),
     })),
+    Command::ReadPolicy(_) => Command::ReadPolicy(Box::new(policy_readings())),
+    Command::ReplaceNode(_) => Command::ReplaceNode(name("web-1")),
 });
+
+pub fn policy_readings() -> crate::PolicyReadings {
+    let values = [(None, vec![1.5]), (Some(name("web-1")), vec![2.5])].into();
+    let results = [
+        (rscaler_model::Purpose::Rule(0), Ok(values)),
+        (rscaler_model::Purpose::Busy, Err("why".to_string())),
+    ];
+    let unmatched = [(rscaler_model::Purpose::Unhealthy, "upp".to_string())].into();
+    crate::PolicyReadings {
+        cluster: name("web"),
+        version: (7, 2),
+        at: Timestamp(1),
+        results: results.into(),
+        unmatched,
+    }
+}
+
 variants!(rule_healths: RuleHealth {
     RuleHealth::Ok => RuleHealth::Ok,
     RuleHealth::Unmatched(_) => RuleHealth::Unmatched("up".to_string()),

@@ -1,8 +1,8 @@
 //! How many nodes should a cluster have? Each rule of its policy says how many it wants:
 //!
-//! - A *target* wants as many as bring the value for each node to the target. A value near the target changes nothing:
-//!   see `GROW_ABOVE` and `SHRINK_UP_TO`. Nodes that are on their way count already, so it never asks for the same node twice.
-//!   At once it doubles the cluster at most, or adds `GROWTH_MIN` nodes: the value may be that of one odd sample.
+//! - A *target* wants as many as bring the value for each node to the target. It goes by the [`Load`] that is to be expected, not
+//!   by the last value. Nodes that are on their way count already, so it never asks for the same node twice.
+//!   At once it doubles the cluster at most, or adds `GROWTH_MIN` nodes.
 //! - A *step* wants more or fewer nodes than now, once its condition has held for its `for`. After each change the condition
 //!   has to hold anew, and while new nodes are on their way or warm up, the step wants nothing.
 //! - A *schedule* wants nothing by itself. It sets bounds or the number of nodes when its time comes.
@@ -19,15 +19,27 @@
 use std::time::Duration;
 
 use rscaler_model::{
-    Aggregate, RuleInput, Scaling, ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy,
+    Aggregate, Load, RuleInput, Scaling, ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy,
     ScalingRule, Timestamp, Want, level,
 };
 
-/// A target wants more nodes if its value is above this multiple of the target.
-const GROW_ABOVE: f64 = 1.12;
-/// A target is content with fewer nodes if its value would be at most this multiple then. It is above 1, because all samples of
-/// `cooldown_in` have to agree, and the highest of them is above the average. `raft/tests/scaling` shows what both numbers cost.
-const SHRINK_UP_TO: f64 = 1.05;
+/// How much load a target allows its nodes, in multiples of the target.
+#[derive(Clone, Copy)]
+struct Tolerance {
+    /// Above this, it wants more nodes.
+    grow_above: f64,
+    /// It then wants as many as bring the load down to this.
+    grow_to: f64,
+    /// It is content with fewer nodes if their load would be at most this.
+    shrink_to: f64,
+}
+
+/// For a load that is smoothed, and has room for its noise. A trace of noise must not cost a further node.
+const NARROW: Tolerance = Tolerance { grow_above: 1.02, grow_to: 1.005, shrink_to: 1.005 };
+/// For a single value.
+const WIDE: Tolerance = Tolerance { grow_above: 1.12, grow_to: 1.0, shrink_to: 1.05 };
+/// A step waits for the nodes that it has ordered for this long besides their `warm_up`.
+const BOOT_MAX: Duration = Duration::from_secs(300);
 /// A target may add this many nodes at once, even if that more than doubles the cluster.
 const GROWTH_MIN: u32 = 4;
 
@@ -105,21 +117,41 @@ pub fn bounds(policy: &ScalingPolicy, row: &Scaling) -> (u32, u32) {
     (row.min.unwrap_or(policy.min).min(max), max)
 }
 
-/// Decides how many nodes a cluster should have.
-pub fn decide(situation: &Situation<'_>) -> Verdict {
-    decide_at_level(situation, level::FEATURE_LEVEL)
+/// Takes the bounds of the schedule at this position.
+pub fn set_bounds(policy: &ScalingPolicy, row: &mut Scaling, rule: usize) {
+    if let Some(ScalingRule::Schedule { min, max, .. }) = policy.rules.get(rule) {
+        (row.min, row.max) = (min.or(row.min), max.or(row.max));
+    }
 }
 
-/// Decides as the peers of a feature level do, so that entries of an older log still have the same result.
-#[doc(hidden)]
-pub fn decide_at_level(situation: &Situation<'_>, level: u16) -> Verdict {
+/// Decides how many nodes a cluster should have, from the last values alone.
+pub fn decide(situation: &Situation<'_>) -> Verdict {
+    decide_with(situation, &[], level::FEATURE_LEVEL)
+}
+
+/// The loads of the targets after the readings of this situation, by the positions of their rules.
+pub fn observe(situation: &Situation<'_>, before: &[Option<Load>]) -> Vec<Option<Load>> {
+    let Situation { policy, now, is_changing, .. } = *situation;
+    let next = |at: usize| {
+        let known = before.get(at).copied().flatten();
+        let Some(value) = load_of(situation, at, situation.serving.max(1)) else { return known };
+        // Nodes that warm up take a part of the load, and their samples don't count yet.
+        Some(known.map_or(Load::new(value, now), |known| known.after(value, is_changing, now, policy)))
+    };
+    (0..policy.rules.len()).map(next).collect()
+}
+
+/// Decides with the `loads` of [`observe`], as the peers of a feature level do. So entries of an older log still have the same result.
+pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16) -> Verdict {
     let Situation { policy, row, now, .. } = situation;
     let (holding, is_careful) = (holding(situation), level >= level::SCALING);
-    let rules = policy.rules.iter().enumerate();
     // Without nodes, a reading is one of the whole cluster. It must not count for nothing.
     let serving = situation.serving.max(is_careful.into());
-    let mut wants: Vec<Want> =
-        rules.map(|(at, rule)| want(situation, (at, rule), holding[at], serving)).collect();
+    let of_rule = |at: usize| match load_of(situation, at, serving) {
+        Some(value) => Want::Nodes(for_target(situation, value, loads.get(at).copied().flatten())),
+        None => want(situation, at, holding[at]),
+    };
+    let mut wants: Vec<Want> = (0..policy.rules.len()).map(of_rule).collect();
     if is_careful {
         restrain_steps(situation, &mut wants);
     }
@@ -188,6 +220,12 @@ impl Verdict {
     pub fn decision(&self, situation: &Situation<'_>) -> Option<ScalingDecision> {
         let mut reason = explain(situation, self.reason?);
         let wanted = self.wants.iter().filter_map(|want| want.nodes()).max();
+        if let (Some(Reason::Rule(at)), Some(wanted)) = (self.reason, wanted)
+            && load_of(situation, at, situation.serving.max(1))
+                .is_some_and(|load| f64::from(wanted) > load.ceil())
+        {
+            reason += &format!("; the level, trend and noise of the last minutes ask for {wanted} nodes");
+        }
         if self.reason == Some(Reason::Calm) && wanted.is_some_and(|wanted| wanted < self.desired) {
             reason += &format!("; it needed up to {} in that time", self.desired);
         }
@@ -241,17 +279,20 @@ impl Verdict {
     }
 }
 
-/// A step adds no nodes while those that were ordered are missing. And it keeps other rules from shrinking the cluster until a
+/// A step adds no nodes while those that were ordered are missing, unless they are overdue. And it keeps other rules from shrinking the cluster until a
 /// condition for fewer nodes is met on its measure: an empty queue does not show that the workers are idle.
 fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want]) {
     let (rules, desired) = (&situation.policy.rules, situation.row.desired);
+    let last = situation.row.decisions.back().map(|decision| situation.now.since(decision.at));
+    let is_overdue = last.is_some_and(|passed| passed > situation.policy.warm_up + BOOT_MAX);
     let calm =
         rules.iter().zip(&*wants).filter(|(_, want)| want.nodes().is_some_and(|nodes| nodes < desired));
     let calm: Vec<&ScalingRule> = calm.map(|(rule, _)| rule).collect();
     for (rule, want) in rules.iter().zip(wants).filter(|(rule, _)| matches!(rule, ScalingRule::Step { .. })) {
         let is_met = || calm.iter().any(|other| removes(other) && other.measure() == rule.measure());
         let objects = removes(rule) && *want == Want::Nothing && !calm.is_empty() && !is_met();
-        let waits = situation.serving < desired && want.nodes().is_some_and(|nodes| nodes > desired);
+        let waits =
+            situation.serving < desired && !is_overdue && want.nodes().is_some_and(|nodes| nodes > desired);
         if objects || waits {
             *want = Want::Nodes(desired);
         }
@@ -277,13 +318,27 @@ fn holding(situation: &Situation<'_>) -> Vec<Option<Timestamp>> {
     policy.rules.iter().enumerate().map(since).collect()
 }
 
-fn want(
-    situation: &Situation<'_>,
-    (at, rule): (usize, &ScalingRule),
-    holding: Option<Timestamp>,
-    serving: u32,
-) -> Want {
-    let Situation { row, now, is_changing, readings, .. } = situation;
+/// The last value of the target at this position, in nodes that it would keep at their target. `None` for other rules.
+pub(crate) fn load_of(situation: &Situation<'_>, at: usize, serving: u32) -> Option<f64> {
+    let ScalingRule::Target { measure, value: target } = situation.policy.rules.get(at)? else { return None };
+    let nodes = if measure.aggregate == Aggregate::Sum { 1.0 } else { f64::from(serving) };
+    let load = nodes * situation.readings.get(at).copied().flatten()? / target;
+    Some(load.clamp(0.0, f64::from(u32::MAX)))
+}
+
+fn for_target(situation: &Situation<'_>, value: f64, load: Option<Load>) -> u32 {
+    let desired = situation.row.desired;
+    let Some(load) = load else { return needed(value, desired, WIDE) };
+    let expected = load.expected(situation.policy);
+    // A high value that may be a spike adds no node, but it keeps those that it would need.
+    let kept = if load.may_have_risen() { value.min(f64::from(desired)) } else { 0.0 };
+    needed(expected.max(kept), desired, NARROW)
+}
+
+/// What a rule wants, unless it is a target with data.
+fn want(situation: &Situation<'_>, at: usize, holding: Option<Timestamp>) -> Want {
+    let Situation { policy, row, now, is_changing, readings, .. } = situation;
+    let rule = &policy.rules[at];
     let reading = readings.get(at).copied().flatten();
     let desired = row.desired;
     match (rule, reading) {
@@ -292,11 +347,7 @@ fn want(
             let most = row.demand.forecast(*now, *now + *ahead).map(|(_, nodes)| nodes).max();
             most.map_or(Want::Nothing, if *act { Want::Nodes } else { Want::Advice })
         }
-        (ScalingRule::Target { .. } | ScalingRule::Step { .. }, None) => Want::NoData,
-        (ScalingRule::Target { measure, value: target }, Some(value)) => {
-            let nodes = if measure.aggregate == Aggregate::Sum { 1.0 } else { f64::from(serving) };
-            Want::Nodes(needed(nodes * value / target, desired))
-        }
+        (ScalingRule::Target { .. }, _) | (ScalingRule::Step { .. }, None) => Want::NoData,
         (ScalingRule::Step { hold, change, .. }, Some(_)) => {
             let Some(since) = holding else { return Want::Nothing };
             let is_due = now.since(since) >= *hold && !is_changing;
@@ -326,13 +377,13 @@ fn part(nodes: u32, percent: u32) -> u32 {
 
 /// How many nodes are needed for `load`, in units of what one node should have. If it is near what `desired` nodes can take, that
 /// is `desired`.
-fn needed(load: f64, desired: u32) -> u32 {
+fn needed(load: f64, desired: u32, tolerance: Tolerance) -> u32 {
     // The conversion stops at the largest and the smallest number.
     let nodes = |load: f64| load.ceil() as u32;
-    if load > f64::from(desired) * GROW_ABOVE {
-        return nodes(load);
+    if load > f64::from(desired) * tolerance.grow_above {
+        return nodes(load / tolerance.grow_to);
     }
-    nodes(load / SHRINK_UP_TO).min(desired)
+    nodes(load / tolerance.shrink_to).min(desired)
 }
 
 /// A rule in a few words.

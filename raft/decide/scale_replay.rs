@@ -1,15 +1,19 @@
 //! Finds out what a scaling policy would have done, from stored samples.
 //!
 //! The load is taken as it was, and spread over the nodes that there would have been: with twice as many nodes, each would have had
-//! half of it. A new node takes its share after the policy's `warm_up`.
+//! half of it. A new node takes its share after the policy's `warm_up`, and its samples count after as long again.
 
 use std::collections::VecDeque;
 
 use super::scale::{self, Reason, Situation};
-use rscaler_model::{Aggregate, Demand, Scaling, ScalingDecision, ScalingPolicy, ScalingRule, Timestamp};
+use rscaler_model::{
+    Aggregate, Demand, Load, Scaling, ScalingDecision, ScalingPolicy, ScalingRule, Timestamp, level,
+};
 
 /// How many decisions are returned at most.
 pub const DECISIONS_MAX: usize = 1000;
+/// A load that is exactly at its target is no shortage, whatever its last digits are.
+const ROUNDING: f64 = 1e-9;
 
 /// The measurements of a cluster at one time in the past.
 #[derive(Clone, PartialEq, Debug)]
@@ -41,70 +45,131 @@ pub struct Replayed {
 
 /// Replays what was measured, oldest first.
 pub fn replay(policy: &ScalingPolicy, past: &[Past]) -> Replayed {
-    let mut done = Replayed::default();
-    let Some(first) = past.first() else { return done };
-    let mut row = Scaling { desired: first.nodes, ..Scaling::default() };
-    // When each new node takes its share.
-    let mut coming: VecDeque<Timestamp> = VecDeque::new();
-    for (position, now) in past.iter().enumerate() {
-        let long = past.get(position + 1).map_or(0, |next| next.at.0 - now.at.0);
-        for rule in &now.due {
-            if let Some(ScalingRule::Schedule { cron, min, max, desired, .. }) = policy.rules.get(*rule) {
-                (row.min, row.max) = (min.or(row.min), max.or(row.max));
-                let (min, max) = scale::bounds(policy, &row);
-                let (from, to) = (row.desired, desired.unwrap_or(row.desired).clamp(min, max));
-                if from != to && done.decisions.len() < DECISIONS_MAX {
-                    let reason = format!("the schedule `{cron}` wants it");
-                    done.decisions.push(ScalingDecision {
-                        at: now.at,
-                        from,
-                        to,
-                        reason,
-                        inputs: Vec::new(),
-                        dry_run: true,
-                    });
-                }
-                coming.extend((from..to).map(|_| now.at + policy.warm_up));
-                row.desired = to;
-            }
-        }
-        coming.retain(|ready| *ready > now.at);
-        let serving = row.desired.saturating_sub(u32::try_from(coming.len()).unwrap_or(u32::MAX)).max(1);
-        let share = f64::from(now.nodes) / f64::from(serving);
-        let readings = policy.rules.iter().zip(&now.readings).map(|(rule, reading)| {
+    let mut simulation = Simulation::new(policy.clone());
+    let nodes = past.iter().map(|now| simulation.step(now)).collect();
+    Replayed { nodes, ..simulation.finish().0 }
+}
+
+/// For how long the nodes had more load than a target allows, in ms.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Shortage {
+    /// With the nodes that the policy would have had.
+    pub ms: i64,
+    /// With the nodes that there were.
+    pub real_ms: i64,
+}
+
+/// A cluster that follows a policy through the past, one time after the other.
+pub struct Simulation {
+    policy: ScalingPolicy,
+    row: Scaling,
+    loads: Vec<Option<Load>>,
+    /// When each new node takes its share, until it is warm. The newest is last.
+    new: VecDeque<Timestamp>,
+    last: Option<Moment>,
+    done: Replayed,
+    shortage: Shortage,
+}
+
+/// What lasts from one step until the next.
+struct Moment {
+    at: Timestamp,
+    real_nodes: u32,
+    is_short: bool,
+    was_short: bool,
+}
+
+impl Simulation {
+    /// It begins with the nodes of its first step.
+    pub fn new(policy: ScalingPolicy) -> Simulation {
+        let (row, loads, new, done, shortage) = Default::default();
+        Simulation { policy, row, loads, new, last: None, done, shortage }
+    }
+
+    /// Takes the bounds of the schedule at this position.
+    pub fn set_bounds(&mut self, rule: usize) {
+        scale::set_bounds(&self.policy, &mut self.row, rule);
+    }
+
+    /// Goes on to a later time. Returns how many nodes the cluster has from then on.
+    pub fn step(&mut self, now: &Past) -> u32 {
+        self.count_until(now);
+        now.due.iter().for_each(|rule| self.apply_schedule(*rule, now.at));
+        self.new.retain(|serves| *serves + self.policy.warm_up > now.at);
+        let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
+        let in_service = self.row.desired - count(self.new.iter().filter(|serves| **serves > now.at).count());
+        let warm = self.row.desired - count(self.new.len());
+        let share = f64::from(now.nodes.max(1)) / f64::from(in_service.max(1));
+        let readings = self.policy.rules.iter().zip(&now.readings).map(|(rule, reading)| {
             let is_for_each = !matches!(rule.measure()?.aggregate, Aggregate::Sum | Aggregate::Count);
             reading.map(|value| if is_for_each { value * share } else { value })
         });
         let situation = Situation {
-            policy,
-            row: &row,
+            policy: &self.policy,
+            row: &self.row,
             now: now.at,
-            serving,
-            is_changing: !coming.is_empty(),
-            removable: row.desired,
+            serving: warm,
+            is_changing: warm < in_service,
+            removable: self.row.desired,
             readings: readings.collect(),
         };
-        let verdict = scale::decide(&situation);
-        if let Some(reason) = verdict.reason {
-            let (from, to) = (row.desired, verdict.desired);
-            if done.decisions.len() < DECISIONS_MAX {
-                done.decisions.extend(
-                    verdict.decision(&situation).map(|made| ScalingDecision { dry_run: true, ..made }),
-                );
-            }
-            if reason != Reason::Bounds {
-                let changed = if to > from { &mut row.grown } else { &mut row.shrunk };
+        let loads =
+            (0..now.readings.len()).filter_map(|at| scale::load_of(&situation, at, in_service.max(1)));
+        let load = loads.fold(0.0, f64::max) - ROUNDING;
+        let (is_short, was_short) = (load > f64::from(in_service), load > f64::from(now.nodes));
+        self.last = Some(Moment { at: now.at, real_nodes: now.nodes, is_short, was_short });
+        self.loads = scale::observe(&situation, &self.loads);
+        let verdict = scale::decide_with(&situation, &self.loads, level::FEATURE_LEVEL);
+        if let Some(decision) = verdict.decision(&situation) {
+            if verdict.reason != Some(Reason::Bounds) {
+                let changed =
+                    if decision.to > decision.from { &mut self.row.grown } else { &mut self.row.shrunk };
                 *changed = Some(now.at);
             }
-            coming.extend((from..to).map(|_| now.at + policy.warm_up));
-            row.desired = to;
+            self.resize(decision);
         }
-        verdict.remember(&mut row, now.at);
-        done.nodes.push(row.desired);
-        done.node_ms += long * i64::from(row.desired);
-        done.real_node_ms += long * i64::from(now.nodes);
+        verdict.remember(&mut self.row, now.at);
+        self.row.desired
     }
-    Replayed { demand: row.demand, ..done }
+
+    /// What has happened. [`Replayed::nodes`] is empty: each step has returned its number.
+    pub fn finish(self) -> (Replayed, Shortage) {
+        (Replayed { demand: self.row.demand, ..self.done }, self.shortage)
+    }
+
+    fn count_until(&mut self, now: &Past) {
+        let Some(last) = &self.last else {
+            self.row.desired = now.nodes;
+            return;
+        };
+        let long = now.at.0 - last.at.0;
+        self.done.node_ms += long * i64::from(self.row.desired);
+        self.done.real_node_ms += long * i64::from(last.real_nodes);
+        self.shortage.ms += long * i64::from(last.is_short);
+        self.shortage.real_ms += long * i64::from(last.was_short);
+    }
+
+    fn apply_schedule(&mut self, rule: usize, at: Timestamp) {
+        self.set_bounds(rule);
+        let Some(ScalingRule::Schedule { cron, desired, .. }) = self.policy.rules.get(rule) else { return };
+        let (min, max) = scale::bounds(&self.policy, &self.row);
+        let (from, to) = (self.row.desired, desired.unwrap_or(self.row.desired).clamp(min, max));
+        if from != to {
+            let reason = format!("the schedule `{cron}` wants it");
+            self.resize(ScalingDecision { at, from, to, reason, inputs: Vec::new(), dry_run: true });
+        }
+    }
+
+    /// The newest nodes leave first, as orders are withdrawn before working machines go.
+    fn resize(&mut self, decision: ScalingDecision) {
+        let ScalingDecision { at, from, to, .. } = decision;
+        self.new.extend((from..to).map(|_| at + self.policy.warm_up));
+        self.new.truncate(self.new.len().saturating_sub((to..from).len()));
+        self.row.desired = to;
+        if self.done.decisions.len() < DECISIONS_MAX {
+            self.done.decisions.push(ScalingDecision { dry_run: true, ..decision });
+        }
+    }
 }
 
 #[cfg(test)]
@@ -145,9 +210,9 @@ mod tests {
         let replayed = replay(&policy, &past);
         let changes: Vec<_> =
             replayed.decisions.iter().map(|one| (one.at.0 / 60_000, one.from, one.to)).collect();
-        assert_eq!(changes, [(5, 4, 2), (60, 2, 6), (61, 6, 8)]);
+        assert_eq!(changes, [(5, 4, 2), (61, 2, 6), (62, 6, 8)]);
         assert_eq!(replayed.real_node_ms, 8 * HOUR_MS);
-        assert_eq!(replayed.node_ms / 60_000, 5 * 4 + 55 * 2 + 6 + 59 * 8);
+        assert_eq!(replayed.node_ms / 60_000, 5 * 4 + 56 * 2 + 6 + 58 * 8);
         let next_week = replayed.demand.forecast(Timestamp(168 * HOUR_MS), Timestamp(180 * HOUR_MS));
         assert_eq!(next_week.map(|(_, nodes)| nodes).collect::<Vec<_>>(), [2, 8, 8]);
     }

@@ -70,6 +70,7 @@ pub use runs::task::{
     Attempt, Executor, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState,
 };
 pub use scaling::demand::Demand;
+pub use scaling::load::Load;
 pub use scaling::machine::{Machine, MachineReport, MachineSource, MachineStage, ReplaceReason};
 pub use scaling::machine_facts::{
     Balancer, FailedSubnet, MachineChoice, MachineFacts, MachineWait, OrderMiss, Registration,

@@ -115,6 +115,8 @@ impl State {
                 self.open_terminal(origin, node, command.as_deref(), *peer, *session)
             }
             Command::SetDesired { cluster, nodes } => self.set_desired(origin, cluster, *nodes),
+            Command::ReadPolicy(readings) => self.take_policy_readings(readings),
+            Command::ReplaceNode(node) => self.replace_by_hand(origin, node),
             Command::Renew { cluster, change } => self.change_renewal(origin, cluster, *change),
             Command::ScheduleScaling { cluster, version, rule, at } => {
                 self.apply_schedule(cluster, *version, *rule, *at)

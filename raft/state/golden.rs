@@ -62,6 +62,7 @@ variants!(holds: Hold {
     Hold::Mute(_) => Hold::Mute(name("night")),
     Hold::Parallelism => Hold::Parallelism,
     Hold::Job(_) => Hold::Job(name("release")),
+    Hold::Machine(_) => Hold::Machine("it is busy".to_string()),
 });
 
 fn rows_of_jobs() -> Vec<Entry> {
@@ -74,12 +75,89 @@ fn rows_of_jobs() -> Vec<Entry> {
             stage: rscaler_model::MachineStage::Leaving,
         }],
         more_left_out: 300,
+        results: BTreeMap::new(),
     };
+    let catch_up =
+        crate::RunExtras { results: [("build".to_string(), "7".to_string())].into(), ..Default::default() };
     let taken =
         crate::runs::deliveries::Taken { ids: vec![300], run: RunId(7), at: Elapsed(1), until: Elapsed(2) };
     vec![
         row("run-extras", prefix::RUN_EXTRAS, RunId(7), extras),
         row("deliveries", prefix::DELIVERIES, name("release"), vec![taken]),
+        row("run-extras-with-results", prefix::RUN_EXTRAS, RunId(7), catch_up),
+    ]
+}
+
+fn rows_of_applications() -> Vec<Entry> {
+    use super::scaling::balancers::{Balancing, Sending};
+    use super::scaling::releases::{Release, ReleasedStep, Releases};
+    let application = super::scaling::tables::Application {
+        serves_after: Some(rscaler_model::TaskId(300)),
+        release: 2,
+        catch_up: Some((RunId(7), 3)),
+        ailing: Some(Timestamp(1)),
+        is_unhealthy: true,
+        is_proven: true,
+        is_retiring: true,
+    };
+    let machine = rscaler_model::Machine {
+        source: rscaler_model::MachineSource::Profile(name("spare")),
+        ..rscaler_model::testing::machine()
+    };
+    let release = Release {
+        number: 3,
+        job: name("release"),
+        run: RunId(7),
+        at: Timestamp(1),
+        with: rscaler_model::testing::with(),
+        reference: Some("v2".to_string()),
+        results: [("build".to_string(), "7".to_string())].into(),
+        steps: vec![ReleasedStep {
+            name: Some(name("install")),
+            action: Arc::new(rscaler_model::testing::action()),
+            target: rscaler_model::Target::Cluster,
+            with: rscaler_model::testing::with(),
+            when: rscaler_model::When::Always,
+            on_failure: rscaler_model::OnFailure::Continue,
+        }],
+    };
+    let steps = vec![(rscaler_model::PlanId::of(&rscaler_model::testing::action()), vec![name("lb")])];
+    let balancing = Balancing {
+        sent: Some(Sending { members: [(name("web01"), "10.0.0.1".to_string())].into(), steps }),
+        run: Some(RunId(7)),
+        confirmed: Some([name("web02")].into()),
+        listed: [name("web01")].into(),
+        failure: Some(rscaler_model::ScalingFailure { run: None, reason: "why".to_string() }),
+        failures: 2,
+        not_before: Elapsed(300),
+    };
+    vec![
+        row(
+            "machine-with-application",
+            prefix::MACHINES,
+            name("web01"),
+            MachineRow { application, ..machine.into() },
+        ),
+        row("releases", prefix::RELEASES, name("web"), Releases { count: 3, last: vec![release] }),
+        row("balancing", prefix::BALANCING, name("web"), balancing),
+        row(
+            "policy-readings",
+            prefix::POLICY_READINGS,
+            name("web"),
+            rscaler_command::testing::policy_readings(),
+        ),
+        row(
+            "loads",
+            prefix::LOADS,
+            name("web"),
+            vec![None, Some(rscaler_model::Load::new(2.5, Timestamp(1)))],
+        ),
+        row(
+            "retired-tokens",
+            prefix::RETIRED_TOKENS,
+            name("spare"),
+            vec![("token".to_string(), name("web01"))],
+        ),
     ]
 }
 
@@ -502,6 +580,7 @@ pub(crate) fn family() -> Vec<Entry> {
     all.push(row("backups", prefix::BACKUPS, name("daily"), progress));
     all.extend(rows_of_alerts());
     all.extend(rows_of_jobs());
+    all.extend(rows_of_applications());
 
     // Every table needs a row here, also a new one.
     let state = State::new();

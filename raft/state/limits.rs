@@ -118,6 +118,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
             What::Inline(action) => check_action(action, format!("/steps/{at}")),
             What::Named(_) => None,
         }),
+        Command::ReadPolicy(readings) => over("", "the readings of a policy", rscaler_codec::size_plain(readings), 2048 * KIB),
         Command::StartJob(start) => over("", "the start of a job", rscaler_codec::size_plain(start), 64 * KIB),
         Command::OpenSession { capabilities, api_url, .. } => {
             let bytes = rscaler_codec::size_plain(capabilities) + api_url.len();
@@ -146,6 +147,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::OpenTerminal { .. }
         | Command::SetDesired { .. }
         | Command::Renew { .. }
+        | Command::ReplaceNode(_)
         | Command::ScheduleScaling { .. }
         | Command::DecideStep { .. }
         | Command::PauseRun { .. }

@@ -408,6 +408,17 @@ impl Workload<'_> {
         self.apply("a schedule", schedule).unwrap();
         let desired = Command::SetDesired { cluster: cluster.clone(), nodes: nodes - 1 };
         self.apply("another size", desired).unwrap();
+        let uid = self.driver.state.object(Kind::ScalingPolicy, &cluster).unwrap().meta.uid;
+        let readings = rscaler_command::PolicyReadings {
+            cluster: cluster.clone(),
+            version: (uid, version),
+            at,
+            results: Default::default(),
+            unmatched: Default::default(),
+        };
+        self.apply("the readings of a policy", Command::ReadPolicy(Box::new(readings))).unwrap();
+        self.apply("a node of people is not replaced", Command::ReplaceNode(name(&self.node(0))))
+            .unwrap_err();
         let renewal = Command::Renew { cluster, change: RenewalChange::Start { batch: 1 } };
         self.apply("a renewal", renewal).unwrap();
         let seen = |number| MachineSeen {

@@ -82,6 +82,9 @@ pub enum FleetCommand {
     /// Add hosts or existing EC2 instances as nodes. To list nodes, use `get nodes`
     #[command(subcommand)]
     Nodes(fleet::nodes::NodesCommand),
+    /// Check machine profiles
+    #[command(subcommand)]
+    Machines(fleet::machines::MachinesCommand),
     /// Check EC2 profiles
     #[command(subcommand)]
     Ec2(fleet::ec2::Ec2Command),
@@ -143,6 +146,9 @@ impl FleetCommand {
                     monitoring::counters::run(&connect()?, format, command).await
                 }
                 FleetCommand::Nodes(command) => fleet::nodes::nodes(&connect()?, format, command).await,
+                FleetCommand::Machines(command) => {
+                    fleet::machines::machines(&connect()?, format, command).await
+                }
                 FleetCommand::Ec2(command) => fleet::ec2::ec2(&connect()?, format, command).await,
                 FleetCommand::TestConnection(args) => {
                     fleet::test_connection::test(&connect()?, format, args).await

@@ -12,11 +12,13 @@ use crate::survey::{Sight, Survey, Watched};
 /// The tag of instances that a control plane has launched.
 pub const LAUNCHED: &str = "rscaler:control-plane";
 
-/// A cloud, as one profile describes it.
+/// A cloud, as one profile describes it. The defaults are for one that has neither zones nor load balancers.
 #[async_trait]
 pub trait Provider: Send + Sync {
     /// The availability zones of the profile's subnets, as far as the provider tells them.
-    async fn zones(&self) -> BTreeMap<String, String>;
+    async fn zones(&self) -> BTreeMap<String, String> {
+        BTreeMap::new()
+    }
 
     /// Orders a machine. If one was ordered with this token before, returns that one. The order is complete: the machine has
     /// its tags from the beginning. After repeated [`ProviderError::Unknown`], the caller tries another zone.
@@ -36,30 +38,42 @@ pub trait Provider: Send + Sync {
     async fn terminate(&self, instance: &str) -> Result<(), ProviderError>;
 
     /// Whether the provider says that it would refuse to delete a machine.
-    async fn is_protected(&self, instance: &str) -> bool;
+    async fn is_protected(&self, _instance: &str) -> bool {
+        false
+    }
 
     /// Where the profile, as it is now, wants a machine to be registered.
-    async fn registrations(&self, instance: &str) -> Result<Vec<Registration>, ProviderError>;
+    async fn registrations(&self, _instance: &str) -> Result<Vec<Registration>, ProviderError> {
+        Ok(Vec::new())
+    }
 
     /// Registers a machine with these load balancers, and marks it as in service. Harmless if repeated.
-    async fn enter_service(&self, instance: &str, at: &[Registration]) -> Result<(), ProviderError>;
+    async fn enter_service(&self, _instance: &str, _at: &[Registration]) -> Result<(), ProviderError> {
+        Ok(())
+    }
 
     /// What keeps a registered machine from getting requests; `None` if all these load balancers find it healthy.
     async fn why_unhealthy(
         &self,
-        instance: &str,
-        at: &[Registration],
-    ) -> Result<Option<String>, ProviderError>;
+        _instance: &str,
+        _at: &[Registration],
+    ) -> Result<Option<String>, ProviderError> {
+        Ok(None)
+    }
 
     /// Takes a machine out of these load balancers. Harmless if repeated.
-    async fn leave_service(&self, instance: &str, at: &[Registration]) -> Result<(), ProviderError>;
+    async fn leave_service(&self, _instance: &str, _at: &[Registration]) -> Result<(), ProviderError> {
+        Ok(())
+    }
 
     /// What a machine is still needed for after [`Provider::leave_service`]; `None` once each of them has let it go.
     async fn why_draining(
         &self,
-        instance: &str,
-        at: &[Registration],
-    ) -> Result<Option<String>, ProviderError>;
+        _instance: &str,
+        _at: &[Registration],
+    ) -> Result<Option<String>, ProviderError> {
+        Ok(None)
+    }
 
     /// All machines that this control plane has ordered through this profile and that are not deleted.
     async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError>;
@@ -71,6 +85,16 @@ pub trait Provider: Send + Sync {
             sights.insert(instance.clone(), self.describe(instance).await.map(Sight::of));
         }
         Survey { own, sights, replace_unhealthy: None, is_throttled: false }
+    }
+
+    /// Whether its machines exist already. Then none can turn up after an order that had no answer.
+    fn is_pool(&self) -> bool {
+        false
+    }
+
+    /// Whether a machine may have to boot before it answers.
+    fn boots(&self) -> bool {
+        true
     }
 
     /// The machines that it is about to take back, each with the reason. Some may be those of others.

@@ -27,6 +27,7 @@ mod outbox;
 mod own_metrics;
 pub mod parse;
 mod plan;
+mod policies;
 mod query;
 mod read_result;
 mod round;
@@ -80,6 +81,7 @@ pub struct Collectors {
     outbox: Outbox,
     clusters: Clusters,
     rules: Rules,
+    policies: (Handle, Lease),
 }
 
 impl Collectors {
@@ -101,8 +103,9 @@ impl Collectors {
         });
         let clusters = Clusters::new(lease.clone(), Arc::clone(&reader), Arc::clone(&metrics));
         let rules = Rules::new(handle.clone(), lease.clone(), Arc::clone(&metrics));
+        let policies = (handle.clone(), lease.clone());
         let fleet = Fleet::new(handle, lease, reader, options, metrics, items, outbox.backlog());
-        Collectors { fleet, outbox, clusters, rules }
+        Collectors { fleet, outbox, clusters, rules, policies }
     }
 
     /// Collects until `stop`. Then it starts no more readings, and has two seconds to send the samples that are left.
@@ -113,6 +116,7 @@ impl Collectors {
                 tokio::join!(
                     self.fleet.run(stop.clone()),
                     self.clusters.run(stop.clone()),
+                    policies::run(self.policies.0, self.policies.1, stop.clone()),
                     self.rules.run(stop)
                 );
                 sent.cancel();

@@ -1,6 +1,5 @@
 //! Simulated hosts of `rscaler demo`. The demo has no real load balancer: it spreads its traffic over the machines in service.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use async_trait::async_trait;
@@ -32,10 +31,6 @@ fn launched(found: &Described) -> Launched {
 
 #[async_trait]
 impl Provider for Demo {
-    async fn zones(&self) -> BTreeMap<String, String> {
-        BTreeMap::new()
-    }
-
     async fn launch(&self, order: &Order) -> Result<LaunchResult, ProviderError> {
         let order = machines::Order::Launch { node: order.node.to_string(), token: order.token.clone() };
         let made = self.ask(order).await?;
@@ -67,20 +62,8 @@ impl Provider for Demo {
         self.ask(machines::Order::Terminate(instance.to_string())).await.map(drop)
     }
 
-    async fn is_protected(&self, _: &str) -> bool {
-        false
-    }
-
-    async fn registrations(&self, _: &str) -> Result<Vec<Registration>, ProviderError> {
-        Ok(Vec::new())
-    }
-
     async fn enter_service(&self, instance: &str, _: &[Registration]) -> Result<(), ProviderError> {
         self.ask(machines::Order::Serve(instance.to_string(), true)).await.map(drop)
-    }
-
-    async fn why_unhealthy(&self, _: &str, _: &[Registration]) -> Result<Option<String>, ProviderError> {
-        Ok(None)
     }
 
     async fn leave_service(&self, instance: &str, _: &[Registration]) -> Result<(), ProviderError> {
@@ -88,10 +71,6 @@ impl Provider for Demo {
             return Ok(());
         }
         self.ask(machines::Order::Serve(instance.to_string(), false)).await.map(drop)
-    }
-
-    async fn why_draining(&self, _: &str, _: &[Registration]) -> Result<Option<String>, ProviderError> {
-        Ok(None)
     }
 
     async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError> {

@@ -34,7 +34,12 @@ fn dispatcher(world: &World, terminals: Arc<Terminals>) -> Dispatcher {
         jvm_targets,
         jvms,
         python: None,
-        providers: Arc::new(Providers::new(world.handle.clone(), String::new(), None)),
+        providers: Arc::new(Providers::new(
+            world.handle.clone(),
+            String::new(),
+            (Arc::clone(&world.targets), world.pool.clone()),
+            None,
+        )),
         terminals,
     });
     let options = Options { tasks_max: 8, ..Options::default() };

@@ -235,7 +235,12 @@ mod tests {
             expect: Expect::Absent,
         };
         world.handle.submit(Actor::System, Command::Configure(vec![elsewhere])).await.unwrap();
-        let providers = Providers::new(world.handle.clone(), "plane".to_string(), None);
+        let providers = Providers::new(
+            world.handle.clone(),
+            "plane".to_string(),
+            (std::sync::Arc::clone(&world.targets), world.pool.clone()),
+            None,
+        );
         let nodes = async || {
             follow_tags(&world.handle, &providers).await;
             world.handle.read(|state| state.nodes_of(&name("db")).map(Name::to_string).collect::<Vec<_>>())

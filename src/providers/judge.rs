@@ -53,6 +53,8 @@ impl Doubts {
                 if stored.is_impaired {
                     reports.push((MachineState::Recovered, String::new()));
                 }
+                let trouble =
+                    if sight.ends.is_some() { MachineState::Retiring } else { MachineState::Unhealthy };
                 let why = match (sight.ends, sight.health) {
                     (Some(why), _) => Some(why),
                     (None, Health::Bad(why)) => {
@@ -65,8 +67,7 @@ impl Doubts {
                     }
                     (None, Health::Good | Health::Unknown) => None,
                 };
-                reports
-                    .extend(why.filter(|_| !stored.is_unhealthy).map(|why| (MachineState::Unhealthy, why)));
+                reports.extend(why.filter(|_| !stored.is_unhealthy).map(|why| (trouble, why)));
             }
             InstanceState::Starting | InstanceState::Missing => {}
         }
@@ -89,7 +90,7 @@ pub(super) fn is_lent(hostname: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use MachineState::{Healthy, Impaired, Moved, Recovered, Unhealthy};
+    use MachineState::{Healthy, Impaired, Moved, Recovered, Retiring, Unhealthy};
 
     use super::*;
 
@@ -120,7 +121,7 @@ mod tests {
             (stopped(), &[]),
             (stopped(), &[Impaired]),
             (running("203.0.113.8"), &[Moved, Recovered]),
-            (Sight { ends: Some("retired".to_string()), ..good() }, &[Unhealthy]),
+            (Sight { ends: Some("retired".to_string()), ..good() }, &[Retiring]),
         ];
         let mut stored = Stored { hostname: "203.0.113.7".to_string(), ..Stored::default() };
         let mut doubts = Doubts::default();

@@ -7,22 +7,31 @@ use rscaler_handle::Handle;
 use rscaler_model::{MachineSource, Name};
 use rscaler_types::{Ec2Checked, Ec2Instance, Ec2Instances, Ec2Policy};
 
+use crate::profile::{self, Runner};
 use rscaler_cloud::{InstanceState, Provider};
+use rscaler_inventory::Targets;
+use rscaler_ssh::Pool;
 
 /// The providers that this peer can use.
 pub struct Providers {
     #[cfg(feature = "aws")]
     ec2: crate::ec2_profiles::Profiles,
     demo: Option<Arc<dyn Provider>>,
+    profiles: Arc<Runner>,
 }
 
 impl Providers {
     /// Reads the profiles in the state of `handle`. `control_plane` marks machines as those of this control plane, and `demo` is the
     /// provider of the demo that this peer belongs to.
-    pub fn new(handle: Handle, control_plane: String, demo: Option<Arc<dyn Provider>>) -> Providers {
-        #[cfg(not(feature = "aws"))]
-        drop((handle, control_plane));
+    /// The scripts of machine profiles reach their nodes through `ssh`.
+    pub fn new(
+        handle: Handle,
+        control_plane: String,
+        ssh: (Arc<Targets>, Pool),
+        demo: Option<Arc<dyn Provider>>,
+    ) -> Providers {
         Providers {
+            profiles: Arc::new(Runner::new(handle.clone(), control_plane.clone(), ssh)),
             #[cfg(feature = "aws")]
             ec2: crate::ec2_profiles::Profiles::new(handle, control_plane),
             demo,
@@ -97,6 +106,7 @@ impl Providers {
             MachineSource::Ec2(profile) => self.ec2.open(profile).await,
             #[cfg(not(feature = "aws"))]
             MachineSource::Ec2(profile) => no_ec2(profile),
+            MachineSource::Profile(profile) => profile::open(&self.profiles, profile),
             MachineSource::Demo => match &self.demo {
                 Some(demo) => Ok(Arc::clone(demo)),
                 None => Err("this peer does not belong to a demo".to_string()),

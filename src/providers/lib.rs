@@ -9,6 +9,7 @@ mod ec2_profiles;
 mod follow;
 mod judge;
 mod known;
+mod profile;
 mod spot;
 pub mod sweep;
 

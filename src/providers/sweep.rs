@@ -43,6 +43,8 @@ struct Serving {
     is_reached: bool,
     /// Whether a peer has got no answer at all from it, and none has got one since.
     is_silent: bool,
+    /// Why its provider could not be asked at the last sweep. Empty if it could.
+    unseen: String,
 }
 
 impl Sweeper {
@@ -89,7 +91,12 @@ impl Sweeper {
         let sources: BTreeSet<MachineSource> = self.handle.read(|state| {
             let profiles =
                 state.objects_of(Kind::Ec2Profile).map(|(name, _)| MachineSource::Ec2(name.clone()));
-            profiles.chain(state.machines().map(|(_, machine)| machine.source.clone())).collect()
+            let others =
+                state.objects_of(Kind::MachineProfile).map(|(name, _)| MachineSource::Profile(name.clone()));
+            profiles
+                .chain(others)
+                .chain(state.machines().map(|(_, machine)| machine.source.clone()))
+                .collect()
         });
         self.doubts.retain(|source, _| sources.contains(source));
         for source in sources {
@@ -142,7 +149,9 @@ impl Sweeper {
         let mut before = self.doubts.remove(source).unwrap_or_default();
         let doubts = self.doubts.entry(source.clone()).or_default();
         let (mut seen, mut unseen) = (Vec::new(), BTreeMap::<String, usize>::new());
-        for (Serving { node, stored, is_reached, is_silent }, machine) in serving.iter().zip(watched) {
+        for (Serving { node, stored, is_reached, is_silent, unseen: known }, machine) in
+            serving.iter().zip(watched)
+        {
             let is_zone_down =
                 !survey.is_throttled && !answering.is_empty() && !answering.contains(machine.zone.as_str());
             let sight = match sight_of(machine) {
@@ -166,6 +175,11 @@ impl Sweeper {
                         .to_string())
                 }
             };
+            // A script that fails does so until a person mends it.
+            let trouble = survey.own.as_ref().err().map(ToString::to_string).unwrap_or_default();
+            if matches!(source, MachineSource::Profile(_)) && trouble != *known {
+                seen.push(saw(node, &machine.instance, MachineState::Unseen, &trouble));
+            }
             match sight {
                 Ok(sight) => {
                     let old = before.remove(&machine.instance).unwrap_or_default();
@@ -222,7 +236,7 @@ impl Sweeper {
             "it was in service, and this control plane no longer knows it: delete it, or add a node for it"
         } else {
             provider.terminate(&orphan.instance).await?;
-            "it never came into service, and was deleted"
+            "its order was given up, or has another machine, so it was deleted"
         };
         self.reported.insert(orphan.instance.clone());
         Ok(Some(saw(&node, &orphan.instance, MachineState::Orphaned, reason)))
@@ -267,7 +281,9 @@ fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watch
             registered: facts.and_then(|facts| facts.registered.clone()),
         };
         let (is_reached, is_silent) = (state.is_reached(node), !machine.unreached_by.is_empty());
-        Some((Serving { node: node.clone(), stored, is_reached, is_silent }, watched))
+        let unseen =
+            facts.and_then(|facts| facts.waiting.as_ref()).map(|it| it.reason.clone()).unwrap_or_default();
+        Some((Serving { node: node.clone(), stored, is_reached, is_silent, unseen }, watched))
     });
     both.unzip()
 }
@@ -280,6 +296,10 @@ pub(super) fn saw(node: &Name, instance: &str, state: MachineState, reason: &str
 pub(super) async fn report(handle: &Handle, seen: &[MachineSeen]) -> bool {
     use MachineState::{Gone, Impaired, Orphaned, Recovered};
     let mut seen = seen.to_vec();
+    if !handle.read(State::scales_carefully) {
+        let retiring = seen.iter_mut().filter(|seen| seen.state == MachineState::Retiring);
+        retiring.for_each(|seen| seen.state = MachineState::Unhealthy);
+    }
     if !handle.read(State::keeps_machine_facts) {
         seen.retain(|seen| matches!(seen.state, Gone | Impaired | Orphaned | Recovered));
     }

@@ -12,7 +12,12 @@ use rscaler_inventory::testing::{World, name};
 use rscaler_test_support::ec2::{Cloud, Faults};
 
 fn sweeper(world: &World) -> Sweeper {
-    let providers = Providers::new(world.handle.clone(), "plane-1".to_string(), None);
+    let providers = Providers::new(
+        world.handle.clone(),
+        "plane-1".to_string(),
+        (std::sync::Arc::clone(&world.targets), world.pool.clone()),
+        None,
+    );
     Sweeper::new(world.handle.clone(), Arc::new(providers))
 }
 
@@ -21,7 +26,13 @@ fn source() -> MachineSource {
 }
 
 fn serving(instance: &str, is_silent: bool) -> Serving {
-    Serving { node: name(instance), stored: Stored::default(), is_reached: !is_silent, is_silent }
+    Serving {
+        unseen: String::new(),
+        node: name(instance),
+        stored: Stored::default(),
+        is_reached: !is_silent,
+        is_silent,
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,18 +1,18 @@
-//! Scaling of clusters, and EC2 profiles.
+//! Scaling of clusters, and the profiles of their machines.
 
 use serde_json::json;
 
 use super::objects::object_path;
 use crate::{Call, Client, Error};
 use rscaler_types::{
-    ClusterScaling, Desired, Ec2Check, Ec2Instance, Ec2Policy, Ec2Running, Kind, RenewalRequest, ScalingTest,
-    TestScaling,
+    CheckMachines, ClusterScaling, Desired, Ec2Check, Ec2Instance, Ec2Policy, Ec2Running, Kind,
+    RenewalRequest, RunStarted, ScalingDocument, ScalingTest, TestDocument, TestScaling,
 };
 
 impl Client {
     /// How many nodes a cluster has and should have, and why.
     pub async fn scaling(&self, cluster: &str) -> Result<ClusterScaling, Error> {
-        self.fetch(Call::get(format!("{}/scaling", object_path(Kind::Cluster, cluster)))).await
+        Ok(self.scaling_document(cluster).await?.base)
     }
 
     /// Changes how many nodes a cluster should have.
@@ -23,14 +23,43 @@ impl Client {
 
     /// What a scaling policy would have done.
     pub async fn test_scaling(&self, policy: &str, request: &TestScaling) -> Result<ScalingTest, Error> {
-        let call = Call::post(format!("{}/test", object_path(Kind::ScalingPolicy, policy)));
-        self.fetch(call.json(request)?).await
+        Ok(self.test_document(policy, request).await?.base)
     }
 
     /// Replaces all machines of a cluster, or changes how that continues.
     pub async fn renew(&self, cluster: &str, request: &RenewalRequest) -> Result<ClusterScaling, Error> {
         let call = Call::post(format!("{}/renew", object_path(Kind::Cluster, cluster)));
         self.fetch(call.json(request)?).await
+    }
+
+    /// As [`Client::scaling`], with the releases of the cluster and the warnings about its policy.
+    #[doc(hidden)]
+    pub async fn scaling_document(&self, cluster: &str) -> Result<ScalingDocument, Error> {
+        self.fetch(Call::get(format!("{}/scaling", object_path(Kind::Cluster, cluster)))).await
+    }
+
+    /// As [`Client::test_scaling`], with the time for which the nodes would have been too few.
+    #[doc(hidden)]
+    pub async fn test_document(&self, policy: &str, request: &TestScaling) -> Result<TestDocument, Error> {
+        let call = Call::post(format!("{}/test", object_path(Kind::ScalingPolicy, policy)));
+        self.fetch(call.json(request)?).await
+    }
+
+    /// Replaces the machine of one node.
+    #[doc(hidden)]
+    pub async fn replace_node(&self, node: &str) -> Result<ScalingDocument, Error> {
+        self.fetch(Call::post(format!("{}/replace", object_path(Kind::Node, node)))).await
+    }
+
+    /// Starts a run that makes a machine of a profile, logs in to it, and deletes it.
+    #[doc(hidden)]
+    pub async fn check_machine_profile(
+        &self,
+        profile: &str,
+        request: &CheckMachines,
+    ) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("{}/check", object_path(Kind::MachineProfile, profile))).json(request)?)
+            .await
     }
 
     /// Checks an EC2 profile and the permissions of its credentials.

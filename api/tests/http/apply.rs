@@ -135,7 +135,7 @@ async fn pruning_removes_what_is_absent_but_nobodys_access() {
         deleted,
         [
             "web02", "ops", "load1", "queue", "used", "busy", "add", "tidy", "trim", "load.sh", "upgrade",
-            "tomcat", "ec2", "web", "nightly", "site", "shop", "far", "clean"
+            "tomcat", "ec2", "web", "nightly", "site", "shop", "far", "clean", "spare"
         ]
     );
     let narrowed = apply(&fixture, "?prune=true&selector=old&dry_run=true", keep).await;

@@ -98,4 +98,8 @@ async fn a_scaling_policy_is_tested_with_samples_that_are_rarer_than_its_looks()
     assert_eq!(fixture.post("/api/v1/samples", json!({"samples": samples})).await.status, 200);
     let tested = fixture.post("/api/v1/scaling-policies/web/test", json!({"since": "1d"})).await.json();
     assert_eq!(tested["decisions"][0]["to"], 1, "{tested}");
+    let longer = fixture.post("/api/v1/scaling-policies/web/test", json!({"since": "30d"})).await.json();
+    for field in ["decisions", "node_hours", "minutes_above_target"] {
+        assert!(!tested[field].is_null() && longer[field] == tested[field], "{field}: {longer}");
+    }
 }

@@ -337,6 +337,8 @@ steps: [{action: tidy, target: firing-node}]
 ---
 {kind: ec2-profile, name: ec2, region: eu-west-1, image_id: ami-1, instance_type: t3.small}
 ---
+{kind: machine-profile, name: spare, pool: [10.0.0.21]}
+---
 {kind: action, name: add, type: deploy-node, ec2_profile: ec2, ssh_profile: ops}
 ---
 {kind: scaling-policy, name: web, cluster: web, min: 0, max: 4, deploy: add}

@@ -39,6 +39,10 @@ pub struct Job {
     /// Lets GitHub, GitLab, Alertmanager or any program that knows a secret start it, at `/api/v1/jobs/NAME/webhook`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<JobWebhook>,
+    /// The cluster remembers its last successful run. Each new machine gets the steps that are for the cluster, with the same values,
+    /// before it serves.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub release: bool,
 }
 
 fn queue() -> Overlap {
@@ -76,10 +80,19 @@ impl Document for Job {
     type Content = rscaler_model::Job;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let Job { cluster, parameters, steps, overlap, refs, notify, webhook } = self;
+        let Job { cluster, parameters, steps, overlap, refs, notify, webhook, release } = self;
         let (steps, overlap) = (Step::convert_all(steps)?, overlap.into());
         let parameters = parameters.into_iter().map(Into::into).collect();
-        let mut job = rscaler_model::Job { cluster, parameters, steps, overlap, refs, notify, webhook: None };
+        let mut job = rscaler_model::Job {
+            cluster,
+            parameters,
+            steps,
+            overlap,
+            refs,
+            notify,
+            webhook: None,
+            is_release: release,
+        };
         let Some(JobWebhook { secret, events, conditions, with, reference }) = webhook else {
             return Ok(Fields::Ready(Spec::Job(Box::new(job))));
         };
@@ -117,6 +130,7 @@ impl Document for Job {
             refs: job.refs.clone(),
             notify: job.notify.clone(),
             webhook,
+            release: job.is_release,
         }
     }
 }

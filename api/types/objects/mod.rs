@@ -11,6 +11,7 @@ pub(super) mod group;
 pub(super) mod identity_provider;
 pub(super) mod job;
 pub(super) mod jvm_profile;
+pub(super) mod machine_profile;
 pub(super) mod maintenance_window;
 pub(super) mod node;
 pub(super) mod parameter;

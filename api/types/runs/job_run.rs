@@ -130,10 +130,12 @@ pub struct LeftOutNode {
 
 impl From<&rscaler_state::LeftOut> for LeftOutNode {
     fn from(it: &rscaler_state::LeftOut) -> LeftOutNode {
-        let reason = if it.stage == MachineStage::Leaving {
-            "it is being removed"
-        } else {
-            "it is still being set up"
+        let reason = match it.stage {
+            MachineStage::Leaving => "it is being removed",
+            MachineStage::InService => {
+                "it is being replaced, or came into service after this release had begun"
+            }
+            _ => "it is still being set up",
         };
         LeftOutNode { step: it.step, node: it.node.clone(), reason: reason.to_string() }
     }
@@ -195,6 +197,9 @@ pub struct RunNotes {
     /// For each step, the fields of its action that its `details` lack. Only with these, and only if a step has such a field.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub more_details: Vec<HostOptions>,
+    /// Whether the new machines of its cluster get what it has done, in a sentence. Only if that is in question.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub for_new_machines: Option<String>,
 }
 
 impl LaterFields for RunNotes {}
@@ -219,6 +224,7 @@ impl From<&RunExtras> for RunNotes {
             left_out: extras.left_out.iter().map(Into::into).collect(),
             more_left_out: Some(extras.more_left_out).filter(|count| *count > 0),
             more_details: Vec::new(),
+            for_new_machines: None,
         }
     }
 }

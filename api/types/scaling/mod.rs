@@ -1,4 +1,5 @@
 pub(super) mod ec2_check;
+pub(super) mod later;
 
 use rscaler_decide::scale::{Held, Verdict};
 use rscaler_model::{MachineSource, Name, Timestamp, Want};
@@ -112,7 +113,7 @@ pub struct Machine {
     pub since: Time,
     /// When its place in the cluster was reserved.
     pub created: Time,
-    /// The EC2 profile with which it was launched. Absent for a simulated host.
+    /// The EC2 profile with which it was launched. Absent for other machines.
     #[schema(value_type = Option<String>)]
     pub ec2_profile: Option<Name>,
     /// The provider's id, such as `i-0123456789abcdef0`.
@@ -121,8 +122,8 @@ pub struct Machine {
     pub details: String,
     /// The run that makes or removes it.
     pub run: Option<u64>,
-    /// Why another machine is to take its place: `unreachable`, `impaired`, `renewed`, `surplus`, `unhealthy` or
-    /// `interrupted`.
+    /// Why another machine is to take its place: `unreachable`, `impaired`, `renewed`, `surplus`, `unhealthy`,
+    /// `interrupted`, `requested` or `outdated`.
     pub replaced_because: Option<ReplaceReason>,
     /// What it waits for while it comes or leaves.
     #[serde(default)]
@@ -171,15 +172,19 @@ pub enum ReplaceReason {
     Renewed,
     /// It was made to replace another machine, which stays after all.
     Surplus,
-    /// A load balancer finds it unhealthy, or EC2 is going to retire it.
+    /// A load balancer or the policy finds it unhealthy, or EC2 is going to retire it.
     Unhealthy,
     /// It is a spot instance that EC2 takes back.
     Interrupted,
+    /// A person has asked for it.
+    Requested,
+    /// It could not get a release of its cluster.
+    Outdated,
 }
 
 same_variants! {
     MachineStage { Reserved, Requested, Started, Reachable, Configured, InService, Leaving }
-    ReplaceReason { Unreachable, Impaired, Renewed, Surplus, Unhealthy, Interrupted }
+    ReplaceReason { Unreachable, Impaired, Renewed, Surplus, Unhealthy, Interrupted, Requested, Outdated }
 }
 
 impl Machine {
@@ -192,7 +197,7 @@ impl Machine {
             created: machine.created.into(),
             ec2_profile: match &machine.source {
                 MachineSource::Ec2(profile) => Some(profile.clone()),
-                MachineSource::Demo => None,
+                MachineSource::Demo | MachineSource::Profile(_) => None,
             },
             instance: machine.instance.clone(),
             details: machine.details.clone(),
@@ -257,7 +262,7 @@ pub fn explain(
     let wanted = wanted.max().unwrap_or(desired);
     match verdict.held {
         None if size.serving > desired => {
-            let why = "rscaler removes only nodes whose machine it has made, and that are not protected";
+            let why = "rscaler removes only nodes whose machine it has made, and that are neither protected nor busy";
             (format!("It needs only {}, but has {}: {why}.", nodes(desired), size.serving), None)
         }
         None => ("It has as many nodes as it needs.".to_string(), None),
@@ -281,7 +286,7 @@ pub fn explain(
         }
         Some(Held::Changing) => ("It does not shrink while new nodes warm up.".to_string(), None),
         Some(Held::Fixed) => {
-            let why = "none may be removed: people have made or protected them";
+            let why = "none may be removed: they are busy, or people have made or protected them";
             (format!("It needs only {}, but {why}.", nodes(wanted)), None)
         }
     }

@@ -72,5 +72,5 @@ pub const SERVICES: u16 = 10;
 pub const ALERTS: u16 = 10;
 /// Jobs, steps that clean up after a cancel, and further fields of actions. Fabric keeps its care in a rollout.
 pub const JOBS: u16 = 10;
-/// Scaling limits its steps, withdraws needless orders, and lets no waiting machine hold back a decision.
+/// Machine profiles, releases, balancers and expressions of policies. Targets are smoothed, and needless orders are withdrawn.
 pub const SCALING: u16 = 10;

@@ -34,6 +34,9 @@ pub struct Job {
     pub notify: Option<Vec<Name>>,
     /// `None` if no other program can start it without a token.
     pub webhook: Option<JobWebhook>,
+    /// Whether a cluster remembers its last successful run, and repeats that for new machines.
+    #[since(crate::level::SCALING)]
+    pub is_release: bool,
 }
 
 /// Which requests of other programs start a job, and with which values. A *path* names a field of a request's body.
@@ -121,6 +124,14 @@ impl ObjectContent for Job {
         errors.require(Step::naming_job(&self.steps).is_none(), "/steps", "a job can't name another job");
         Step::check_all(&self.steps, errors);
         Parameter::check_all(&self.parameters, is_free_variable, errors);
+        let is_for_members = |step: &Step| {
+            step.target == Target::Cluster
+                || matches!(step.target, Target::Selected(_)) && self.cluster.is_some()
+        };
+        let detail = "a new host would get nothing: give a step the target `cluster`";
+        errors.require(!self.is_release || self.steps.iter().any(is_for_members), "/release", detail);
+        let detail = "of two releases at once, the older one could end last: write `queue` or `skip`";
+        errors.require(!self.is_release || self.overlap != Overlap::Allow, "/overlap", detail);
         check_texts(self.refs.iter().flatten(), "/refs", errors);
         if let Some(webhook) = &self.webhook {
             webhook.check(self, errors);

@@ -10,12 +10,14 @@ mod counter;
 mod dashboard;
 mod ec2_options;
 mod ec2_profile;
+mod extended_policy;
 mod extended_trigger;
 mod file;
 mod group;
 mod identity_provider;
 mod job;
 mod jvm_profile;
+mod machine_profile;
 mod maintenance_window;
 mod node;
 mod project;
@@ -50,6 +52,7 @@ pub use self::counter::{ClusterSelector, Counter, CounterSource, JmxCounter, Par
 pub use self::dashboard::Dashboard;
 pub use self::ec2_options::{Ec2DiskOptions, Ec2Options};
 pub use self::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile};
+pub use self::extended_policy::{ExtendedPolicy, Measured, PolicyOptions, Purpose, is_share};
 pub use self::extended_trigger::{
     Brakes, ExpressionTrigger, ExtendedTrigger, GiveUp, TriggerSource, TriggerView,
 };
@@ -58,6 +61,7 @@ pub use self::group::Group;
 pub use self::identity_provider::IdentityProvider;
 pub use self::job::{Job, JobWebhook, matches_any};
 pub use self::jvm_profile::{JvmProfile, JvmTransport};
+pub use self::machine_profile::{MachineProfile, Supply};
 pub use self::maintenance_window::{MaintenanceWindow, RecurringWindow, WindowPart, WindowScope};
 pub use self::node::Node;
 pub use self::project::{GitSource, Project, SyncPolicy};
@@ -148,6 +152,7 @@ kinds! {
     RemoteStore,
     BackupPlan,
     Job,
+    MachineProfile,
 }
 
 // Large contents are boxed, or shared so that writes and runs don't copy their scripts.
@@ -176,6 +181,8 @@ specs! {
     ExtendedTrigger(Box<ExtendedTrigger>) of Trigger,
     RecurringWindow(Box<RecurringWindow>) of MaintenanceWindow,
     Job(Box<Job>),
+    MachineProfile(Box<MachineProfile>),
+    ExtendedPolicy(Box<ExtendedPolicy>) of ScalingPolicy,
 }
 
 impl Kind {
@@ -313,8 +320,9 @@ mod tests {
 
     #[test]
     fn all_kinds_are_listed_in_the_order_of_their_variants() {
-        let is_first_form =
-            |spec: &&Spec| !matches!(spec, Spec::ExtendedTrigger(_) | Spec::RecurringWindow(_));
+        let is_first_form = |spec: &&Spec| {
+            !matches!(spec, Spec::ExtendedTrigger(_) | Spec::RecurringWindow(_) | Spec::ExtendedPolicy(_))
+        };
         let kinds: Vec<Kind> = crate::testing::specs().iter().filter(is_first_form).map(Spec::kind).collect();
         assert_eq!(kinds, Kind::ALL);
         assert!(Kind::ALL.is_sorted());

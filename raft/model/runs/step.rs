@@ -110,21 +110,28 @@ impl Step {
             let at = if is_job { String::new() } else { format!("/steps/{position}") };
             let (field, kind) = if is_job { ("job", Kind::Job) } else { ("action", Kind::Action) };
             references.add(format!("{at}/{field}"), kind, &step.action);
-            let target = format!("{at}/target");
-            match &step.target {
-                Target::Named(node) => references.add(target, Kind::Node, node),
-                Target::Selected(selector) => {
-                    selector
-                        .cluster
-                        .iter()
-                        .for_each(|cluster| references.add(&target, Kind::Cluster, cluster));
-                }
-                _ => {}
+            Step::refer_beside_action(&at, &step.target, &step.options.with, references);
+        }
+    }
+
+    /// Adds the objects that the target and the values of the step at this pointer refer to.
+    pub(crate) fn refer_beside_action(
+        at: &str,
+        target: &Target,
+        with: &Arguments,
+        references: &mut References,
+    ) {
+        let pointer = format!("{at}/target");
+        match target {
+            Target::Named(node) => references.add(pointer, Kind::Node, node),
+            Target::Selected(selector) => {
+                selector.cluster.iter().for_each(|cluster| references.add(&pointer, Kind::Cluster, cluster));
             }
-            for (name, argument) in &step.options.with {
-                if let Argument::Hidden(Credential::Secret(secret)) = argument {
-                    references.add(format!("{at}/with/{name}"), Kind::Secret, secret);
-                }
+            _ => {}
+        }
+        for (name, argument) in with {
+            if let Argument::Hidden(Credential::Secret(secret)) = argument {
+                references.add(format!("{at}/with/{name}"), Kind::Secret, secret);
             }
         }
     }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::level::MACHINE_FACTS;
+use crate::level::{MACHINE_FACTS, SCALING};
 use crate::{
-    Capabilities, Elapsed, Leveled, Name, OrderMiss, PeerId, Registration, RunId, Timestamp, stored,
+    Capabilities, Elapsed, Kind, Leveled, Name, OrderMiss, PeerId, Registration, RunId, Timestamp, stored,
 };
 
 /// A machine that the control plane has made for a node, or is making. Stored under the node's name, which is reserved with
@@ -79,6 +79,9 @@ pub enum MachineSource {
     Ec2(Name),
     /// The simulated hosts of `rscaler demo`.
     Demo,
+    /// The pool or the scripts of this machine profile.
+    #[since(SCALING)]
+    Profile(Name),
 }
 
 impl MachineSource {
@@ -87,6 +90,17 @@ impl MachineSource {
         match self {
             MachineSource::Ec2(_) => Capabilities::EC2,
             MachineSource::Demo => Capabilities::DEMO,
+            MachineSource::Profile(_) => Capabilities::SSH,
+        }
+    }
+
+    /// The object that describes such machines.
+    #[doc(hidden)]
+    pub fn profile(&self) -> Option<(Kind, &Name)> {
+        match self {
+            MachineSource::Ec2(profile) => Some((Kind::Ec2Profile, profile)),
+            MachineSource::Profile(profile) => Some((Kind::MachineProfile, profile)),
+            MachineSource::Demo => None,
         }
     }
 }
@@ -123,10 +137,16 @@ pub enum ReplaceReason {
     Renewed,
     /// It was made to replace another machine, which stays after all.
     Surplus,
-    /// A load balancer finds it unhealthy, or its provider is going to retire it.
+    /// A load balancer or its policy finds it unhealthy, or its provider is going to retire it.
     Unhealthy,
     /// It is a spot instance that the provider takes back.
     Interrupted,
+    /// A person has asked for it.
+    #[since(SCALING)]
+    Requested,
+    /// It could not get a release of its cluster.
+    #[since(SCALING)]
+    Outdated,
 }
 
 /// What a task reports about the machine of its node.

@@ -44,7 +44,7 @@ impl MachineFacts {
 pub struct MachineChoice {
     /// `None` if the launch template has one.
     pub instance_type: Option<String>,
-    /// `None` for the one of the launch template or of the account.
+    /// `None` for the one of the launch template or of the account. For a machine profile: its zone, or the host of its pool.
     pub subnet: Option<String>,
     /// The availability zone of the subnet, if it is known.
     pub zone: Option<String>,

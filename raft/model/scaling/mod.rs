@@ -1,4 +1,5 @@
 pub(super) mod demand;
+pub(super) mod load;
 pub(super) mod machine;
 pub(super) mod machine_facts;
 

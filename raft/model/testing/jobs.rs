@@ -14,7 +14,8 @@ variants!(pub fabs: Fab {
 
 pub(super) fn extended_action() -> ActionKind {
     let extra_vars = Some(r#"{"n":4}"#.to_string());
-    let options = HostOptions { ssh_profile: Some(name("app")), fab: Some(Fab::Each), extra_vars };
+    let options =
+        HostOptions { ssh_profile: Some(name("app")), fab: Some(Fab::Each), extra_vars, inner: Vec::new() };
     ActionKind::Pause(PauseAction { time: Duration::ZERO }).with_options(options)
 }
 
@@ -34,6 +35,7 @@ pub(super) fn job() -> Job {
         refs: Some(vec!["v*".to_string()]),
         notify: Some(vec![name("tell")]),
         webhook: Some(webhook),
+        is_release: false,
     }
 }
 

@@ -5,6 +5,7 @@ pub mod access;
 pub mod alerts;
 mod counters;
 pub mod jobs;
+pub mod machines;
 pub mod projects;
 
 use std::collections::BTreeMap;
@@ -640,6 +641,8 @@ variants!(pub specs: Spec {
     Spec::ExtendedTrigger(_) => Spec::ExtendedTrigger(Box::new(alerts::extended_trigger())),
     Spec::RecurringWindow(_) => Spec::RecurringWindow(Box::new(alerts::recurring_window())),
     Spec::Job(_) => Spec::Job(Box::new(jobs::job())),
+    Spec::MachineProfile(_) => Spec::MachineProfile(Box::new(machines::profile())),
+    Spec::ExtendedPolicy(_) => Spec::ExtendedPolicy(Box::new(machines::extended_policy())),
 });
 variants!(pub backup_destinations: BackupDestination {
     BackupDestination::Directory(_) => BackupDestination::Directory(Some("/mnt/backups".to_string())),
@@ -714,6 +717,8 @@ variants!(pub replace_reasons: ReplaceReason {
     ReplaceReason::Surplus => ReplaceReason::Surplus,
     ReplaceReason::Unhealthy => ReplaceReason::Unhealthy,
     ReplaceReason::Interrupted => ReplaceReason::Interrupted,
+    ReplaceReason::Requested => ReplaceReason::Requested,
+    ReplaceReason::Outdated => ReplaceReason::Outdated,
 });
 variants!(balancers: Balancer {
     Balancer::Classic(_) => Balancer::Classic("old".to_string()),
@@ -1041,6 +1046,11 @@ pub fn family() -> Vec<Entry> {
         ),
         entries("fab", jobs::fabs()),
         entries("backup-destination", backup_destinations()),
+        entries("supply", machines::supplies()),
+        entries("purpose", machines::purposes()),
+        entries("inner-options", vec![machines::inner_options()]),
+        entries("release-job", vec![machines::release_job()]),
+        entries("deploy-check", vec![DeployPart::Check]),
         entries("ec2-address", addresses()),
         entries("choose", choices()),
         entries("machine-stage", stages()),

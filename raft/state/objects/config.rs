@@ -12,9 +12,9 @@ use rscaler_command::{
     Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
 };
 use rscaler_model::{
-    Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, JvmProfile, Kind, Machine, MachineSource,
-    MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec,
-    SshProfile, Token, TokenHash, Trigger,
+    Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, Job, JvmProfile, Kind, Machine, MaintenanceWindow,
+    Meta, Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec, SshProfile, Token,
+    TokenHash, Trigger,
 };
 
 /// The most changes in one command.
@@ -382,6 +382,17 @@ impl State {
                 return Err(Rejection::conflict(format!("trigger `{name}` would have no data: {why}")));
             }
         }
+        let is_release = |job: &Name| {
+            draft.spec(Kind::Job, job).and_then(Spec::get::<Job>).is_some_and(|job| job.is_release)
+        };
+        for (needed, cluster, job) in
+            self.needed_by_releases().filter(|(needed, _, job)| gone.contains(needed) && is_release(job))
+        {
+            users
+                .entry(needed)
+                .or_default()
+                .push(format!("the last release of job `{job}` to cluster `{cluster}`"));
+        }
         let Some(((kind, name), by)) = users.into_iter().next() else { return Ok(()) };
         let shown: Vec<&str> = by.iter().take(10).map(String::as_str).collect();
         let more = if by.len() > shown.len() {
@@ -397,10 +408,7 @@ impl State {
 
     /// Refuses to delete a profile with which machines were made: they could not be deleted any more.
     fn check_profiles_of_machines(&self, gone: &BTreeSet<&(Kind, Name)>) -> Result<(), Rejection> {
-        let made_with = |machine: &Machine| match &machine.source {
-            MachineSource::Ec2(profile) => Some((Kind::Ec2Profile, profile.clone())),
-            MachineSource::Demo => None,
-        };
+        let made_with = |machine: &Machine| machine.source.profile().map(|(kind, name)| (kind, name.clone()));
         let mut machines = self.machines().filter_map(|(node, machine)| Some((node, made_with(machine)?)));
         match machines.find(|(_, profile)| gone.contains(profile)) {
             Some((node, (kind, profile))) => Err(Rejection::conflict(format!(
@@ -454,6 +462,9 @@ impl State {
         if *kind == Kind::Ec2Profile {
             self.ec2_profile_changed(name, before);
         }
+        if *kind == Kind::Job {
+            self.forget_needless_releases(name);
+        }
         if *kind == Kind::Schedule {
             self.schedule_changed(name, before, after);
         }
@@ -480,8 +491,9 @@ impl State {
             Kind::Job => self.forget_deliveries(name),
             Kind::Cluster => {
                 self.forget_cluster_readings(name);
-                self.scaling.forget_failed_subnets(name);
+                self.scaling.forget_cluster(name);
             }
+            Kind::MachineProfile => self.scaling.forget_profile(name),
             _ => {}
         }
     }

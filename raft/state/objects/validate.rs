@@ -3,6 +3,7 @@
 
 mod ec2_profile;
 mod job;
+mod machine_profile;
 mod machine_steps;
 mod node;
 pub(crate) mod receivers;
@@ -84,7 +85,8 @@ pub(crate) fn object(
             errors.require(!is_too_many, "/name", "there may be 16 backup plans");
         }
         Spec::Ec2Profile(profile) => ec2_profile::check(draft, name, profile, &mut errors),
-        Spec::ScalingPolicy(policy) => scaling_policy::check(draft, name, policy, &mut errors),
+        Spec::MachineProfile(profile) => machine_profile::check(draft, name, profile, &mut errors),
+        spec if let Some(policy) = spec.policy() => scaling_policy::check(draft, name, policy, &mut errors),
         _ => {}
     }
     let found = errors.found.into_iter();

@@ -6,10 +6,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::scaling::gates::Gate;
 use crate::triggers::windows::OpenWindows;
 use crate::{Notice, State};
 use rscaler_model::{
-    ActionKind, Actor, Cause, EventKind, Name, Run, RunId, RunStep, StepState, When, WindowPart, stored,
+    ActionKind, Actor, Cause, EventKind, MachineStage, Name, Run, RunId, RunStep, StepState, Target, When,
+    WindowPart, stored,
 };
 
 /// Why the next step of a run has not begun.
@@ -22,6 +24,9 @@ pub(crate) enum Hold {
     /// An earlier run of the job of this name.
     #[since(rscaler_model::level::JOBS)]
     Job(Name),
+    /// What a machine waits for, in words.
+    #[since(rscaler_model::level::SCALING)]
+    Machine(String),
 }
 
 impl Hold {
@@ -29,6 +34,7 @@ impl Hold {
         match self {
             Hold::Mute(window) => format!("for the end of maintenance window `{window}`"),
             Hold::Job(job) => format!("for an earlier run of job `{job}`"),
+            Hold::Machine(why) => format!("because {why}"),
             Hold::Parallelism => {
                 "for other runs of its trigger, because of the action's `parallelism` or `batch`".to_string()
             }
@@ -36,6 +42,7 @@ impl Hold {
     }
 }
 
+const ALERT_OVER: &str = "the alert no longer fires";
 /// The most approvals that one tick withdraws.
 const WITHDRAWN_MAX: usize = 500;
 
@@ -62,7 +69,13 @@ impl State {
         if !fires && !has_acted && self.runs.held.contains(&id) {
             self.drop_repair(run, "its alert has ended before its turn came");
         } else if !fires && step.when == When::Firing {
-            self.skip_step(id, index);
+            self.skip_step(id, index, ALERT_OVER);
+        } else if let Some((node, stage)) = self.firing_machine(run, step).filter(|_| !has_acted) {
+            if stage == MachineStage::Leaving {
+                self.drop_repair(run, &format!("`{node}` is being removed"));
+            } else {
+                self.hold_run(id, index, Hold::Machine(format!("`{node}` is still being set up")));
+            }
         } else if let Some(window) = window {
             if has_acted {
                 self.hold_run(id, index, Hold::Mute(window));
@@ -76,6 +89,31 @@ impl State {
             }
         } else {
             return false;
+        }
+        true
+    }
+
+    /// The node that has fired and its stage, if a step would repair it while another run sets it up or removes it.
+    fn firing_machine<'a>(&self, run: &'a Run, step: &RunStep) -> Option<(&'a Name, MachineStage)> {
+        let is_on_it = matches!(step.target, Target::FiringNode | Target::Node) && self.scales_carefully();
+        let node =
+            run.scope.node.as_ref().filter(|_| {
+                is_on_it && self.plan(&step.plan).is_some_and(|it| it.kind.content().needs_node())
+            })?;
+        let machine =
+            self.machine(node).filter(|it| it.stage != MachineStage::InService && it.run != Some(run.id))?;
+        Some((node, machine.stage))
+    }
+
+    /// Holds or fails a step if a machine is not ready for it. Returns whether it has.
+    pub(super) fn waits_for_machine(&mut self, run: &Run, index: u32) -> bool {
+        let catches_up = self
+            .waits_for_catch_up(run)
+            .map(|node| Gate::Closed(format!("`{node}` still gets an earlier release")));
+        match catches_up.unwrap_or_else(|| self.gate(run, index)) {
+            Gate::Open => return false,
+            Gate::Closed(why) => self.hold_run(run.id, index, Hold::Machine(why)),
+            Gate::Failed(why) => self.fail_step(run.id, index, &why),
         }
         true
     }
@@ -99,7 +137,7 @@ impl State {
             self.runs.approvals.iter().filter_map(|(_, id)| is_needless(id)).take(WITHDRAWN_MAX).collect();
         for (id, index) in needless {
             self.stop_asking(id);
-            self.skip_step(id, index);
+            self.skip_step(id, index, ALERT_OVER);
         }
     }
 
@@ -114,12 +152,12 @@ impl State {
             && self.plan(&step.plan).is_some_and(|it| !matches!(it.kind, ActionKind::Pause(_)))
     }
 
-    fn skip_step(&mut self, id: RunId, index: u32) {
+    pub(super) fn skip_step(&mut self, id: RunId, index: u32, why: &str) {
         self.runs.held.remove(&id);
         if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.steps[index as usize].state = StepState::Skipped;
         }
-        let message = format!("step {} of run {id} is skipped, because the alert no longer fires", index + 1);
+        let message = format!("step {} of run {id} is skipped, because {why}", index + 1);
         self.record(Actor::System, EventKind::RunChanged(id), message);
         self.start_next_step(id, index + 1);
     }

@@ -17,8 +17,9 @@ impl State {
         };
         let values = action.parameters.iter().filter_map(|parameter| {
             let mut earlier = self.steps_with_results(task);
-            let is_result =
-                earlier.any(|(_, step, variable)| step.tasks.count > 0 && *variable == parameter.name);
+            let is_result = earlier
+                .any(|(_, step, variable)| step.tasks.count > 0 && *variable == parameter.name)
+                || self.extras_of(task.run).is_some_and(|it| it.results.contains_key(&parameter.name));
             let default = || parameter.default.clone().filter(|_| !is_result).map(Argument::Text);
             Some((parameter.name.clone(), step.with.get(&parameter.name).cloned().or_else(default)?))
         });
@@ -30,7 +31,7 @@ impl State {
         &self.first_run(run).cause
     }
 
-    pub(super) fn first_run<'a>(&'a self, run: &'a Run) -> &'a Run {
+    pub(crate) fn first_run<'a>(&'a self, run: &'a Run) -> &'a Run {
         let repeated = std::iter::successors(Some(run), |run| self.run(run.retry_of?).map(|run| &**run));
         repeated.take(RETRIES_FOLLOWED).last().unwrap_or(run)
     }
@@ -69,6 +70,24 @@ impl State {
             Actor::System | Actor::Peer(_) => {}
         }
         all.extend(self.job_of(run.id).map(|job| ("RSCALER_JOB", job.name.to_string())));
+        // A step for the members or a machine of one cluster may run on a node of another.
+        all.extend(
+            run.scope
+                .cluster
+                .as_ref()
+                .filter(|of_run| own_cluster.is_some_and(|own| own != *of_run))
+                .map(|it| ("RSCALER_FOR_CLUSTER", it.to_string())),
+        );
+        if let Some(machine) = self.machine_of_step(run, task.step) {
+            all.push(("RSCALER_MACHINE", machine.to_string()));
+            all.extend(self.node(machine).map(|node| ("RSCALER_MACHINE_ADDRESS", node.hostname.clone())));
+        }
+        let action = run.steps.get(task.step as usize).and_then(|step| step.action.as_ref());
+        all.extend(
+            action
+                .and_then(|action| self.members_for(run, action))
+                .map(|members| ("RSCALER_MEMBERS", members)),
+        );
         let cause = self.first_cause(run);
         match cause {
             Cause::Schedule { schedule, .. } | Cause::ExecuteSchedule { schedule, .. } => {

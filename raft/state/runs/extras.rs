@@ -1,5 +1,6 @@
 //! What some runs have besides the fields of [`rscaler_model::Run`]. Programs build that field by field, so this has a table of its own.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -23,6 +24,9 @@ pub struct RunExtras {
     pub left_out: Vec<LeftOut>,
     /// How many more there were.
     pub more_left_out: u32,
+    /// For a machine that catches up with a release: the results of that run.
+    #[since(level::SCALING)]
+    pub(crate) results: BTreeMap<String, String>,
 }
 
 /// A node on which a step has not run.

@@ -45,7 +45,13 @@ impl State {
     /// The newest run of each job that is still kept.
     #[doc(hidden)]
     pub fn last_runs_of_jobs(&self) -> BTreeMap<&Name, RunId> {
-        self.runs.extras.iter().filter_map(|(id, it)| Some((&it.job.as_ref()?.name, *id))).collect()
+        let runs = self.runs.extras.iter().filter(|(id, _)| !self.is_catch_up(**id));
+        runs.filter_map(|(id, it)| Some((&it.job.as_ref()?.name, *id))).collect()
+    }
+
+    /// Whether a run of a job only repeats a release for one machine.
+    fn is_catch_up(&self, id: RunId) -> bool {
+        self.run(id).is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }))
     }
 
     /// The runs of a job that have not ended, oldest first.
@@ -97,6 +103,12 @@ impl State {
         let mut errors = ValidationErrors::default();
         job.check_values(&start.with, &mut errors);
         self.check_choices(job, &start.choices, &mut errors);
+        let is_typed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
+        if let Some((name, _)) = start.with.iter().find(|(_, argument)| job.is_release && is_typed(argument))
+        {
+            let detail = "new hosts need this value after the run has ended: store it as a secret, and give `{secret: NAME}`";
+            errors.fail(&format!("/with/{name}"), detail);
+        }
         if let (Some(own), Some(given)) = (&job.cluster, &start.scope.cluster) {
             errors.require(own == given, "/cluster", &format!("the job is for cluster `{own}`"));
         }
@@ -143,7 +155,7 @@ impl State {
         }
     }
 
-    pub(super) fn plan_job(
+    pub(crate) fn plan_job(
         &self,
         name: &Name,
         with: &Arguments,
@@ -224,7 +236,7 @@ impl State {
 
     /// Called for a run that has not ended, when it is created or loaded.
     pub(super) fn index_job_run(&mut self, id: RunId) {
-        if let Some(job) = self.job_of(id).map(|job| job.name.clone()) {
+        if let Some(job) = self.job_of(id).filter(|_| !self.is_catch_up(id)).map(|job| job.name.clone()) {
             self.runs.open_of_jobs.entry(job).or_default().insert(id);
         }
     }

@@ -141,7 +141,9 @@ impl State {
         let (origin, owner) = (cause.origin(), cause.owner());
         let scope = self.scope_for_job(scope, &steps)?;
         let job = steps.first().and_then(Planned::job).cloned();
-        job.iter().try_for_each(|job| self.check_overlap(job))?;
+        let results = steps.first().map(Planned::results).cloned().unwrap_or_default();
+        job.iter()
+            .try_for_each(|job| self.check_overlap(job).and(self.check_release_size(&job.name, &steps)))?;
         let (mut steps, places) = self.unfold(&cause, &scope, steps)?;
         if self.has_jobs() {
             steps = steps.into_iter().map(Planned::careful).collect();
@@ -166,7 +168,7 @@ impl State {
             self.runs.alerts.insert(id, alerts);
         }
         if job.is_some() {
-            self.change_extras(id, |extras| extras.job = job);
+            self.change_extras(id, |extras| (extras.job, extras.results) = (job, results));
             self.index_job_run(id);
         }
         self.runs.open.insert(id);
@@ -211,7 +213,7 @@ impl State {
             drop(run);
             return self.ask_for_approval(id, index);
         }
-        if self.waits_for_message(&run) {
+        if self.waits_for_message(&run) || self.waits_for_machine(&run, index) {
             return;
         }
         let owner = run.cause.owner();
@@ -228,11 +230,14 @@ impl State {
         self.tasks_made += self.nodes_searched_for(&step.target) / 10;
         let Some(action) = self.plan(&step.plan) else { return };
         // The label may have been set since the run began.
-        if let (ActionKind::RemoveNode(remove), Target::Named(node)) = (&action.kind, &step.target)
+        if let (ActionKind::RemoveNode(remove), Target::Named(node)) = (action.kind.plain(), &step.target)
             && (remove.part == RemovePart::LeaveService && self.is_protected(node)
                 || step.is_inner && self.is_spared(node))
         {
             return self.fail_step(id, index, &format!("node `{node}` has the label `protected: \"true\"`"));
+        }
+        if self.lacks_members(&run, action, &step.target) {
+            return self.skip_step(id, index, "its cluster has no node in service");
         }
         let targets = match self.targets(action, &step.target, &run) {
             Ok(targets) => targets,
@@ -495,6 +500,7 @@ impl State {
         self.keep_run(id);
         self.record(Actor::System, EventKind::RunFinished(id), format!("run {id} {verdict}"));
         self.notify(Notice::Run(id));
+        self.remember_release(id);
         self.close_plans(id);
         self.release_projects(id);
         self.leave_machines(id);

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::State;
+use crate::scaling::releases::ReleasedStep;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Approval, Arguments, JobChoices, JobRun, Kind, Name, OnFailure, PlanId, Revision, Run, RunId,
-    RunOwner, RunState, RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks, Target, When,
+    Action, Approval, Arguments, JobChoices, JobRun, Kind, Name, OnExecutorLoss, OnFailure, PlanId, Revision,
+    Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks, Target,
+    When,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -54,6 +56,8 @@ pub(crate) struct Planned {
     step: RunStep,
     action: Arc<Action>,
     job: Option<Arc<JobRun>>,
+    /// Results of another run that its run begins with.
+    results: BTreeMap<String, String>,
 }
 
 impl Planned {
@@ -79,7 +83,7 @@ impl Planned {
             when: When::Succeeded,
             approval: None,
         };
-        Planned { step, action: Arc::clone(action), job: None }
+        Planned { step, action: Arc::clone(action), job: None, results: BTreeMap::new() }
     }
 
     pub(crate) fn action(&self) -> &Arc<Action> {
@@ -103,12 +107,12 @@ impl Planned {
         Planned { job: job.cloned(), ..self }
     }
 
-    pub(super) fn into_parts(self) -> (RunStep, Arc<Action>) {
+    pub(crate) fn into_parts(self) -> (RunStep, Arc<Action>) {
         (self.step, self.action)
     }
 
     /// The same step with the action that `change` returns, if it returns one.
-    pub(super) fn changed(mut self, change: impl FnOnce(&Action) -> Option<Action>) -> Planned {
+    pub(crate) fn changed(mut self, change: impl FnOnce(&Action) -> Option<Action>) -> Planned {
         if let Some(action) = change(&self.action) {
             (self.step.plan, self.action) = (PlanId::of(&action), Arc::new(action));
         }
@@ -128,6 +132,39 @@ impl Planned {
         self
     }
 
+    /// The same step with further values, which replace those that it has.
+    pub(crate) fn also_with(mut self, arguments: &Arguments) -> Planned {
+        self.step.with.extend(arguments.clone());
+        self
+    }
+
+    /// A step of a release for one machine that catches up. It was approved before.
+    pub(crate) fn of_release(
+        step: &ReleasedStep,
+        node: &Name,
+        job: &Arc<JobRun>,
+        results: &BTreeMap<String, String>,
+    ) -> Planned {
+        // As for the steps of its deployment: a machine must not fail because a peer has.
+        let action = Arc::new(Action { on_executor_loss: OnExecutorLoss::Retry, ..(*step.action).clone() });
+        let mut planned = Planned::new(
+            step.name.clone(),
+            (PlanId::of(&action), &action),
+            &Target::Named(node.clone()),
+            step.on_failure,
+        );
+        (planned.step.with, planned.step.when) = (step.with.clone(), step.when);
+        Planned { job: Some(Arc::clone(job)), results: results.clone(), ..planned }
+    }
+
+    pub(super) fn results(&self) -> &BTreeMap<String, String> {
+        &self.results
+    }
+
+    pub(crate) fn plan(&self) -> PlanId {
+        self.step.plan
+    }
+
     pub(crate) fn at(mut self, target: Target) -> Planned {
         self.step.target = target;
         self
@@ -144,7 +181,7 @@ impl Planned {
     /// A step that does a part of this one. Only the first part asks for approval.
     pub(crate) fn part(&self, action: Arc<Action>, target: &Target, is_inner: bool) -> Planned {
         let step = RunStep { plan: PlanId::of(&action), target: target.clone(), ..self.step.clone() };
-        let planned = Planned { step, action, job: None };
+        let planned = Planned { step, action, job: None, results: BTreeMap::new() };
         if is_inner { planned.inside(self) } else { planned }
     }
 

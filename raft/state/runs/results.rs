@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::State;
-use rscaler_model::{Name, Order, RunStep, Stream, Task, TaskState};
+use rscaler_model::{Name, Order, Run, RunStep, Stream, Task, TaskState};
 
 /// The longest result of a task.
 const RESULT_BYTES_MAX: usize = 4 << 10;
@@ -36,7 +36,10 @@ impl State {
         task: &Task,
         node: Option<&Name>,
     ) -> Result<BTreeMap<String, StepResult>, String> {
-        let (mut results, mut own) = (BTreeMap::new(), BTreeSet::new());
+        let given = self.extras_of(task.run).into_iter().flat_map(|extras| &extras.results);
+        let mut results: BTreeMap<_, _> =
+            given.map(|(variable, value)| (variable.clone(), Ok(value.clone()))).collect();
+        let mut own = BTreeSet::new();
         for (number, step, variable) in self.steps_with_results(task) {
             let is_own = self.task_on(step, node).or(self.task_on(step, None)).is_some();
             // Several steps may fill one variable. The newest that ran counts, but a node's own result outlasts those of others.
@@ -50,6 +53,14 @@ impl State {
             results.insert(variable.clone(), result);
         }
         Ok(results)
+    }
+
+    /// The results of a run on which all nodes of their steps agree.
+    pub(crate) fn agreed_results(&self, run: &Run) -> BTreeMap<String, String> {
+        let result = |step: &RunStep| {
+            Some((self.plan(&step.plan)?.result.clone()?, self.result_on(step, None).ok()?.ok()?))
+        };
+        run.steps.iter().filter_map(result).collect()
     }
 
     /// The steps before a task whose actions have a `result`: each with its number, and the name of its variable.

@@ -35,6 +35,7 @@ impl State {
         }
         self.check_job_unchanged(&run)?;
         if retry.failed_only && self.has_jobs() {
+            self.check_not_superseded(&run)?;
             self.check_results_unmixed(&run)?;
         }
         let (mut steps, mut approval) = (Vec::new(), None);

@@ -111,7 +111,7 @@ impl State {
         let adds = |step: &&RunStep| {
             // Such a step has a single task.
             step.tasks.count == 1
-                && self.plan(&step.plan).is_some_and(|action| match &action.kind {
+                && self.plan(&step.plan).is_some_and(|action| match action.kind.plain() {
                     ActionKind::AddNode(_) => true,
                     ActionKind::DeployNode(deploy) => deploy.part == DeployPart::Launch,
                     _ => false,
@@ -180,7 +180,7 @@ impl State {
         self.select_among(selector, |node| self.is_in_service(node))
     }
 
-    fn select_among(&self, selector: &NodeSelector, serves: impl Fn(&Name) -> bool) -> Vec<Name> {
+    pub(crate) fn select_among(&self, selector: &NodeSelector, serves: impl Fn(&Name) -> bool) -> Vec<Name> {
         let is_named = selector.name_filter();
         let is_chosen = |node: &&Name| {
             let has_labels = || {

@@ -48,6 +48,30 @@ fn one_odd_sample_adds_a_few_nodes_and_infinity_none() {
 }
 
 #[test]
+fn a_spike_adds_nothing_and_a_load_that_stays_adds_what_it_needs() {
+    let mut driver = cluster(2, Vec::new());
+    driver.put(
+        "web",
+        policy(|it| (it.min, it.max, it.cooldown_in, it.warm_up) = (2, 40, secs(240), secs(120))),
+    );
+    load(&mut driver, 300, 1.9);
+    load(&mut driver, 10, 200.0);
+    load(&mut driver, 300, 1.9);
+    assert_eq!(desired(&driver), 2);
+    load(&mut driver, 200, 4.0);
+    assert_eq!(desired(&driver), 4);
+}
+
+#[test]
+fn a_step_does_not_wait_for_ever_for_nodes_that_do_not_come() {
+    let mut driver = cluster(1, add_two_above(100.0));
+    load(&mut driver, 290, 900.0);
+    assert_eq!(desired(&driver), 3);
+    load(&mut driver, 30, 900.0);
+    assert_eq!(desired(&driver), 5);
+}
+
+#[test]
 fn one_overloaded_node_among_silent_ones_grows_the_cluster_and_an_idle_one_does_not_shrink_it() {
     for (value, expected) in [(50.0, 5), (20.0, 3), (0.0, 3)] {
         let mut driver = cluster(3, near(10.0));

@@ -37,6 +37,19 @@ impl State {
         }
     }
 
+    /// If all of several machines are unhealthy, the cause is probably something that they share, or the health check. A notice of
+    /// retirement is no such guess.
+    #[doc(hidden)]
+    pub fn is_all_unhealthy(&self, cluster: &Name) -> bool {
+        let serving =
+            || self.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::InService);
+        serving().count() > 1
+            && serving().all(|(node, _)| {
+                let application = self.scaling.application(node);
+                (self.is_unhealthy(node) || application.ailing.is_some()) && !application.is_retiring
+            })
+    }
+
     /// Marks machines that fail: at most a quarter of a cluster at once, because many failures usually have one cause that passes.
     pub(crate) fn mark_failing(&mut self, cluster: &Name, policy: &ScalingPolicy) {
         let now = self.globals.clock.wall;
@@ -57,8 +70,7 @@ impl State {
         let mut left = (in_service / 4).max(1).saturating_sub(marked);
         // If none of several nodes answers, it is probably the control plane that is cut off.
         let is_blind = in_service > 1 && !self.nodes_of(cluster).any(|node| self.is_reached(node));
-        // If all are unhealthy, the cause is probably something that they share, or the health check.
-        let is_all_unhealthy = machines.len() > 1 && machines.iter().all(|(node, _)| self.is_unhealthy(node));
+        let is_all_unhealthy = self.is_all_unhealthy(cluster);
         let mut kept = Vec::new();
         for (node, machine) in machines {
             if let Some(reason) = machine.replace {
@@ -66,7 +78,7 @@ impl State {
                     ReplaceReason::Unreachable => machine.unreached_by.is_empty(),
                     ReplaceReason::Impaired => !machine.impaired,
                     ReplaceReason::Unhealthy => !self.is_unhealthy(&node),
-                    ReplaceReason::Renewed | ReplaceReason::Surplus | ReplaceReason::Interrupted => false,
+                    _ => false,
                 };
                 if stays || self.is_protected(&node) {
                     kept.push(node);
@@ -177,30 +189,39 @@ impl State {
 
     /// Removes nodes whose place others have taken.
     pub(crate) fn remove_replaced(&mut self, cluster: &Name) -> bool {
+        const WHY: &str = "another node has taken its place";
         let replaced = self.machines_of(cluster).filter_map(|(node, machine)| {
             (machine.stage == MachineStage::InService).then_some((node.clone(), machine.replace?))
         });
         let renewal = self.scaling.clusters.get(cluster).and_then(|row| row.renewal);
         let is_gated =
             renewal.is_some_and(|renewal| renewal.paused) || self.renewal_waits_for(cluster).is_some();
+        let is_in_doubt = self.machines_of(cluster).any(|(node, machine)| {
+            machine.stage == MachineStage::InService
+                && machine.replace.is_none()
+                && self.is_in_doubt(cluster, node)
+        });
         let mut begun = false;
         for (node, reason) in replaced.collect::<Vec<_>>() {
             let part = match reason {
                 ReplaceReason::Renewed if is_gated => continue,
-                ReplaceReason::Renewed
-                | ReplaceReason::Surplus
-                | ReplaceReason::Unhealthy
-                | ReplaceReason::Interrupted => RemovePart::LeaveService,
+                ReplaceReason::Requested if is_in_doubt => continue,
                 // Nothing can be run there any more.
                 ReplaceReason::Unreachable | ReplaceReason::Impaired => RemovePart::Terminate,
+                _ => RemovePart::LeaveService,
             };
+            self.avoid_failed_host(&node);
             if part == RemovePart::Terminate {
+                if self.remove_dead(&node, WHY).is_some() {
+                    begun = true;
+                    continue;
+                }
                 let now = self.globals.clock.wall;
                 self.change_machine(&node, |machine| {
                     (machine.stage, machine.since) = (MachineStage::Leaving, now);
                 });
             }
-            begun |= self.begin_removal(&node, part, "another node has taken its place").is_some();
+            begun |= self.begin_removal(&node, part, WHY).is_some();
         }
         begun
     }
@@ -223,6 +244,10 @@ impl State {
             let reason = shorten(&seen.reason, Scaling::REASON_BYTES_MAX);
             let node = &seen.node;
             match seen.state {
+                MachineState::Gone if self.remove_dead(node, "its machine is gone").is_some() => {
+                    self.change_machine(node, |machine| machine.impaired = true);
+                    self.tell_of_machine(node, &format!("is gone: {reason}"));
+                }
                 MachineState::Gone if self.is_registered_by_address(node, &seen.instance) => {
                     self.tell_of_machine(node, &format!("is gone: {reason}"));
                     let now = self.globals.clock;
@@ -241,9 +266,11 @@ impl State {
                         self.tell_of_machine(node, what);
                     }
                 }
-                MachineState::Unhealthy | MachineState::Healthy => {
-                    let unhealthy = seen.state == MachineState::Unhealthy;
-                    if unhealthy != self.is_unhealthy(node) {
+                MachineState::Unhealthy | MachineState::Retiring | MachineState::Healthy => {
+                    let unhealthy = seen.state != MachineState::Healthy;
+                    self.scaling
+                        .change_application(node, |it| it.is_retiring = seen.state == MachineState::Retiring);
+                    if unhealthy != self.machine_facts(node).is_some_and(|facts| facts.unhealthy) {
                         self.change_facts(node, |facts| facts.unhealthy = unhealthy);
                         let what =
                             if unhealthy { &format!("is unhealthy: {reason}") } else { "is healthy again" };
@@ -252,6 +279,9 @@ impl State {
                 }
                 MachineState::Interrupted => self.interrupt(node, &machine.cluster, &reason),
                 MachineState::Moved => self.move_node(index, node, &seen.reason),
+                MachineState::Unseen => {
+                    self.set_waiting(node, Some(reason.as_str()).filter(|it| !it.is_empty()))
+                }
                 MachineState::Orphaned => {}
             }
             clusters.insert(machine.cluster.clone());
@@ -278,6 +308,11 @@ impl State {
         let message = format!("the machine of node `{node}` {what}");
         self.record(Actor::System, EventKind::Machine(node.clone()), message);
     }
+}
+
+/// Whether a machine is being replaced because nothing can run there any more.
+pub(super) fn is_given_up_for_dead(machine: &Machine) -> bool {
+    matches!(machine.replace, Some(ReplaceReason::Unreachable | ReplaceReason::Impaired))
 }
 
 /// Whether this result of a check has come from the host. A refused login has: the profile is probably wrong, and a new machine

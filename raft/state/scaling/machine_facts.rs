@@ -21,7 +21,7 @@ impl State {
     pub fn profile_of(&self, machine: &Machine) -> Option<&Ec2Profile> {
         match &machine.source {
             MachineSource::Ec2(profile) => self.ec2_profile(profile),
-            MachineSource::Demo => None,
+            MachineSource::Demo | MachineSource::Profile(_) => None,
         }
     }
 
@@ -40,6 +40,7 @@ impl State {
 
     pub(crate) fn is_unhealthy(&self, node: &Name) -> bool {
         self.machine_facts(node).is_some_and(|facts| facts.unhealthy)
+            || self.scaling.application(node).is_unhealthy
     }
 
     /// Whether its provider, a peer or a load balancer finds that a machine does not work.

@@ -10,8 +10,8 @@ use crate::{Notice, State};
 use rscaler_command::{Change, Expect};
 use rscaler_model::{
     ActionKind, Actor, Cause, Elapsed, EventKind, Kind, Machine, MachineFacts, MachineReport, MachineStage,
-    MaintenanceWindow, Name, Node, OrderMiss, RunId, Scaling, ScalingFailure, Spec, Target, Task, TaskState,
-    WindowScope,
+    MaintenanceWindow, Name, Node, OrderMiss, RunId, Scaling, ScalingFailure, Spec, Target, Task, TaskId,
+    TaskState, WindowScope,
 };
 
 /// How many nodes a cluster has.
@@ -27,7 +27,7 @@ pub struct ClusterSize {
     pub replaced: u32,
     /// On their way out.
     pub leaving: u32,
-    /// The part of `leaving` whose removal has failed.
+    /// The part of `leaving` whose removal has failed, or that a failing balancer still knows.
     pub stuck: u32,
 }
 
@@ -67,7 +67,8 @@ impl State {
                 MachineStage::InService => size.serving += 1,
                 MachineStage::Leaving => {
                     size.leaving += 1;
-                    size.stuck += u32::from(machine.failures > 0);
+                    let is_kept = self.balancing_failure(cluster).is_some() && self.is_listed(cluster, node);
+                    size.stuck += u32::from(machine.failures > 0 || is_kept);
                 }
                 _ => {
                     size.coming += 1;
@@ -222,6 +223,7 @@ impl State {
             }
             MachineReport::Reached(stage) => reached(*stage, &mut machine),
             MachineReport::Gone => {
+                self.retire_token(node, &machine);
                 self.forget_machine(node, "was deleted");
                 return true;
             }
@@ -231,6 +233,7 @@ impl State {
                 if stage > MachineStage::Requested || !is_unmade || zones.len() > MachineFacts::LIST_MAX {
                     return false;
                 }
+                self.retire_token(node, &machine);
                 (machine.token, machine.instance, machine.details) = (Some(text(token)), None, String::new());
                 reached(MachineStage::Requested, &mut machine);
                 self.choose_next(node, zones, *missed);
@@ -261,7 +264,15 @@ impl State {
                 EventKind::Machine(node.clone()),
                 format!("node `{node}` is in service"),
             );
-            self.node_came(&cluster);
+            if self.scales_carefully() {
+                let last = TaskId(self.globals.next_task);
+                self.scaling
+                    .change_application(node, |application| _ = application.serves_after.get_or_insert(last));
+            }
+            // With a health check, a machine has not worked until it has passed that.
+            if !self.checks_health(&cluster) {
+                self.node_came(&cluster);
+            }
             self.subnet_works(node, &cluster);
             self.change_facts(node, |facts| facts.never_served = false);
             if !is_own {
@@ -295,7 +306,9 @@ impl State {
         port: Option<u16>,
     ) -> bool {
         let Some(action) = self.action_of(task.id) else { return false };
-        let (ActionKind::DeployNode(deploy), Some(name)) = (&action.kind, &task.node) else { return false };
+        let (ActionKind::DeployNode(deploy), Some(name)) = (action.kind.plain(), &task.node) else {
+            return false;
+        };
         let node = Node {
             cluster: cluster.clone(),
             hostname: hostname.to_string(),
@@ -370,6 +383,10 @@ impl State {
                     self.node_failed(&machine.cluster, failure.clone());
                 }
                 _ => {
+                    if let Some((catch_up, _)) = self.scaling.application(&node).catch_up {
+                        let _ = self.cancel_run(catch_up);
+                    }
+                    self.owe_removal_steps(&node, &machine);
                     self.change_machine(&node, |machine| {
                         (machine.stage, machine.since, machine.run) = (MachineStage::Leaving, now.wall, None);
                         machine.not_before = now.elapsed;
@@ -387,7 +404,7 @@ impl State {
 
     /// Whether a run ended without its step that deploys or removes a node, for example because a backup failed or nobody approved it. The control
     /// plane's own runs have no other steps, and it still wants the change.
-    fn has_skipped(&self, run: RunId, node: &Name) -> bool {
+    pub(super) fn has_skipped(&self, run: RunId, node: &Name) -> bool {
         let Some(run) = self.run(run).filter(|run| !matches!(run.cause, Cause::Scaling { .. })) else {
             return false;
         };
@@ -398,9 +415,7 @@ impl State {
                 .by_id()
                 .get(&step.tasks.first)
                 .is_some_and(|task| step.tasks.count > 0 && task.has_begun())
-                && self.plan(&step.plan).is_some_and(|action| {
-                    matches!(action.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_))
-                })
+                && self.plan(&step.plan).is_some_and(|action| action.kind.changes_machines())
         })
     }
 
@@ -408,14 +423,22 @@ impl State {
     pub(crate) fn serves_in(&self, run: RunId, node: &Name) -> bool {
         let is_held =
             |machine: &Arc<Machine>| machine.stage == MachineStage::Leaving && machine.run == Some(run);
-        self.is_in_service(node) || self.machine(node).is_some_and(is_held) && self.has_skipped(run, node)
+        self.is_in_service(node) && !self.is_left_out_of(run, node)
+            || self.machine(node).is_some_and(is_held) && self.has_skipped(run, node)
     }
 
     /// What went wrong in a run, in words: the first task that did not succeed, and the reason.
-    fn failure_of(&self, run: RunId) -> String {
+    pub(super) fn failure_of(&self, run: RunId) -> String {
         let tasks = self.tasks_of(run).into_iter().filter_map(|id| self.task(id));
         let mut ended = tasks.filter(|task| task.finished.is_some() && task.state != TaskState::Succeeded);
-        let Some(task) = ended.next() else { return "it was cancelled, or could not begin".to_string() };
+        let Some(task) = ended.next() else {
+            let reason =
+                self.run(run).and_then(|run| run.reason.as_deref()).filter(|_| self.scales_carefully());
+            return shorten(
+                reason.unwrap_or("it was cancelled, or could not begin"),
+                Scaling::REASON_BYTES_MAX,
+            );
+        };
         let what = self.action_of(task.id).map_or_else(String::new, |action| action.summary());
         let why = match (&task.reason, task.exit_code) {
             (Some(reason), _) => reason.clone(),

@@ -5,17 +5,26 @@
 //! Each time, the actual nodes are compared with the desired number. So a node that failed to start, or whose machine is gone, is
 //! replaced in the same way as the cluster grows.
 
+pub(super) mod balancers;
+pub(super) mod gates;
 pub(super) mod healing;
 pub(super) mod machine_facts;
 pub(super) mod machines;
 pub(super) mod places;
+pub(super) mod profiles;
+mod readings;
+pub(super) mod releases;
 pub(super) mod removals;
 pub(super) mod renewal;
 pub(super) mod scaling_history;
-mod situation;
+pub(super) mod situation;
 pub(super) mod tables;
 pub(super) mod zones;
 
+#[cfg(test)]
+mod application_test;
+#[cfg(test)]
+mod closed_loop_test;
 #[cfg(test)]
 mod decisions_test;
 #[cfg(test)]
@@ -35,11 +44,11 @@ use super::tasks::shorten;
 use super::{Notice, State};
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
 use rscaler_decide::scale;
-use rscaler_decide::scale::{Reason, Verdict};
+use rscaler_decide::scale::{Reason, Situation, Verdict};
 use rscaler_model::{
-    ActionKind, Actor, Cause, Choose, DAY, Elapsed, EventKind, Kind, Name, Object, OnFailure, Origin,
-    RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingPolicy, ScalingRule, Scope,
-    SeriesId, Spec, Target, Timestamp, cluster_of_place,
+    ActionKind, Actor, Cause, Choose, DAY, Elapsed, EventKind, Kind, Load, Name, Object, OnFailure, Origin,
+    PolicyOptions, Purpose, RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingPolicy,
+    ScalingRule, Scope, SeriesId, Spec, Target, Timestamp, cluster_of_place,
 };
 use rscaler_util::backoff;
 
@@ -70,10 +79,21 @@ impl State {
     /// What the scaling policy of a cluster would decide now, and what each of its rules has measured.
     pub fn scaling_verdict(&self, cluster: &Name) -> Option<(Verdict, Vec<RuleInput>)> {
         let (_, policy) = self.policy_of(cluster)?;
-        let situation = self.situation(cluster, policy, self.scaling.clusters.get(cluster)?);
-        let verdict = scale::decide_at_level(&situation, self.level_in_log());
+        let situation = self.situation(policy, self.scaling.clusters.get(cluster)?);
+        let verdict = scale::decide_with(&situation, &self.loads_in(&situation), self.level_in_log());
         let inputs = verdict.inputs(&situation);
         Some((verdict, inputs))
+    }
+
+    /// What the targets of a cluster know of their loads, with the readings of this situation.
+    fn loads_in(&self, situation: &Situation<'_>) -> Vec<Option<Load>> {
+        if !self.scales_carefully() {
+            return Vec::new();
+        }
+        scale::observe(
+            situation,
+            self.scaling.loads.get(&situation.policy.cluster).map_or(&[], |loads| loads),
+        )
     }
 
     /// Looks at the clusters whose policies read these samples. Returns whether any run has begun.
@@ -111,6 +131,7 @@ impl State {
         for cluster in self.scaling.policies.keys().cloned().collect::<Vec<_>>() {
             self.scale(&cluster);
         }
+        self.catch_up_in_service();
     }
 
     /// Decides how many nodes a cluster should have, and begins what is missing for that. Returns whether any run has begun.
@@ -120,10 +141,16 @@ impl State {
         }
         let Some(name) = self.scaling.policies.get(cluster).cloned() else { return false };
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
-        let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
+        let Some((policy, options)) = object.spec.policy() else { return false };
         let Some(before) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
-        let situation = self.situation(cluster, policy, &before);
-        let verdict = scale::decide_at_level(&situation, self.level_in_log());
+        let situation = self.situation(policy, &before);
+        let loads = self.loads_in(&situation);
+        let verdict = scale::decide_with(&situation, &loads, self.level_in_log());
+        if loads.iter().any(Option::is_some)
+            && self.scaling.loads.get(cluster).is_none_or(|known| **known != loads)
+        {
+            self.scaling.loads.insert(cluster.clone(), loads);
+        }
         // Most looks change nothing, and the row is too large to copy for each.
         if verdict.reason.is_some() || verdict.has_news(&before, situation.now) {
             let mut row = (*before).clone();
@@ -137,7 +164,7 @@ impl State {
             }
             self.scaling.clusters.insert(cluster.clone(), row);
         }
-        !policy.dry_run && self.meet(cluster, policy)
+        !policy.dry_run && self.meet(cluster, policy) | self.tell_balancers(cluster, &options.balancers)
     }
 
     /// Records a decision of a person or a schedule.
@@ -224,7 +251,7 @@ impl State {
     fn choose_of(&self, policy: &ScalingPolicy) -> Choose {
         let action = policy.remove.as_ref().and_then(|action| self.spec(Kind::Action, action));
         match action {
-            Some(Spec::Action(action)) => match &action.kind {
+            Some(Spec::Action(action)) => match action.kind.plain() {
                 ActionKind::RemoveNode(remove) => remove.choose.clone(),
                 _ => Choose::Oldest,
             },
@@ -234,7 +261,7 @@ impl State {
 
     fn begin_deployment(&mut self, cluster: &Name, action: &Name, reason: &str) -> Result<(), Rejection> {
         let step = self.plan_named(action, &Target::Nowhere, OnFailure::Stop)?;
-        if !matches!(step.action().kind, ActionKind::DeployNode(_)) {
+        if !matches!(step.action().kind.plain(), ActionKind::DeployNode(_)) {
             return Err(Rejection::conflict(format!(
                 "action `{action}` is not of type deploy-node any more"
             )));
@@ -395,6 +422,7 @@ impl State {
         let policy = |object: Option<&Arc<Object>>| {
             object.and_then(|object| object.spec.get::<ScalingPolicy>().cloned())
         };
+        self.options_changed(before.and_then(|it| it.spec.policy()), after.and_then(|it| it.spec.policy()));
         let (before, after) = (policy(before), policy(after));
         if let Some(before) = &before
             && after.as_ref().is_none_or(|after| after.cluster != before.cluster)
@@ -423,11 +451,44 @@ impl State {
         self.scaling.clusters.insert(after.cluster.clone(), row);
     }
 
+    /// Forgets what was measured or sent for the old version of a policy.
+    fn options_changed(
+        &mut self,
+        before: Option<(&ScalingPolicy, &PolicyOptions)>,
+        after: Option<(&ScalingPolicy, &PolicyOptions)>,
+    ) {
+        let Some((old, old_options)) = before else { return };
+        let (cluster, after) = (&old.cluster, after.filter(|(new, _)| new.cluster == old.cluster));
+        let expressions = after.map(|(_, options)| &options.expressions);
+        if expressions != Some(&old_options.expressions) {
+            self.scaling.readings.remove(cluster);
+        }
+        if after.is_none_or(|(new, options)| {
+            new.rules != old.rules || options.expressions != old_options.expressions
+        }) {
+            self.scaling.loads.remove(cluster);
+        }
+        if expressions.and_then(|all| all.get(&Purpose::Unhealthy))
+            != old_options.expressions.get(&Purpose::Unhealthy)
+        {
+            for node in self.machines_of(cluster).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+                self.scaling.change_application(&node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+            }
+        }
+        match after.filter(|(new, options)| !new.dry_run && !options.balancers.is_empty()) {
+            None => drop(self.scaling.balancing.remove(cluster)),
+            Some((_, new)) if new.balancers != old_options.balancers => {
+                self.change_balancing(cluster, |row| row.sent = None)
+            }
+            Some(_) => {}
+        }
+    }
+
     /// There are few policies, and for a moment a renamed one has the cluster of its predecessor. So all are indexed anew.
     pub(crate) fn index_policies(&mut self) {
         let mut indexed = (BTreeMap::new(), BTreeMap::<Name, BTreeSet<Name>>::new());
         for (name, object) in self.objects_of(Kind::ScalingPolicy) {
-            let Spec::ScalingPolicy(policy) = &object.spec else { continue };
+            let Some((policy, _)) = object.spec.policy() else { continue };
             indexed.0.insert(policy.cluster.clone(), name.clone());
             for measure in policy.rules.iter().filter_map(ScalingRule::measure) {
                 indexed.1.entry(measure.counter.clone()).or_default().insert(policy.cluster.clone());

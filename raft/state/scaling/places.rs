@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::removals::removal;
 use crate::State;
 use crate::limits::STEPS_MAX;
 use crate::runs::plans::Planned;
@@ -39,7 +40,7 @@ impl State {
         let mut unfolded = Vec::with_capacity(steps.len());
         for step in steps {
             let action = Arc::clone(step.action());
-            match &action.kind {
+            match action.kind.plain() {
                 ActionKind::DeployNode(deploy) => {
                     let node = self.take_new_place(cause, deploy, scope, &mut places)?;
                     self.push_deployment(&step, deploy, &node, &mut unfolded)?;
@@ -71,15 +72,21 @@ impl State {
     ) -> Result<(), Rejection> {
         let at = Target::Named(node.clone());
         let part = |part| {
-            let kind = ActionKind::DeployNode(DeployNodeAction { part, ..deploy.clone() });
-            Arc::new(Action { kind, ..(**step.action()).clone() })
+            with_kind(step.action(), ActionKind::DeployNode(DeployNodeAction { part, ..deploy.clone() }))
         };
+        if deploy.part == DeployPart::Check {
+            steps.push(step.part(part(DeployPart::Check), &at, false));
+            let deletion = removal(RemovePart::Terminate, Some(deploy.source.clone()));
+            steps.push(step.part(Arc::new(deletion), &at, true));
+            return Ok(());
+        }
         steps.push(step.part(part(DeployPart::Launch), &at, false));
-        for action in &deploy.steps {
-            let named = self.plan_named(action, &at, OnFailure::Stop)?;
+        for (action, options) in step.action().kind.inner() {
+            let target = options.target.as_ref().unwrap_or(&at);
+            let named = self.plan_named(action, target, OnFailure::Stop)?;
             // The machine does not serve yet. If the step can't be run twice, it fails, and only then the machine is deleted.
             let repeated = Action { on_executor_loss: OnExecutorLoss::Retry, ..(**named.action()).clone() };
-            steps.push(named.part(Arc::new(repeated), &at, false).inside(step));
+            steps.push(named.part(Arc::new(repeated), target, false).inside(step).also_with(&options.with));
         }
         steps.push(step.part(part(DeployPart::EnterService), &at, true));
         Ok(())
@@ -97,7 +104,7 @@ impl State {
         let part = |part| {
             let kind =
                 ActionKind::RemoveNode(RemoveNodeAction { part, source: source.clone(), ..remove.clone() });
-            let mut action = Action { kind, ..(**step.action()).clone() };
+            let mut action = Arc::unwrap_or_clone(with_kind(step.action(), kind));
             // The first part waits for the load balancers. Their delay does not count against the action's timeout.
             if part == remove.part && self.may_drain(node) {
                 action.timeout += MachineFacts::DRAIN_MAX;
@@ -106,9 +113,11 @@ impl State {
         };
         if remove.part == RemovePart::LeaveService {
             steps.push(step.part(part(RemovePart::LeaveService), &at, false));
-            for action in &remove.steps {
+            for (action, options) in step.action().kind.inner() {
                 // The node goes in any case.
-                steps.push(self.plan_named(action, &at, OnFailure::Continue)?.inside(step));
+                let named =
+                    self.plan_named(action, options.target.as_ref().unwrap_or(&at), OnFailure::Continue)?;
+                steps.push(named.inside(step).also_with(&options.with));
             }
         }
         let is_inner = remove.part == RemovePart::LeaveService;
@@ -131,7 +140,7 @@ impl State {
             return Err(Rejection::new(RejectionKind::Invalid, message));
         };
         let taken = places.new.iter().filter(|(_, of, _)| of == cluster).count();
-        if let Some((name, policy)) = self.policy_of(cluster) {
+        if let Some((name, policy)) = self.policy_of(cluster).filter(|_| deploy.part != DeployPart::Check) {
             let max = self.scaling(cluster).map_or(policy.max, |row| scale::bounds(policy, row).1);
             let size = self.size_of(cluster);
             if size.staying() as usize + taken >= max as usize {
@@ -203,7 +212,7 @@ impl State {
             let chosen = self.choose_leaving(cluster, choose, &places.leaving);
             vec![chosen.ok_or_else(|| {
                 Rejection::conflict(format!(
-                    "cluster `{cluster}` has no node to remove: only nodes whose machine rscaler has made, and that have no label `protected: \"true\"`"
+                    "cluster `{cluster}` has no node to remove: only nodes whose machine rscaler has made, that are not busy, and that have no label `protected: \"true\"`"
                 ))
             })?]
         } else {
@@ -236,6 +245,13 @@ impl State {
             return Err(Rejection::conflict(format!("node `{node}` has the label `protected: \"true\"`")));
         }
         let cluster = &machine.cluster;
+        if let Some((name, _)) = self.policy_of(cluster).filter(|(_, policy)| policy.dry_run)
+            && self.options_of(cluster).is_some_and(|options| !options.balancers.is_empty())
+        {
+            return Err(Rejection::conflict(format!(
+                "scaling-policy `{name}` has `dry_run: true`, so its balancers would not learn that `{node}` has left"
+            )));
+        }
         if let Some((name, policy)) = self.policy_of(cluster)
             && !is_own
         {
@@ -268,7 +284,7 @@ impl State {
         let machines = self.machines_of(cluster).filter(|(node, machine)| {
             machine.stage == MachineStage::InService
                 && machine.replace.is_none()
-                && !self.is_protected(node)
+                && self.may_go(cluster, node)
                 && !without.contains(*node)
         });
         let now = self.globals.clock.wall;
@@ -307,4 +323,9 @@ impl State {
             object.meta.labels.get(RemoveNodeAction::PROTECTED).is_some_and(|value| value == "true")
         })
     }
+}
+
+/// The same action with another kind. It keeps the options of its steps, because a retry unfolds it again.
+fn with_kind(action: &Action, kind: ActionKind) -> Arc<Action> {
+    Arc::new(Action { kind: kind.with_options(action.kind.options().clone()), ..action.clone() })
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use crate::State;
 use crate::runs::plans::Planned;
 use rscaler_model::{
-    Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, EventKind, Name, OnExecutorLoss,
-    OnFailure, RemoveNodeAction, RemovePart, Retry, RetryOn, RunId, RunStep, Scope, Spread, StepState,
-    Target,
+    Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, DeployPart, EventKind, HostOptions,
+    Machine, MachineSource, MachineStage, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart,
+    Retry, RetryOn, RunId, RunStep, Scope, Spread, StepState, Target,
 };
 use rscaler_util::backoff;
 
@@ -97,9 +97,43 @@ impl State {
         let at = Target::Named(node.clone());
         let step = match named.filter(|_| part == RemovePart::LeaveService) {
             Some(action) => self.plan_named(&action, &at, OnFailure::Stop).ok()?,
-            None => Planned::inline(&Arc::new(removal(part)), &at, OnFailure::Stop),
+            None => Planned::inline(&Arc::new(removal(part, None)), &at, OnFailure::Stop),
         };
         self.run_removal(node, step, why)
+    }
+
+    /// Lets a machine that has failed its deployment get the steps of its policy's removal. They undo what those of the deployment
+    /// have done elsewhere, such as an entry in DNS.
+    pub(super) fn owe_removal_steps(&mut self, node: &Name, machine: &Machine) {
+        let is_set_up =
+            self.scales_carefully() && machine.stage >= MachineStage::Reachable && !self.is_protected(node);
+        let is_check = |run: RunId| {
+            let mut actions =
+                self.run(run).into_iter().flat_map(|run| &run.steps).filter_map(|step| self.plan(&step.plan));
+            actions.any(|action| matches!(action.kind.plain(), ActionKind::DeployNode(it) if it.part == DeployPart::Check))
+        };
+        let named = self.policy_of(&machine.cluster).and_then(|(_, policy)| policy.remove.clone());
+        if let Some(name) = named.filter(|name| self.action(name).is_some_and(has_steps_to_come))
+            && is_set_up
+            && !is_check(machine.made_by)
+        {
+            self.change_facts(node, |facts| facts.unfinished = Some((name, Arguments::new())));
+        }
+    }
+
+    /// Begins to remove a machine in service on which nothing can run any more, with those steps of its policy's removal that run
+    /// on other nodes. `None` if there are no such steps.
+    pub(super) fn remove_dead(&mut self, node: &Name, why: &str) -> Option<RunId> {
+        let name = self.policy_of(&self.machine(node)?.cluster)?.1.remove.as_ref()?;
+        let step = self.plan_named(name, &Target::Named(node.clone()), OnFailure::Stop).ok()?;
+        let ActionKind::RemoveNode(remove) = step.action().kind.plain() else { return None };
+        let elsewhere = step.action().kind.inner().filter(|(_, options)| options.target.is_some());
+        let (steps, inner): (Vec<_>, Vec<_>) =
+            elsewhere.map(|(name, options)| (name.clone(), options.clone())).unzip();
+        steps.first()?;
+        let kind = ActionKind::RemoveNode(RemoveNodeAction { steps, ..remove.clone() });
+        let kind = kind.with_options(HostOptions { inner, ..HostOptions::default() });
+        self.run_removal(node, step.changed(|action| Some(Action { kind, ..action.clone() })), why)
     }
 
     fn run_removal(&mut self, node: &Name, step: Planned, why: &str) -> Option<RunId> {
@@ -115,17 +149,17 @@ impl State {
 
 /// Whether an action takes a node out of service, and then runs steps on it.
 fn has_steps_to_come(action: &Action) -> bool {
-    matches!(&action.kind, ActionKind::RemoveNode(it) if it.part == RemovePart::LeaveService && !it.steps.is_empty())
+    matches!(action.kind.plain(), ActionKind::RemoveNode(it) if it.part == RemovePart::LeaveService && !it.steps.is_empty())
 }
 
 /// The action with which the control plane removes machines by itself.
-fn removal(part: RemovePart) -> Action {
+pub(super) fn removal(part: RemovePart, source: Option<MachineSource>) -> Action {
     Action {
         kind: ActionKind::RemoveNode(RemoveNodeAction {
             choose: Choose::Oldest,
             steps: Vec::new(),
             part,
-            source: None,
+            source,
         }),
         timeout: Duration::from_secs(900),
         retry: Retry {

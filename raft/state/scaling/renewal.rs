@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use super::situation::Source;
 use crate::State;
 use rscaler_command::{Outcome, Rejection, RenewalChange, Reply};
 use rscaler_model::{
-    Actor, EventKind, Machine, MachineStage, Name, Origin, Renewal, ReplaceReason, RunId, ScalingRule,
+    Actor, Elapsed, EventKind, Machine, MachineStage, Name, Origin, Renewal, ReplaceReason, RunId,
 };
 
 impl State {
@@ -32,15 +33,17 @@ impl State {
         });
         // A counter that no old machine has, such as one that is pushed for another node, says nothing about the new ones.
         let old = self.left_to_renew(cluster);
-        let mut measures: Vec<_> = policy.rules.iter().filter_map(ScalingRule::measure).collect();
-        measures.retain(|measure| {
-            old.iter()
-                .any(|node| !self.series.of_counter_on(measure.counter.as_str(), node.as_str()).is_empty())
-        });
+        let (options, readings) = (self.options_of(cluster), self.fresh_readings(cluster));
+        let rules = policy.rules.iter().enumerate();
+        let mut measures: Vec<_> = rules
+            .filter_map(|(at, rule)| Some((rule.measure()?, Source::of(at, options, readings))))
+            .collect();
+        measures.retain(|(measure, source)| old.iter().any(|node| self.has_series(measure, *source, node)));
         let unproven = new.find(|(node, machine)| {
             !self.is_warm(node, policy)
                 || self.fails(node, machine)
-                || measures.iter().any(|measure| self.value_on(measure, node).is_none())
+                || self.is_in_doubt(cluster, node)
+                || measures.iter().any(|(measure, source)| self.value_on(measure, *source, node).is_none())
         });
         unproven.map(|(node, _)| node)
     }
@@ -69,6 +72,30 @@ impl State {
         for node in old.into_iter().take(renewal.batch as usize) {
             self.replace(&node, ReplaceReason::Renewed, "is being replaced by a new one");
         }
+    }
+
+    /// Replaces one machine. No brake applies, because a person has chosen it.
+    pub(crate) fn replace_by_hand(&mut self, origin: &Origin, node: &Name) -> Outcome {
+        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
+        self.acting_policy(&cluster)?;
+        let why = match self.machine(node) {
+            None => "has no machine that rscaler has made",
+            Some(machine) if machine.stage != MachineStage::InService => "is not in service",
+            Some(_) if self.is_protected(node) => "has the label `protected: \"true\"`",
+            Some(_) => {
+                self.change_machine(node, |machine| machine.replace = Some(ReplaceReason::Requested));
+                self.change_scaling(&cluster, |row| row.not_before = Elapsed(0));
+                self.record(
+                    origin.clone(),
+                    EventKind::Machine(node.clone()),
+                    format!("node `{node}` is to be replaced"),
+                );
+                self.scale(&cluster);
+                self.dispatch();
+                return Ok(Reply::Done);
+            }
+        };
+        Err(Rejection::conflict(format!("node `{node}` {why}")))
     }
 
     pub(crate) fn change_renewal(

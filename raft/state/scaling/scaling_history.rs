@@ -65,7 +65,7 @@ impl State {
             (ACTUAL.to_string(), f64::from(size.serving + size.replaced)),
             (DESIRED.to_string(), f64::from(row.desired)),
         ]);
-        let measured = policy.rules.iter().zip(self.situation(cluster, policy, row).readings);
+        let measured = policy.rules.iter().zip(self.situation(policy, row).readings);
         values.extend(measured.filter_map(|(rule, value)| Some((measure_instance(rule.measure()?), value?))));
         values
     }

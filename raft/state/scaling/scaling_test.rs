@@ -82,28 +82,34 @@ pub(super) fn open(driver: &Driver) -> Vec<(u64, String, String)> {
 /// Does all that peers are asked to do. Returns what that was, in order.
 pub(super) fn work(driver: &mut Driver) -> Vec<String> {
     let mut done = Vec::new();
-    while let Some((task, what, node)) = open(driver).first().cloned() {
-        driver.begin(task);
-        let machine = |report| Progress::Machine(report);
-        if what.starts_with("start a simulated host") {
-            for report in [
-                MachineReport::Requested { token: format!("t-{node}-{task}") },
-                MachineReport::Made { instance: format!("i-{node}"), details: "small".to_string() },
-                MachineReport::Started { hostname: format!("{node}.example"), port: None },
-                MachineReport::Reached(MachineStage::Reachable),
-            ] {
-                assert!(driver.report(task, machine(report)));
-            }
-        } else if what.starts_with("put the node into service") {
-            assert!(driver.report(task, machine(MachineReport::Reached(MachineStage::Configured))));
-            assert!(driver.report(task, machine(MachineReport::Reached(MachineStage::InService))));
-        } else if what.starts_with("delete the node") {
-            assert!(driver.report(task, machine(MachineReport::Gone)));
-        }
-        driver.finish(task, EndingResult::Succeeded);
-        done.push(format!("{node}: {what}"));
+    while let Some(task) = open(driver).first() {
+        do_task(driver, task);
+        done.push(format!("{}: {}", task.2, task.1));
     }
     done
+}
+
+/// Does one of the tasks that [`open`] lists.
+pub(super) fn do_task(driver: &mut Driver, (task, what, node): &(u64, String, String)) {
+    if !driver.task(*task).has_begun() {
+        driver.begin(*task);
+    }
+    let reports = if what.starts_with("start a simulated host") {
+        vec![
+            MachineReport::Requested { token: format!("t-{node}-{task}") },
+            MachineReport::Made { instance: format!("i-{node}"), details: "small".to_string() },
+            MachineReport::Started { hostname: format!("{node}.example"), port: None },
+            MachineReport::Reached(MachineStage::Reachable),
+        ]
+    } else if what.starts_with("put the node into service") {
+        [MachineStage::Configured, MachineStage::InService].map(MachineReport::Reached).into()
+    } else {
+        Vec::from_iter(what.starts_with("delete the node").then_some(MachineReport::Gone))
+    };
+    for report in reports {
+        assert!(driver.report(*task, Progress::Machine(report)));
+    }
+    driver.finish(*task, EndingResult::Succeeded);
 }
 
 pub(super) fn nodes(driver: &Driver) -> Vec<String> {

@@ -1,13 +1,39 @@
 //! What the decision for a cluster is based on: its nodes, and what the rules measure on them.
 
+use super::readings::Values;
 use crate::State;
+use rscaler_command::PolicyReadings;
 use rscaler_decide::hold;
-use rscaler_decide::scale::Situation;
+use rscaler_decide::scale::{self, Situation, Verdict};
 use rscaler_model::{
-    Aggregate, MachineStage, Name, Operator, Scaling, ScalingChange, ScalingMeasure, ScalingPolicy,
-    ScalingRule, SeriesId, Timestamp, cluster_place, level,
+    Aggregate, CounterSource, MachineStage, Name, Operator, PolicyOptions, Purpose, RuleInput, Scaling,
+    ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy, ScalingRule, SeriesId, Timestamp,
+    cluster_place, is_share, level,
 };
 use rscaler_series::VALUE_MAX;
+
+/// Where a rule finds its values.
+#[derive(Clone, Copy)]
+pub(super) enum Source<'a> {
+    /// In the samples of its counter.
+    Counter,
+    /// In the results of this expression, if there are fresh ones.
+    Expression(&'a str, Option<&'a Values>),
+}
+
+impl<'a> Source<'a> {
+    pub(super) fn of(
+        position: usize,
+        options: Option<&'a PolicyOptions>,
+        readings: Option<&'a PolicyReadings>,
+    ) -> Source<'a> {
+        let Some(expression) = options.and_then(|options| options.of_rule(position)) else {
+            return Source::Counter;
+        };
+        let result = readings.and_then(|readings| readings.results.get(&Purpose::of_rule(position)));
+        Source::Expression(expression, result.and_then(|result| result.as_ref().ok()))
+    }
+}
 
 impl State {
     /// Whether all peers know the decisions of [`level::SCALING`].
@@ -16,17 +42,49 @@ impl State {
         self.level_in_log() >= level::SCALING
     }
 
-    pub(super) fn situation<'a>(
+    /// What a policy that is not stored would decide at once, with these results of its expressions. `schedules` are the
+    /// positions of those whose bounds hold, oldest first.
+    #[doc(hidden)]
+    pub fn preview_policy(
         &self,
-        cluster: &Name,
+        (policy, options): (&ScalingPolicy, &PolicyOptions),
+        schedules: &[usize],
+        readings: &PolicyReadings,
+    ) -> (Verdict, Vec<RuleInput>, Option<ScalingDecision>) {
+        let stored = self.scaling(&policy.cluster);
+        let desired = stored.map_or_else(|| self.size_of(&policy.cluster).staying(), |row| row.desired);
+        let mut row = Scaling { desired, ..Scaling::default() };
+        schedules.iter().for_each(|rule| scale::set_bounds(policy, &mut row, *rule));
+        let situation = self.situation_with(policy, &row, Some(options), Some(readings));
+        let verdict = scale::decide_with(&situation, &scale::observe(&situation, &[]), level::FEATURE_LEVEL);
+        let (inputs, decision) = (verdict.inputs(&situation), verdict.decision(&situation));
+        (verdict, inputs, decision)
+    }
+
+    pub(super) fn situation<'a>(&self, policy: &'a ScalingPolicy, row: &'a Scaling) -> Situation<'a> {
+        self.situation_with(
+            policy,
+            row,
+            self.options_of(&policy.cluster),
+            self.fresh_readings(&policy.cluster),
+        )
+    }
+
+    fn situation_with<'a>(
+        &self,
         policy: &'a ScalingPolicy,
         row: &'a Scaling,
+        options: Option<&PolicyOptions>,
+        readings: Option<&PolicyReadings>,
     ) -> Situation<'a> {
+        let cluster = &policy.cluster;
         let now = self.globals.clock.wall;
         let size = self.size_of(cluster);
         let warm: Vec<&Name> = self.nodes_of(cluster).filter(|node| self.is_warm(node, policy)).collect();
         let removable = self.machines_of(cluster).filter(|(node, machine)| {
-            machine.stage == MachineStage::InService && machine.replace.is_none() && !self.is_protected(node)
+            machine.stage == MachineStage::InService
+                && machine.replace.is_none()
+                && self.may_go(cluster, node)
         });
         // Such a node takes load from the others already, so their readings are too low for the whole cluster.
         let is_warming = self
@@ -34,6 +92,16 @@ impl State {
             .any(|(node, machine)| machine.stage == MachineStage::InService && !self.is_warm(node, policy));
         let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
         let is_careful = self.scales_carefully();
+        let reading = |(at, rule): (usize, &ScalingRule)| {
+            let source = Source::of(at, options, readings);
+            match self.read_whole(cluster, &warm, rule.measure()?, source) {
+                Some(whole) if is_careful => {
+                    self.for_each_node(whole, rule, source, (warm.len(), is_warming))
+                }
+                Some(whole) => Some(whole),
+                None => self.read_nodes(&warm, rule, source, row.desired),
+            }
+        };
         Situation {
             policy,
             row,
@@ -42,11 +110,7 @@ impl State {
             is_changing: is_warming || !is_careful && size.coming + size.leaving > 0,
             removable: count(removable.count())
                 + if is_careful { row.desired.saturating_sub(size.serving) } else { 0 },
-            readings: policy
-                .rules
-                .iter()
-                .map(|rule| self.read_for(cluster, &warm, rule, row.desired))
-                .collect(),
+            readings: policy.rules.iter().enumerate().map(reading).collect(),
         }
     }
 
@@ -55,23 +119,69 @@ impl State {
         self.machine(node).is_none_or(|machine| {
             machine.stage == MachineStage::InService
                 && self.globals.clock.wall.since(machine.since) >= policy.warm_up
+                && !self.is_unlisted(&machine.cluster, node)
         })
     }
 
-    /// One value for the cluster: that of its nodes or, if they have none, its own. If fewer than half of the nodes have fresh
-    /// samples, there is one only if it asks for more nodes whatever the others would say: overload may be why they are silent.
-    fn read_for(&self, cluster: &Name, nodes: &[&Name], rule: &ScalingRule, desired: u32) -> Option<f64> {
-        let (measure, is_careful) = (rule.measure()?, self.scales_carefully());
-        let values: Vec<f64> = nodes.iter().filter_map(|node| self.value_on(measure, node)).collect();
-        if values.is_empty()
-            && let Some(own) = self.value_at(measure, &cluster_place(cluster.as_str()))
-        {
-            return Some(own);
+    /// Whether a node may be chosen when its cluster shrinks.
+    pub(super) fn may_go(&self, cluster: &Name, node: &Name) -> bool {
+        !self.is_protected(node) && !self.is_busy(cluster, node)
+    }
+
+    /// The value of the whole cluster, unless its nodes have values.
+    fn read_whole(
+        &self,
+        cluster: &Name,
+        nodes: &[&Name],
+        measure: &ScalingMeasure,
+        source: Source<'_>,
+    ) -> Option<f64> {
+        let whole = match source {
+            Source::Counter => self.value_at(measure, &cluster_place(cluster.as_str())),
+            Source::Expression(_, values) => Some(fold(values?.get(&None)?, measure.aggregate)),
+        };
+        whole.filter(|_| nodes.iter().all(|node| self.value_on(measure, source, node).is_none()))
+    }
+
+    /// A target multiplies an average by the number of nodes. If that were done to a total, each new node would ask for more.
+    fn for_each_node(
+        &self,
+        whole: f64,
+        rule: &ScalingRule,
+        source: Source<'_>,
+        (warm, is_warming): (usize, bool),
+    ) -> Option<f64> {
+        let ScalingRule::Target { measure, .. } = rule else { return Some(whole) };
+        let expression = match (source, self.counter(&measure.counter).map(|counter| &counter.source)) {
+            (Source::Expression(text, _), _) => text,
+            (Source::Counter, Some(CounterSource::Query(counter))) => &counter.query,
+            (Source::Counter, _) => "",
+        };
+        match measure.aggregate {
+            Aggregate::Sum => Some(whole),
+            Aggregate::Avg if !is_share(expression) => Some(whole / warm.max(1) as f64),
+            // It can't leave out the nodes that warm up.
+            _ => (!is_warming).then_some(whole),
         }
+    }
+
+    /// One value for these nodes. If fewer than half of them have fresh samples, there is one only if it asks for more nodes
+    /// whatever the others would say: overload may be why they are silent.
+    fn read_nodes(
+        &self,
+        nodes: &[&Name],
+        rule: &ScalingRule,
+        source: Source<'_>,
+        desired: u32,
+    ) -> Option<f64> {
+        let (measure, is_careful) = (rule.measure()?, self.scales_carefully());
+        if let Source::Expression(_, None) = source {
+            return None;
+        }
+        let values: Vec<f64> = nodes.iter().filter_map(|node| self.value_on(measure, source, node)).collect();
         // The length of a queue may be pushed for one node only. Then the others have no share of it.
         let is_sum = measure.aggregate == Aggregate::Sum;
-        let has_series =
-            |node: &&&Name| !self.series.of_counter_on(measure.counter.as_str(), node.as_str()).is_empty();
+        let has_series = |node: &&&Name| self.has_series(measure, source, node);
         let expected =
             if is_sum && is_careful { nodes.iter().filter(has_series).count() } else { nodes.len() };
         if !values.is_empty() && values.len() * 2 >= expected {
@@ -88,9 +198,20 @@ impl State {
             .then_some(least)
     }
 
-    /// The value of a counter on a node, over all its live series there that have fresh samples.
-    pub(super) fn value_on(&self, measure: &ScalingMeasure, node: &Name) -> Option<f64> {
-        self.value_at(measure, node.as_str())
+    /// Whether a node is expected to have a value.
+    pub(super) fn has_series(&self, measure: &ScalingMeasure, source: Source<'_>, node: &Name) -> bool {
+        match source {
+            Source::Counter => !self.series.of_counter_on(measure.counter.as_str(), node.as_str()).is_empty(),
+            Source::Expression(..) => self.value_on(measure, source, node).is_some(),
+        }
+    }
+
+    /// The value of a node, over all its live series that have fresh samples.
+    pub(super) fn value_on(&self, measure: &ScalingMeasure, source: Source<'_>, node: &Name) -> Option<f64> {
+        match source {
+            Source::Counter => self.value_at(measure, node.as_str()),
+            Source::Expression(_, values) => Some(fold(values?.get(&Some(node.clone()))?, measure.aggregate)),
+        }
     }
 
     fn value_at(&self, measure: &ScalingMeasure, place: &str) -> Option<f64> {
@@ -117,7 +238,7 @@ impl State {
     /// The last value of a counter on a node.
     pub(crate) fn latest_on(&self, counter: &Name, node: &Name) -> Option<f64> {
         let measure = ScalingMeasure { counter: counter.clone(), instance: None, aggregate: Aggregate::Avg };
-        self.value_on(&measure, node)
+        self.value_at(&measure, node.as_str())
     }
 }
 
@@ -139,7 +260,7 @@ fn asks_for_more(rule: &ScalingRule, value: f64, serving: usize, desired: u32) -
 }
 
 /// Combines values in their order.
-fn fold(values: &[f64], aggregate: Aggregate) -> f64 {
+pub fn fold(values: &[f64], aggregate: Aggregate) -> f64 {
     let sum = || values.iter().fold(0.0, |sum, value| sum + value);
     match aggregate {
         Aggregate::Each | Aggregate::Avg => sum() / values.len() as f64,

@@ -7,8 +7,7 @@ use std::time::Duration;
 use crate::State;
 use crate::tasks::shorten;
 use rscaler_model::{
-    Actor, Ec2Profile, Elapsed, EventKind, Machine, MachineChoice, MachineFacts, MachineStage, Name,
-    OrderMiss,
+    Actor, Elapsed, EventKind, Machine, MachineChoice, MachineFacts, MachineStage, Name, OrderMiss, Supply,
 };
 use rscaler_util::backoff;
 
@@ -17,6 +16,19 @@ const AVOIDED: Duration = Duration::from_secs(120);
 const AVOIDED_MAX: Duration = Duration::from_secs(3600);
 /// After this time, the failures of a subnet no longer count.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(24 * 3600);
+
+/// What a profile allows an order to ask for.
+#[derive(Default)]
+struct Offer<'a> {
+    /// The subnets of an EC2 profile, the zones of a profile with scripts, or the hosts of a pool.
+    subnets: &'a [String],
+    types: &'a [String],
+    /// Whether each of the `subnets` is a single host.
+    is_pool: bool,
+    spot: bool,
+    on_demand_base: u32,
+    on_demand_fallback: bool,
+}
 
 /// Where the machines of a cluster are.
 #[derive(Default)]
@@ -104,6 +116,23 @@ impl State {
         census
     }
 
+    fn offer_for(&self, machine: &Machine) -> Option<Offer<'_>> {
+        if let Some(profile) = self.profile_of(machine) {
+            return Some(Offer {
+                subnets: &profile.subnets,
+                types: &profile.instance_types,
+                is_pool: false,
+                spot: profile.spot,
+                on_demand_base: profile.options.on_demand_base,
+                on_demand_fallback: profile.options.on_demand_fallback,
+            });
+        }
+        Some(match &self.machine_profile_of(machine)?.supply {
+            Supply::Pool { hosts, .. } => Offer { subnets: hosts, is_pool: true, ..Offer::default() },
+            Supply::Scripts { zones, types, .. } => Offer { subnets: zones, types, ..Offer::default() },
+        })
+    }
+
     fn choice_of(&self, node: &Name) -> Option<&MachineChoice> {
         self.machine_facts(node)?.choice.as_ref()
     }
@@ -126,7 +155,7 @@ impl State {
         let mut facts = self.machine_facts(node).map(|facts| (**facts).clone()).unwrap_or_default();
         let mut down = Vec::new();
         let mut choice = None;
-        if let Some(profile) = self.profile_of(machine) {
+        if let Some(offer) = self.offer_for(machine) {
             let census = self.census(&cluster, zones, std::slice::from_ref(node));
             match (missed, facts.choice.take()) {
                 (Some(OrderMiss::Capacity), Some(last)) => {
@@ -135,7 +164,7 @@ impl State {
                 }
                 (Some(OrderMiss::Zone), Some(MachineChoice { subnet: Some(last), .. })) => {
                     let in_zone = |subnet: &&String| census.zone_of(subnet) == census.zone_of(&last);
-                    down = profile.subnets.iter().filter(in_zone).cloned().collect();
+                    down = offer.subnets.iter().filter(in_zone).cloned().collect();
                     for subnet in &down {
                         facts
                             .tried
@@ -144,11 +173,11 @@ impl State {
                 }
                 _ => {}
             }
-            choice = self.best_choice(&cluster, profile, &census, &facts);
+            choice = self.best_choice((node, &cluster), &offer, &census, &facts);
             if choice.is_none() {
                 facts.tried.clear();
                 facts.rounds = facts.rounds.saturating_add(1);
-                choice = self.best_choice(&cluster, profile, &census, &facts);
+                choice = self.best_choice((node, &cluster), &offer, &census, &facts);
             }
         }
         facts.choice = Some(choice.unwrap_or_default());
@@ -164,21 +193,22 @@ impl State {
     /// and then the subnet with the fewest machines.
     fn best_choice(
         &self,
-        cluster: &Name,
-        profile: &Ec2Profile,
+        (node, cluster): (&Name, &Name),
+        offer: &Offer<'_>,
         census: &Census<'_>,
         facts: &MachineFacts,
     ) -> Option<MachineChoice> {
-        let options = &profile.options;
-        let markets: &[bool] = if !profile.spot || census.on_demand < options.on_demand_base {
+        let markets: &[bool] = if !offer.spot || census.on_demand < offer.on_demand_base {
             &[false]
-        } else if options.on_demand_fallback {
+        } else if offer.on_demand_fallback {
             &[true, false]
         } else {
             &[true]
         };
-        let mut subnets: Vec<Option<&String>> = profile.subnets.iter().map(Some).collect();
-        if subnets.is_empty() {
+        let open =
+            if offer.is_pool { self.free_hosts(offer.subnets, node) } else { offer.subnets.iter().collect() };
+        let mut subnets: Vec<Option<&String>> = open.into_iter().map(Some).collect();
+        if offer.subnets.is_empty() {
             subnets.push(None);
         }
         let avoided = self.avoided_subnets(cluster);
@@ -186,7 +216,7 @@ impl State {
         for &spot in markets {
             for &subnet in &subnets {
                 let tried = facts.tried.get(&(subnet.cloned(), spot)).copied().unwrap_or_default() as usize;
-                if tried >= profile.instance_types.len().max(1) {
+                if tried >= offer.types.len().max(1) {
                     continue;
                 }
                 let id = subnet.map_or("", String::as_str);
@@ -201,7 +231,7 @@ impl State {
                 );
                 if best.as_ref().is_none_or(|(best, _)| key < *best) {
                     let choice = MachineChoice {
-                        instance_type: profile.instance_types.get(tried).cloned(),
+                        instance_type: offer.types.get(tried).cloned(),
                         subnet: subnet.cloned(),
                         zone: zone.map(|zone| shorten(zone, Machine::TEXT_BYTES_MAX)),
                         spot,
@@ -215,7 +245,7 @@ impl State {
 
     /// A new machine has not come into service. If there are other subnets, the next ones go there.
     pub(crate) fn subnet_failed(&mut self, node: &Name, machine: &Machine) {
-        let has_others = self.profile_of(machine).is_some_and(|profile| profile.subnets.len() > 1);
+        let has_others = self.offer_for(machine).is_some_and(|offer| offer.subnets.len() > 1);
         if let Some(subnet) = self.choice_of(node).and_then(|choice| choice.subnet.clone())
             && has_others
         {

@@ -535,6 +535,7 @@ pub fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
 /// A job that runs `tidy` on the cluster `web`.
 pub fn job(change: impl FnOnce(&mut rscaler_model::Job)) -> Spec {
     let mut job = rscaler_model::Job {
+        is_release: false,
         cluster: Some(name("web")),
         parameters: Vec::new(),
         steps: vec![step("tidy", Target::Cluster, |_| ())],

@@ -45,6 +45,8 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         // All nodes of a cluster are read.
         | Command::SetDesired { .. }
         | Command::Renew { .. }
+        | Command::ReplaceNode(_)
+        | Command::ReadPolicy(_)
         | Command::ScheduleScaling { .. }
         | Command::SeeMachines(_) => left_work + 30 * nodes,
         Command::TaskReports(reports) => {

@@ -185,6 +185,21 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 steps: (0..limits::STEPS_MAX).map(step).collect(),
             }))
         }),
+        Kind::MachineProfile => filled(bytes, |script| {
+            let supply = Supply::Pool {
+                hosts: vec!["a".to_string()],
+                start: Some(Value::Inline(script + ":")),
+                stop: None,
+            };
+            let timeout = Duration::from_secs(1);
+            Spec::MachineProfile(Box::new(MachineProfile {
+                supply,
+                node: None,
+                sudo: false,
+                env: Default::default(),
+                timeout,
+            }))
+        }),
         Kind::Job => filled(bytes, |filling| {
             let step = Step {
                 action: name("largest"),
@@ -196,6 +211,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
             let secret = Some(Credential::Sealed(Sealed { key_id, wrapped_key, ciphertext: Vec::new() }));
             let (events, conditions, with) = Default::default();
             Spec::Job(Box::new(Job {
+                is_release: false,
                 cluster: Some(name("web")),
                 parameters: Vec::new(),
                 steps: vec![step],

@@ -4,6 +4,7 @@ mod add_nodes;
 pub(super) mod ec2;
 pub(super) mod import;
 pub(super) mod jmx;
+pub(super) mod machines;
 pub(super) mod nodes;
 pub(super) mod scale;
 pub(super) mod sessions;

@@ -94,7 +94,11 @@ fn tag(text: &str) -> Result<(String, String), String> {
     Ok((key.to_string(), value.to_string()))
 }
 
-async fn given_or_only(client: &Client, kind: Kind, given: Option<Name>) -> Result<String, Failure> {
+pub(super) async fn given_or_only(
+    client: &Client,
+    kind: Kind,
+    given: Option<Name>,
+) -> Result<String, Failure> {
     if let Some(given) = given {
         return Ok(given.to_string());
     }

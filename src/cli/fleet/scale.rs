@@ -3,8 +3,8 @@
 use clap::{Args, Subcommand};
 use rscaler_client::Client;
 use rscaler_types::{
-    ClusterScaling, Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant, ScalingDecision,
-    ScalingTest, Span, TestScaling, TestedSize,
+    Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant, ScalingDecision, ScalingDocument,
+    ScalingNotes, Span, TestDocument, TestScaling, TestedSize,
 };
 
 use crate::complete;
@@ -48,11 +48,14 @@ enum ScaleCommand {
         #[arg(long, default_value = "1d", value_name = "DURATION", value_parser = values::duration)]
         since: Span,
     },
-    /// Replace all machines of a cluster, some at a time. Each is removed only when another one is in service
+    /// Replace one machine of a cluster, or all, some at a time. Each is removed only when another one is in service
     Replace {
         /// The cluster
         #[arg(value_parser = values::name, add = complete::names(Kind::Cluster))]
         cluster: Name,
+        /// Replace only the machine of this host
+        #[arg(long, group = "change", conflicts_with = "batch", value_parser = values::name, add = complete::names(Kind::Node))]
+        node: Option<Name>,
         /// How many at once
         #[arg(long, default_value_t = 1)]
         batch: u32,
@@ -65,7 +68,7 @@ enum ScaleCommand {
         /// End it; machines that are not replaced yet stay
         #[arg(long, group = "change")]
         cancel: bool,
-        /// End it, and replace the machines that it has made. Restore the EC2 profile first
+        /// End it, and replace the machines that it has made. Restore their profile first
         #[arg(long, group = "change")]
         undo: bool,
     },
@@ -101,13 +104,21 @@ const MACHINES: &[Column<Machine>] = &[
 pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> Done {
     let shown = match (args.command, args.cluster, args.nodes) {
         (Some(ScaleCommand::Explain { cluster }), ..) | (None, Some(cluster), None) => {
-            client.scaling(cluster.as_str()).await?
+            client.scaling_document(cluster.as_str()).await?
         }
         (Some(ScaleCommand::Test { policy, since }), ..) => {
-            let tested = client.test_scaling(policy.as_str(), &TestScaling { since: Some(since) }).await?;
+            let tested = client.test_document(policy.as_str(), &TestScaling { since: Some(since) }).await?;
             return show_test(format, &tested);
         }
-        (Some(ScaleCommand::Replace { cluster, batch, pause, resume, cancel, undo }), ..) => {
+        (Some(ScaleCommand::Replace { cluster, node: Some(node), .. }), ..) => {
+            if client.scaling(cluster.as_str()).await?.machines.iter().all(|machine| machine.node != node) {
+                return Err(Failure::Failed(format!(
+                    "rscaler has made no machine for a host `{node}` of cluster `{cluster}`"
+                )));
+            }
+            client.replace_node(node.as_str()).await?
+        }
+        (Some(ScaleCommand::Replace { cluster, batch, pause, resume, cancel, undo, .. }), ..) => {
             let asked = [
                 (pause, RenewalStep::Pause),
                 (resume, RenewalStep::Resume),
@@ -118,9 +129,14 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
                 .into_iter()
                 .find(|(is_asked, _)| *is_asked)
                 .map_or(RenewalStep::Start, |(_, step)| step);
-            client.renew(cluster.as_str(), &RenewalRequest { change, batch }).await?
+            ScalingDocument::new(
+                client.renew(cluster.as_str(), &RenewalRequest { change, batch }).await?,
+                ScalingNotes::default(),
+            )
         }
-        (None, Some(cluster), Some(nodes)) => client.scale(cluster.as_str(), nodes).await?,
+        (None, Some(cluster), Some(nodes)) => {
+            ScalingDocument::new(client.scale(cluster.as_str(), nodes).await?, ScalingNotes::default())
+        }
         (None, None, _) => {
             return Err(Failure::Usage("name the cluster, and how many nodes it should have".to_string()));
         }
@@ -128,10 +144,11 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
     show(format, &shown)
 }
 
-fn show(format: Format, scaling: &ClusterScaling) -> Done {
+fn show(format: Format, document: &ScalingDocument) -> Done {
     if format != Format::Table {
-        return output::object(format, scaling);
+        return output::object(format, document);
     }
+    let scaling = &document.base;
     let mut text = format!("{}: {} in service", scaling.cluster, nodes(scaling.actual));
     if let (Some(desired), Some(min), Some(max)) = (scaling.desired, scaling.min, scaling.max) {
         text += &format!(", {desired} wanted, {min} to {max} allowed");
@@ -153,6 +170,15 @@ fn show(format: Format, scaling: &ClusterScaling) -> Done {
         if let Some(node) = &renewal.waits_for {
             text += &format!(" It waits until {node} has warmed up and works.");
         }
+    }
+    for release in document.later.earlier_releases.iter().chain(&document.later.release) {
+        let values = release.with.iter().map(|(name, value)| format!(", {name}={}", cell(value)));
+        text += &format!(
+            "\nNew hosts get job {} as in run {}{}.",
+            release.job,
+            release.run,
+            values.collect::<String>()
+        );
     }
     for machine in &scaling.machines {
         if let Some(waiting) = &machine.waiting {
@@ -176,10 +202,11 @@ fn show(format: Format, scaling: &ClusterScaling) -> Done {
     Ok(())
 }
 
-fn show_test(format: Format, tested: &ScalingTest) -> Done {
+fn show_test(format: Format, document: &TestDocument) -> Done {
     if format != Format::Table {
-        return output::object(format, tested);
+        return output::object(format, document);
     }
+    let (tested, shortage) = (&document.base, document.later);
     if !tested.decisions.is_empty() {
         output::items(format, &tested.decisions, &DECISIONS[..3])?;
         output::say("")?;
@@ -192,6 +219,11 @@ fn show_test(format: Format, tested: &ScalingTest) -> Done {
         tested.node_hours,
         tested.real_node_hours
     ))?;
+    if let (Some(minutes), Some(real)) = (shortage.minutes_above_target, shortage.real_minutes_above_target) {
+        output::say(&format!(
+            "They would have been above the target for {minutes} minutes. The real ones were for {real}."
+        ))?;
+    }
     show_forecast(&tested.forecast)
 }
 

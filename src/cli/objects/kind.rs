@@ -160,6 +160,12 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("image", |i| field(i, "image_id")),
             ("instance type", |i| cell(&i["instance_type"])),
         ],
+        Kind::MachineProfile => &[
+            ("name", name),
+            ("pool", |i| cell(&i["pool"])),
+            ("scripts on", |i| field(i, "node")),
+            ("age", age),
+        ],
         Kind::ScalingPolicy => &[
             ("name", name),
             ("cluster", |i| field(i, "cluster")),

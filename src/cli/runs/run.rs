@@ -7,8 +7,8 @@ use std::pin::pin;
 use clap::Args;
 use rscaler_client::{Client, ITEMS_MAX, TaskFilter};
 use rscaler_types::{
-    ActionDocument, ActionKind, Kind, Labels, Name, Parameter, Resource, RunDocument, RunNotes, RunRequest,
-    RunStarted, RunState, Selector, Span, TaskState, Text,
+    ActionDocument, Kind, Labels, Name, Parameter, Resource, RunDocument, RunNotes, RunRequest, RunStarted,
+    RunState, Selector, Span, TaskState, Text,
 };
 
 use tokio::signal::unix::{SignalKind, signal};
@@ -168,17 +168,13 @@ impl RunArgs {
 /// The parameters of an action and of its inner steps. If one can't be read, the request to run it says why.
 pub(crate) async fn parameters_of(client: &Client, name: &Name) -> Vec<Parameter> {
     let get = async |name: &Name| {
-        Some(client.get::<Resource<ActionDocument>>(Kind::Action, name.as_str()).await.ok()?.spec.base)
+        Some(client.get::<Resource<ActionDocument>>(Kind::Action, name.as_str()).await.ok()?.spec)
     };
     let Some(action) = get(name).await else { return Vec::new() };
-    let inner = match &action.of {
-        ActionKind::DeployNode(deploy) => &deploy.steps[..],
-        ActionKind::RemoveNode(remove) => &remove.steps,
-        _ => &[],
-    };
-    let mut parameters = action.rest.parameters.clone();
-    for step in inner {
-        parameters.extend(get(&step.action).await.into_iter().flat_map(|action| action.rest.parameters));
+    let mut parameters = action.base.rest.parameters.clone();
+    for (step, with) in action.later.steps() {
+        let asked = get(step).await.into_iter().flat_map(|action| action.base.rest.parameters);
+        parameters.extend(asked.filter(|parameter| !with.contains_key(&parameter.name)));
     }
     parameters
 }
@@ -228,7 +224,7 @@ pub(super) fn detached(format: Format, started: RunStarted) -> Done {
 }
 
 /// Like [`show`], for a run that this command has started: an interrupt cancels it.
-pub(super) async fn attend(client: &Client, format: Format, id: u64, names_nodes: bool) -> Done {
+pub(crate) async fn attend(client: &Client, format: Format, id: u64, names_nodes: bool) -> Done {
     let mut terminate = signal(SignalKind::terminate())?;
     // CI systems and `timeout` end a command with SIGTERM. The statuses are those of a shell.
     let mut interrupted = async || {
@@ -272,13 +268,14 @@ pub(crate) async fn show(client: &Client, format: Format, id: u64, names_nodes: 
     verdict(client, &run).await
 }
 
-/// A line for each host that a step has left out.
+/// A line for each host that a step has left out, and one about the hosts that are yet to come.
 pub(super) fn left_out(notes: &RunNotes) -> impl Iterator<Item = String> {
     let named = notes
         .left_out
         .iter()
         .map(|it| format!("step {} left out {}: {}", it.step + 1, it.node, printable(&it.reason)));
-    named.chain(notes.more_left_out.map(|more| format!("{more} more hosts were left out")))
+    let more = notes.more_left_out.map(|more| format!("{more} more hosts were left out"));
+    named.chain(more).chain(notes.for_new_machines.as_deref().map(printable))
 }
 
 /// Prints which tasks of a run failed, and the warnings of the others. Fails with the exit status of the worst of them.

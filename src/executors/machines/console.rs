@@ -1,10 +1,12 @@
 //! Takes the host keys of a new machine from its console. They come through the provider's API, so nobody on the network can
 //! pose as the machine at the first login.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_command::Command;
-use rscaler_model::Actor;
+use rscaler_model::{Actor, MachineSource};
+use rscaler_ssh::{Endpoint, HostKeyPolicy};
 use russh::keys::PublicKey;
 
 use super::polling::pause;
@@ -23,15 +25,25 @@ impl MachineExecutor {
         instance: &str,
         work: &Work,
     ) -> Result<(), String> {
-        job.waits(work, "waiting", "its console shows no host keys yet, which `host_key: strict` needs")
-            .await;
+        let has_console = !matches!(job.machine.source, MachineSource::Profile(_));
+        let place = if has_console { "its console shows" } else { "the script `list` prints" };
         let mut time = LOOK_PAUSE;
         let keys = loop {
             let console = job.ask(work, "read its console", || job.provider.console(instance)).await?;
             if let Some(keys) = console.as_deref().and_then(host_keys) {
                 break keys;
             }
+            job.waits(work, "waiting", &format!("{place} no host keys yet, which `host_key: strict` needs"))
+                .await;
+            let is_strict = |endpoint: Arc<Endpoint>| matches!(endpoint.host_key, HostKeyPolicy::Strict);
+            // A person who reads what it waits for may change the profile.
+            if !self.targets.endpoint(&job.node).is_ok_and(is_strict) {
+                return Ok(());
+            }
             let missing = match console {
+                _ if !has_console => {
+                    "`list` prints no `host_keys`: print them, or use `host_key: accept-new`"
+                }
                 Some(_) => {
                     "its console shows no host keys: use an image with cloud-init, or `host_key: accept-new`"
                 }

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
-use rscaler_model::{DeployNodeAction, DeployPart, MachineReport, MachineStage, Name, OrderMiss, Stream};
+use rscaler_model::{
+    DeployNodeAction, DeployPart, MachineReport, MachineSource, MachineStage, Name, OrderMiss, Stream,
+};
 use rscaler_util::backoff::varied_pause;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -29,7 +31,7 @@ const CONSOLE_LINES: usize = 15;
 impl Executor<DeployNodeAction> for MachineExecutor {
     async fn execute(&self, action: &DeployNodeAction, work: &Work) -> Ending {
         let done = match action.part {
-            DeployPart::Launch => self.launch(work).await,
+            DeployPart::Launch | DeployPart::Check => self.launch(work).await,
             DeployPart::EnterService => self.enter_service(work).await,
         };
         match done {
@@ -75,6 +77,7 @@ impl MachineExecutor {
             }
             return Err(format!("{instance} did not become ready: {why}"));
         }
+        work.output.note("a peer has logged in");
         reached(work, MachineStage::Reachable).await?;
         Ok(job.node)
     }
@@ -92,7 +95,7 @@ impl MachineExecutor {
         // The last report has created the node, and this peer may not know it yet.
         self.handle.linearize().await.map_err(|error| error.to_string())?;
         let endpoint = self.targets.endpoint(&job.node).map_err(|error| error.to_string())?;
-        if matches!(endpoint.host_key, HostKeyPolicy::Strict) {
+        if matches!(endpoint.host_key, HostKeyPolicy::Strict) && !job.provider.is_pool() {
             self.record_console_keys(job, instance, work).await?;
         }
         // User data may reboot the machine, also more than once.
@@ -125,10 +128,18 @@ impl MachineExecutor {
             let endpoint = self.targets.endpoint(&job.node).map_err(|error| error.to_string())?;
             let why = match self.pool.dedicated(&endpoint).await {
                 Ok(connection) => return Ok(connection),
-                Err(error) => login_trouble(&error),
+                Err(error @ rscaler_ssh::Error::HostKey { .. }) if job.provider.is_pool() => {
+                    return Err(format!(
+                        "{error}. For a pool, the SSH profile needs `host_key: accept-new` or `host_authorities`"
+                    ));
+                }
+                Err(error) => login_trouble(&error, &job.machine.source),
             };
             job.waits(work, "could not log in yet", &why).await;
             if seen_alive.elapsed() > ALIVE_PERIOD {
+                if !job.provider.boots() {
+                    return Err(why);
+                }
                 seen_alive = Instant::now();
                 if let Ok(Ok(InstanceState::Stopped(why) | InstanceState::Gone(why))) =
                     timeout_at(until(work), job.provider.describe(instance)).await
@@ -182,7 +193,7 @@ async fn until_running(job: &Job, instance: &str, work: &Work) -> Result<Start, 
 }
 
 /// Why a login has failed. The two usual reasons of a new machine are put in plain words.
-fn login_trouble(error: &rscaler_ssh::Error) -> String {
+fn login_trouble(error: &rscaler_ssh::Error, source: &MachineSource) -> String {
     if let rscaler_ssh::Error::Unreachable { host, detail } = error
         && let Some((host, port)) = host.rsplit_once(':')
     {
@@ -190,9 +201,13 @@ fn login_trouble(error: &rscaler_ssh::Error) -> String {
             return format!("port {port} of {host} refuses connections");
         }
         if detail.starts_with("no answer to a connection request") {
-            return format!(
-                "port {port} of {host} does not answer: do its security groups let the peers in?"
-            );
+            let is_ec2 = matches!(source, MachineSource::Ec2(_));
+            let hint = if is_ec2 {
+                "do its security groups let the peers in?"
+            } else {
+                "does it run, and does its firewall let the peers in?"
+            };
+            return format!("port {port} of {host} does not answer: {hint}");
         }
     }
     error.to_string()

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
-use rscaler_model::{MachineChoice, MachineReport, OrderMiss};
+use rscaler_model::{ActionKind, DeployPart, MachineChoice, MachineReport, OrderMiss};
 
 use super::polling::pause;
 use super::{Job, MachineExecutor, report};
@@ -93,6 +93,10 @@ impl MachineExecutor {
         let (order, round) = self.stored_order(job, work).await?.ok_or("its order was not stored")?;
         if let Some((_, reason)) = missed {
             if before.is_some_and(|(_, before)| round > before) {
+                if matches!(work.action.kind.plain(), ActionKind::DeployNode(it) if it.part == DeployPart::Check)
+                {
+                    return Err(reason);
+                }
                 job.waits(work, "waiting", &format!("no choice of its profile can be launched: {reason}"))
                     .await;
                 pause(work, CAPACITY_PAUSE).await.map_err(|why| format!("{why}: {reason}"))?;

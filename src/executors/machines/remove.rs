@@ -42,7 +42,8 @@ impl MachineExecutor {
         let Some(instance) = &job.machine.instance else { return Ok(()) };
         // Otherwise it would leave its load balancers, and then run for ever without requests. If its removal is repeated, it may
         // have left them already, and then it can't stay in service.
-        if job.keeps_facts && job.machine.failures == 0 && job.provider.is_protected(instance).await {
+        let may_stay = job.keeps_facts && job.machine.failures == 0 && !job.facts.never_served;
+        if may_stay && job.provider.is_protected(instance).await {
             report(work, MachineReport::Protected).await?;
             return Err(format!(
                 "{instance} has termination protection, so node `{}` stays in service and has got the label \
@@ -153,7 +154,8 @@ async fn has_ended(job: &Job, instance: &str, work: &Work) -> bool {
 
 async fn delete(job: &Job, instance: &str, work: &Work) -> Result<(), String> {
     job.ask(work, "delete the machine", || job.provider.terminate(instance)).await?;
-    work.output.note(&format!("{instance} is being deleted"));
+    let what = if job.provider.is_pool() { "goes back to its pool" } else { "is being deleted" };
+    work.output.note(&format!("{instance} {what}"));
     let mut looks = Looks::default();
     loop {
         match job.provider.describe(instance).await {
@@ -190,7 +192,7 @@ async fn instance_of(job: &Job, work: &Work) -> Result<Option<String>, String> {
         if let Some(found) = job.ask(work, "look for the machine", || job.provider.find(token)).await? {
             return Ok(Some(found.instance));
         }
-        if begun.elapsed() > APPEARS_WITHIN {
+        if job.provider.is_pool() || begun.elapsed() > APPEARS_WITHIN {
             return Ok(None);
         }
         job.waits(work, "waiting", "its order may still lead to an instance").await;

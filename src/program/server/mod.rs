@@ -203,7 +203,12 @@ impl Running {
         let prompts = Prompts::default();
         let has_demo = options.demo.is_some();
         let demo = options.demo.map(|socket| Arc::new(rscaler_demo::provider::Demo::new(socket)) as _);
-        let providers = Arc::new(Providers::new(handle.clone(), control_plane_id, demo));
+        let providers = Arc::new(Providers::new(
+            handle.clone(),
+            control_plane_id,
+            (Arc::clone(&targets), pool.clone()),
+            demo,
+        ));
         let (forwarder, values) = (Forwarder::new(handle.clone()), handle.clone());
         let open =
             move |value: &_| rscaler_inventory::text(&values, value, |_| ()).map_err(|why| why.to_string());

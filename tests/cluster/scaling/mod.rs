@@ -3,6 +3,7 @@
 
 pub(super) mod aws;
 pub(super) mod machine_life;
+pub(super) mod profiles;
 pub(super) mod spot;
 
 use std::time::Duration;

@@ -11,5 +11,7 @@ pub(super) mod node_states;
 pub(super) mod nodes;
 mod offered_triggers;
 pub(super) mod scaling;
-pub(super) mod scaling_replay;
+pub(super) mod scaling_notes;
+mod scaling_preview;
+mod scaling_replay;
 pub(super) mod suggestions;

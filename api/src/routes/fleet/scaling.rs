@@ -2,20 +2,23 @@
 
 use std::sync::Arc;
 
-use rscaler_command::{Command, RenewalChange};
+use rscaler_command::{Command, RenewalChange, StartRun, StartStep, What};
 use rscaler_decide::scale;
-use rscaler_model::{ActionKind, Counter, CounterSource, Kind, Name, ScalingPolicy};
-use rscaler_state::State;
+use rscaler_model::{Arguments, Cause, Kind, Name, OnFailure, Scope, Target};
+use rscaler_state::{ClusterSize, State};
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
 
+use super::scaling_notes;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use rscaler_access::Access;
+use crate::routes::runs::act;
+use rscaler_access::{Access, OPERATE};
 use rscaler_types::{
-    ClusterScaling, Desired, Forecast, Machine, MachineWait, Renewal, RenewalRequest, RenewalStep,
-    ScalingTest, TestScaling, explain_scaling,
+    CheckMachines, ClusterScaling, Desired, Forecast, Machine, MachineWait, PreviewRequest, Problem, Renewal,
+    RenewalRequest, RenewalStep, ResourceRef, RunStarted, ScalingDocument, ScalingNotes, ScalingPreview,
+    TestDocument, TestScaling, explain_scaling,
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -26,7 +29,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Shows how many nodes a cluster has and should have, and why",
             show,
         )
-        .answers::<ClusterScaling>(200, "Its size, its last decisions, and its machines."),
+        .answers::<ScalingDocument>(200, "Its size, its last decisions, and its machines."),
         Endpoint::post(
             "/api/v1/clusters/{name}/scale",
             Access::OPERATOR.of(Kind::Cluster),
@@ -35,7 +38,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .describe("The cluster needs a scaling policy, which says how nodes are added and removed.")
         .body::<Desired>()
-        .answers::<ClusterScaling>(202, "The cluster begins to change."),
+        .answers::<ScalingDocument>(202, "The cluster begins to change."),
         Endpoint::post(
             "/api/v1/clusters/{name}/renew",
             Access::OPERATOR.of(Kind::Cluster),
@@ -46,7 +49,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Each machine is removed only when another one is in service. `pause`, `resume`, `cancel` and `undo` change a renewal that has begun.",
         )
         .body::<RenewalRequest>()
-        .answers::<ClusterScaling>(202, "The renewal begins or changes."),
+        .answers::<ScalingDocument>(202, "The renewal begins or changes."),
         Endpoint::post(
             "/api/v1/scaling-policies/{name}/test",
             Access::VIEWER.of(Kind::ScalingPolicy),
@@ -59,7 +62,26 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              with `dry_run: true`.",
         )
         .body_as::<TestScaling>(&["application/json"], Required::False)
-        .answers::<ScalingTest>(200, "Its decisions, and how long its nodes would have run."),
+        .answers::<TestDocument>(200, "Its decisions, how long its nodes would have run, and how long they would have been too few."),
+        Endpoint::post(
+            "/api/v1/scaling-preview",
+            Access::VIEWER.somewhere(),
+            "Finds out what a scaling policy would do if it were saved",
+            super::scaling_preview::preview,
+        )
+        .body::<PreviewRequest>()
+        .answers::<ScalingPreview>(200, "Its first decision, and what it would have done in the past."),
+        Endpoint::post("/api/v1/nodes/{name}/replace", Access::OPERATOR.of(Kind::Node), "Replaces the machine of one node", replace)
+            .describe("It is removed when another one is in service. Its cluster needs a scaling policy.")
+            .answers::<ScalingDocument>(202, "The replacement begins."),
+        Endpoint::post(
+            "/api/v1/machine-profiles/{name}/check",
+            Access::OPERATOR.of(Kind::MachineProfile),
+            "Checks a machine profile: makes a machine, logs in to it, and deletes it",
+            check,
+        )
+        .body::<CheckMachines>()
+        .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
     ]
 }
 
@@ -91,6 +113,42 @@ async fn renew(mut request: Request) -> Answer {
     changed(&request, cluster.clone(), Command::Renew { cluster, change }).await
 }
 
+async fn replace(request: Request) -> Answer {
+    let node = request.name(0, Kind::Node)?;
+    request.query()?.finish()?;
+    let caller = request.caller()?;
+    let cluster = request.ctx.handle().read(|state| {
+        let cluster = state.node(&node).ok_or_else(|| missing(Kind::Node, &node))?.cluster.clone();
+        caller.need_for(state, OPERATE, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
+        Ok::<_, Problem>(cluster)
+    })?;
+    changed(&request, cluster, Command::ReplaceNode(node)).await
+}
+
+async fn check(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let profile = act::existing(&request, Kind::MachineProfile).await?;
+    let CheckMachines { cluster, ssh_profile, .. } = request.json().await?;
+    let is_there = |state: &State| {
+        state
+            .object(Kind::SshProfile, &ssh_profile)
+            .map(drop)
+            .ok_or_else(|| missing(Kind::SshProfile, &ssh_profile))
+    };
+    request.referred(is_there).await?;
+    let what = What::Inline(Arc::new(rscaler_state::profile_check(profile, ssh_profile)));
+    let steps = vec![StartStep {
+        what,
+        target: Target::Cluster,
+        on_failure: OnFailure::Stop,
+        with: Arguments::new(),
+    }];
+    let (start, caller) =
+        (StartRun { scope: Scope { cluster: Some(cluster), node: None }, steps }, request.caller()?);
+    request.ctx.handle().read(|state| caller.may_start(state, &start))?;
+    act::started(&request, &request.submit(0, Command::StartRun(start)).await?).await
+}
+
 async fn changed(request: &Request, cluster: Name, command: Command) -> Answer {
     request.submit(0, command).await?;
     // This peer may not have applied the change yet. If it can't catch up, the change is made all the same.
@@ -105,12 +163,14 @@ fn waiting(state: &State, node: &Name, machine: &rscaler_model::Machine) -> Opti
         return Some(MachineWait { reason: waiting.reason.clone(), since: waiting.since.into() });
     }
     let run = state.run(machine.run?)?;
+    // Steps with a target run on other nodes.
+    let is_of_one = matches!(run.cause, Cause::Scaling { .. });
     let mut tasks = state.tasks_of(run.id).into_iter().filter_map(|id| state.task(id));
-    let task = tasks.find(|task| task.finished.is_none() && task.node.as_ref() == Some(node))?;
+    let task =
+        tasks.find(|task| task.finished.is_none() && (task.node.as_ref() == Some(node) || is_of_one))?;
     let step = run.steps.get(task.step as usize)?.action.as_ref();
     let step = step.map_or_else(|| format!("run {}", run.id), |action| format!("step `{action}`"));
-    let is_own =
-        matches!(state.action_of(task.id)?.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_));
+    let is_own = state.action_of(task.id)?.kind.changes_machines();
     let (reason, since) = match task.started {
         Some(_) if is_own => return None,
         Some(started) => (format!("{step} runs"), started),
@@ -119,7 +179,19 @@ fn waiting(state: &State, node: &Name, machine: &rscaler_model::Machine) -> Opti
     Some(MachineWait { reason, since: since.into() })
 }
 
-fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
+fn report(state: &State, cluster: &Name) -> Option<ScalingDocument> {
+    let mut shown = released_part(state, cluster)?;
+    let warnings = scaling_notes::warnings(state, cluster, &shown.rules);
+    for sentence in warnings.iter().chain(&scaling_notes::remarks(state, cluster)) {
+        shown.explanation += &format!(" {sentence}");
+    }
+    Some(ScalingDocument::new(
+        shown,
+        ScalingNotes::new(state.releases_of(cluster), warnings, scaling_notes::given_up(state, cluster)),
+    ))
+}
+
+fn released_part(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     state.object(Kind::Cluster, cluster)?;
     let size = state.size_of(cluster);
     let machines = state.machines_of(cluster).map(|(node, machine)| Machine {
@@ -155,13 +227,12 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     let (verdict, inputs) = state.scaling_verdict(cluster)?;
     let clock = state.clock();
     let retry = clock.wall + row.not_before.since(clock.elapsed);
-    (shown.explanation, shown.cooldown_until) = explain_scaling(size, &row, &verdict, retry);
-    let avoided: Vec<&str> = state.avoided_subnets(cluster).into_iter().map(|(subnet, _)| subnet).collect();
-    shown.explanation += &warnings(state, policy);
-    if !avoided.is_empty() {
-        shown.explanation +=
-            &format!(" New machines avoid {}, where the last ones failed.", avoided.join(" and "));
-    }
+    // A machine that has failed on its way may never have existed, and was no node of the cluster for people.
+    let leaving = size
+        .leaving
+        .saturating_sub(u32::try_from(scaling_notes::given_up(state, cluster).len()).unwrap_or(u32::MAX));
+    (shown.explanation, shown.cooldown_until) =
+        explain_scaling(ClusterSize { leaving, ..size }, &row, &verdict, retry);
     let failure = row.failure.as_ref().filter(|_| size.staying() < row.desired);
     shown.failed_run = failure.and_then(|failure| failure.run).map(|run| run.0);
     let (min, max) = scale::bounds(policy, &row);
@@ -178,24 +249,4 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     });
     shown.decisions = row.decisions.iter().rev().map(Into::into).collect();
     Some(shown)
-}
-
-/// Sentences about what the numbers of a cluster hide, each after a space.
-fn warnings(state: &State, policy: &ScalingPolicy) -> String {
-    let machines = state.machines_of(&policy.cluster);
-    let mut failing = machines.filter(|(node, machine)| machine.is_failing() && state.is_in_service(node));
-    let mut text = match (failing.next(), failing.count()) {
-        (None, _) => String::new(),
-        (Some((node, _)), 0) => format!(" Node `{node}` does not work or can't be reached."),
-        (Some((node, _)), more) => format!(" Node `{node}` and {more} more do not work or can't be reached."),
-    };
-    let mut counters = state.objects_of(Kind::Counter).filter_map(|(_, object)| object.spec.get::<Counter>());
-    let logs_in = |counter: &Counter| {
-        matches!(counter.source, CounterSource::Ssh(_) | CounterSource::Linux(_))
-            && counter.covers(&policy.cluster)
-    };
-    if policy.replace_unreachable.is_some() && !counters.any(logs_in) {
-        text += " `replace_unreachable` has no effect until the cluster has a counter of type ssh.";
-    }
-    text
 }

@@ -240,7 +240,7 @@ async fn nothing(data: serde_json::Value) -> Answer {
 }
 
 /// Ends the work of a request whose client has gone.
-pub(super) struct CancelOnDrop(Arc<AtomicBool>);
+pub(crate) struct CancelOnDrop(Arc<AtomicBool>);
 
 impl Drop for CancelOnDrop {
     fn drop(&mut self) {
@@ -265,7 +265,7 @@ async fn with_querier(
 }
 
 /// The series that the caller may see.
-pub(super) fn querier_for(request: &Request, deadline: Instant) -> Result<(Querier, CancelOnDrop), Problem> {
+pub(crate) fn querier_for(request: &Request, deadline: Instant) -> Result<(Querier, CancelOnDrop), Problem> {
     let (caller, cancel) = (request.caller()?.clone(), CancelOnDrop(Arc::default()));
     let sees_all = caller.has(VIEW);
     let querier =

@@ -12,7 +12,7 @@ use crate::routes::endpoint::Endpoint;
 use rscaler_types::Problem;
 use rscaler_types::{
     ActionDocument, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File,
-    IdentityProvider, JvmProfile, Node, Resource, ScalingPolicy, ScheduleDocument, Secret, SshProfile, Token,
+    IdentityProvider, JvmProfile, Node, Resource, ScheduleDocument, Secret, SshProfile, Token,
     TriggerDocument, User, WindowDocument, read_document,
 };
 
@@ -73,7 +73,10 @@ impl DocumentType {
             }
             Kind::Ec2Profile => Self::new::<Ec2Profile>(Connections, "EC2 profile", "EC2 profiles"),
             Kind::ScalingPolicy => {
-                Self::new::<ScalingPolicy>(Automation, "scaling policy", "Scaling policies")
+                Self::new::<rscaler_types::PolicyDocument>(Automation, "scaling policy", "Scaling policies")
+            }
+            Kind::MachineProfile => {
+                Self::new::<rscaler_types::MachineProfile>(Connections, "machine profile", "Machine profiles")
             }
         }
     }

@@ -208,7 +208,7 @@ fn common_cluster(state: &State, nodes: &[Name]) -> Option<Name> {
     clusters.all(|other| other == first).then(|| first.clone())
 }
 
-pub(super) async fn existing(request: &Request, kind: Kind) -> Result<Name, Problem> {
+pub(crate) async fn existing(request: &Request, kind: Kind) -> Result<Name, Problem> {
     let name = request.name(0, kind)?;
     let is_there = |state: &State| state.object(kind, &name).map(drop).ok_or_else(|| missing(kind, &name));
     request.referred(is_there).await?;

@@ -169,6 +169,7 @@ struct RunRows {
     /// The summary of the alert that it repairs.
     alert: Option<String>,
     why_held: Option<String>,
+    for_new_machines: Option<String>,
     extras: Option<Arc<rscaler_state::RunExtras>>,
 }
 
@@ -187,6 +188,7 @@ impl RunRows {
         run.cause.reason = run.cause.reason.or(self.alert);
         run.reason = run.reason.or(self.why_held);
         let mut notes = self.extras.as_deref().map(RunNotes::from).unwrap_or_default();
+        notes.for_new_machines = self.for_new_machines;
         let detailed = run.steps.iter().zip(&self.actions).filter(|(step, _)| step.details.is_some());
         let more: Vec<_> =
             detailed.flat_map(|(_, action)| action.as_deref().map(HostOptions::from)).collect();
@@ -210,6 +212,7 @@ impl RunRows {
             projects: projects.collect(),
             alert,
             why_held: state.why_held(run.id),
+            for_new_machines: super::fleet::scaling_notes::for_new_machines(state, run),
             extras: state.extras_of(run.id).cloned(),
         }
     }

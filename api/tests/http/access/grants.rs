@@ -77,7 +77,11 @@ async fn no_endpoint_shows_or_opens_another_cluster() {
         let token = fixture.token(name, json!({"grants": [grant]})).await;
         for (method, template, role, operation) in routes() {
             let Some(place) = role.and(operation["x-where"].as_str()) else { continue };
-            let name = if place == "ec2-profile" { "ec2" } else { OTHER };
+            let name = match place {
+                "ec2-profile" => "ec2",
+                "machine-profile" => "spare",
+                _ => OTHER,
+            };
             let path = template.replace("{name}", name).replace("{id}", "1");
             let answer = ask(&fixture, &method, &path, Some(&token)).await;
             if place != "somewhere" {

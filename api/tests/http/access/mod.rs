@@ -135,7 +135,8 @@ async fn only_reading_is_for_viewers_and_configuration_for_admins() {
                     "/api/v1/login/token",
                     "/api/v1/schedules/preview",
                     "/api/v1/triggers/{name}/test",
-                    "/api/v1/scaling-policies/{name}/test"
+                    "/api/v1/scaling-policies/{name}/test",
+                    "/api/v1/scaling-preview",
                 ]
                 .contains(&path.as_str()),
                 "{method} {path}"

@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeployNodeAction {
-    /// The profile with which an instance of EC2 is launched.
+    /// The profile with which an instance of EC2 is launched. Give this or `machine_profile`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ec2_profile: Option<Name>,
@@ -84,6 +84,7 @@ impl From<&rscaler_model::DeployNodeAction> for DeployNodeAction {
         let (ec2_profile, provider) = match &action.source {
             MachineSource::Ec2(profile) => (Some(profile.clone()), None),
             MachineSource::Demo => (None, Some(Provider::Demo)),
+            MachineSource::Profile(_) => (None, None),
         };
         DeployNodeAction {
             ec2_profile,

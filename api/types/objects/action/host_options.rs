@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
-use rscaler_model::{Kind, Name, Spec};
+use rscaler_model::{DeployNodeAction, InnerOptions, Kind, MachineSource, Name, Spec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
-use super::Action;
+use super::{Action, NodeStep};
 use crate::documents::extended::{Extended, LaterFields};
 use crate::documents::variants::same_variants;
-use crate::{Document, FieldError, Fields, Filter};
+use crate::objects::target::target_of;
+use crate::{Argument, Arguments, Document, FieldError, Fields, Filter, Target, show_arguments};
 
 /// An action with all its fields.
 pub type ActionDocument = Extended<Action, HostOptions>;
@@ -31,6 +32,53 @@ pub struct HostOptions {
     /// Variables that keep their types: numbers, booleans, lists and maps. Those in `variables` are texts.
     #[serde(skip_serializing_if = "Option::is_none")]
     extra_vars: Option<ExtraVars>,
+    /// The profile from which the machine comes: standby hosts, or scripts. Give this or `ec2_profile`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    machine_profile: Option<Name>,
+    /// Actions such as commands, playbooks, Fabric scripts and Puppet manifests, in order. They set a new node up before it gets
+    /// requests, or run before a node is deleted. A step that fails ends a deployment, but not a removal.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    steps: Vec<MachineStep>,
+}
+
+/// A step for a node that is deployed or removed.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct MachineStep {
+    /// The action to run.
+    #[schema(value_type = String)]
+    action: Name,
+    /// Where it runs. Empty: on the node itself. Elsewhere, it finds the node in `$RSCALER_MACHINE` and `$RSCALER_MACHINE_ADDRESS`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    target: Option<Target>,
+    /// Values for the parameters of the action.
+    #[serde(default, skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = std::collections::BTreeMap<String, Argument>)]
+    with: Arguments,
+}
+
+impl MachineStep {
+    fn options(&self) -> InnerOptions {
+        let with = self.with.iter().map(|(name, argument)| (name.clone(), argument.clone().into())).collect();
+        InnerOptions { target: self.target.clone().filter(|it| *it != Target::Node).map(Into::into), with }
+    }
+}
+
+impl HostOptions {
+    /// The actions that are steps of a deployment or a removal, each with the values that the step gives.
+    pub fn steps(&self) -> impl Iterator<Item = (&Name, &Arguments)> {
+        self.steps.iter().map(|step| (&step.action, &step.with))
+    }
+}
+
+/// The steps in the released part of a document.
+fn first_steps(action: &mut Action) -> Option<&mut Vec<NodeStep>> {
+    match &mut action.of {
+        super::ActionKind::DeployNode(deploy) => Some(&mut deploy.steps),
+        super::ActionKind::RemoveNode(remove) => Some(&mut remove.steps),
+        _ => None,
+    }
 }
 
 /// How many `fab` processes serve the hosts of a step: `one` for all, or one for `each`.
@@ -53,6 +101,8 @@ impl LaterFields for HostOptions {
         match field {
             "fab" => type_name == "fabric",
             "extra_vars" => type_name == "ansible",
+            "machine_profile" => type_name == "deploy-node",
+            "steps" => matches!(type_name, "deploy-node" | "remove-node"),
             _ => matches!(type_name, "command" | "copy" | "fabric" | "ansible" | "puppet"),
         }
     }
@@ -80,8 +130,15 @@ impl Document for ActionDocument {
         })
     }
 
-    fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let HostOptions { ssh_profile, fab, extra_vars } = self.later;
+    fn convert(mut self) -> Result<Fields, Vec<FieldError>> {
+        let HostOptions { ssh_profile, fab, extra_vars, machine_profile, steps } = self.later;
+        if let Some(first) = first_steps(&mut self.base) {
+            first.extend(steps.iter().map(|step| NodeStep { action: step.action.clone() }));
+        }
+        let mut inner: Vec<_> = steps.iter().map(MachineStep::options).collect();
+        if inner.iter().all(|options| *options == InnerOptions::default()) {
+            inner.clear();
+        }
         let extra_vars = extra_vars.map(|it| it.0).filter(|it| !it.is_empty());
         if let super::ActionKind::Ansible(playbook) = &self.base.of
             && let Some(name) =
@@ -92,12 +149,13 @@ impl Document for ActionDocument {
                 format!("`{name}` is in `variables`, too: keep one"),
             )]);
         }
-        let mut action = self.base.checked()?;
+        let mut action = self.base.checked(machine_profile)?;
         let extra_vars = extra_vars.map(|it| Value::Object(it).to_string());
         action.kind = action.kind.with_options(rscaler_model::HostOptions {
             ssh_profile,
             fab: fab.map(Into::into),
             extra_vars,
+            inner,
         });
         match action.idle_field() {
             Some((field, why)) => Err(vec![FieldError::new(format!("/{field}"), why)]),
@@ -106,15 +164,39 @@ impl Document for ActionDocument {
     }
 
     fn show(action: &rscaler_model::Action) -> Self {
-        Extended::new(action.into(), action.into())
+        let mut shown: ActionDocument = Extended::new(action.into(), action.into());
+        if let Some(first) = first_steps(&mut shown.base).filter(|_| !shown.later.steps.is_empty()) {
+            first.clear();
+        }
+        shown
     }
 }
 
 impl From<&rscaler_model::Action> for HostOptions {
     fn from(action: &rscaler_model::Action) -> HostOptions {
-        let rscaler_model::HostOptions { ssh_profile, fab, extra_vars } = action.kind.options().clone();
+        let rscaler_model::HostOptions { ssh_profile, fab, extra_vars, inner } =
+            action.kind.options().clone();
         let extra_vars = extra_vars.and_then(|json| serde_json::from_str(&json).ok());
-        HostOptions { ssh_profile, fab: fab.map(Into::into), extra_vars }
+        let machine_profile = match action.kind.plain() {
+            rscaler_model::ActionKind::DeployNode(DeployNodeAction {
+                source: MachineSource::Profile(name),
+                ..
+            }) => Some(name.clone()),
+            _ => None,
+        };
+        let steps =
+            action.kind.content().inner_steps().iter().zip(inner).map(|(action, options)| MachineStep {
+                action: action.clone(),
+                target: options.target.as_ref().and_then(target_of),
+                with: show_arguments(&options.with),
+            });
+        HostOptions {
+            ssh_profile,
+            fab: fab.map(Into::into),
+            extra_vars,
+            machine_profile,
+            steps: steps.collect(),
+        }
     }
 }
 
@@ -139,6 +221,8 @@ mod tests {
         for (fields, is_first) in [
             ("type: command, script: x", true),
             ("type: add-node, hostname_from: a, ssh_profile: ops", true),
+            ("type: deploy-node, machine_profile: a, ssh_profile: ops, steps: [{action: b}]", true),
+            ("type: remove-node, steps: [{action: a}, {action: b, target: {node: lb}, with: {c: d}}]", false),
             ("type: command, script: x, ssh_profile: app", false),
             ("type: fabric, project: p, path: f.py, tasks: [a], fab: each, batch: 2", false),
             ("type: ansible, playbook: x, extra_vars: {n: 4, on: false, list: [a]}", false),

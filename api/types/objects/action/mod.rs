@@ -24,7 +24,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_model::{Kind, Spec, Spread};
+use rscaler_model::{Kind, MachineSource, Name, Spec, Spread};
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
@@ -242,7 +242,7 @@ impl Document for Action {
     }
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        Ok(Fields::Ready(Spec::Action(Arc::new(self.checked()?))))
+        Ok(Fields::Ready(Spec::Action(Arc::new(self.checked(None)?))))
     }
 
     fn show(action: &rscaler_model::Action) -> Self {
@@ -251,18 +251,28 @@ impl Document for Action {
 }
 
 impl Action {
-    fn checked(self) -> Result<rscaler_model::Action, Vec<FieldError>> {
+    fn checked(self, machine_profile: Option<Name>) -> Result<rscaler_model::Action, Vec<FieldError>> {
         if let ActionKind::DeployNode(deploy) = &self.of
-            && deploy.ec2_profile.is_some() == deploy.provider.is_some()
+            && [deploy.ec2_profile.is_some(), deploy.provider.is_some(), machine_profile.is_some()]
+                .iter()
+                .filter(|it| **it)
+                .count()
+                != 1
         {
-            let detail = "name the `ec2_profile` of the machines (in `rscaler demo`: `provider: demo`)";
+            let detail = "name either the `machine_profile` or the `ec2_profile` of the machines (in `rscaler demo`: `provider: demo`)";
             return Err(vec![FieldError::new("/ec2_profile", detail)]);
         }
         if let ActionKind::Email(email) = &self.of {
             email.check_addresses()?;
         }
         in_project::check(&self.of).map_err(|error| vec![error])?;
-        Ok(self.into())
+        let mut action = rscaler_model::Action::from(self);
+        if let (rscaler_model::ActionKind::DeployNode(deploy), Some(profile)) =
+            (&mut action.kind, machine_profile)
+        {
+            deploy.source = MachineSource::Profile(profile);
+        }
+        Ok(action)
     }
 }
 

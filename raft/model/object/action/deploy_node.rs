@@ -38,6 +38,9 @@ pub enum DeployPart {
     Launch,
     /// Registers the node with its load balancers and waits until they find it healthy.
     EnterService,
+    /// As `Launch`, but the machine is only made to test its profile, and is deleted at once.
+    #[since(crate::level::SCALING)]
+    Check,
 }
 
 impl ActionContent for DeployNodeAction {
@@ -50,7 +53,7 @@ impl ActionContent for DeployNodeAction {
     }
 
     fn makes_node(&self) -> bool {
-        self.part == DeployPart::Launch
+        self.part != DeployPart::EnterService
     }
 
     fn is_harmless_twice(&self) -> bool {
@@ -69,17 +72,16 @@ impl ActionContent for DeployNodeAction {
 
     fn summarize(&self, summary: &mut Summary) {
         match (self.part, &self.source) {
-            (DeployPart::Launch, MachineSource::Ec2(profile)) => {
-                summary.push(&format!("launch an instance ({profile})"));
-            }
-            (DeployPart::Launch, MachineSource::Demo) => summary.push("start a simulated host"),
             (DeployPart::EnterService, _) => summary.push("put the node into service"),
+            (_, MachineSource::Ec2(profile)) => summary.push(&format!("launch an instance ({profile})")),
+            (_, MachineSource::Profile(profile)) => summary.push(&format!("get a machine ({profile})")),
+            (_, MachineSource::Demo) => summary.push("start a simulated host"),
         }
     }
 
     fn refer(&self, references: &mut References) {
-        if let MachineSource::Ec2(profile) = &self.source {
-            references.add("/ec2_profile", Kind::Ec2Profile, profile);
+        if let Some((kind, profile)) = self.source.profile() {
+            references.add(format!("/{}", kind.as_str().replace('-', "_")), kind, profile);
         }
         references.add("/ssh_profile", Kind::SshProfile, &self.ssh_profile);
         for (position, jvm) in self.jvms.iter().enumerate() {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{ActionKind, AnsibleAction, Tool};
-use crate::{KIB, Leveled, Name, ValidationErrors, level, stored};
+use crate::{Arguments, KIB, Kind, Leveled, Name, References, Step, Target, ValidationErrors, level, stored};
 
 const EXTRA_VARS_BYTES_MAX: usize = 64 * KIB;
 
@@ -33,6 +33,19 @@ pub struct HostOptions {
     pub fab: Option<Fab>,
     /// For Ansible: variables with their types, as a JSON object.
     pub extra_vars: Option<String>,
+    /// For actions that deploy or remove a node: one for each of their steps, or none at all.
+    #[since(level::SCALING)]
+    pub inner: Vec<InnerOptions>,
+}
+
+/// Where a step of a deployment or a removal runs, and with which values.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct InnerOptions {
+    /// `None` for the node that comes or leaves.
+    pub target: Option<Target>,
+    /// They replace the values of the outer step.
+    pub with: Arguments,
 }
 
 /// How many `fab` processes serve the nodes of a step.
@@ -46,9 +59,29 @@ pub enum Fab {
 }
 
 impl HostOptions {
+    pub(super) fn refer(&self, references: &mut References) {
+        if let Some(profile) = &self.ssh_profile {
+            references.add("/ssh_profile", Kind::SshProfile, profile);
+        }
+        for (position, InnerOptions { target, with }) in self.inner.iter().enumerate() {
+            let target = target.as_ref().unwrap_or(&Target::Node);
+            Step::refer_beside_action(&format!("/steps/{position}"), target, with, references);
+        }
+    }
+
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
         let fits = self.extra_vars.as_ref().is_none_or(|json| json.len() <= EXTRA_VARS_BYTES_MAX);
         errors.require(fits, "/extra_vars", "at most 64 KiB; put more into `group_vars`");
+        for (position, step) in self.inner.iter().enumerate() {
+            let at = format!("/steps/{position}/target");
+            match &step.target {
+                Some(Target::Selected(selector)) => selector.check(&at, errors),
+                None | Some(Target::Named(_) | Target::Cluster) => {}
+                Some(_) => {
+                    errors.fail(&at, "leave it out for the host that comes or leaves, or name other hosts")
+                }
+            }
+        }
     }
 }
 
@@ -71,8 +104,22 @@ impl ActionKind {
     /// Its further settings.
     #[doc(hidden)]
     pub fn options(&self) -> &HostOptions {
-        static NONE: HostOptions = HostOptions { ssh_profile: None, fab: None, extra_vars: None };
+        static NONE: HostOptions =
+            HostOptions { ssh_profile: None, fab: None, extra_vars: None, inner: Vec::new() };
         if let ActionKind::Extended(extended) = self { &extended.options } else { &NONE }
+    }
+
+    /// The steps that are a part of it, each with its options.
+    #[doc(hidden)]
+    pub fn inner(&self) -> impl Iterator<Item = (&Name, &InnerOptions)> {
+        static NONE: InnerOptions = InnerOptions { target: None, with: Arguments::new() };
+        self.content().inner_steps().iter().zip(self.options().inner.iter().chain(std::iter::repeat(&NONE)))
+    }
+
+    /// Whether it makes or deletes the machine of a node.
+    #[doc(hidden)]
+    pub fn changes_machines(&self) -> bool {
+        matches!(self.plain(), ActionKind::DeployNode(_) | ActionKind::RemoveNode(_))
     }
 
     /// Whether it runs a Fabric script, of a project or not.

@@ -33,7 +33,7 @@ pub use self::command::CommandAction;
 pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, DeployPart};
 pub use self::email::{EmailAction, SmtpSecurity};
-pub use self::extended::{ExtendedAction, Fab, HostOptions};
+pub use self::extended::{ExtendedAction, Fab, HostOptions, InnerOptions};
 pub use self::fabric::FabricAction;
 pub use self::in_project::{ProjectAction, Tool};
 pub use self::jmx_invoke::JmxInvokeAction;
@@ -44,7 +44,7 @@ pub use self::spread::{Order, Spread};
 pub use self::sync_project::SyncProjectAction;
 pub use self::terminal::TerminalAction;
 pub use self::webhook::{Preset, WebhookAction};
-use super::{Kind, KindInfo, ObjectContent};
+use super::{KindInfo, ObjectContent};
 use crate::{DAY, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
 use crate::{level, stored};
 
@@ -78,10 +78,13 @@ pub struct Action {
 }
 
 impl Action {
-    /// Its own parameters, and those of its inner steps, which `find` looks up.
+    /// Its own parameters, and those for which its inner steps have no values. `find` looks these up.
     pub fn all_parameters<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Vec<&'a Parameter> {
-        let inner = self.kind.content().inner_steps().iter().filter_map(find);
-        [self].into_iter().chain(inner).flat_map(|action| &action.parameters).collect()
+        let open = self.kind.inner().flat_map(|(name, options)| {
+            let asked = find(name).into_iter().flat_map(|action| &action.parameters);
+            asked.filter(|parameter| !options.with.contains_key(&parameter.name))
+        });
+        self.parameters.iter().chain(open).collect()
     }
 
     /// What a peer needs to run it.
@@ -103,9 +106,7 @@ impl ObjectContent for Action {
 
     fn refer(&self, references: &mut References) {
         self.kind.content().refer(references);
-        if let Some(profile) = &self.kind.options().ssh_profile {
-            references.add("/ssh_profile", Kind::SshProfile, profile);
-        }
+        self.kind.options().refer(references);
         if let Some(health) = &self.spread.health {
             references.value("/health", health);
         }
@@ -261,7 +262,7 @@ impl ActionKind {
 
     /// Whether it adds or removes a node.
     pub fn changes_nodes(&self) -> bool {
-        matches!(self, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_) | ActionKind::AddNode(_))
+        self.changes_machines() || matches!(self, ActionKind::AddNode(_))
     }
 
     /// The type's name in documents.

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use super::Node;
 
 /// Explains why a node's host name is invalid and how to correct it.
-pub(super) fn check(host: &str) -> Result<(), String> {
+pub(crate) fn check(host: &str) -> Result<(), String> {
     if let Some((scheme, _)) = host.split_once("://") {
         return Err(format!("write the host name alone, without `{scheme}://`"));
     }

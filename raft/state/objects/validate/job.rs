@@ -14,6 +14,12 @@ pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors)
     if job.steps.iter().any(|step| action_named(&step.action).is_none()) {
         return;
     }
+    for (position, step) in job.steps.iter().enumerate().filter(|_| job.is_release) {
+        let chooses_hosts = step.target == Target::Nowhere
+            && action_named(&step.action).is_some_and(|it| it.kind.content().needs_node());
+        let detail = "a new host could not get this step of a release: give it the target `cluster`, or name its hosts";
+        errors.require(!chooses_hosts, &format!("/steps/{position}/target"), detail);
+    }
     for (position, parameter) in job.parameters.iter().enumerate() {
         let at = |field: &str| format!("/parameters/{position}/{field}");
         let name = &parameter.name;

@@ -1,22 +1,29 @@
 use super::super::config::Draft;
 use super::why_unreadable;
-use rscaler_model::{Action, ActionKind, Kind, Name, ScalingPolicy, Spec, ValidationErrors};
+use rscaler_model::{
+    Action, ActionKind, ExtendedPolicy, Kind, Name, PolicyOptions, ScalingPolicy, Spec, ValidationErrors,
+};
 
 /// Checks a scaling policy together with its actions and counters, and with the policies of other clusters.
-pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
+pub(super) fn check(
+    draft: &Draft<'_>,
+    name: &Name,
+    (policy, options): (&ScalingPolicy, &PolicyOptions),
+    errors: &mut ValidationErrors,
+) {
     let is_kind = |action: &Name, fits: fn(&Action) -> bool| match draft.spec(Kind::Action, action) {
         Some(Spec::Action(action)) => fits(action),
         _ => true,
     };
-    let deploys = is_kind(&policy.deploy, |action| matches!(action.kind, ActionKind::DeployNode(_)));
+    let deploys = is_kind(&policy.deploy, |action| matches!(action.kind.plain(), ActionKind::DeployNode(_)));
     errors.require(deploys, "/deploy", "this action has another type: name one of type deploy-node");
     if let Some(remove) = &policy.remove {
-        let removes = is_kind(remove, |action| matches!(action.kind, ActionKind::RemoveNode(_)));
+        let removes = is_kind(remove, |action| matches!(action.kind.plain(), ActionKind::RemoveNode(_)));
         errors.require(removes, "/remove", "this action has another type: name one of type remove-node");
     }
-    check_parameters(draft, policy, errors);
+    check_parameters(draft, (policy, options), errors);
     for (position, rule) in policy.rules.iter().enumerate() {
-        if let Some(measure) = rule.measure()
+        if let Some(measure) = rule.measure().filter(|_| options.of_rule(position).is_none())
             && let Some(why) = why_unreadable(draft, &measure.counter, &policy.cluster)
         {
             errors.fail(&format!("/rules/{position}/counter"), why);
@@ -34,8 +41,24 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
     }
 }
 
-/// A policy has no values for the parameters of its actions.
-pub(super) fn check_parameters(draft: &Draft<'_>, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
+/// Checks that the actions of a policy have the values that they need.
+pub(super) fn check_parameters(
+    draft: &Draft<'_>,
+    (policy, options): (&ScalingPolicy, &PolicyOptions),
+    errors: &mut ValidationErrors,
+) {
+    ExtendedPolicy::check_balancers(errors, |errors| {
+        super::steps::check(draft, &options.balancers, &[], errors);
+        for (position, step) in options.balancers.iter().enumerate() {
+            let action = draft.spec(Kind::Action, &step.action).and_then(Spec::get::<Action>);
+            let detail = "this action adds or removes a node, which would change the members again";
+            errors.require(
+                action.is_none_or(|it| !it.kind.changes_nodes()),
+                &format!("/steps/{position}/action"),
+                detail,
+            );
+        }
+    });
     let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
     for (pointer, name) in [("/deploy", Some(&policy.deploy)), ("/remove", policy.remove.as_ref())] {
         let parameters =
@@ -43,7 +66,7 @@ pub(super) fn check_parameters(draft: &Draft<'_>, policy: &ScalingPolicy, errors
         if let Some(needed) = parameters.iter().find(|parameter| parameter.is_needed()) {
             errors.fail(
                 pointer,
-                format!("a policy has no value for the parameter `{}`: give it a default", needed.name),
+                format!("a policy has no value for the parameter `{}`: give it a default, or a value in the `with` of its step", needed.name),
             );
         }
     }

@@ -3,8 +3,7 @@
 use super::super::config::Draft;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, ActionKind, Argument, Credential, Kind, Name, Parameter, Spec, Step, Target, ValidationErrors,
-    When,
+    Action, Argument, Credential, Kind, Name, Parameter, Spec, Step, Target, ValidationErrors, When,
 };
 
 /// `open` are the parameters whose values come with each start.
@@ -32,7 +31,7 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
             &at("target"),
             "this action adds or removes one node: write `cluster`, or name the node",
         );
-        let takes_place = matches!(action.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_));
+        let takes_place = action.kind.changes_machines();
         errors.require(
             !takes_place || options.when != When::Failed && !options.when.outlasts_cancel(),
             &at("when"),
@@ -59,7 +58,11 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
 pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
     let asked = |spec: Option<&Spec>| {
         let action = spec?.get::<Action>()?;
-        Some((action.parameters.clone(), action.kind.content().inner_steps().to_vec()))
+        Some((
+            action.parameters.clone(),
+            action.kind.content().inner_steps().to_vec(),
+            action.kind.options().inner.clone(),
+        ))
     };
     let has_changed = |(kind, name): &&(Kind, Name)| {
         let before = asked(draft.state().spec(*kind, name));
@@ -85,7 +88,7 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
             spec if let Some(trigger) = spec.trigger() => trigger.steps,
             Spec::Schedule(schedule) => &schedule.steps,
             Spec::Job(job) => &job.steps,
-            Spec::ScalingPolicy(policy) if !changed.is_empty() => {
+            spec if let Some(policy) = spec.policy().filter(|_| !changed.is_empty()) => {
                 super::scaling_policy::check_parameters(draft, policy, &mut errors);
                 &[]
             }

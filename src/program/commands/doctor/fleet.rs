@@ -29,6 +29,7 @@ pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding>
         ("receivers", check_receivers(client).await),
         ("triggers", check_triggers(client).await),
         ("checks", check_readings(client).await),
+        ("scaling", check_scaling(client).await),
         ("java", check_need_for_java(client, abilities).await),
         ("python", check_need_for_python(client, abilities).await),
         ("backups", check_backups(client).await),
@@ -37,6 +38,20 @@ pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding>
     ];
     let found = results.map(|(check, result)| result.unwrap_or_else(|error| vec![unanswered(check, &error)]));
     found.concat()
+}
+
+async fn check_scaling(client: &Client) -> Result<Vec<Finding>, Error> {
+    let mut findings = Vec::new();
+    for policy in client.list::<Value>(Kind::ScalingPolicy, None, ITEMS_MAX).await? {
+        let cluster = field(&policy, "cluster");
+        let scaling = client.scaling_document(&cluster).await?;
+        let failure = scaling.base.failed_run.map(|run| format!("Its last new machine failed in run {run}."));
+        for warning in scaling.later.warnings.into_iter().chain(failure) {
+            let advice = format!("see `rscaler scale explain {cluster}`");
+            findings.push(Finding::warning("scaling", format!("cluster {cluster}: {warning}"), &advice));
+        }
+    }
+    Ok(findings)
 }
 
 async fn check_backups(client: &Client) -> Result<Vec<Finding>, Error> {

@@ -1,3 +1,6 @@
+pub(crate) mod later;
+mod rule;
+
 use std::fmt;
 
 use rscaler_model::{Kind, Name, Spec};
@@ -76,7 +79,7 @@ fn warm_up() -> Span {
 pub enum ScalingRule {
     /// Keeps the value of a counter for each node near a target.
     Target {
-        /// The name of the counter to keep near `value`.
+        /// The name of the counter to keep near `value`. Give this, `measure` or `expr`.
         #[schema(value_type = String, example = "load1")]
         counter: Name,
         /// If the counter has several values for a node: the one that counts. Empty: all of them.
@@ -92,7 +95,7 @@ pub enum ScalingRule {
     },
     /// Adds or removes nodes while a condition holds.
     Step {
-        /// The name of the counter to compare with `threshold`.
+        /// The name of the counter to compare with `threshold`. Give this, `measure` or `expr`.
         #[schema(value_type = String, example = "queue")]
         counter: Name,
         /// If the counter has several values for a node: the one that counts. Empty: all of them.
@@ -224,29 +227,7 @@ impl Document for ScalingPolicy {
     type Content = rscaler_model::ScalingPolicy;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let (mut rules, mut errors) = (Vec::new(), Vec::new());
-        for (position, rule) in self.rules.into_iter().enumerate() {
-            match rule.convert() {
-                Ok(rule) => rules.push(rule),
-                Err((field, why)) => errors.push(FieldError::new(format!("/rules/{position}/{field}"), why)),
-            }
-        }
-        if !errors.is_empty() {
-            return Err(errors);
-        }
-        Ok(Fields::Ready(Spec::ScalingPolicy(Box::new(rscaler_model::ScalingPolicy {
-            cluster: self.cluster,
-            min: self.min,
-            max: self.max,
-            deploy: self.deploy,
-            remove: self.remove,
-            rules,
-            cooldown_out: self.cooldown_out.into(),
-            cooldown_in: self.cooldown_in.into(),
-            warm_up: self.warm_up.into(),
-            replace_unreachable: self.replace_unreachable.map(Into::into),
-            dry_run: self.dry_run,
-        }))))
+        Ok(Fields::Ready(Spec::ScalingPolicy(Box::new(self.checked()?))))
     }
 
     fn show(policy: &rscaler_model::ScalingPolicy) -> Self {
@@ -263,6 +244,34 @@ impl Document for ScalingPolicy {
             replace_unreachable: policy.replace_unreachable.map(Into::into),
             dry_run: policy.dry_run,
         }
+    }
+}
+
+impl ScalingPolicy {
+    fn checked(self) -> Result<rscaler_model::ScalingPolicy, Vec<FieldError>> {
+        let (mut rules, mut errors) = (Vec::new(), Vec::new());
+        for (position, rule) in self.rules.into_iter().enumerate() {
+            match rule.convert() {
+                Ok(rule) => rules.push(rule),
+                Err((field, why)) => errors.push(FieldError::new(format!("/rules/{position}/{field}"), why)),
+            }
+        }
+        if !errors.is_empty() {
+            return Err(errors);
+        }
+        Ok(rscaler_model::ScalingPolicy {
+            cluster: self.cluster,
+            min: self.min,
+            max: self.max,
+            deploy: self.deploy,
+            remove: self.remove,
+            rules,
+            cooldown_out: self.cooldown_out.into(),
+            cooldown_in: self.cooldown_in.into(),
+            warm_up: self.warm_up.into(),
+            replace_unreachable: self.replace_unreachable.map(Into::into),
+            dry_run: self.dry_run,
+        })
     }
 }
 

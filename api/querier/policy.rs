@@ -1,0 +1,81 @@
+//! Evaluates the expressions of a scaling policy.
+
+use std::collections::BTreeMap;
+
+use rscaler_command::PolicyReadings;
+use rscaler_handle::Handle;
+use rscaler_labels::Labels;
+use rscaler_model::{Measured, Name, PolicyOptions, Purpose, Timestamp};
+use rscaler_promql::{Query, Value};
+use rscaler_state::State;
+
+use crate::Querier;
+use crate::results::locate;
+
+/// How many results are looked up while the state is locked.
+const AT_ONCE: usize = 1024;
+const REASON_CHARS_MAX: usize = 300;
+
+/// Blocks until all expressions are evaluated, each with a querier of its own. The caller sets the `version`.
+pub fn read(
+    handle: &Handle,
+    cluster: &Name,
+    options: &PolicyOptions,
+    at: Timestamp,
+    mut querier: impl FnMut() -> Querier,
+) -> PolicyReadings {
+    let (mut results, mut unmatched) = (BTreeMap::new(), BTreeMap::new());
+    for (purpose, expression) in &options.expressions {
+        let querier = querier().within(cluster);
+        let measured = measure(handle, &querier, cluster, (*purpose, expression), at);
+        let short = |text: &str| text.chars().take(REASON_CHARS_MAX).collect::<String>();
+        // `ALERTS` has series only while something fires.
+        let metric = querier
+            .unmatched()
+            .filter(|metric| *metric != "ALERTS" && measured.as_ref().is_ok_and(BTreeMap::is_empty));
+        unmatched.extend(metric.map(|metric| (*purpose, short(metric))));
+        results.insert(*purpose, measured.map_err(|why| short(&why)));
+    }
+    PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched }
+}
+
+fn measure(
+    handle: &Handle,
+    querier: &Querier,
+    cluster: &Name,
+    (purpose, expression): (Purpose, &str),
+    at: Timestamp,
+) -> Measured {
+    let answer = Query::parse(expression).and_then(|query| query.instant(querier, at.0, &querier.options()));
+    let found = match answer.map_err(|error| error.to_string())?.value {
+        Value::Vector(_, found) if found.len() <= PolicyReadings::VALUES_MAX => found,
+        Value::Scalar(_, value) => vec![(Labels::default(), value)],
+        _ => return Err("it has more than 20,000 results: aggregate them `by (node)`".to_string()),
+    };
+    let is_rule = matches!(purpose, Purpose::Rule(_));
+    let mut values: BTreeMap<_, Vec<f64>> = BTreeMap::new();
+    for some in found.chunks(AT_ONCE) {
+        let subjects: Vec<_> =
+            handle.read(|state| some.iter().map(|(labels, _)| subject(state, cluster, labels)).collect());
+        for ((_, value), subject) in some.iter().zip(subjects) {
+            match subject {
+                Some(None) if !is_rule => {
+                    return Err(
+                        "a result belongs to no host of the cluster: it needs the label `node`".to_string()
+                    );
+                }
+                Some(node) if !is_rule => drop(values.entry(node).or_default()),
+                // A division by zero has measured nothing.
+                Some(node) if value.is_finite() => values.entry(node).or_default().push(*value),
+                _ => {}
+            }
+        }
+    }
+    Ok(values)
+}
+
+/// The node of a result, or `Some(None)` for the whole cluster. `None` if its node has left.
+fn subject(state: &State, cluster: &Name, labels: &Labels) -> Option<Option<Name>> {
+    let (node, _) = locate(state, labels, |it| it == cluster);
+    (node.is_some() || labels.get("node").is_empty()).then_some(node)
+}

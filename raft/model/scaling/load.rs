@@ -1,0 +1,98 @@
+//! What a target remembers of its load: a smoothed level, the trend of that, and the noise around it (Holt's method).
+//!
+//! A value far from the level is an *outlier*. It moves the estimates only a little, so a spike is soon forgotten. If outliers on
+//! one side last, the load has shifted, and the level follows at once. Smoothing alone would be slow then, and would overshoot.
+//!
+//! The arithmetic is plain IEEE 754 in a fixed order, which gives the same result on every peer.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{ScalingPolicy, Timestamp, stored};
+
+/// The unit of the times below is the policy's `cooldown_in`, but no more than this.
+const UNIT_MAX: Duration = Duration::from_secs(240);
+/// The time constants of the three estimates. `raft/tests/scaling` measures what they cost.
+const LEVEL_UNITS: f64 = 1.0;
+const TREND_UNITS: f64 = 5.0;
+const NOISE_UNITS: f64 = 10.0;
+/// How much room is kept for the noise, in multiples of it.
+const HEADROOM: f64 = 1.1;
+/// Ordinary values are taken so often in a unit.
+const UPDATES_PER_UNIT: u32 = 24;
+/// An outlier is further from the level than this multiple of the noise, plus this share of the level.
+const OUTLIER_NOISES: f64 = 3.5;
+const OUTLIER_SHARE: f64 = 0.1;
+
+/// A load, in nodes that it would keep at their target.
+#[stored(fields = 5)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Load {
+    at: Timestamp,
+    level: f64,
+    /// The change of the level in a second.
+    trend: f64,
+    /// The mean distance of the values from the level.
+    noise: f64,
+    /// Since when all values are outliers, and whether they are above the level.
+    outliers: Option<(Timestamp, bool)>,
+}
+
+impl Load {
+    /// A load of which one value is known.
+    pub fn new(value: f64, now: Timestamp) -> Load {
+        Load { at: now, level: value, trend: 0.0, noise: 0.0, outliers: None }
+    }
+
+    /// The same after a further value. With `is_partial`, the true value may be higher.
+    pub fn after(self, value: f64, is_partial: bool, now: Timestamp, policy: &ScalingPolicy) -> Load {
+        let (unit, passed) = (policy.cooldown_in.min(UNIT_MAX), now.since(self.at));
+        if passed >= unit * 2 || now < self.at {
+            return self.shifted_to(value, now);
+        }
+        let seconds = passed.as_secs_f64();
+        let expected = self.level + self.trend * seconds;
+        let usual = OUTLIER_NOISES * self.noise + OUTLIER_SHARE * self.level.max(1.0);
+        let is_above = value > expected;
+        let is_outlier = (value - expected).abs() > usual && (is_above || !is_partial);
+        if !is_outlier && self.outliers.is_none() && passed < unit / UPDATES_PER_UNIT {
+            return self;
+        }
+        if is_partial && !is_above {
+            return Load { at: now, outliers: None, ..self };
+        }
+        let earlier = self.outliers.filter(|(_, side)| *side == is_above);
+        let outliers = is_outlier.then(|| earlier.unwrap_or((now, is_above)));
+        let error = (value - expected).max(-usual).min(usual);
+        let weight = |units: f64| seconds / (unit.as_secs_f64() * units + seconds);
+        let correction = weight(LEVEL_UNITS) * error;
+        let smoothed = Load {
+            at: now,
+            level: (expected + correction).max(0.0),
+            trend: self.trend + correction / (unit.as_secs_f64() * TREND_UNITS + seconds),
+            noise: self.noise + weight(NOISE_UNITS) * (error.abs() - self.noise),
+            outliers,
+        };
+        // To wait a quarter of the time that a new node needs anyway costs little.
+        let has_shifted = outliers.is_some_and(|(since, _)| now.since(since) >= policy.warm_up / 4);
+        if has_shifted { smoothed.shifted_to(value, now) } else { smoothed }
+    }
+
+    /// How many nodes it needs by the time that new ones would serve, with room for the noise.
+    pub fn expected(&self, policy: &ScalingPolicy) -> f64 {
+        let ahead = (policy.warm_up * 2).min(policy.cooldown_in.min(UNIT_MAX) * 2);
+        self.level + self.trend.max(0.0) * ahead.as_secs_f64() + HEADROOM * self.noise
+    }
+
+    /// Whether the last value was far above the level.
+    pub fn may_have_risen(&self) -> bool {
+        self.outliers.is_some_and(|(_, is_above)| is_above)
+    }
+
+    fn shifted_to(self, value: f64, now: Timestamp) -> Load {
+        // The noise of independent requests falls with the root of their number.
+        let noise = self.noise * (value.max(1.0) / self.level.max(1.0)).sqrt().min(1.0);
+        Load { noise, ..Load::new(value, now) }
+    }
+}

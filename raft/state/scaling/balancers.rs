@@ -1,0 +1,179 @@
+//! Gives the members of a cluster to the `balancers` of its policy. They always get the whole list, one run at a time, until a run
+//! with the present list has succeeded. So no kind of change can get lost, and none has to be undone.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::healing::is_given_up_for_dead;
+use crate::runs::plans::Planned;
+use crate::tasks::shorten;
+use crate::{Notice, State};
+use rscaler_model::{
+    Cause, Elapsed, Machine, MachineStage, Name, PlanId, ReplaceReason, Run, RunId, RunState, Scaling,
+    ScalingFailure, Scope, Step, Target, stored,
+};
+use rscaler_util::backoff;
+
+/// The pause before a failed run is repeated with the same list. It doubles each time.
+const PAUSE: Duration = Duration::from_secs(5);
+const PAUSE_MAX: Duration = Duration::from_secs(120);
+
+/// What the balancers of a cluster know.
+#[stored(fields = 7)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Balancing {
+    /// What the last run has sent. `None` if the steps have changed since.
+    pub(crate) sent: Option<Sending>,
+    /// That run, until its result is taken.
+    pub(crate) run: Option<RunId>,
+    /// The members in the last run that has succeeded.
+    pub(crate) confirmed: Option<BTreeSet<Name>>,
+    /// These, and those of all runs since. A balancer may send requests to any of them.
+    pub(crate) listed: BTreeSet<Name>,
+    /// Why the last run has failed.
+    pub(crate) failure: Option<ScalingFailure>,
+    /// How many in a row have.
+    pub(crate) failures: u32,
+    pub(crate) not_before: Elapsed,
+}
+
+/// A list and its receivers.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Sending {
+    /// The host name of each member.
+    pub(crate) members: BTreeMap<Name, String>,
+    /// The action and the nodes of each step. An edited action, or a further balancer, gets the list, too.
+    pub(crate) steps: Vec<(PlanId, Vec<Name>)>,
+}
+
+impl State {
+    /// Why the balancers of a cluster don't have its present members.
+    #[doc(hidden)]
+    pub fn balancing_failure(&self, cluster: &Name) -> Option<&ScalingFailure> {
+        self.scaling.balancing.get(cluster)?.failure.as_ref()
+    }
+
+    /// The nodes that should get requests.
+    fn members_of(&self, cluster: &Name) -> BTreeMap<Name, String> {
+        // A machine is marked only within the brakes of healing, so no fault that all share takes all out.
+        let is_marked = |machine: &Machine, node: &Name| {
+            machine.replace == Some(ReplaceReason::Unhealthy) && self.scaling.application(node).is_unhealthy
+        };
+        let has_others = self.size_of(cluster).serving > 0;
+        let is_member = |node: &&Name| {
+            self.machine(node).is_none_or(|machine| match machine.stage {
+                MachineStage::InService => {
+                    !(is_given_up_for_dead(machine) || has_others && is_marked(machine, node))
+                }
+                MachineStage::Leaving => machine.run.is_some_and(|run| self.has_skipped(run, node)),
+                _ => false,
+            })
+        };
+        let members = self.nodes_of(cluster).filter(is_member);
+        members.filter_map(|name| Some((name.clone(), self.node(name)?.hostname.clone()))).collect()
+    }
+
+    /// The variable `RSCALER_MEMBERS` for a step with this action. A person who runs a balancer's action for its cluster gets it, too.
+    pub(crate) fn members_for(&self, run: &Run, action: &Name) -> Option<String> {
+        let cluster = run.scope.cluster.as_ref()?;
+        let lines = |members: &BTreeMap<Name, String>| {
+            members.iter().map(|(node, hostname)| format!("{node} {hostname}")).collect::<Vec<_>>().join("\n")
+        };
+        let own = self.scaling.balancing.get(cluster).filter(|row| row.run == Some(run.id));
+        if let Some(sent) = own.and_then(|row| row.sent.as_ref()) {
+            return Some(lines(&sent.members));
+        }
+        let is_balancer = self.options_of(cluster)?.balancers.iter().any(|step| step.action == *action);
+        is_balancer.then(|| lines(&self.members_of(cluster)))
+    }
+
+    /// Whether a balancer may still send requests to a node.
+    pub(super) fn is_listed(&self, cluster: &Name, node: &Name) -> bool {
+        self.scaling.balancing.get(cluster).is_some_and(|row| row.listed.contains(node))
+    }
+
+    /// Whether a node gets no requests, because the balancers know only others.
+    pub(super) fn is_unlisted(&self, cluster: &Name, node: &Name) -> bool {
+        let confirmed = self.scaling.balancing.get(cluster).and_then(|row| row.confirmed.as_ref());
+        confirmed.is_some_and(|members| !members.contains(node))
+    }
+
+    /// Takes the result of the last run, and begins another if that is needed. Returns whether it has.
+    pub(super) fn tell_balancers(&mut self, cluster: &Name, balancers: &[Step]) -> bool {
+        if balancers.is_empty() {
+            return false;
+        }
+        if let Some(run) = self.scaling.balancing.get(cluster).and_then(|row| row.run) {
+            match self.run(run).map(|run| run.state) {
+                Some(RunState::Running) => return false,
+                Some(RunState::Succeeded) => self.balancing_ended(cluster, None),
+                _ => self.balancing_ended(
+                    cluster,
+                    Some(ScalingFailure { run: Some(run), reason: self.why_balancing_failed(run) }),
+                ),
+            }
+        }
+        let members = self.members_of(cluster);
+        let mut steps = self.plan_steps(balancers).unwrap_or_default();
+        steps.retain(|step| *step.target() != Target::Cluster || !members.is_empty());
+        let wanted = Sending { members, steps: steps.iter().map(|step| self.reach_of(step)).collect() };
+        let is_sent = self.scaling.balancing.get(cluster).is_some_and(|row| {
+            let is_due = row.failure.is_some() && row.not_before <= self.globals.clock.elapsed;
+            row.sent.as_ref() == Some(&wanted) && !is_due
+        });
+        if is_sent {
+            return false;
+        }
+        let reason = format!("its balancers get the list of members, which has {}", wanted.members.len());
+        let cause = Cause::Scaling { cluster: cluster.clone(), reason };
+        let scope = Scope { cluster: Some(cluster.clone()), node: None };
+        let begun = (!steps.is_empty()).then(|| self.create_run(cause, scope, steps, None)).transpose();
+        self.change_balancing(cluster, |row| {
+            row.listed.extend(wanted.members.keys().cloned());
+            (row.sent, row.run) = (Some(wanted), begun.as_ref().ok().copied().flatten());
+        });
+        match begun {
+            Ok(Some(_)) => return true,
+            Ok(None) => self.balancing_ended(cluster, None),
+            Err(refused) => {
+                self.balancing_ended(cluster, Some(ScalingFailure { run: None, reason: refused.message }))
+            }
+        }
+        false
+    }
+
+    fn why_balancing_failed(&self, run: RunId) -> String {
+        let reason = self.run(run).and_then(|run| run.reason.as_deref());
+        shorten(reason.unwrap_or("it was cancelled"), Scaling::REASON_BYTES_MAX)
+    }
+
+    fn reach_of(&self, step: &Planned) -> (PlanId, Vec<Name>) {
+        let nodes =
+            if let Target::Selected(selector) = step.target() { self.select(selector) } else { Vec::new() };
+        (step.plan(), nodes)
+    }
+
+    fn balancing_ended(&mut self, cluster: &Name, failure: Option<ScalingFailure>) {
+        let now = self.globals.clock.elapsed;
+        self.change_balancing(cluster, |row| {
+            row.failures = if failure.is_some() { row.failures.saturating_add(1) } else { 0 };
+            if failure.is_some() {
+                row.not_before = now + backoff::pause(row.failures, PAUSE, PAUSE_MAX);
+            } else if let Some(sent) = &row.sent {
+                row.listed = sent.members.keys().cloned().collect();
+                row.confirmed = Some(row.listed.clone());
+            }
+            (row.run, row.failure) = (None, failure);
+        });
+    }
+
+    pub(super) fn change_balancing(&mut self, cluster: &Name, change: impl FnOnce(&mut Balancing)) {
+        let mut row = self.scaling.balancing.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        change(&mut row);
+        self.scaling.balancing.insert(cluster.clone(), row);
+        self.notify(Notice::Scaling(cluster.clone()));
+    }
+}

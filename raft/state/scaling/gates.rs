@@ -1,0 +1,108 @@
+//! What has to be true before a machine enters service, and before it is deleted. Each tick looks at a held step again.
+
+use std::time::Duration;
+
+use super::releases::CatchUp;
+use crate::State;
+use rscaler_model::{
+    ActionKind, DeployPart, Machine, Name, RemovePart, ReplaceReason, Run, RunStep, StepState, Target,
+    Timestamp,
+};
+
+/// How long a new machine waits for the end of a release. Then it serves with the one before, and catches up later.
+const RELEASE_WAIT: Duration = Duration::from_secs(300);
+
+/// Whether a step may begin.
+pub(crate) enum Gate {
+    Open,
+    /// With the reason why not yet.
+    Closed(String),
+    /// With the reason why never.
+    Failed(String),
+}
+
+impl State {
+    /// The node that the step at `index` deploys or removes, if it is a part of such an action.
+    pub(crate) fn machine_of_step<'a>(&self, run: &'a Run, index: u32) -> Option<&'a Name> {
+        let first = first_part(run, index)?;
+        let Target::Named(node) = &first.target else { return None };
+        self.plan(&first.plan)?.kind.changes_machines().then_some(node)
+    }
+
+    pub(crate) fn gate(&mut self, run: &Run, index: u32) -> Gate {
+        let Some(node) = self.machine_of_step(run, index).filter(|_| self.scales_carefully()) else {
+            return Gate::Open;
+        };
+        let Some(machine) = self.machine(node).filter(|it| it.run == Some(run.id)).cloned() else {
+            return Gate::Open;
+        };
+        let kind_of = |step: &RunStep| self.plan(&step.plan).map(|action| action.kind.plain());
+        let (first, own) = (first_part(run, index).and_then(kind_of), kind_of(&run.steps[index as usize]));
+        let since = self.due_since(run, index);
+        let gate = match (first, own) {
+            (_, Some(ActionKind::DeployNode(deploy))) if deploy.part == DeployPart::EnterService => {
+                self.gate_to_service(node, &machine.cluster, since)
+            }
+            (_, Some(ActionKind::RemoveNode(remove))) if remove.part == RemovePart::LeaveService => {
+                return Gate::Open;
+            }
+            (_, Some(ActionKind::RemoveNode(_))) => self.gate_to_deletion(node, &machine, Some(since)),
+            (Some(ActionKind::RemoveNode(_)), _) => self.gate_to_deletion(node, &machine, None),
+            _ => return Gate::Open,
+        };
+        match &gate {
+            Gate::Closed(why) => self.set_waiting(node, Some(why)),
+            Gate::Open if self.why_held(run.id).is_some() => self.set_waiting(node, None),
+            Gate::Open | Gate::Failed(_) => {}
+        }
+        gate
+    }
+
+    /// When the steps before this one had ended.
+    fn due_since(&self, run: &Run, index: u32) -> Timestamp {
+        let tasks =
+            run.steps[..index as usize].iter().rev().find(|step| step.tasks.count > 0).map(|step| step.tasks);
+        let ends = tasks.iter().flat_map(|tasks| tasks.iter()).filter_map(|id| self.task(id)?.finished);
+        ends.max().unwrap_or(run.created)
+    }
+
+    fn gate_to_service(&mut self, node: &Name, cluster: &Name, since: Timestamp) -> Gate {
+        // A release that waits for a person may take hours, and the machine is needed now.
+        let waits_for_people =
+            |run: &Run| run.is_paused || run.steps.iter().any(|it| it.state == StepState::NeedsApproval);
+        let at_work =
+            self.open_releases(cluster).next().filter(|run| !waits_for_people(run)).map(|run| run.id);
+        let at_work = at_work.filter(|_| self.globals.clock.wall.since(since) < RELEASE_WAIT);
+        match (self.catch_up(node, cluster, at_work.is_none()), at_work) {
+            (CatchUp::Failed(why), _) => Gate::Failed(why),
+            (_, Some(run)) => Gate::Closed(format!("the release in run {run} has not ended")),
+            (CatchUp::Running(why), None) => Gate::Closed(why),
+            (CatchUp::Done, None) => Gate::Open,
+        }
+    }
+
+    /// With `idle_since`, the machine must also have been found idle after that time.
+    fn gate_to_deletion(&self, node: &Name, machine: &Machine, idle_since: Option<Timestamp>) -> Gate {
+        use ReplaceReason::{Interrupted, Unhealthy, Unreachable};
+        if machine.impaired || matches!(machine.replace, Some(Unreachable | Interrupted)) {
+            return Gate::Open;
+        }
+        if self.is_listed(&machine.cluster, node) {
+            return Gate::Closed("its balancers may still send it requests".to_string());
+        }
+        if let Some(run) = self.release_at_work_on(&machine.cluster, node) {
+            return Gate::Closed(format!("the release in run {run} has not finished its step there"));
+        }
+        // An application that hangs may look busy for ever.
+        let has_worked = machine.replace != Some(Unhealthy) || self.scaling.application(node).is_retiring;
+        let has_served = self.machine_facts(node).is_none_or(|facts| !facts.never_served);
+        let why = idle_since
+            .filter(|_| has_worked && has_served)
+            .and_then(|since| self.why_busy(&machine.cluster, node, since));
+        why.map_or(Gate::Open, |why| Gate::Closed(why.to_string()))
+    }
+}
+
+fn first_part(run: &Run, index: u32) -> Option<&RunStep> {
+    run.steps.get(..=index as usize)?.iter().rev().find(|step| !step.is_inner)
+}

@@ -1,0 +1,104 @@
+//! What the state knows about the machines of machine profiles: which hosts of a pool are in use, and which orders are over.
+
+use super::removals::removal;
+use crate::State;
+use rscaler_model::{
+    Action, ActionKind, DeployNodeAction, DeployPart, Kind, Machine, MachineProfile, MachineSource, Name,
+    RemovePart, Retry,
+};
+
+/// How many tokens are kept for each profile. A machine that comes late does so within minutes.
+const RETIRED_MAX: usize = 256;
+
+/// The action that makes a machine of a profile, logs in to it, and deletes it. As a run, it leaves no machine behind if a peer dies.
+pub fn profile_check(profile: Name, ssh_profile: Name) -> Action {
+    let (jvms, labels, steps) = Default::default();
+    let deploy = DeployNodeAction {
+        source: MachineSource::Profile(profile),
+        ssh_profile,
+        jvms,
+        labels,
+        steps,
+        part: DeployPart::Check,
+    };
+    let usual = removal(RemovePart::Terminate, None);
+    Action {
+        kind: ActionKind::DeployNode(deploy),
+        retry: Retry { attempts: 1, ..usual.retry.clone() },
+        ..usual
+    }
+}
+
+impl State {
+    /// The machine profile with this name.
+    #[doc(hidden)]
+    pub fn machine_profile(&self, name: &Name) -> Option<&MachineProfile> {
+        self.spec(Kind::MachineProfile, name)?.get()
+    }
+
+    pub(super) fn machine_profile_of(&self, machine: &Machine) -> Option<&MachineProfile> {
+        if let MachineSource::Profile(name) = &machine.source { self.machine_profile(name) } else { None }
+    }
+
+    /// The host of a pool that a machine has got.
+    #[doc(hidden)]
+    pub fn standby_host(&self, node: &Name) -> Option<&String> {
+        self.machine_profile_of(self.machine(node)?).filter(|profile| profile.is_pool())?;
+        self.machine_facts(node)?.choice.as_ref()?.subnet.as_ref()
+    }
+
+    /// Those of a pool's hosts that no other machine has got, from any pool, and that are no nodes already.
+    pub(super) fn free_hosts<'a>(&self, hosts: &'a [String], node: &Name) -> Vec<&'a String> {
+        let others = self.machines().filter(|(other, _)| *other != node);
+        let held: Vec<_> = others
+            .filter_map(|(other, _)| self.standby_host(other))
+            .map(|it| MachineProfile::address(it))
+            .collect();
+        let address_of = |other: &Name| {
+            let other = self.node(other)?;
+            let usual = other.ssh_profile.as_ref().and_then(|profile| Some(self.ssh_profile(profile)?.port));
+            Some((other.hostname.as_str(), other.port.or(usual)))
+        };
+        let is_free = |host: &&String| {
+            let address = MachineProfile::address(host);
+            let lower = address.0.to_lowercase();
+            let nodes =
+                self.nodes_at_host(address.0).chain(self.nodes_at_host(&lower)).filter_map(address_of);
+            !nodes.chain(held.iter().copied()).any(|other| MachineProfile::may_be_same(address, other))
+        };
+        hosts.iter().filter(is_free).collect()
+    }
+
+    /// A standby host that has failed goes back to its pool, but others come first.
+    pub(super) fn avoid_failed_host(&mut self, node: &Name) {
+        let failed =
+            self.machine(node).filter(|it| self.standby_host(node).is_some() && self.fails(node, it));
+        if let Some(machine) = failed.cloned() {
+            self.subnet_failed(node, &machine);
+        }
+    }
+
+    /// Notes that no machine with this one's token is wanted any more. If one turns up all the same, it may be deleted.
+    pub(super) fn retire_token(&mut self, node: &Name, machine: &Machine) {
+        let (MachineSource::Profile(profile), Some(token)) = (&machine.source, &machine.token) else {
+            return;
+        };
+        if self.machine_profile(profile).is_none_or(MachineProfile::is_pool) {
+            return;
+        }
+        let mut tokens =
+            self.scaling.retired_tokens.get(profile).map(|row| (**row).clone()).unwrap_or_default();
+        tokens.truncate(RETIRED_MAX - 1);
+        tokens.push_front((token.clone(), node.clone()));
+        self.scaling.retired_tokens.insert(profile.clone(), tokens);
+    }
+
+    /// The node for which a profile's machine with this token was ordered, if that order is known.
+    #[doc(hidden)]
+    pub fn node_of_token(&self, profile: &Name, token: &str) -> Option<&Name> {
+        let present = self.machines().find(|(_, machine)| machine.token.as_deref() == Some(token));
+        let retired =
+            || self.scaling.retired_tokens.get(profile)?.iter().find(|(retired, _)| retired == token);
+        present.map(|(node, _)| node).or_else(|| retired().map(|(_, node)| node))
+    }
+}

@@ -1,0 +1,406 @@
+//! A cluster remembers the last successful run of each job that is a release. A machine that lacks one *catches up*: it gets the
+//! steps of that job in a run of its own. A new machine does that before it serves.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::healing::is_given_up_for_dead;
+use crate::runs::plans::Planned;
+use crate::{Notice, RunExtras, State};
+use rscaler_command::Rejection;
+use rscaler_model::{
+    Action, Actor, Argument, Arguments, Cause, Credential, EventKind, JobChoices, JobRun, Kind, MIB,
+    MachineStage, Name, ObjectContent, OnFailure, Overlap, References, ReplaceReason, Run, RunId, RunState,
+    RunStep, Scope, SyncPolicy, Target, TaskId, Timestamp, When, stored,
+};
+
+/// The releases of a cluster.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Releases {
+    /// How many there have been.
+    pub(crate) count: u64,
+    /// The last one of each job, oldest first.
+    pub(crate) last: Vec<Release>,
+}
+
+/// A successful run of a job that is a release.
+#[stored(fields = 8)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Release {
+    /// Its place among all releases of its cluster, from 1 on.
+    pub number: u64,
+    /// The name of the job.
+    pub job: Name,
+    /// The run, which the history may have forgotten.
+    pub run: RunId,
+    /// When it ended.
+    pub at: Timestamp,
+    /// The values of the job's parameters.
+    pub with: Arguments,
+    /// The commit of its project from git. If it has several such projects, the ref that it was started with.
+    pub reference: Option<String>,
+    /// The results of its steps. A machine that catches up needs those of steps on other nodes.
+    pub(crate) results: BTreeMap<String, String>,
+    /// Its steps for the members. Later edits of the job and its actions are not released, and may never be.
+    pub(crate) steps: Vec<ReleasedStep>,
+}
+
+/// A step of a [`Release`].
+#[stored(fields = 6)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct ReleasedStep {
+    pub(crate) name: Option<Name>,
+    pub(crate) action: Arc<Action>,
+    pub(crate) target: Target,
+    pub(crate) with: Arguments,
+    pub(crate) when: When,
+    pub(crate) on_failure: OnFailure,
+}
+
+/// The most bytes of the actions that a release remembers.
+const STEPS_BYTES_MAX: usize = 2 * MIB;
+
+/// Whether a machine has the releases of its cluster.
+pub(super) enum CatchUp {
+    Done,
+    /// With what it waits for.
+    Running(String),
+    /// With the reason.
+    Failed(String),
+}
+
+impl State {
+    /// What the new machines of a cluster get, oldest first.
+    #[doc(hidden)]
+    pub fn releases_of(&self, cluster: &Name) -> &[Release] {
+        self.scaling.releases.get(cluster).map_or(&[], |releases| &releases.last)
+    }
+
+    /// The cluster that will remember this run if it succeeds.
+    #[doc(hidden)]
+    pub fn cluster_released_by<'a>(&self, run: &'a Run) -> Option<&'a Name> {
+        let of_job = self.job_of(run.id).filter(|job| !job.choices.check)?;
+        let is_catch_up = matches!(self.first_cause(run), Cause::Scaling { .. });
+        run.scope
+            .cluster
+            .as_ref()
+            .filter(|_| !is_catch_up && self.job(&of_job.name).is_some_and(|job| job.is_release))
+    }
+
+    /// The runs that release to a cluster now, or wait for their turn.
+    pub(super) fn open_releases<'a>(&'a self, cluster: &'a Name) -> impl Iterator<Item = &'a Arc<Run>> {
+        let runs = self.objects_of(Kind::Job).flat_map(|(job, _)| self.open_runs_of(job));
+        runs.filter_map(|id| self.run(id)).filter(move |run| self.cluster_released_by(run) == Some(cluster))
+    }
+
+    /// Whether a release leaves out a machine in service. One that came after it had begun must not get only the later steps, and
+    /// one that is dead must not let it fail.
+    pub(crate) fn is_left_out_of(&self, run: RunId, node: &Name) -> bool {
+        let Some(machine) = self.machine(node) else { return false };
+        let Some(run) = self.run(run).filter(|run| self.cluster_released_by(run).is_some()) else {
+            return false;
+        };
+        let is_late = |first| self.scaling.application(node).serves_after >= Some(first);
+        is_given_up_for_dead(machine) || self.first_task_on_members(run).is_some_and(is_late)
+    }
+
+    /// A retry continues the run that it repeats, so that one counts first.
+    fn first_task_on_members(&self, run: &Run) -> Option<TaskId> {
+        let mut steps = self.first_run(run).steps.iter().chain(&run.steps);
+        let first = steps.find(|step| {
+            step.tasks.count > 0
+                && self.plan(&step.plan).is_some_and(|action| is_for_members(action, &step.target))
+        });
+        first.map(|step| step.tasks.first)
+    }
+
+    /// Whether a step of a release has nobody to act on. That is no failure: the cluster may have shrunk to nothing.
+    pub(crate) fn lacks_members(&self, run: &Run, action: &Action, target: &Target) -> bool {
+        self.cluster_released_by(run).is_some_and(|cluster| {
+            let is_own = match target {
+                Target::Selected(selector) => selector.cluster.as_ref() == Some(cluster),
+                _ => true,
+            };
+            is_own
+                && is_for_members(action, target)
+                && !self.nodes_of(cluster).any(|node| self.serves_in(run.id, node))
+        })
+    }
+
+    /// Whether a release has to wait, because a machine in service catches up with an earlier one.
+    pub(crate) fn waits_for_catch_up(&self, run: &Run) -> Option<Name> {
+        let mut machines = self.machines_of(self.cluster_released_by(run)?);
+        let (node, _) = machines
+            .find(|(node, machine)| machine.stage == MachineStage::InService && self.is_catching_up(node))?;
+        Some(node.clone())
+    }
+
+    fn is_catching_up(&self, node: &Name) -> bool {
+        self.scaling.application(node).catch_up.is_some_and(|(run, _)| self.runs.open().contains(&run))
+    }
+
+    /// Called when a run has ended.
+    pub(crate) fn remember_release(&mut self, id: RunId) {
+        let Some(run) = self.run(id).filter(|run| run.state == RunState::Succeeded) else { return };
+        let (Some(cluster), Some(job)) = (self.cluster_released_by(run).cloned(), self.job_of(id)) else {
+            return;
+        };
+        if self.object(Kind::Cluster, &cluster).is_none() {
+            return;
+        }
+        let mut releases = self.scaling.releases.get(&cluster).map(|row| (**row).clone()).unwrap_or_default();
+        // A branch moves on, and so may the project's own ref.
+        let commits: Vec<_> =
+            self.used_versions(id).into_iter().filter_map(|(_, used)| used.version.commit.clone()).collect();
+        let reference =
+            if let [only] = &commits[..] { Some(only.hash.clone()) } else { job.choices.reference.clone() };
+        let release = Release {
+            number: releases.count + 1,
+            job: job.name.clone(),
+            run: id,
+            at: self.globals.clock.wall,
+            with: job.with.clone(),
+            reference,
+            results: self.agreed_results(run),
+            steps: self.released_steps(run, job),
+        };
+        let began = self.first_task_on_members(run);
+        let newest = releases.last.last().map_or(0, |release| release.number);
+        let served = self.machines_of(&cluster).filter(|(node, machine)| {
+            let application = self.scaling.application(node);
+            let is_named = |extras: &Arc<RunExtras>| extras.left_out.iter().any(|it| it.node == **node);
+            let was_left_out =
+                [id, self.first_run(run).id].iter().any(|run| self.extras_of(*run).is_some_and(is_named));
+            let was_target =
+                began.is_some_and(|first| application.serves_after < Some(first)) && !was_left_out;
+            machine.stage == MachineStage::InService && was_target && application.release >= newest
+        });
+        for node in served.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.scaling.change_application(&node, |application| application.release = release.number);
+        }
+        let message = format!("new machines of cluster `{cluster}` get job `{}` as in run {id}", release.job);
+        releases.last.retain(|earlier| earlier.job != release.job);
+        releases.count = release.number;
+        releases.last.push(release);
+        self.scaling.releases.insert(cluster.clone(), releases);
+        self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
+        self.notify(Notice::Scaling(cluster));
+    }
+
+    /// A retry has only a part of the steps, so they are those of the first run.
+    fn released_steps(&self, run: &Run, job: &JobRun) -> Vec<ReleasedStep> {
+        let steps: Vec<(RunStep, Arc<Action>)> = if job.choices.first_for_playbooks().is_some() {
+            // A new machine needs the whole playbook, not the tags that this run has chosen.
+            let whole = self.plan_job(&job.name, &job.with, &JobChoices::default()).unwrap_or_default();
+            whole.into_iter().map(Planned::into_parts).collect()
+        } else {
+            let own = self.first_run(run).steps.iter();
+            own.filter_map(|step| Some((step.clone(), Arc::clone(self.plan(&step.plan)?)))).collect()
+        };
+        let steps =
+            steps.into_iter().filter(|(step, action)| !step.is_inner && is_for_members(action, &step.target));
+        let released = |(step, action): (RunStep, _)| {
+            let RunStep { action: name, target, with, when, on_failure, .. } = step;
+            ReleasedStep { name, action, target, with, when, on_failure }
+        };
+        steps.map(released).collect()
+    }
+
+    /// Refuses the start of a release that is too large to remember.
+    pub(crate) fn check_release_size(&self, job: &Name, steps: &[Planned]) -> Result<(), Rejection> {
+        let remembered = steps.iter().filter(|step| is_for_members(step.action(), step.target()));
+        let bytes = || remembered.map(|step| rscaler_codec::size_plain(&**step.action())).sum::<usize>();
+        if self.job(job).is_some_and(|job| job.is_release) && bytes() > STEPS_BYTES_MAX {
+            return Err(Rejection::conflict(format!(
+                "the actions of release `{job}` take more than 2 MiB: put their scripts into files"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Refuses to finish a release on some nodes after the others have got a later one.
+    pub(crate) fn check_not_superseded(&self, run: &Run) -> Result<(), Rejection> {
+        let Some((cluster, job)) = self.cluster_released_by(run).zip(self.job_of(run.id)) else {
+            return Ok(());
+        };
+        match self.releases_of(cluster).iter().find(|it| it.job == job.name && it.run > run.id) {
+            Some(later) => Err(Rejection::conflict(format!(
+                "run {} has released to cluster `{cluster}` since: to go back, repeat all of run {}",
+                later.run, run.id
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// The objects that new machines need for the releases of their clusters, each with its cluster and its job.
+    pub(crate) fn needed_by_releases(&self) -> impl Iterator<Item = ((Kind, Name), &Name, &Name)> {
+        let all = self
+            .scaling
+            .releases
+            .iter()
+            .flat_map(|(cluster, row)| row.last.iter().map(move |it| (cluster, it)));
+        all.flat_map(|(cluster, release)| {
+            let mut references = References::default();
+            for step in &release.steps {
+                step.action.refer(&mut references);
+                for argument in step.with.values() {
+                    if let Argument::Hidden(Credential::Secret(secret)) = argument {
+                        references.add("", Kind::Secret, secret);
+                    }
+                }
+            }
+            references.found.into_iter().map(move |(object, _)| (object, cluster, &release.job))
+        })
+    }
+
+    /// Whether a release has not finished its present step on a node. It would fail if that were deleted.
+    pub(super) fn release_at_work_on(&self, cluster: &Name, node: &Name) -> Option<RunId> {
+        let works_there = |run: &&Arc<Run>| {
+            let tasks = run.steps.get(run.current as usize).into_iter().flat_map(|step| step.tasks.iter());
+            tasks
+                .filter_map(|id| self.task(id))
+                .any(|task| !task.state.is_final() && task.node.as_ref().is_none_or(|it| it == node))
+        };
+        self.open_releases(cluster).find(works_there).map(|run| run.id)
+    }
+
+    /// Called when a job has changed. It may be gone, or be no release any more.
+    pub(crate) fn forget_needless_releases(&mut self, job: &Name) {
+        if self.job(job).is_some_and(|job| job.is_release) {
+            return;
+        }
+        let rows = self.scaling.releases.iter().filter(|(_, row)| row.last.iter().any(|it| it.job == *job));
+        for cluster in rows.map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
+            if let Some(row) = self.scaling.releases.get_mut(&cluster) {
+                row.last.retain(|release| release.job != *job);
+            }
+            let message = format!("new machines of cluster `{cluster}` no longer get job `{job}`");
+            self.record(Actor::System, EventKind::Scaled(cluster), message);
+        }
+    }
+
+    /// Lets the machines in service catch up that a release has missed: one at a time, so that the others serve.
+    pub(super) fn catch_up_in_service(&mut self) {
+        for cluster in self.scaling.releases.iter().map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
+            let behind = self.machines_of(&cluster).filter(|(node, machine)| {
+                machine.stage == MachineStage::InService
+                    && machine.replace.is_none()
+                    && self.next_release(node, &cluster).is_some()
+            });
+            let first = behind
+                .map(|(node, _)| node)
+                .min_by_key(|node| self.scaling.application(node).catch_up.is_none());
+            let Some(node) = first.cloned() else { continue };
+            let may_begin = self.open_releases(&cluster).next().is_none();
+            if let CatchUp::Failed(why) = self.catch_up(&node, &cluster, may_begin) {
+                // Another try would probably fail again, and keep the others waiting.
+                let count = self.scaling.releases.get(&cluster).map_or(0, |row| row.count);
+                self.scaling.change_application(&node, |application| application.release = count);
+                if self.acting_policy(&cluster).is_ok() && !self.is_protected(&node) {
+                    self.replace(&node, ReplaceReason::Outdated, &format!("is replaced: {why}"));
+                } else {
+                    let message = format!("node `{node}` has an older release than its cluster: {why}");
+                    self.record(Actor::System, EventKind::Machine(node), message);
+                }
+            }
+        }
+    }
+
+    fn next_release(&self, node: &Name, cluster: &Name) -> Option<&Release> {
+        let has = self.scaling.application(node).release;
+        self.releases_of(cluster).iter().find(|release| release.number > has)
+    }
+
+    /// Takes the result of the machine's last run, and begins the next one if it lacks a further release.
+    pub(super) fn catch_up(&mut self, node: &Name, cluster: &Name, may_begin: bool) -> CatchUp {
+        loop {
+            if let Some((run, number)) = self.scaling.application(node).catch_up {
+                let state = self.run(run).map(|run| run.state);
+                if state == Some(RunState::Running) {
+                    return CatchUp::Running(format!("it gets the release of its cluster in run {run}"));
+                }
+                self.scaling.change_application(node, |application| application.catch_up = None);
+                if state != Some(RunState::Succeeded) {
+                    return CatchUp::Failed(format!(
+                        "it did not get the release in run {run}: {}",
+                        self.failure_of(run)
+                    ));
+                }
+                self.scaling.change_application(node, |application| application.release = number);
+            }
+            let Some(release) = self.next_release(node, cluster).cloned() else { return CatchUp::Done };
+            if !may_begin {
+                return CatchUp::Running("a release of its cluster has not ended".to_string());
+            }
+            match self.begin_catch_up(node, cluster, &release) {
+                Ok(Some(run)) => {
+                    self.scaling.change_application(node, |it| it.catch_up = Some((run, release.number)))
+                }
+                Ok(None) => self.scaling.change_application(node, |it| it.release = release.number),
+                Err(refused) => {
+                    return CatchUp::Failed(format!(
+                        "job `{}` could not begin: {}",
+                        release.job, refused.message
+                    ));
+                }
+            }
+        }
+    }
+
+    /// Returns `None` if no step is for this node.
+    fn begin_catch_up(
+        &mut self,
+        node: &Name,
+        cluster: &Name,
+        release: &Release,
+    ) -> Result<Option<RunId>, Rejection> {
+        let is_chosen = |step: &&ReleasedStep| match &step.target {
+            Target::Selected(selector) => self.select_among(selector, |it| it == node).contains(node),
+            _ => true,
+        };
+        let reference = release.reference.clone().filter(|commit| !self.has_commit(release, commit));
+        let job = Arc::new(JobRun {
+            name: release.job.clone(),
+            cluster: None,
+            overlap: Overlap::Allow,
+            with: release.with.clone(),
+            choices: JobChoices { reference, ..JobChoices::default() },
+        });
+        let steps = release.steps.iter().filter(is_chosen);
+        let steps: Vec<_> =
+            steps.map(|step| Planned::of_release(step, node, &job, &release.results)).collect();
+        if steps.is_empty() {
+            return Ok(None);
+        }
+        let reason = format!("`{node}` gets the release of run {}", release.run);
+        let scope = Scope { cluster: Some(cluster.clone()), node: None };
+        self.create_run(Cause::Scaling { cluster: cluster.clone(), reason }, scope, steps, None).map(Some)
+    }
+
+    /// Whether the projects of a release are at this commit anyway. Then a new machine need not wait for their repository.
+    fn has_commit(&self, release: &Release, commit: &str) -> bool {
+        release.steps.iter().filter_map(|step| step.action.kind.in_project()).all(|action| {
+            let git = self.project(&action.project).and_then(|project| project.git.as_ref());
+            let present = self.current_version(&action.project).and_then(|version| version.commit.as_ref());
+            git.is_none_or(|git| {
+                git.sync == SyncPolicy::OnRequest && present.is_some_and(|it| it.hash == commit)
+            })
+        })
+    }
+}
+
+/// Whether a step of a release works on the members of its cluster. Others, such as the migration of a database, are not repeated.
+fn is_for_members(action: &Action, target: &Target) -> bool {
+    let is_open = match target {
+        // A new machine may get the name of an old one, and is another host all the same.
+        Target::Selected(selector) => {
+            selector.names.is_empty() || selector.names.iter().any(|it| it.contains(['*', '?']))
+        }
+        _ => *target == Target::Cluster,
+    };
+    is_open && action.kind.content().needs_node() && !action.kind.changes_nodes()
+}

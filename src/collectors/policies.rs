@@ -1,0 +1,84 @@
+//! Evaluates the expressions of scaling policies. Each peer works out from the sessions which policies are its own.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rscaler_command::Command;
+use rscaler_handle::Handle;
+use rscaler_lease::Lease;
+use rscaler_model::{Actor, Kind, Name, Object, Timestamp};
+use rscaler_querier::Querier;
+use rscaler_state::State;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+use tracing::debug;
+
+use super::clock::Clock;
+use super::clusters::{SUBMIT_TIMEOUT, Turns, responsible_peer};
+
+/// How often it looks for policies that are due.
+const PERIOD: Duration = Duration::from_millis(500);
+/// The longest that the expressions of one policy may take together.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The last evaluation of a policy.
+struct Last {
+    version: u64,
+    at: Timestamp,
+    task: AbortHandle,
+}
+
+pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
+    let (mut clock, turns) = (Clock::new(handle.clone()), Arc::new(Turns::default()));
+    let (mut last, mut evaluations) = (BTreeMap::<Name, Last>::new(), JoinSet::new());
+    while stop.run_until_cancelled(sleep(PERIOD)).await.is_some() {
+        while evaluations.try_join_next().is_some() {}
+        if clock.was_set().is_some() {
+            last.clear();
+        }
+        let (now, own) = (clock.now(), handle.read(|state| own_policies(state, &handle)));
+        last.retain(|name, _| own.contains_key(name));
+        for (name, object) in own.into_iter().filter(|_| lease.session().is_some() && clock.is_shared()) {
+            let interval = object.spec.policy().map_or(Duration::MAX, |(_, options)| options.interval());
+            let version = object.meta.version;
+            let is_due = |last: &Last| {
+                last.task.is_finished()
+                    && (last.version != version || now.since(last.at) + PERIOD / 2 >= interval)
+            };
+            if last.get(&name).is_none_or(is_due) {
+                let task = evaluations.spawn(evaluate(handle.clone(), Arc::clone(&turns), object, now));
+                last.insert(name, Last { version, at: now, task });
+            }
+        }
+    }
+}
+
+fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Arc<Object>> {
+    let peers: Vec<_> = state.sessions().map(|(peer, _)| peer).collect();
+    let own = state.objects_of(Kind::ScalingPolicy).filter(|(name, object)| {
+        object.spec.policy().is_some_and(|(_, options)| !options.expressions.is_empty())
+            && responsible_peer(&peers, name.as_str()) == Some(handle.local())
+    });
+    own.map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
+}
+
+/// If this fails, the state notices that its readings are old.
+async fn evaluate(handle: Handle, turns: Arc<Turns>, object: Arc<Object>, at: Timestamp) -> Option<()> {
+    let turn = turns.acquire(Some(&object.spec.policy()?.0.cluster)).await?;
+    let reader = handle.clone();
+    let evaluated = tokio::task::spawn_blocking(move || {
+        let ((policy, options), deadline, _turn) = (object.spec.policy()?, Instant::now() + TIMEOUT, turn);
+        let querier = || Querier::new(reader.clone(), deadline, Arc::default(), |_, _| true);
+        let mut readings = rscaler_querier::policy::read(&reader, &policy.cluster, options, at, querier);
+        readings.version = (object.meta.uid, object.meta.version);
+        Some(Command::ReadPolicy(Box::new(readings)))
+    });
+    let command = evaluated.await.ok()??;
+    let answer = handle.submit_within(SUBMIT_TIMEOUT, None, Actor::Peer(handle.local()), command).await;
+    answer
+        .inspect_err(|error| debug!(%error, "the readings of a scaling policy were not taken"))
+        .ok()
+        .map(drop)
+}

@@ -1,0 +1,281 @@
+//! The provider of a machine profile: a pool of standby hosts, or scripts that manage machines anywhere.
+
+mod listing;
+mod runner;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use parking_lot::Mutex;
+use rscaler_model::{MachineProfile, MachineSource, MachineStage, Name, Supply, Value};
+use rscaler_state::State;
+
+use self::listing::Listed;
+pub(crate) use self::runner::Runner;
+use self::runner::{Call, Failure};
+use rscaler_cloud::survey::{Sight, Survey, Watched};
+use rscaler_cloud::{InstanceState, LaunchResult, Launched, Order, OwnInstance, Provider, ProviderError};
+
+/// The exit code with which a script says that there is no capacity: `EX_TEMPFAIL`.
+const NO_CAPACITY: i32 = 75;
+/// A provider may list a new machine only after a while. It is asked so often, with this pause.
+const LOOKS_AFTER_CREATE: u32 = 10;
+const LOOK_PAUSE: Duration = Duration::from_secs(3);
+
+struct Profile {
+    name: Name,
+    profile: MachineProfile,
+    runner: Arc<Runner>,
+    /// The machines that it has deleted. Only for these does it know why the list lacks them.
+    deleted: Mutex<BTreeSet<String>>,
+}
+
+/// The provider of a profile as it is now.
+pub(crate) fn open(runner: &Arc<Runner>, name: &Name) -> Result<Arc<dyn Provider>, String> {
+    let profile = runner.handle.read(|state| state.machine_profile(name).cloned());
+    let profile = profile.ok_or_else(|| format!("there is no machine-profile `{name}`"))?;
+    Ok(Arc::new(Profile {
+        name: name.clone(),
+        profile,
+        runner: Arc::clone(runner),
+        deleted: Mutex::default(),
+    }))
+}
+
+impl Profile {
+    async fn run(
+        &self,
+        field: &'static str,
+        script: &Value,
+        variables: Vec<(&'static str, String)>,
+        once: Option<&str>,
+    ) -> Result<Vec<u8>, Failure> {
+        self.runner.run((&self.name, &self.profile), Call { field, script, variables, once }).await
+    }
+
+    /// All machines of the profile. Any failure may pass, and says nothing about them.
+    async fn list(&self) -> Result<Vec<Listed>, ProviderError> {
+        let Supply::Scripts { list, .. } = &self.profile.supply else {
+            return Ok(self.runner.handle.read(|state| self.held_hosts(state)));
+        };
+        let printed = self.run("list", list, Vec::new(), None).await;
+        listing::read(&printed.map_err(|failure| ProviderError::Busy(failure.why))?)
+            .map_err(ProviderError::Busy)
+    }
+
+    fn machines<'a>(
+        &self,
+        state: &'a State,
+    ) -> impl Iterator<Item = (&'a Name, &'a Arc<rscaler_model::Machine>)> + use<'a> {
+        let source = MachineSource::Profile(self.name.clone());
+        state.machines().filter(move |(_, machine)| machine.source == source)
+    }
+
+    /// The state hands out the hosts of a pool, so it has their list.
+    fn held_hosts(&self, state: &State) -> Vec<Listed> {
+        let held = self.machines(state).filter_map(|(node, machine)| {
+            Some(Listed::standby(state.standby_host(node)?, machine.token.as_ref()?))
+        });
+        held.filter(|host| !self.deleted.lock().contains(&host.id)).collect()
+    }
+
+    async fn start(&self, order: &Order, start: Option<&Value>) -> Result<LaunchResult, ProviderError> {
+        let Some(host) = &order.choice.subnet else {
+            let reason = format!(
+                "no host of the pool `{}` is free: each is a node already, or could not be started",
+                self.name
+            );
+            return Ok(LaunchResult::NoCapacity { reason });
+        };
+        let made =
+            Ok(LaunchResult::Made(Launched { instance: host.clone(), details: "standby host".to_string() }));
+        let Some(start) = start else { return made };
+        let variables = [of_order(order), of_host(host)].concat();
+        self.run("start", start, variables, Some(&order.token)).await.map_or_else(not_made, |_| made)
+    }
+
+    async fn create(&self, order: &Order, create: &Value) -> Result<LaunchResult, ProviderError> {
+        let made = |found: Launched| {
+            let kind = order.choice.instance_type.as_deref().unwrap_or("machine");
+            let details =
+                order.choice.subnet.as_ref().map_or(kind.to_string(), |zone| format!("{kind}, {zone}"));
+            Ok(LaunchResult::Made(Launched { details, ..found }))
+        };
+        // A list that fails before the first order shows a wrong profile while no machine can be lost yet.
+        let known = match self.find(&order.token).await {
+            Err(error) if !order.is_repeated && self.is_unproven() => {
+                return Err(ProviderError::Refused(error.to_string()));
+            }
+            known => known?,
+        };
+        if let Some(found) = known {
+            return made(found);
+        }
+        let mut variables = of_order(order);
+        variables.extend(order.choice.subnet.clone().map(|zone| ("RSCALER_ZONE", zone)));
+        variables.extend(order.choice.instance_type.clone().map(|kind| ("RSCALER_TYPE", kind)));
+        if let Err(failure) = self.run("create", create, variables, Some(&order.token)).await {
+            return not_made(failure);
+        }
+        for _ in 0..LOOKS_AFTER_CREATE {
+            if let Some(found) = self.find(&order.token).await? {
+                return made(found);
+            }
+            tokio::time::sleep(LOOK_PAUSE).await;
+        }
+        Err(ProviderError::Refused(format!(
+            "`create` has succeeded, but `list` prints no machine with the token {}",
+            order.token
+        )))
+    }
+
+    /// Whether no machine shows that the scripts have worked before.
+    fn is_unproven(&self) -> bool {
+        self.runner.handle.read(|state| self.machines(state).all(|(_, machine)| machine.instance.is_none()))
+    }
+
+    fn state_of(&self, instance: &str, all: &[Listed]) -> InstanceState {
+        let is_deleted = self.deleted.lock().contains(instance);
+        if let Some(found) = all.iter().find(|it| it.instance() == instance) {
+            return found.state();
+        }
+        let stored = self.runner.handle.read(|state| {
+            let (_, machine) =
+                self.machines(state).find(|(_, it)| it.instance.as_deref() == Some(instance))?;
+            Some((machine.stage, !machine.unreached_by.is_empty()))
+        });
+        match stored {
+            _ if is_deleted => InstanceState::Gone("it was deleted".to_string()),
+            Some((MachineStage::Requested, _)) => {
+                InstanceState::Gone("`list` no longer prints it".to_string())
+            }
+            // The sweep does not trust an empty list. But then the cluster's last machine would never be replaced.
+            Some((MachineStage::InService, true)) => {
+                InstanceState::Stopped("`list` does not print it, and it does not answer".to_string())
+            }
+            _ => InstanceState::Missing,
+        }
+    }
+
+    /// A machine with a token that was never stored here may be anybody's, so it counts as one that has served, and is only reported.
+    fn own(&self, all: &[Listed]) -> Vec<OwnInstance> {
+        let own = all.iter().filter(|it| !it.is_deleted() && !it.token.is_empty()).map(|it| {
+            let node = self.runner.handle.read(|state| state.node_of_token(&self.name, &it.token).cloned());
+            OwnInstance {
+                instance: it.instance(),
+                token: it.token.clone(),
+                served: node.is_none(),
+                node: node.unwrap_or_else(|| self.name.clone()).to_string(),
+                cluster: String::new(),
+                started: 0,
+                tags: BTreeMap::new(),
+            }
+        });
+        own.filter(|_| !self.profile.is_pool()).collect()
+    }
+}
+
+fn of_order(order: &Order) -> Vec<(&'static str, String)> {
+    vec![
+        ("RSCALER_TOKEN", order.token.clone()),
+        ("RSCALER_MACHINE", order.node.to_string()),
+        ("RSCALER_CLUSTER", order.cluster.to_string()),
+    ]
+}
+
+fn of_host(host: &str) -> Vec<(&'static str, String)> {
+    let (hostname, port) = MachineProfile::address(host);
+    [("RSCALER_ADDRESS", hostname.to_string())]
+        .into_iter()
+        .chain(port.map(|port| ("RSCALER_PORT", port.to_string())))
+        .collect()
+}
+
+fn not_made(failure: Failure) -> Result<LaunchResult, ProviderError> {
+    match failure.code {
+        Some(NO_CAPACITY) => Ok(LaunchResult::NoCapacity { reason: failure.why }),
+        Some(_) => Err(ProviderError::Refused(failure.why)),
+        None => Err(ProviderError::Unknown(failure.why)),
+    }
+}
+
+#[async_trait]
+impl Provider for Profile {
+    async fn launch(&self, order: &Order) -> Result<LaunchResult, ProviderError> {
+        match &self.profile.supply {
+            Supply::Pool { start, .. } => self.start(order, start.as_ref()).await,
+            Supply::Scripts { create, .. } => self.create(order, create).await,
+        }
+    }
+
+    async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError> {
+        let found = self.list().await?.into_iter().find(|it| it.token == token && !it.is_deleted());
+        Ok(found.map(|it| Launched { instance: it.instance(), details: String::new() }))
+    }
+
+    async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
+        Ok(self.state_of(instance, &self.list().await?))
+    }
+
+    async fn console(&self, instance: &str) -> Result<Option<String>, ProviderError> {
+        Ok(self.list().await?.into_iter().find(|it| it.instance() == instance).and_then(|it| it.console()))
+    }
+
+    async fn terminate(&self, instance: &str) -> Result<(), ProviderError> {
+        let ended = match &self.profile.supply {
+            Supply::Pool { stop: None, .. } => Ok(Vec::new()),
+            Supply::Pool { stop: Some(stop), .. } => self.run("stop", stop, of_host(instance), None).await,
+            Supply::Scripts { delete, .. } => {
+                // Otherwise its id may be that of another machine by now. If the list was wrong, the sweep finds it by its token.
+                match self.list().await?.into_iter().find(|it| it.instance() == instance && !it.is_deleted())
+                {
+                    Some(it) => {
+                        self.run(
+                            "delete",
+                            delete,
+                            vec![("RSCALER_ID", it.id), ("RSCALER_TOKEN", it.token)],
+                            None,
+                        )
+                        .await
+                    }
+                    None => Ok(Vec::new()),
+                }
+            }
+        };
+        if let Err(failure) = ended {
+            // Many tools fail for a machine that is gone already.
+            let is_there =
+                |all: Vec<Listed>| all.iter().any(|it| it.instance() == instance && !it.is_deleted());
+            match failure.code {
+                Some(_) if !self.list().await.map_or(true, is_there) => {}
+                Some(_) => return Err(ProviderError::Refused(failure.why)),
+                None => return Err(ProviderError::Unknown(failure.why)),
+            }
+        }
+        self.deleted.lock().insert(instance.to_string());
+        Ok(())
+    }
+
+    async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError> {
+        Ok(self.own(&self.list().await?))
+    }
+
+    async fn survey(&self, machines: &[Watched]) -> Survey {
+        let all = self.list().await;
+        let sight = |it: &Watched| {
+            all.as_ref().map(|all| Sight::of(self.state_of(&it.instance, all))).map_err(Clone::clone)
+        };
+        let sights = machines.iter().map(|it| (it.instance.clone(), sight(it))).collect();
+        Survey { own: all.map(|all| self.own(&all)), sights, replace_unhealthy: None, is_throttled: false }
+    }
+
+    fn is_pool(&self) -> bool {
+        self.profile.is_pool()
+    }
+
+    fn boots(&self) -> bool {
+        !matches!(self.profile.supply, Supply::Pool { start: None, .. })
+    }
+}
