@@ -1,0 +1,55 @@
+# Gives HAProxy a backend with the members of a cluster. See docs/balancers.md.
+# HAProxy must run with a master process (-W or -Ws), and read the directory conf.d beside haproxy.cfg (a second -f).
+kind: action
+name: haproxy
+type: command
+sudo: true
+timeout: 5m
+parameters:
+  - {name: backend, description: The name of the backend, required: true, pattern: '[a-z0-9-]+'}
+  - {name: port, description: The port of the application, default: "8080", pattern: '[0-9]+'}
+  - {name: drain, description: How many seconds old requests may take, default: "60", pattern: '[0-9]+'}
+  - {name: directory, default: /etc/haproxy}
+  - {name: pid_file, default: /run/haproxy.pid}
+script: |
+  set -eu
+  # Without a list, as in a run by hand, it must not empty the backend.
+  : "${RSCALER_MEMBERS?is not set: name this action in the balancers of a scaling policy}"
+  cd "$directory/conf.d"
+  exec 9<.
+  flock 9
+
+  # HAProxy reads only files that end with .cfg. A backend without servers answers 503.
+  file=$backend.cfg
+  {
+      echo "backend $backend"
+      echo "    balance leastconn"
+      echo "    option redispatch 1"
+      echo "$RSCALER_MEMBERS" | while read -r name address; do
+          [ -z "$name" ] || echo "    server $name $address:$port check"
+      done
+  } >"$file.new"
+  set -- -f ../haproxy.cfg -f "$file.new"
+  for other in *.cfg; do
+      if [ -f "$other" ] && [ "$other" != "$file" ]; then set -- "$@" -f "$other"; fi
+  done
+  haproxy -c "$@"
+  mv "$file.new" "$file"
+
+  # It reloads even if the file is unchanged, because the last attempt may have ended before its reload.
+  master=$(cat "$pid_file")
+  old=$(pgrep -P "$master")
+  kill -s USR2 "$master"
+  end=$(($(date +%s) + 30))
+  until pgrep -P "$master" | grep -qvxF "$old"; do
+      [ "$(date +%s)" -lt "$end" ] || { echo "HAProxy has started no new worker: see its log" >&2; exit 1; }
+      sleep 0.2
+  done
+
+  # An old worker ends after its last request. rscaler deletes a leaving host only after this script.
+  end=$(($(date +%s) + drain))
+  while pgrep -P "$master" | grep -qxF "$old"; do
+      [ "$(date +%s)" -lt "$end" ] || { echo "Old connections are still open after $drain s."; break; }
+      sleep 0.2
+  done
+  cat "$file"
