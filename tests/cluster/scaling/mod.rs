@@ -5,6 +5,7 @@ pub(super) mod aws;
 pub(super) mod machine_life;
 pub(super) mod profiles;
 pub(super) mod spot;
+mod story;
 
 use std::time::Duration;
 
