@@ -10,7 +10,7 @@ const PAGES = [
   ..."/ /hosts /outputs /monitor /triggers /runs /tasks /run /jobs /schedules /sessions /peers /events /admin".split(
     " ",
   ),
-  ..."/dashboards /notifications /actions".split(" "),
+  ..."/dashboards /notifications /actions /scaling".split(" "),
   ..."clusters counters secrets maintenance-windows users users/ada settings"
     .split(" ")
     .map((path) => `/admin/${path}`),

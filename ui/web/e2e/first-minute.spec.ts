@@ -1,6 +1,7 @@
 /** One peer that has only its token, and a real sshd. The tests build on each other. */
 
 import { generateKeyPairSync } from "node:crypto";
+import type { Page } from "@playwright/test";
 import { accessible, ask, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
 
 const host: { hostname: string; port: number; user: string; key: string; fingerprint: string } = JSON.parse(
@@ -12,11 +13,8 @@ async function names(kinds: string): Promise<string[]> {
   return items.map(({ name }: { name: string }) => name);
 }
 
-test.describe.configure({ mode: "serial" });
-
-test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async ({ page }) => {
-  test.slow();
-  // The browser counts, so that no step of this test can be left out of the sum.
+/** The clicks and the filled fields. The browser counts, so that no step of a test can be left out of the sum. */
+async function counted(page: Page) {
   const effort = { click: 0, input: 0 };
   await page.exposeFunction("count", (type: keyof typeof effort) => effort[type]++);
   await page.addInitScript(() => {
@@ -25,6 +23,14 @@ test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async (
     addEventListener("click", () => count("click"), true);
     addEventListener("input", ({ target }) => !filled.has(target) && filled.add(target) && count("input"), true);
   });
+  return effort;
+}
+
+test.describe.configure({ mode: "serial" });
+
+test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async ({ page }) => {
+  test.slow();
+  const effort = await counted(page);
   await page.goto(peer(0));
   await page.getByRole("textbox", { name: "Token" }).fill(plan.token);
   await page.getByRole("button", { name: "Log in" }).click();
@@ -114,4 +120,35 @@ test("a host without a recorded key is new, and its failed run can be dismissed"
   await expect(dismiss).toBeHidden();
   await fail();
   await expect(dismiss).toBeVisible();
+});
+
+test("from Home to a cluster that scales it takes at most 10 clicks and 8 fields", async ({ page }) => {
+  test.slow();
+  // The only machine becomes the standby host.
+  for (const node of await names("nodes")) {
+    await ask("DELETE", `nodes/${node}`, undefined, 0);
+  }
+  const effort = await counted(page);
+  await logIn(page, "admin");
+  Object.assign(effort, { click: 0, input: 0 });
+  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Scaling" }).click();
+  await page.getByRole("link", { name: "Set up scaling" }).click();
+  await page.getByRole("textbox", { name: "Standby hosts" }).fill(`${host.hostname}:${host.port}`);
+  await page.getByRole("button", { name: /record first keys/ }).click();
+  await expect(page.getByRole("button", { name: /record first keys/ })).toBeHidden();
+  await page.getByRole("button", { name: "Check" }).click();
+  await expect(page.getByRole("status", { name: "Result of the check" })).toContainText("It works.", {
+    timeout: 60_000,
+  });
+  await page.getByRole("textbox", { name: "Script" }).fill("true");
+  await page.getByRole("textbox", { name: "Near" }).fill("70%");
+  await expect(page.getByRole("complementary", { name: "Preview" })).toContainText("this launches 1 host");
+  await accessible(page);
+  await shot(page, "set-up-scaling");
+  await page.getByRole("button", { name: "Save and launch 1 host" }).click();
+  await expect(page.getByRole("table", { name: "Rules" })).toContainText("Keep CPU near 70 %");
+  await expect(page.getByRole("table", { name: "Machines in service" })).toContainText("default-1", {
+    timeout: 60_000,
+  });
+  expect(effort).toEqual({ click: 5, input: 3 });
 });

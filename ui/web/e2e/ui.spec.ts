@@ -9,6 +9,8 @@ const PAGES: [string, string, string | RegExp][] = [
   ["host", "/hosts/web00", "web00"],
   ["cluster", "/clusters/web", "web"],
   ["scaling", "/clusters/web?view=scaling", "web"],
+  ["policies", "/scaling", "Scaling"],
+  ["set-up-scaling", "/scaling/+new", "Set up scaling"],
   ["checks", "/outputs", "Last readings"],
   ["triggers", "/triggers", "Triggers"],
   ["trigger", "/triggers/busy", "busy"],

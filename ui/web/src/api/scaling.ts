@@ -1,5 +1,6 @@
 import { queryOptions } from "@tanstack/react-query";
-import { api, must, type Schemas } from "./client";
+import type { Preview } from "../lib/scaling/preview";
+import { api, must, type Schemas, send } from "./client";
 
 /** How many hosts a cluster has and should have, and why. */
 export function scaling(cluster: string) {
@@ -17,4 +18,17 @@ export function resize(cluster: string, desired: number): Promise<Schemas["Clust
 /** Begins to replace all machines of a cluster, or changes how that goes on. */
 export function renew(cluster: string, body: Schemas["RenewalRequest"]): Promise<Schemas["ClusterScaling"]> {
   return must(api.POST("/api/v1/clusters/{name}/renew", { params: { path: { name: cluster } }, body }));
+}
+
+/** Replaces the machine of one host. */
+export function replace(node: string): Promise<Schemas["ClusterScaling"]> {
+  return must(api.POST("/api/v1/nodes/{name}/replace", { params: { path: { name: node } } }));
+}
+
+/** What a policy would do if it were saved now, and what it would have done last week. */
+export function scalingPreview(policy: object) {
+  return queryOptions({
+    queryKey: ["scaling-preview", policy],
+    queryFn: ({ signal }) => send<Preview>("POST", "/api/v1/scaling-preview", { policy, since: "7d" }, {}, signal),
+  });
 }

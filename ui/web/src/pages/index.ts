@@ -13,6 +13,7 @@ import { page as notifications } from "./notifications/page";
 import { page as outputs } from "./outputs/page";
 import { page as peers } from "./peers/page";
 import { page as projects } from "./projects/page";
+import { page as scaling } from "./scaling/page";
 import { page as schedules } from "./schedules/page";
 import { page as settings } from "./settings/page";
 import { page as setup } from "./setup/page";
@@ -25,6 +26,7 @@ export const PAGES = [
   clusters,
   hosts,
   setup,
+  scaling,
   outputs,
   dashboards,
   monitor,

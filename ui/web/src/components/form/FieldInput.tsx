@@ -7,6 +7,7 @@ import { emptyIn, formOf, formsFor, isFlat, narrowed } from "../../lib/forms/var
 import { LazyEditor } from "../editor/LazyEditor";
 import { Icon } from "../Icon";
 import { Words } from "../parts";
+import { RuleValue } from "../scaling/RuleValue";
 import { Fold } from "./Fold";
 import { type FormState, isInUse, MONO, type Part, useAside, useField, useRetype } from "./field";
 import { GroupMap } from "./GroupMap";
@@ -51,7 +52,9 @@ export function FieldInput(part: Part) {
         />
       );
     case "number":
-      return (
+      return field.percent ? (
+        <RuleValue {...part} />
+      ) : (
         <NumberField
           {...common}
           min={field.min}
@@ -126,6 +129,7 @@ function Fields({ fields, path, state }: { fields: Field[]; path: Path; state: F
   };
   return fields
     .filter((one) => isOffered(one, object))
+    .filter((field) => field.isFor?.(object) !== false || isInUse({ field, path: [...path, field.name], state }))
     .map((one) => (
       <FieldInput key={one.name} field={one} path={[...path, one.name]} state={{ ...state, onChange: change }} />
     ));
@@ -197,6 +201,8 @@ function Variants(part: Part) {
 /** The fields with code in a language of its own, and the name of a file with such code. */
 const CODE: Record<string, string> = { fabfile: "fabfile.py", playbook: "playbook.yml", manifest: "manifest.pp" };
 
+const SCRIPTS = new Set(["script", "create", "list", "delete"]);
+
 /** The text of a field with several forms. Secrets are covered; only keys have several lines. */
 function FreeText(part: Part) {
   const { field } = part;
@@ -219,7 +225,7 @@ function FreeText(part: Part) {
       </div>
     );
   }
-  return <Textarea {...input} autosize minRows={field.name === "script" ? 5 : 1} maxRows={24} styles={MONO} />;
+  return <Textarea {...input} autosize minRows={SCRIPTS.has(field.name) ? 5 : 1} maxRows={24} styles={MONO} />;
 }
 
 /** Items with more fields than this take several rows, so there is a line between them. */

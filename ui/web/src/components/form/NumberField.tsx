@@ -9,8 +9,8 @@ interface Props extends Bounds, Omit<TextInputProps, "value" | "onChange" | "min
 }
 
 /** An input for a number. It never changes what was typed; it says what is wrong, and keeps its form from being sent. */
-export function NumberField({ value, onChange, integer, min, max, error, ...rest }: Props) {
-  const bounds = { integer, min, max };
+export function NumberField({ value, onChange, integer, min, max, percent, error, ...rest }: Props) {
+  const bounds = { integer, min, max, percent };
   const [typed, setTyped] = useState("");
   const text = typedNumber(typed, bounds) === value ? typed : String(value ?? "");
   const wrong = numberError(text, bounds);

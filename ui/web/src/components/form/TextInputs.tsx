@@ -12,6 +12,8 @@ import { NameField, OFFERED_MAX } from "./NameField";
 import { SpanField } from "./SpanField";
 import { useCreate } from "./useCreate";
 
+const PROMQL = new Set(["query", "expr", "unhealthy", "busy"]);
+
 /** The input for a text: a line, several lines, a time, a password or the name of an object. */
 export function Text(part: Part) {
   const { field, path, state } = part;
@@ -53,10 +55,10 @@ export function Text(part: Part) {
   if (field.format === "duration") {
     return <SpanField {...common} value={text} onChange={change} />;
   }
-  if (field.name === "query" || field.name === "expr") {
+  if (PROMQL.has(field.name)) {
     const { placeholder: _none, ...frame } = common;
     return (
-      <Input.Wrapper {...frame} labelElement="div">
+      <Input.Wrapper {...frame} className="whole" labelElement="div">
         <PromqlInput label={common.label} value={text} onChange={change} />
       </Input.Wrapper>
     );

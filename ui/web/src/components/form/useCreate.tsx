@@ -17,7 +17,7 @@ export function useCreate(
   // A closed dialog stays mounted, so that it keeps what was typed.
   const [phase, setPhase] = useState<"unused" | "open" | "closed">("unused");
   if (what === null || !may(...needToChange(what === "receiver" ? "action" : what))) {
-    return { button: {}, dialog: null };
+    return { button: {}, dialog: null, open: undefined };
   }
   const shared = {
     opened: phase === "open",
@@ -27,12 +27,14 @@ export function useCreate(
       onCreated(name);
     },
   };
+  const open = () => setPhase("open");
   return {
+    open,
     button: {
       rightSectionWidth: 48,
       rightSectionPointerEvents: "all" as const,
       rightSection: (
-        <button type="button" className="create" onClick={() => setPhase("open")}>
+        <button type="button" className="create" onClick={open}>
           New <span className="sr">{what === "receiver" ? what : KINDS[what].one}</span>
         </button>
       ),

@@ -1,17 +1,18 @@
 import { expect, it } from "vitest";
 import {
   inputsText,
-  limitQuestion,
-  limitsMore,
   type Machine,
   milestonesOf,
   peakOf,
+  removing,
   renewalText,
   replacedText,
   resizeText,
   ruleText,
   type Scaling,
   shrinkWarnings,
+  stageText,
+  stateOf,
   waitingText,
   wantText,
 } from "./scaling";
@@ -88,19 +89,30 @@ it("warns that the rules will undo a change by hand", () => {
   expect(shrinkWarnings(rules, 4)).toHaveLength(1);
 });
 
-it("knows which changes of a policy allow fewer hosts", () => {
-  const policy = { cluster: "web", max: 4 };
-  expect(limitsMore(policy, { ...policy, max: 3 })).toBe(true);
-  expect(limitsMore(undefined, policy)).toBe(true);
-  expect(limitsMore({ ...policy, dry_run: true }, policy)).toBe(true);
-  expect(limitsMore(policy, policy)).toBe(false);
-  expect(limitsMore(policy, { ...policy, max: 3, dry_run: true })).toBe(false);
+it("words ready measures and expressions", () => {
+  expect(ruleText({ type: "target", measure: "cpu", value: 60 })).toBe("Keep CPU near 60 % on each host");
+  expect(ruleText({ type: "step", expr: "rate(x[1m])", aggregate: "sum", op: ">", threshold: 5, add: 1 })).toBe(
+    "Add 1 host while sum of rate(x[1m]) > 5",
+  );
 });
 
-it("asks about a limit only if the cluster is larger", () => {
-  const scaling = { cluster: "web", actual: 3, coming: 1 } as Scaling;
-  expect(limitQuestion(scaling, 4)).toBeNull();
-  expect(limitQuestion(scaling, 2)).toMatchObject({ title: "Shrink web to 2 hosts?", verb: "Save and remove 2 hosts" });
+it("does not count a machine that was never made as being removed", () => {
+  const machines = [machine("web-1", { stage: "leaving" }), machine("web-2", { stage: "leaving", instance: "i-2" })];
+  expect(machines.map(stageText)).toEqual(["it was not launched", "it is being removed"]);
+  expect(removing({ leaving: 2, machines } as Scaling)).toBe(1);
+  expect(removing({ leaving: 2, machines, given_up: ["web-2"] } as Scaling)).toBe(0);
+});
+
+it("puts trouble first in the state of a cluster", () => {
+  const calm = { actual: 2, desired: 2, coming: 0, leaving: 0, machines: [], rules: [] };
+  const text = (more: Partial<Scaling>) => stateOf({ ...calm, ...more } as Scaling).text;
+  expect(text({})).toBe("steady");
+  expect(text({ desired: 3, coming: 1 })).toBe("growing");
+  expect(text({ coming: 1, warnings: ["The balancer fails."] })).toBe("trouble");
+  expect(text({ max: 2, rules: [{ rule: "", nodes: 5, no_data: false }] })).toBe("at its limit");
+  expect(text({ desired: 3 })).toBe("too small");
+  expect(text({ desired: 4, coming: 1, failed_run: 7 })).toBe("launch failed");
+  expect(text({ rules: [{ rule: "", no_data: true }] })).toBe("no data");
 });
 
 it("says what a machine waits for, and for how long", () => {

@@ -10,8 +10,24 @@ export type Machine = Schemas["Machine"];
 type Stage = Schemas["MachineStage"];
 type Rule = Schemas["ScalingRule"];
 
-/** A rule that reads a counter. */
-export type Measuring = Extract<Rule, { counter: string }>;
+/** A rule that reads a ready measure, a counter or an expression. */
+export type Measuring = Extract<Rule, { type: "target" | "step" }>;
+export type Measure = NonNullable<Measuring["measure"]>;
+
+export const MEASURES: Record<Measure, { text: string; unit: string }> = {
+  cpu: { text: "CPU", unit: "%" },
+  memory: { text: "memory", unit: "%" },
+  load: { text: "load", unit: "" },
+};
+
+export function isMeasuring(rule: Rule): rule is Measuring {
+  return rule.type === "target" || rule.type === "step";
+}
+
+/** The unit of what a rule measures. `units` has those of the counters. */
+export function unitOf({ measure, counter }: Measuring, units: Record<string, string>): string {
+  return (measure ? MEASURES[measure]?.unit : units[counter ?? ""]) ?? "";
+}
 
 /** How far a machine has come, as the end of a sentence about its host. */
 const STAGES: Record<Stage, string> = {
@@ -24,7 +40,16 @@ const STAGES: Record<Stage, string> = {
   leaving: "it is being removed",
 };
 
-export function stageText({ stage, waiting }: Machine): string {
+/** Whether the order of a machine has ended without one. It is listed until the provider has confirmed that. */
+export function wasNeverMade({ stage, instance }: Machine): boolean {
+  return stage === "leaving" && !instance;
+}
+
+export function stageText(machine: Machine): string {
+  const { stage, waiting } = machine;
+  if (wasNeverMade(machine)) {
+    return "it was not launched";
+  }
   return waiting ? `${stage === "leaving" ? STAGES.leaving : "it is being added"}; ${waiting.reason}` : STAGES[stage];
 }
 
@@ -69,6 +94,8 @@ export function replacedText({ replaced_because: reason }: Machine): string | nu
     surplus: "leaves again, because the machine that it was to replace stays",
     unhealthy: "replaced, because it is unhealthy or about to be retired",
     interrupted: "replaced, because EC2 takes the spot instance back",
+    requested: "replaced, because somebody asked for it",
+    outdated: "replaced, because it could not get the release",
   };
   return reason ? words[reason] : null;
 }
@@ -78,9 +105,10 @@ export function isChanging({ stage }: Machine): boolean {
   return stage !== "in-service";
 }
 
-/** `avg of load1`: what a rule measures. */
-export function measureText({ aggregate = "avg", counter, instance }: Measuring): string {
-  return `${aggregate} of ${counter}${instance ? `{${instance}}` : ""}`;
+/** `CPU` or `avg of load1`: what a rule measures. */
+export function measureText({ aggregate = "avg", measure, counter, expr, instance }: Measuring): string {
+  const what = measure ? MEASURES[measure].text : `${counter ?? expr}${instance ? `{${instance}}` : ""}`;
+  return measure && aggregate === "avg" ? what : `${aggregate} of ${what}`;
 }
 
 function changeText({ add, remove }: Extract<Rule, { type: "step" }>): string {
@@ -103,7 +131,7 @@ export function ruleText(rule: Rule, units: Record<string, string> = {}): string
     const ahead = spanText(parseSpan(rule.ahead ?? "15m") ?? 0);
     return `${rule.act ? "Have" : "Recommend"} as many hosts as earlier weeks needed, ${ahead} ahead`;
   }
-  const unit = units[rule.counter] ?? "";
+  const unit = unitOf(rule, units);
   if (rule.type === "target") {
     return `Keep ${measureText(rule)} near ${exactText(rule.value, unit)} on each host`;
   }
@@ -135,9 +163,9 @@ export function peakOf(forecast: Scaling["forecast"]): Schemas["Forecast"] | und
   return forecast.find(({ nodes }) => nodes === most);
 }
 
-/** The first rule that reads a counter. It decides which counter is shown with the size of the cluster. */
+/** The first rule that measures something. Its value is shown with the size of the cluster. */
 export function drivingRule(rules: readonly Rule[] = []): Measuring | undefined {
-  return rules.find((rule) => "counter" in rule);
+  return rules.find(isMeasuring);
 }
 
 /** The value that a rule compares with, as a line across a graph. */
@@ -152,28 +180,40 @@ export function resizeText(from: number, to: number): string {
   return to === from ? "Change" : `${to > from ? "Add" : "Remove"} ${plural(Math.abs(to - from), "host")}`;
 }
 
-const DELETED = "The machines that leave are deleted with their disks.";
+export const DELETED = "The machines that leave are deleted with their disks, or go back to their pool.";
 
-type Limit = Partial<Pick<Schemas["ScalingPolicy"], "cluster" | "max" | "dry_run">>;
-
-/** Whether a changed policy allows fewer hosts than before. `before` is absent if the policy is new. */
-export function limitsMore(before: Limit | undefined, { cluster, max, dry_run: isDry }: Limit): boolean {
-  if (isDry || typeof max !== "number") {
-    return false;
-  }
-  return !before || before.dry_run === true || before.cluster !== cluster || max < (before.max ?? 0);
+/** How a cluster is doing, as a badge. Trouble comes first. */
+export function stateOf(scaling: Scaling): { state: string; text: string } {
+  const { actual, coming, machines, rules, renewal } = scaling;
+  const states: [unknown, string, string][] = [
+    [typeof scaling.failed_run === "number", "failed", "launch failed"],
+    [scaling.warnings?.length, "warning", "trouble"],
+    [scaling.dry_run, "pending", "dry run"],
+    [renewal?.paused, "paused", "renewal paused"],
+    [renewal || machines.some((one) => one.replaced_because), "running", "replacing"],
+    [coming > 0, "running", "growing"],
+    [actual < (scaling.desired ?? 0), "warning", "too small"],
+    [removing(scaling) > 0, "running", "shrinking"],
+    [rules.some(({ nodes }) => (nodes ?? 0) > (scaling.max ?? Number.POSITIVE_INFINITY)), "warning", "at its limit"],
+    [rules.some((rule) => rule.no_data), "no-data", "no data"],
+  ];
+  const [, state, text] = states.find(([holds]) => holds) ?? [true, "ok", "steady"];
+  return { state, text };
 }
 
-/** What to ask before a policy with this `max` is saved; `null` if the cluster fits. */
-export function limitQuestion({ cluster, actual, coming }: Scaling, max: number) {
-  const size = actual + coming;
-  return size <= max
-    ? null
-    : {
-        title: `Shrink ${cluster} to ${plural(max, "host")}?`,
-        text: [`It has ${plural(size, "host")}, and the policy's Max allows only ${max}.`, DELETED],
-        verb: `Save and ${resizeText(size, max).toLowerCase()}`,
-      };
+/** Whether a machine leaves without having served: it has failed on its way, or its order was withdrawn. */
+export function isGivenUp({ given_up: names = [] }: Scaling, machine: Machine): boolean {
+  return names.includes(machine.node) || wasNeverMade(machine);
+}
+
+/** How many hosts that have served are being removed. */
+export function removing(scaling: Scaling): number {
+  return scaling.leaving - scaling.machines.filter((machine) => isGivenUp(scaling, machine)).length;
+}
+
+/** Where the machines of a profile come from. */
+export function machinesText({ pool }: Pick<Schemas["MachineProfile"], "pool">): string {
+  return pool?.length ? `pool of ${plural(pool.length, "host")}` : "scripts";
 }
 
 /** What a person should know before a cluster shrinks by hand to `to` hosts. */

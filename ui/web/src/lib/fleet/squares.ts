@@ -1,7 +1,7 @@
 import { scalingPath } from "../navigation/paths";
 import { type Tone, toneOf } from "../tone";
 import type { Host } from "./nodes";
-import { isChanging, type Machine, replacedText, stageText } from "./scaling";
+import { isChanging, type Machine, replacedText, stageText, wasNeverMade } from "./scaling";
 
 /** A host as a small square. */
 export interface Square {
@@ -27,7 +27,9 @@ export function squaresOf(cluster: string, hosts: readonly Host[], machines: rea
     return { name, to: `/hosts/${encodeURIComponent(name)}`, tone: toneOf(states[0] ?? ""), text, look: "there" };
   });
   const names = new Set(there.map(({ name }) => name));
-  const others = machines.filter((machine) => isChanging(machine) && !names.has(machine.node));
+  const others = machines.filter(
+    (machine) => isChanging(machine) && !wasNeverMade(machine) && !names.has(machine.node),
+  );
   return [...there, ...others.map((machine) => squareOf(cluster, machine))];
 }
 

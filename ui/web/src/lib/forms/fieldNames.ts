@@ -17,6 +17,7 @@ export function refersTo(name: string): Kind | null {
     remove: "action",
     lowest: "counter",
     ec2_profile: "ec2-profile",
+    machine_profile: "machine-profile",
     cluster: "cluster",
     clusters: "cluster",
     node: "node",

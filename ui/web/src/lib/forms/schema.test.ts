@@ -107,12 +107,17 @@ it("offers the fields of an object's type", () => {
 it("offers in each item of a list the fields of its type", () => {
   const { item } = one(fields("ScalingPolicy"), "rules") as { item: { fields: Field[] } };
   const offered = (type: string) => item.fields.filter((field) => isOffered(field, { type })).map(({ name }) => name);
-  expect(offered("target")).toEqual(["type", "counter", "value", "aggregate", "instance"]);
-  expect(offered("step").slice(0, 4)).toEqual(["type", "counter", "op", "threshold"]);
+  expect(offered("target")).toEqual(["type", "measure", "counter", "expr", "value", "aggregate", "instance"]);
+  expect(offered("step").slice(0, 6)).toEqual(["type", "measure", "counter", "expr", "op", "threshold"]);
   expect(offered("schedule").slice(0, 3)).toEqual(["type", "cron", "time_zone"]);
   expect(one(item.fields, "type")).toMatchObject({ about: { step: "Adds or removes nodes while a condition holds." } });
   const was = { type: "step", counter: "load1", value: 2 };
   expect(blank(item.fields, fitted(was, item.fields))).toEqual({ type: "step", counter: "load1", op: ">" });
+});
+
+it("keeps the order of the first fields, however many there are", () => {
+  const names = fields("ScalingPolicy").map(({ name }) => name);
+  expect(names.indexOf("cooldown_in")).toBeLessThan(names.indexOf("dry_run"));
 });
 
 it("sends an amount as a number or a share, and a single word like a list", () => {

@@ -60,7 +60,8 @@ export type Field = Base &
         /** It takes a number, or a share such as `50%`. */
         isAmount?: true;
       }
-    | { type: "number"; integer: boolean; min?: number; max?: number }
+    /** With `percent`, it is the value of a scaling rule, and may be typed as `60%`. */
+    | { type: "number"; integer: boolean; min?: number; max?: number; percent?: number }
     | { type: "flag" }
     /** `about` says what each option means. */
     | { type: "choice"; options: string[]; about?: Record<string, string> }
@@ -96,6 +97,7 @@ const MULTILINE = new Set([
 /** Lists of texts that are entered line by line. */
 const LINES = new Set([
   "tasks",
+  "pool",
   "host_authorities",
   "keep",
   "drop",
@@ -137,7 +139,8 @@ function typeOf(schema: Schema): string | undefined {
 
 function example(schema: Schema): string | undefined {
   const found = schema.example ?? schema.examples?.[0];
-  return found === undefined || typeOf(schema) === "object" ? undefined : String(found);
+  const one = Array.isArray(found) ? found[0] : found;
+  return one === undefined || typeOf(schema) === "object" ? undefined : String(one);
 }
 
 /** The field for a value that takes one of several forms. */
@@ -290,6 +293,13 @@ const FIRST = [
     "on_demand_base",
     "on_demand_fallback",
     "metadata_tokens",
+    "pool",
+    "start",
+    "stop",
+    "create",
+    "list",
+    "delete",
+    "machine_profile",
     "ec2_profile",
     "provider",
     "ssh_profile",
@@ -336,7 +346,9 @@ const FIRST = [
     "args",
     "parse",
     "clusters",
+    "measure",
     "counter",
+    "expr",
     "op",
     "threshold",
     "value",
@@ -372,6 +384,9 @@ const FIRST = [
     "rules",
     "cooldown_out",
     "cooldown_in",
+    "unhealthy",
+    "unhealthy_for",
+    "busy",
     "node",
     "node_labels",
     "trigger",
@@ -384,11 +399,11 @@ export function fieldsOf(schema: Schema, all: Schemas, depth = 0): Field[] {
   const rank = (field: Field) => {
     const message = field.only?.every((type) => MESSAGE_TYPES.includes(type)) ? MESSAGE_FIRST.indexOf(field.name) : -1;
     if (message >= 0) {
-      return FIRST.indexOf("type") - 100 + (message + 1) / 100;
+      return FIRST.indexOf("type") - FIRST.length + (message + 1) / 100;
     }
     const isOfSource = field.only?.every((type) => type === "query" || LABELLED.includes(type));
     if (isOfSource && SOURCE_FIRST.includes(field.name)) {
-      return FIRST.indexOf("type") - 100 + (SOURCE_FIRST.indexOf(field.name) + 1) / 100;
+      return FIRST.indexOf("type") - FIRST.length + (SOURCE_FIRST.indexOf(field.name) + 1) / 100;
     }
     if (isOfSource && SOURCE_LATER.includes(field.name)) {
       return 1 + SOURCE_LATER.indexOf(field.name) / 100;
@@ -396,7 +411,7 @@ export function fieldsOf(schema: Schema, all: Schemas, depth = 0): Field[] {
     // Actions on hosts that exist seldom need a profile of their own.
     const first = field.name === "ssh_profile" && field.only?.includes("command") ? -1 : FIRST.indexOf(field.name);
     if (first >= 0) {
-      return first - 100;
+      return first - FIRST.length;
     }
     const last = LAST.indexOf(field.name);
     return last >= 0 ? 100 + last : field.required ? 0 : field.type === "object" || field.type === "list" ? 2 : 1;

@@ -10,6 +10,8 @@ it("finds the sizes of a cluster in whole hosts, and what the rule measured", ()
     one("actual", [0, 2.4]),
     one("avg(load1)", [0, 2]),
     one("max(queue{mail})", [0, 7]),
+    one("avg(cpu)", [0, 89]),
+    one("avg(requests_total)", [0, 40]),
   ];
   const pointsOf = (rule?: Measuring) => {
     const { hosts, values } = recordedLines(series, rule);
@@ -18,6 +20,8 @@ it("finds the sizes of a cluster in whole hosts, and what the rule measured", ()
   const rule = { type: "target" as const, counter: "load1", value: 1 };
   expect(pointsOf(rule)).toEqual([[2], [3], [2]]);
   expect(pointsOf({ ...rule, counter: "queue", aggregate: "max", instance: "mail" })).toEqual([[2], [3], [7]]);
+  expect(pointsOf({ type: "target", measure: "cpu", value: 60 })[2]).toEqual([89]);
+  expect(pointsOf({ type: "target", expr: "avg_over_time(requests_total[1m])", value: 9 })[2]).toEqual([40]);
   expect(pointsOf()).toEqual([[2], [3], []]);
 });
 

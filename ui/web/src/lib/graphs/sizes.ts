@@ -4,9 +4,10 @@ import type { Schemas } from "../../api/client";
 import type { Measuring } from "../fleet/scaling";
 import type { Line, Point } from "./series";
 
-/** The instance of the recorded series with what a rule measured. */
-function recordedAs({ aggregate = "avg", counter, instance }: Measuring): string {
-  return `${aggregate}(${counter}${instance ? `{${instance}}` : ""})`;
+/** Whether a recorded series has what a rule measured. That of an expression is named after its first metric. */
+function isOf({ aggregate = "avg", measure, counter, expr, instance }: Measuring, name: string): boolean {
+  const titles = expr ? [...(expr.match(/\w+_\w+/g) ?? []), "expr"] : [measure ?? counter];
+  return titles.some((title) => name === `${aggregate}(${title}${instance ? `{${instance}}` : ""})`);
 }
 
 /** Finds the lines in the samples that the control plane has recorded for a cluster. */
@@ -15,7 +16,7 @@ export function recordedLines(series: readonly Schemas["SeriesPoints"][], rule: 
   const line = (label: string, points: Point[]): Line => ({ key: label, label, points });
   // The average of a step may be between two sizes.
   const whole = (name: string) => pointsOf(name).map<Point>(([at, hosts]) => [at, Math.round(hosts)]);
-  const values = rule ? pointsOf(recordedAs(rule)) : [];
+  const values = (series.find((one) => rule && isOf(rule, one.instance ?? ""))?.points ?? []) as Point[];
   const hosts = new Map(pointsOf("actual"));
   // The target of a sum is what each host should have of it.
   const isShared = rule?.type === "target" && rule.aggregate === "sum";

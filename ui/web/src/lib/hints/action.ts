@@ -1,4 +1,5 @@
 import { type Hints, PARAMETERS, SECRET_ONLY, withRare } from "./hint";
+import { stepsAt, TARGET } from "./steps";
 
 /** The fields that most actions leave empty. */
 const RARE = [
@@ -9,6 +10,19 @@ const RARE = [
     " ",
   ),
 ];
+
+/** The steps of an action that adds or removes a host. */
+function machineSteps(type: string): Hints {
+  return {
+    ...stepsAt(`${type}:steps`, ["action", "target", "with"]),
+    [`${type}:steps.target`]: {
+      ...TARGET,
+      hint: "If empty, the host itself. Elsewhere, scripts find it in $RSCALER_MACHINE.",
+      without: ["firing-node", "other-nodes"],
+      isRare: true,
+    },
+  };
+}
 
 function unlessService(...services: string[]) {
   return ({ preset }: Record<string, unknown>) => !services.includes(String(preset));
@@ -184,13 +198,20 @@ export const action: Hints = withRare(RARE, {
   },
   "add-node:node_labels": { label: "Labels of the new host" },
 
-  "deploy-node:ec2_profile": "Says which kind of instance to launch, and where.",
-  "deploy-node:provider": "Only for simulated hosts in the demo. Leave it empty for EC2.",
+  "deploy-node:machine_profile": {
+    hint: "For standby hosts, or machines that scripts make.",
+    isFor: (action) => !action["ec2_profile"],
+  },
+  "deploy-node:ec2_profile": {
+    hint: "Says which kind of instance to launch, and where.",
+    isFor: (action) => !action["machine_profile"],
+  },
+  "deploy-node:provider": { hint: "Only for simulated hosts in the demo.", isRare: true },
   "deploy-node:steps": {
     label: "Setup steps",
     hint: "They run on the new host before it gets requests. A step may run twice if a peer fails.",
   },
-  "deploy-node:steps.action": "",
+  ...machineSteps("deploy-node"),
   "deploy-node:node_labels": { label: "Labels of the new host", hint: "With protected=true, it is never removed." },
 
   "remove-node:choose": {
@@ -207,7 +228,7 @@ export const action: Hints = withRare(RARE, {
     label: "Last steps",
     hint: "They run on the host before it is deleted, such as to save its logs. It is deleted even if they fail.",
   },
-  "remove-node:steps.action": "",
+  ...machineSteps("remove-node"),
 
   "webhook:preset": {
     label: "Service",

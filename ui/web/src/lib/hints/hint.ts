@@ -13,6 +13,8 @@ export type Hint =
       without?: string[];
       /** See `Field.isRare`. */
       isRare?: true;
+      /** A number that may be typed as `60%`. */
+      takesPercent?: true;
       /** See `Field.isFor`. */
       isFor?: (object: Record<string, unknown>) => boolean;
     };

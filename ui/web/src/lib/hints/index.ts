@@ -13,6 +13,7 @@ import { COMMON, type Hints } from "./hint";
 import { identityProvider } from "./identityProvider";
 import { job } from "./job";
 import { jvmProfile } from "./jvmProfile";
+import { machineProfile } from "./machineProfile";
 import { maintenanceWindow } from "./maintenanceWindow";
 import { node } from "./node";
 import { project } from "./project";
@@ -37,6 +38,7 @@ export const HINTS: Partial<Record<Kind, Hints>> = {
   "identity-provider": identityProvider,
   job,
   "jvm-profile": jvmProfile,
+  "machine-profile": machineProfile,
   "maintenance-window": maintenanceWindow,
   node,
   project,
@@ -85,6 +87,7 @@ function hinted(field: Field, hints: Hints, within: string): Field {
     without = [],
     isRare,
     isFor,
+    takesPercent,
   } = typeof found === "string" ? { hint: found } : found;
   const own = {
     ...field,
@@ -97,6 +100,8 @@ function hinted(field: Field, hints: Hints, within: string): Field {
   const isOption = (option: string) => !without.includes(option);
   const inner = (one: Field) => hinted(one, hints, `${key}.`);
   switch (own.type) {
+    case "number":
+      return takesPercent ? { ...own, percent: 1 } : own;
     case "choice":
       return { ...own, options: own.options.filter(isOption), ...(about && { about: { ...own.about, ...about } }) };
     case "object":

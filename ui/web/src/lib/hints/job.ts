@@ -9,6 +9,10 @@ export const job: Hints = {
   steps: "What runs, one after the other.",
   ...STEPS,
   "steps.when": WHEN_FIRING,
+  release: {
+    label: "It is a release",
+    hint: "The cluster remembers its last successful run, and new hosts get the same before they serve.",
+  },
   overlap: { label: "If an earlier run has not ended", hint: "If empty, the new one waits.", options: JOB_OVERLAP },
   refs: {
     label: "Refs that a start may choose",

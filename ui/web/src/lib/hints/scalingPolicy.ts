@@ -1,4 +1,5 @@
 import { COMPARISONS, type Hints } from "./hint";
+import { stepsAt } from "./steps";
 
 const COMBINED = {
   avg: "the average of all hosts",
@@ -6,6 +7,29 @@ const COMBINED = {
   max: "the highest value",
   sum: "the sum of all hosts",
 };
+
+const SOURCES = ["measure", "counter", "expr"];
+
+/** A rule has one source. Once it is chosen, the others are hidden. */
+const only = (source: string) => (rule: Record<string, unknown>) =>
+  SOURCES.every((other) => other === source || !rule[other]);
+
+/** What a rule of this type reads. */
+function sources(type: string): Hints {
+  return {
+    [`rules.${type}:measure`]: {
+      hint: "It needs a counter of type linux. Or leave it empty, for a counter or an expression.",
+      options: { cpu: "CPU (%)", memory: "memory (%)", load: "load" },
+      isFor: only("measure"),
+    },
+    [`rules.${type}:counter`]: { hint: "One that falls when hosts are added.", isFor: only("counter") },
+    [`rules.${type}:expr`]: {
+      label: "Expression",
+      hint: "PromQL, with a value for each host or one for the whole cluster.",
+      isFor: only("expr"),
+    },
+  };
+}
 
 export const scalingPolicy: Hints = {
   cluster: "",
@@ -28,16 +52,20 @@ export const scalingPolicy: Hints = {
       forecast: "Expects as many hosts as the targets wanted at the same hour in the last three weeks.",
     },
   },
-  "rules.instance": "If a host has several values, such as one for each disk: the one to use. If empty, all of them.",
-  "rules.target:counter": "Choose one that falls when hosts are added.",
+  "rules.instance": {
+    hint: "If a host has several values, such as one for each disk: the one to use. If empty, all of them.",
+    isFor: (rule) => Boolean(rule["counter"]),
+  },
+  ...sources("target"),
+  ...sources("step"),
   "rules.target:value": {
     label: "Target for each host",
-    hint: "In the unit of the counter. A lower target means more hosts.",
+    hint: "A lower target means more hosts.",
+    takesPercent: true,
   },
   "rules.target:aggregate": { label: "Compares", hint: "A sum is divided by the number of hosts.", options: COMBINED },
-  "rules.step:counter": "",
   "rules.step:op": { label: "Comparison", options: COMPARISONS },
-  "rules.step:threshold": "In the unit of the counter.",
+  "rules.step:threshold": { takesPercent: true },
   "rules.step:for": { label: "Must hold for", hint: "Enter a time such as 2m to ignore short peaks." },
   "rules.step:aggregate": { label: "Compares", options: { ...COMBINED, count: "the number of values" } },
   "rules.step:add": { label: "Hosts to add", hint: "Such as 2, or 50% of those there are." },
@@ -62,6 +90,24 @@ export const scalingPolicy: Hints = {
     label: "Replace unreachable hosts after",
     hint: "The old machine is deleted with its disks when the new one is in service. If empty, never.",
   },
+  unhealthy: {
+    label: "Unhealthy hosts",
+    hint: "PromQL that returns the hosts that do not work, such as probe_success == 0. They are replaced.",
+    isRare: true,
+  },
+  unhealthy_for: { label: "Unhealthy for", hint: "So long a host must be among them. If empty, 1m.", isRare: true },
+  busy: {
+    label: "Busy hosts",
+    hint: "PromQL that returns the hosts that have work, such as jobs_running > 0. They are not removed.",
+    isRare: true,
+  },
+  interval: { label: "Evaluate every", hint: "For measures and expressions. If empty, 15s.", isRare: true },
+  balancers: {
+    label: "Steps for load balancers",
+    hint: "They get all hosts in service in $RSCALER_MEMBERS after each change, and are repeated until they succeed.",
+    isRare: true,
+  },
+  ...stepsAt("balancers"),
   warm_up: {
     label: "Warm-up",
     hint: "The values of a new host are ignored for this long, until it takes its full share.",

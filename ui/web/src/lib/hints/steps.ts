@@ -68,3 +68,10 @@ export const STEPS: Hints = {
   "steps.retry.backoff": { label: "First pause", hint: "It doubles after each attempt, up to 1h." },
   "steps.retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },
 };
+
+/** The hints of `STEPS` for the list `at`; with `fields`, only for those. Such steps have no alert. */
+export function stepsAt(at: string, fields?: string[]): Hints {
+  const hints: Hints = { ...STEPS, "steps.target": { ...TARGET, without: ["firing-node", "other-nodes"] } };
+  const own = Object.entries(hints).filter(([key]) => fields?.includes(key.split(".")[1] ?? "") ?? true);
+  return Object.fromEntries(own.map(([key, hint]) => [key.replace("steps", at), hint]));
+}

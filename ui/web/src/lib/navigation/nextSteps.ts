@@ -1,7 +1,7 @@
 import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { LABELLED } from "../fleet/fleet";
 import { ADD_HOSTS } from "../setup/paths";
-import { projectPath, scalingPath } from "./paths";
+import { projectPath, SET_UP_SCALING, scalingPath } from "./paths";
 
 export interface NextStep {
   text: string;
@@ -35,7 +35,11 @@ function ownSteps(kind: Kind, object: Document): NextStep[] {
     case "jvm-profile":
       return [{ text: "Choose a host for it", to: "/hosts" }];
     case "ec2-profile":
-      return [create("action", "Add an action that launches hosts", { type: "deploy-node", ec2_profile: name })];
+    case "machine-profile":
+      return [
+        { text: "Set up scaling with it", to: `${SET_UP_SCALING}?source=${kind}/${inPath}`, creates: "action" },
+        create("action", "Add an action that launches hosts", { type: "deploy-node", [kind.replace("-", "_")]: name }),
+      ];
     case "node":
       return [{ text: "See its graphs", to: `/hosts/${inPath}` }];
     case "counter":

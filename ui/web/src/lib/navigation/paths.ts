@@ -9,6 +9,9 @@ export function clusterPath(cluster: string): string {
   return `/clusters/${name(cluster)}`;
 }
 
+export const SCALING = "/scaling";
+export const SET_UP_SCALING = "/scaling/+new";
+
 /** How many hosts a cluster has and should have, and why. */
 export function scalingPath(cluster: string): string {
   return `${clusterPath(cluster)}?view=scaling`;

@@ -14,7 +14,11 @@ it("leaves what a script said in an event as it is", () => {
 });
 
 it("says what a decision did, and then the value that led to it", () => {
-  expect([decisionText(4, 3, false), decisionText(1, 3, true)]).toEqual(["Removed 1 host", "Would have added 2 hosts"]);
+  expect([decisionText(4, 3, false), decisionText(1, 3, true)]).toEqual([
+    "Removed 1 host",
+    "Would have ordered 2 hosts",
+  ]);
+  expect(decisionText(1, 4, false)).toBe("Ordered 3 hosts");
   const reason =
     "fewer were enough for 30 s: avg of `load` is 0.33, and the target for each node is 2; it needed up to 3 in that time";
   expect(reasonText(reason)).toBe("average `load` was 0.33, with a target for each host of 2; 3 were enough for 30 s");

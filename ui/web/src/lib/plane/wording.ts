@@ -64,9 +64,9 @@ export function reasonText(reason: string): string {
     );
 }
 
-/** What a decision about the size of a cluster did, such as `Removed 1 host`. */
+/** What a decision about the size of a cluster did, such as `Removed 1 host`. An order may still fail. */
 export function decisionText(from: number, to: number, isDry: boolean): string {
-  const [more, fewer] = isDry ? ["Would have added", "Would have removed"] : ["Added", "Removed"];
+  const [more, fewer] = isDry ? ["Would have ordered", "Would have removed"] : ["Ordered", "Removed"];
   return to === from
     ? `Kept ${plural(to, "host")}`
     : `${to > from ? more : fewer} ${plural(Math.abs(to - from), "host")}`;

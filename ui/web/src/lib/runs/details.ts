@@ -33,6 +33,7 @@ const OF_OBJECTS = new Set(["kind", "name", "description", "labels", "version", 
 
 /** The action of a step. A stored one has some more fields. */
 type Action = NonNullable<Schemas["RunStep"]["details"]> & {
+  machine_profile?: string | null;
   fab?: Schemas["Fab"] | null;
   extra_vars?: Schemas["ExtraVars"] | null;
 };
@@ -167,8 +168,9 @@ function ownDetailsOf(action: Action, stdinBytes?: number | null): { script: str
     }
     case "deploy-node": {
       const { ec2_profile: ec2, ssh_profile: ssh, jvms = [], steps = [] } = action;
+      const machines = action.machine_profile;
       const options = [
-        ec2 ? `EC2 profile ${ec2}` : "a simulated host",
+        ec2 ? `EC2 profile ${ec2}` : machines ? `machine profile ${machines}` : "a simulated host",
         `SSH profile ${ssh}`,
         jvms.length > 0 && `JVMs: ${jvms.join(", ")}`,
         steps.length > 0 && `set up by ${steps.map((step) => step.action).join(", ")}`,

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { runFrom, runOnHostsPath, selectedTarget, targetOf } from "./target";
+import type { Machine } from "../fleet/scaling";
+import { notInService, runFrom, runOnHostsPath, selectedTarget, targetOf } from "./target";
 
 const HOSTS = [
   { name: "db01", cluster: "db" },
@@ -32,6 +33,17 @@ it("names where a run will act, and not only on how many hosts", () => {
   expect(on({ target: "cluster", cluster: "old" })).toEqual({ missing: "Cluster old has no hosts." });
   expect(on({ nodes: ["web01", "db01"] })).toEqual({ on: "web01, db01" });
   expect(on({ nodes: ["a", "b", "c", "d"] })).toEqual({ on: "4 hosts" });
+});
+
+it("does not count hosts that are not in service, and names them", () => {
+  const stages = { web01: "in-service", web02: "reachable", web03: "requested", db01: "leaving" };
+  const machines = Object.entries(stages).map(([node, stage]) => ({ node, stage }) as Machine);
+  const out = notInService(machines, ["db01", "web01", "web02"]);
+  expect(out.map(({ node, reason }) => `${node} ${reason}`)).toEqual(["web02 being added", "db01 being removed"]);
+  const on = (target: "all" | "cluster", out: number) => targetOf({ target, cluster: "web", nodes: [] }, HOSTS, out);
+  expect(on("all", 2)).toEqual({ on: "1 of 3 hosts" });
+  expect(on("cluster", 1)).toEqual({ on: "cluster web, 1 of 2 hosts" });
+  expect(on("cluster", 2)).toEqual({ missing: "None of these hosts is in service." });
 });
 
 it("does not say that a cluster has no hosts before they are read", () => {

@@ -1,5 +1,7 @@
 /** Where a new run acts: on the host or cluster of the page before, or on what a person chooses. It is never guessed. */
 
+import type { Schemas } from "../../api/client";
+import type { Machine } from "../fleet/scaling";
 import { plural } from "../graphs/value";
 import { SCRIPT_CHOOSES } from "./steps";
 
@@ -37,10 +39,26 @@ function onHosts(count: number, on: string): Target {
   return count >= WIDE ? { on, isWide: true } : { on };
 }
 
-/** `all` are the hosts of all clusters; `undefined` until they are read. */
+/** Those of the named hosts that are being added or removed. Only a run that names them one by one acts on them. */
+export function notInService(machines: readonly Machine[], hosts: readonly string[]): Schemas["LeftOutNode"][] {
+  const names = new Set(hosts);
+  return machines
+    .filter(({ node, stage }) => stage !== "in-service" && names.has(node))
+    .map(({ node, stage }) => ({ node, step: 0, reason: stage === "leaving" ? "being removed" : "being added" }));
+}
+
+/** Where a run acts that leaves out `out` of `count` hosts. */
+function onSome(count: number, out: number, before = ""): Target {
+  return count > out
+    ? onHosts(count - out, `${before}${count - out} of ${plural(count, "host")}`)
+    : { missing: "None of these hosts is in service." };
+}
+
+/** `all` are the hosts of all clusters; `undefined` until they are read. `out` of the chosen ones are not in service. */
 export function targetOf(
   { target, cluster, nodes }: Chosen,
   all: readonly { name: string; cluster: string }[] | undefined,
+  out = 0,
 ): Target {
   if (target === "nodes" && nodes.length > NAMED_MAX) {
     return { missing: `A run takes at most ${NAMED_MAX} hosts by name. Choose a cluster, labels or all hosts.` };
@@ -54,7 +72,7 @@ export function targetOf(
     return { on: SCRIPT_CHOOSES };
   }
   if (target === "all") {
-    return allTarget(all?.length);
+    return all && out > 0 ? onSome(all.length, out) : allTarget(all?.length);
   }
   if (!cluster) {
     return { missing: "Choose the cluster that it runs on." };
@@ -63,6 +81,9 @@ export function targetOf(
     return { missing: `The hosts of cluster ${cluster} are not known yet.` };
   }
   const count = all.filter((node) => node.cluster === cluster).length;
+  if (out > 0) {
+    return onSome(count, out, `cluster ${cluster}, `);
+  }
   return count === 0
     ? { missing: `Cluster ${cluster} has no hosts.` }
     : onHosts(count, `cluster ${cluster}, ${plural(count, "host")}`);

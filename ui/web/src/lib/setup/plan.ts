@@ -83,7 +83,7 @@ function nameOf(text: string): string {
 }
 
 /** Takes the name that is wanted or, if it is taken, the first free one with a number. */
-function takeName(wanted: string, taken: Set<string>): string {
+export function takeName(wanted: string, taken: Set<string>): string {
   let name = nameOf(wanted);
   for (let number = 2; taken.has(name); number += 1) {
     name = `${nameOf(wanted).slice(0, 57)}-${number}`;

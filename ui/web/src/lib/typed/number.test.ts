@@ -27,3 +27,9 @@ it("neither rounds nor clamps", () => {
   expect(texts.map((text) => typedNumber(text, { integer: true, min: 1 }))).toEqual(texts);
   expect(numberError(70_000, { max: 65_535 })).toBe("It must be at most 65535.");
 });
+
+it("takes a percentage only where its worth is known", () => {
+  expect(["60%", " 60 % ", "60", "%"].map((text) => typedNumber(text, { percent: 1 }))).toEqual([60, 60, 60, "%"]);
+  expect(typedNumber("57%", { percent: 0.01 })).toBe(0.57);
+  expect(typedNumber("60%")).toBe("60%");
+});

@@ -11,11 +11,20 @@ export interface Bounds {
   integer?: boolean | undefined;
   min?: number | undefined;
   max?: number | undefined;
+  /** What 1 % is worth. Without it, a `%` is refused. */
+  percent?: number | undefined;
+}
+
+/** `60%` as the digits of the number that it stands for. Any other text stays as it is. */
+function withoutPercent(text: string, { percent }: Bounds): string {
+  const share = percent !== undefined && text.endsWith("%") ? numberIn(text.slice(0, -1)) : null;
+  return share === null ? text : String(Number((share * (percent ?? 1)).toPrecision(12)));
 }
 
 /** What is wrong with a typed number, or `null`. An empty field is not wrong. */
-export function numberError(value: unknown, { integer, min, max }: Bounds = {}): string | null {
-  const text = String(value ?? "").trim();
+export function numberError(value: unknown, bounds: Bounds = {}): string | null {
+  const { integer, min, max } = bounds;
+  const text = withoutPercent(String(value ?? "").trim(), bounds);
   const number = numberIn(text);
   if (number === null) {
     return text === "" ? null : notNumber(text, integer);
@@ -40,5 +49,5 @@ function notNumber(text: string, integer = false): string {
 
 /** The value of a number field: the number, `undefined` if it is empty, or the text itself while that is wrong. */
 export function typedNumber(text: string, bounds: Bounds = {}): number | string | undefined {
-  return numberError(text, bounds) ? text : (numberIn(text) ?? undefined);
+  return numberError(text, bounds) ? text : (numberIn(withoutPercent(text.trim(), bounds)) ?? undefined);
 }

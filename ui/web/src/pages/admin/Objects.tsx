@@ -30,7 +30,6 @@ export function Objects() {
 
 /** Kinds that share an entry of the menu. Their lists are tabs of one another. */
 const TOGETHER: Kind[][] = [
-  ["cluster", "scaling-policy"],
   (Object.keys(KINDS) as Kind[]).filter((kind) => KINDS[kind].group === "Connections"),
   ["user", "token", "group", "identity-provider"],
 ];

@@ -2,6 +2,7 @@ import { Link } from "react-router";
 import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { When } from "../../components/parts";
 import type { Column } from "../../components/Table";
+import { machinesText } from "../../lib/fleet/scaling";
 import { bytesText, listText } from "../../lib/graphs/value";
 import { type Work, workOf } from "../../lib/jobs/jobs";
 import { jobPath, scalingPath, schedulePath } from "../../lib/navigation/paths";
@@ -62,6 +63,7 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
     { title: "Region", cell: (one) => String(one["region"]) },
     { title: "Instance type", cell: (one) => [one["instance_type"] ?? []].flat().join(", ") },
   ],
+  "machine-profile": [{ title: "Machines", cell: (one) => machinesText(one as { pool?: string[] }) }],
   "ssh-profile": [
     { title: "User", cell: (one) => String(one["user"]) },
     {

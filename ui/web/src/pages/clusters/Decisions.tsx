@@ -1,18 +1,26 @@
 import { useState } from "react";
+import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { decisionText, reasonText } from "../../lib/plane/wording";
 import "../../components/Feed.css";
-import { Empty, When, Words } from "../../components/parts";
-import { inputsText } from "../../lib/fleet/scaling";
+import { Badge, Empty, When, Words } from "../../components/parts";
+import { inputsText, type Scaling } from "../../lib/fleet/scaling";
 
 const SHOWN_MAX = 10;
 
-/** The last decisions about the size of a cluster, with their reasons. */
-export function Decisions({ items }: { items: Schemas["ScalingDecision"][] }) {
+/** The last decisions about the size of a cluster, with their reasons. `failedRun` could not add a host that is still missing. */
+export function Decisions({
+  items,
+  failedRun,
+}: {
+  items: Schemas["ScalingDecision"][];
+  failedRun: Scaling["failed_run"];
+}) {
   const [showsAll, setShowsAll] = useState(false);
   if (items.length === 0) {
     return <Empty title="The size has not been changed yet." />;
   }
+  const unfilled = typeof failedRun === "number" && items.find(({ from, to, dry_run: isDry }) => to > from && !isDry);
   return (
     <ul className="feed">
       {items.slice(0, showsAll ? items.length : SHOWN_MAX).map(({ at, from, to, reason, inputs, dry_run: isDry }) => (
@@ -24,6 +32,14 @@ export function Decisions({ items }: { items: Schemas["ScalingDecision"][] }) {
               {" "}
               · {from} → {to}
             </span>
+            {unfilled && unfilled.at === at && (
+              <>
+                {" "}
+                <Link to={`/runs/${failedRun}`}>
+                  <Badge state="failed" text="launch failed" />
+                </Link>
+              </>
+            )}
             {inputs.length > 0 && (
               <>
                 <br />

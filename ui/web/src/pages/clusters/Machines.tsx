@@ -4,10 +4,19 @@ import { objects } from "../../api/queries";
 import { useNow } from "../../app/prefs";
 import { Section, When, Words } from "../../components/parts";
 import { type Column, Table } from "../../components/Table";
-import { type Machine, milestonesOf, replacedText, waitingText } from "../../lib/fleet/scaling";
+import { type Machine, milestonesOf, replacedText, waitingText, wasNeverMade } from "../../lib/fleet/scaling";
+import { Replace } from "./Replace";
+
+interface Props {
+  title: string;
+  items: Machine[];
+  mayReplace?: boolean;
+  /** They leave without having served. */
+  areGivenUp?: boolean;
+}
 
 /** Machines that rscaler has made, with how far each has come. */
-export function Machines({ title, items }: { title: string; items: Machine[] }) {
+export function Machines({ title, items, mayReplace, areGivenUp }: Props) {
   const nodes = new Set(useQuery(objects("node")).data?.map((node) => node.name));
   const columns: Column<Machine>[] = [
     {
@@ -20,7 +29,7 @@ export function Machines({ title, items }: { title: string; items: Machine[] }) 
       title: "Stage",
       cell: (machine) => (
         <>
-          <Stage machine={machine} />
+          {areGivenUp ? givenUpText(machine) : <Stage machine={machine} />}
           {machine.waiting && <Waiting machine={machine} />}
         </>
       ),
@@ -37,6 +46,9 @@ export function Machines({ title, items }: { title: string; items: Machine[] }) 
     { title: "Since", tight: true, sort: ({ since }) => since, cell: ({ since }) => <When at={since} /> },
     { title: "Run", tight: true, cell: ({ run }) => (run ? <Link to={`/runs/${run}`}>#{run}</Link> : null) },
   ];
+  if (mayReplace) {
+    columns.push({ title: "", tight: true, cell: (one) => !one.replaced_because && <Replace node={one.node} /> });
+  }
   return (
     <Section title={title}>
       <Table label={title} items={items} id={(machine) => machine.node} columns={columns} />
@@ -52,6 +64,10 @@ function Waiting({ machine }: { machine: Machine }) {
       <Words text={waitingText(machine, now) ?? ""} />
     </div>
   );
+}
+
+function givenUpText(machine: Machine): string {
+  return wasNeverMade(machine) ? "not launched" : "never in service; its machine is given back";
 }
 
 function Stage({ machine }: { machine: Machine }) {

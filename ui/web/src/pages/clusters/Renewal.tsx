@@ -74,7 +74,7 @@ function Undo({ onYes }: { onYes: () => Promise<unknown> }) {
       <Confirm
         open={isAsking}
         title="Undo the renewal?"
-        text="The machines that it has made are replaced and deleted. Restore the EC2 profile first: otherwise the next ones are the same."
+        text="The machines that it has made are replaced and deleted. Restore the profile of the machines first: otherwise the next ones are the same."
         verb="Undo the renewal"
         onClose={() => setAsking(false)}
         onYes={onYes}

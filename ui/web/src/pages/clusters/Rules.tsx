@@ -4,7 +4,7 @@ import { objects } from "../../api/queries";
 import { Empty, Words } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { unitsOf } from "../../lib/fleet/fleet";
-import { ruleText, wantText } from "../../lib/fleet/scaling";
+import { isMeasuring, ruleText, unitOf, wantText } from "../../lib/fleet/scaling";
 import { valueText } from "../../lib/graphs/value";
 
 /** The rules of a policy, with what each measures and wants now. */
@@ -25,7 +25,7 @@ export function Rules({ policy, wants }: { policy: Schemas["ScalingPolicy"]; wan
         {
           title: "Now",
           number: true,
-          cell: ({ rule, want }) => valueText(want?.value, "counter" in rule ? units[rule.counter] : ""),
+          cell: ({ rule, want }) => valueText(want?.value, isMeasuring(rule) ? unitOf(rule, units) : ""),
         },
         {
           title: "Wants",

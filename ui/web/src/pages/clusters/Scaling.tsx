@@ -4,9 +4,11 @@ import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { scaling } from "../../api/scaling";
 import { Empty, Loaded, Section } from "../../components/parts";
-import { isChanging } from "../../lib/fleet/scaling";
+import { isChanging, isGivenUp } from "../../lib/fleet/scaling";
+import { SET_UP_SCALING } from "../../lib/navigation/paths";
 import { Decisions } from "./Decisions";
 import { Machines } from "./Machines";
+import { Release } from "./Release";
 import { Rules } from "./Rules";
 import { Size } from "./Size";
 import { SizeGraph } from "./SizeGraph";
@@ -17,21 +19,25 @@ export function Scaling({ name }: { name: string }) {
   // The values that the rules measure change without an event.
   const query = useQuery({ ...scaling(name), refetchInterval: 10_000 });
   const policies = useQuery(objects("scaling-policy")).data;
+  const mayOperate = useMay("operator", { cluster: name });
   return (
     <Loaded query={query} lines={6}>
       {(now) => {
         const policy = policies?.find((one) => one.name === now.policy);
-        const changing = now.machines.filter(isChanging);
+        const changing = now.machines.filter((one) => isChanging(one) && !isGivenUp(now, one));
+        const givenUp = now.machines.filter((one) => isGivenUp(now, one));
         const others = now.machines.filter((one) => !isChanging(one));
         return (
           <div className="scaling">
             {now.policy ? <Size scaling={now} /> : <NoPolicy cluster={name} />}
+            {!now.policy && <Release scaling={now} />}
             {policy && <SizeGraph scaling={now} policy={policy} />}
             {changing.length > 0 && <Machines title="Being added or removed" items={changing} />}
+            {givenUp.length > 0 && <Machines title="Failed or withdrawn orders" items={givenUp} areGivenUp />}
             {policy && (
               <div className="columns">
                 <Section title="Decisions">
-                  <Decisions items={now.decisions} />
+                  <Decisions items={now.decisions} failedRun={now.failed_run} />
                 </Section>
                 <Section
                   title="Rules"
@@ -45,7 +51,9 @@ export function Scaling({ name }: { name: string }) {
                 </Section>
               </div>
             )}
-            {others.length > 0 && <Machines title="Machines in service" items={others} />}
+            {others.length > 0 && (
+              <Machines title="Machines in service" items={others} mayReplace={mayOperate && Boolean(policy)} />
+            )}
           </div>
         );
       }}
@@ -54,10 +62,13 @@ export function Scaling({ name }: { name: string }) {
 }
 
 function NoPolicy({ cluster }: { cluster: string }) {
+  const maySetUp = useMay("admin");
   const mayConfigure = useMay("admin", { cluster });
   return (
     <Empty title={`${cluster} has no scaling policy, so it does not grow or shrink by itself.`}>
-      {mayConfigure ? (
+      {maySetUp ? (
+        <Link to={`${SET_UP_SCALING}?cluster=${encodeURIComponent(cluster)}`}>Set up scaling</Link>
+      ) : mayConfigure ? (
         <Link to="/admin/scaling-policies/+new" state={{ start: { cluster } }}>
           Create a policy
         </Link>

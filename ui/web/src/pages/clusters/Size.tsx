@@ -10,14 +10,17 @@ import { sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { NumberField } from "../../components/form/NumberField";
 import { Badge, When, Words } from "../../components/parts";
-import { peakOf, resizeText, type Scaling, shrinkWarnings } from "../../lib/fleet/scaling";
+import { Notified } from "../../components/receivers/Notified";
+import { peakOf, removing, resizeText, type Scaling, shrinkWarnings } from "../../lib/fleet/scaling";
 import { plural } from "../../lib/graphs/value";
 import { inPageWords } from "../../lib/plane/wording";
+import { Release } from "./Release";
 import { Renewal } from "./Renewal";
 
 /** The size of a cluster, what it does now and why, and the controls to change that. */
 export function Size({ scaling }: { scaling: Scaling }) {
-  const { explanation, cooldown_until: until, dry_run: isDry, desired, actual, coming, leaving, min, max } = scaling;
+  const { explanation, cooldown_until: until, dry_run: isDry, desired, actual, coming, min, max } = scaling;
+  const leaving = removing(scaling);
   const failed = scaling.failed_run;
   const peak = peakOf(scaling.forecast);
   const mayScale = useMay("operator", { cluster: scaling.cluster });
@@ -33,13 +36,22 @@ export function Size({ scaling }: { scaling: Scaling }) {
   return (
     <div className="card pad stack">
       <p className="why" role="status">
+        {typeof failed === "number" && (
+          <>
+            <Badge state="failed" text="launch failed" />{" "}
+          </>
+        )}
         <Words text={inPageWords(explanation)} />{" "}
         {isHeldBack && (
           <span className="quiet">
             That is at <When at={until} as="clock" />.
           </span>
         )}{" "}
-        {typeof failed === "number" && <Link to={`/runs/${failed}`}>Show run {failed}</Link>}
+        {typeof failed === "number" && (
+          <Link className="link" to={`/runs/${failed}`}>
+            Show run {failed}
+          </Link>
+        )}
       </p>
       {peak && (
         <p className="quiet">
@@ -60,6 +72,10 @@ export function Size({ scaling }: { scaling: Scaling }) {
           </div>
         ))}
       </dl>
+      <Release scaling={scaling} />
+      <p className="quiet">
+        Failed scaling notifies <Notified notify={undefined} />
+      </p>
       <div className="row wide">
         {mayScale && <Resize scaling={scaling} />}
         <Renewal scaling={scaling} />

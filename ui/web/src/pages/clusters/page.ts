@@ -21,8 +21,7 @@ export const page: Page = {
       icon: "cluster",
       group: "Fleet",
       key: "c",
-      more: "scaling policies",
-      under: ["/clusters", "/admin/scaling-policies"],
+      under: ["/clusters"],
     },
   ],
   things: [

@@ -16,7 +16,18 @@ import "../schedules/form/ScheduleForm.css";
 import { Steps } from "../schedules/form/Steps";
 
 /** The fields that have places of their own. All others are folded. */
-const OWN = ["name", "cluster", "description", "parameters", "steps", "overlap", "refs", "notify", "webhook"];
+const OWN = [
+  "name",
+  "cluster",
+  "description",
+  "parameters",
+  "steps",
+  "release",
+  "overlap",
+  "refs",
+  "notify",
+  "webhook",
+];
 
 export function JobEditor() {
   return <ObjectPage kind="job" Form={JobForm} />;
@@ -39,6 +50,7 @@ function JobForm({ edited, form }: FormProps) {
         <Section title="What it runs">
           <Steps fields={only("steps").flatMap(partsOf)} state={state} isJob />
         </Section>
+        <Inputs fields={only("release")} path={[]} state={state} />
         <Section title="How it starts">
           <div className="card pad stack">
             <div className="two">

@@ -17,10 +17,11 @@ export const page: Page = {
       icon: "key",
       group: "Settings",
       key: "s",
-      more: "SSH profiles JVM profiles EC2 profiles remote stores backup plans files keys passwords",
+      more: "SSH profiles JVM profiles EC2 profiles machine profiles pools remote stores backup plans files keys passwords",
       under: [
         "/admin/jvm-profiles",
         "/admin/ec2-profiles",
+        "/admin/machine-profiles",
         "/admin/secrets",
         "/admin/files",
         "/admin/remote-stores",

@@ -35,7 +35,7 @@ export function ObjectEditor({ edited, onDelete, Form = ObjectForm }: EditorProp
   const view = params.get("view") ?? (mayChange ? "form" : "yaml");
   const form = useObjectForm(edited);
   const { isBroken, isDirty, version } = form.edit;
-  const { question, agree, close } = form.shrink;
+  const { question, agree, close } = form.sizeCheck;
   const tabs: Tab[] = [
     {
       key: "form",

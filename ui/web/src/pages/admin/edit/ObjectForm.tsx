@@ -64,7 +64,7 @@ function Buttons({ edited: { kind, saved }, form }: FormProps) {
         type="submit"
         size="sm"
         variant="filled"
-        loading={save.isPending || form.shrink.isPending}
+        loading={save.isPending || form.sizeCheck.isPending}
         disabled={!form.canSave}
       >
         {saved ? "Save" : `Create ${KINDS[kind].one}`}

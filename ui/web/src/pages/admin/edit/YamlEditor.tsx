@@ -47,9 +47,9 @@ export function YamlEditor({ edited, form }: { edited: Edited; form: ObjectFormS
           <Button
             size="sm"
             variant="filled"
-            loading={save.isPending || form.shrink.isPending}
+            loading={save.isPending || form.sizeCheck.isPending}
             disabled={isBroken || !form.canSave}
-            onClick={() => form.shrink.save(value)}
+            onClick={() => form.sizeCheck.save(value)}
           >
             Save
           </Button>

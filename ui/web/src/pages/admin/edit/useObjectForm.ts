@@ -10,7 +10,7 @@ import { haveInputs } from "../../../lib/forms/schema";
 import { useConnectionTest } from "../kinds/TestConnection";
 import { type Edited, useEdit } from "./useEdit";
 import { type Task, useSave } from "./useSave";
-import { useShrinkCheck } from "./useShrinkCheck";
+import { useSizeCheck } from "./useSizeCheck";
 
 /** All that the editor of an object does: edit, save, test, and say what is wrong. */
 export function useObjectForm(edited: Edited, task: Task = {}) {
@@ -22,7 +22,7 @@ export function useObjectForm(edited: Edited, task: Task = {}) {
   const test = useConnectionTest();
   const canTest = kind === "node" && mayTest && Boolean(value["ssh_profile"]);
   const save = useSave(edited, edit, (stored) => canTest && test.mutate(stored), task);
-  const shrink = useShrinkCheck(edited, save.mutate);
+  const sizeCheck = useSizeCheck(edited, save.mutate);
   const [missing, setMissing] = useState({ value: start, errors: new Map<string, string>() });
   const restart = (begin: () => void) => () => {
     begin();
@@ -62,7 +62,7 @@ export function useObjectForm(edited: Edited, task: Task = {}) {
   return {
     edit,
     save,
-    shrink,
+    sizeCheck,
     test,
     /** What the inputs of the form need. */
     state,
@@ -88,7 +88,7 @@ export function useObjectForm(edited: Edited, task: Task = {}) {
       const found = new Map([...missingIn(fields, value), ...(more ?? [])]);
       setMissing({ value, errors: found });
       if (found.size === 0) {
-        shrink.save(value);
+        sizeCheck.save(value);
       } else {
         save.reset();
       }

@@ -6,6 +6,7 @@ import { ApiError } from "../../../api/client";
 import { objects } from "../../../api/queries";
 import { useMay } from "../../../api/rights";
 import { Confirm } from "../../../components/Confirm";
+import { LeftOut } from "../../../components/runs/LeftOut";
 import { NoHosts } from "../../../components/runs/NoHosts";
 import { onEnter } from "../../../components/runs/onEnter";
 import { choosesHosts } from "../../../lib/schedules/form";
@@ -22,6 +23,7 @@ import { Limits } from "./Limits";
 import { Parameters, useParameters } from "./Parameters";
 import type { Part } from "./part";
 import { Selector, useSelected } from "./Selector";
+import { useLeftOut } from "./useLeftOut";
 import { useStart } from "./useStart";
 import { What } from "./What";
 import { Where } from "./Where";
@@ -64,7 +66,8 @@ function NewRunForm() {
   const nodes = useQuery(objects("node")).data;
   const action = useQuery(objects("action")).data?.find(({ name }) => name === wanted.action);
   const mayLeaveToScript = useMay("operator") && wanted.kind === "action" && choosesHosts(action);
-  const chosen = wanted.target === "selector" ? selected.target : targetOf(wanted, nodes);
+  const leftOut = useLeftOut(wanted);
+  const chosen = wanted.target === "selector" ? selected.target : targetOf(wanted, nodes, leftOut.length);
   const target =
     wanted.target === "script" && !mayLeaveToScript
       ? { missing: "This cannot choose its own hosts. Choose where it runs." }
@@ -105,6 +108,7 @@ function NewRunForm() {
         <Where {...part} mayLeaveToScript={mayLeaveToScript} />
         {wanted.kind === "action" && wanted.action && "missing" in target && <AsLastTime {...part} />}
         {wanted.target === "selector" && <Selector {...part} selected={selected} />}
+        <LeftOut hosts={leftOut} />
         <What {...part} />
         <Parameters {...part} parameters={parameters} />
         <Limits {...part} />

@@ -5,6 +5,7 @@ import { Took } from "../../../components/runs/Took";
 import { searchOf } from "../../../lib/graphs/range";
 import { choicesOf } from "../../../lib/jobs/jobs";
 import { jobPath, projectPath, scalingPath, schedulePath } from "../../../lib/navigation/paths";
+import { inPageWords } from "../../../lib/plane/wording";
 import { detailsOf } from "../../../lib/runs/details";
 import { causeText, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs/runs";
 import { isMessage, titleOf } from "../../../lib/triggers/messages";
@@ -52,6 +53,11 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
             {run.job}
           </Link>
           <span className="quiet">{choicesOf(run.started_with).map((choice) => ` · ${choice}`)}</span>
+        </p>
+      )}
+      {run.for_new_machines && (
+        <p className="quiet">
+          <Words text={inPageWords(run.for_new_machines)} />
         </p>
       )}
       <LeftOut hosts={run.left_out} more={run.more_left_out} namesSteps={others.length > 0} />

@@ -1,0 +1,44 @@
+import { type Hints, withRare } from "./hint";
+
+type Profile = Record<string, unknown>;
+
+const isPool = (profile: Profile) => !profile["create"] && !profile["list"] && !profile["delete"];
+const isScripted = (profile: Profile) => [profile["pool"] ?? []].flat().length === 0;
+
+export const machineProfile: Hints = withRare(["start", "stop", "zones", "types", "sudo", "timeout", "labels"], {
+  pool: {
+    label: "Standby hosts",
+    hint: "Their addresses, such as 10.0.0.21 or 10.0.0.22:2222. Leave it empty if scripts make the machines.",
+    isFor: isPool,
+  },
+  start: {
+    label: "Script that starts a host",
+    hint: "It gets it in $RSCALER_ADDRESS. If empty, they always run.",
+    isFor: isPool,
+  },
+  stop: { label: "Script that stops a host", hint: "It runs when a host goes back to the pool.", isFor: isPool },
+  create: {
+    label: "Script that creates a machine",
+    hint: "It marks the machine with $RSCALER_TOKEN and $RSCALER_OWNER. Exit code 75 means no capacity.",
+    isFor: isScripted,
+  },
+  list: {
+    label: "Script that lists the machines",
+    hint: "It prints those of $RSCALER_OWNER as a JSON array, each with id, token, state and address.",
+    isFor: isScripted,
+  },
+  delete: {
+    label: "Script that deletes a machine",
+    hint: "It gets the machine in $RSCALER_ID.",
+    isFor: isScripted,
+  },
+  zones: { hint: "Machines are spread over them, through $RSCALER_ZONE.", isFor: isScripted },
+  types: { hint: "For $RSCALER_TYPE. If the first has no capacity, the next is tried.", isFor: isScripted },
+  node: { label: "Run the scripts on", hint: "A host. If empty, they run confined on a peer." },
+  sudo: { label: "Run as root (sudo)", hint: "Only on a host." },
+  env: {
+    label: "Environment variables",
+    hint: "For the scripts. Every viewer can read what you type here, so take tokens from a secret.",
+  },
+  timeout: "Each script is stopped after this time, at most 1h. If empty, 5m.",
+});

@@ -1,0 +1,81 @@
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import type { Schemas } from "../../api/client";
+import { tasks } from "../../api/queries";
+import { scaling } from "../../api/scaling";
+import { Trouble, Words } from "../../components/parts";
+import { BASE_PATH } from "../../lib/plane/basePath";
+import { inPageWords } from "../../lib/plane/wording";
+import { NEW_POOL, profileOf, type ScalingForm } from "../../lib/scaling/plan";
+import type { CheckState } from "./useCheck";
+
+/** The button that checks the machines, and what has come of it. */
+export function Check({ form, check, onCheck }: { form: ScalingForm; check: CheckState; onCheck: () => void }) {
+  const { verdict, run, findings, error } = check;
+  const does =
+    profileOf(form.source)?.kind === "ec2-profile"
+      ? "Tests the profile and its permissions. It launches nothing."
+      : form.source === NEW_POOL
+        ? "Takes one host from the pool, logs in, and gives it back."
+        : "Makes one machine, logs in, and deletes it.";
+  return (
+    <>
+      <div className="row">
+        <Button size="sm" loading={verdict === "running"} onClick={onCheck}>
+          Check
+        </Button>
+        {run?.state === "running" && (
+          <Button size="sm" disabled={run.cancel_requested} onClick={check.cancel}>
+            Cancel
+          </Button>
+        )}
+        <span className="hint">{does}</span>
+      </div>
+      {error && <Trouble error={error} />}
+      {(run || findings) && (
+        <div className={verdict === "failed" ? "problem" : "card pad"} role="status" aria-label="Result of the check">
+          {run && <OfRun run={run} cluster={form.cluster} />}
+          {findings && <Findings findings={findings} />}
+        </div>
+      )}
+    </>
+  );
+}
+
+function OfRun({ run: { id, state, reason }, cluster }: { run: Schemas["Run"]; cluster: string }) {
+  const all = useQuery(tasks({ run: String(id) })).data?.items ?? [];
+  const machine = useQuery(scaling(cluster)).data?.machines.find(({ run }) => run === id);
+  const failed = all.find((task) => task.finished && task.state !== "succeeded" && task.reason);
+  const [tone, title, detail] =
+    state === "running"
+      ? ["busy", "Checking…", machine?.waiting?.reason]
+      : state === "succeeded"
+        ? ["ok", "It works.", "A machine was ready, and the log-in succeeded."]
+        : ["firing", "The check has failed.", failed?.reason ?? reason];
+  return (
+    <p>
+      <span className={`dot tone-${tone}`} /> <strong>{title}</strong> <Words text={inPageWords(detail ?? "")} />{" "}
+      {/* In this tab, it would end the form. */}
+      <a className="link" href={`${BASE_PATH}/runs/${id}`} target="_blank" rel="noreferrer">
+        Show run {id}
+      </a>
+    </p>
+  );
+}
+
+function Findings({ findings }: { findings: Schemas["Ec2Finding"][] }) {
+  const wrong = findings.filter(({ ok }) => !ok);
+  return wrong.length === 0 ? (
+    <p>
+      <span className="dot tone-ok" /> <strong>It works.</strong> All {findings.length} tests have passed.
+    </p>
+  ) : (
+    <ul>
+      {wrong.map(({ what, detail }) => (
+        <li key={what + detail}>
+          <span className="dot tone-firing" /> <strong>{what}</strong> <Words text={detail} />
+        </li>
+      ))}
+    </ul>
+  );
+}

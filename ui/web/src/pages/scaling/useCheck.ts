@@ -1,0 +1,87 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useEffect, useRef, useState } from "react";
+import { api, must, type Schemas, send } from "../../api/client";
+import { client, run as runOf } from "../../api/queries";
+import { sayProblem } from "../../app/toast";
+import { type Existing, poolOf, profileOf, type ScalingForm, type Stored } from "../../lib/scaling/plan";
+
+export type CheckState = ReturnType<typeof useCheck>;
+
+type Begun = { run: number } | Schemas["Ec2Check"];
+
+/**
+ * Checks the machines of the form. Only a stored profile can be checked, so a new pool is stored for that. It is deleted again
+ * when the page is left, unless `keepPool` was called.
+ */
+export function useCheck(form: ScalingForm, existing: Existing) {
+  const [pool, setPool] = useState<Stored>();
+  const unused = useRef<string>(null);
+  useEffect(
+    () => () => {
+      if (unused.current) {
+        // The API refuses if something uses it, and then it should stay.
+        void send("DELETE", `/api/v1/machine-profiles/${unused.current}`).catch(() => {});
+      }
+    },
+    [],
+  );
+  const storePool = async () => {
+    const { version, ...body } = poolOf(form, existing, pool);
+    const stored = await (pool
+      ? send<Stored>("PUT", `/api/v1/machine-profiles/${body.name}`, body, { "if-match": `"${version}"` })
+      : send<Stored>("POST", "/api/v1/machine-profiles", body));
+    unused.current = stored.name;
+    setPool({ name: stored.name, version: stored.version });
+    return stored.name;
+  };
+  const check = useMutation<Begun, Error, string>({
+    mutationFn: async () => {
+      const profile = profileOf(form.source);
+      const params = { path: { name: profile?.name ?? (await storePool()) } };
+      const body = { cluster: form.cluster, ssh_profile: form.ssh };
+      return profile?.kind === "ec2-profile"
+        ? must(api.POST("/api/v1/ec2-profiles/{name}/check", { params }))
+        : must(api.POST("/api/v1/machine-profiles/{name}/check", { params, body }));
+    },
+  });
+  // A result holds only for what was checked.
+  const login = existing.sshProfiles.find(({ name }) => name === form.ssh);
+  const subject = JSON.stringify([form.cluster, form.source, form.pool.trim(), form.ssh, login?.version]);
+  const isCurrent = check.variables === subject;
+  const begun = check.data;
+  const id = begun && "run" in begun ? begun.run : undefined;
+  const run = useQuery({ ...runOf(id ?? 0), enabled: id !== undefined });
+  const ec2 = begun && "findings" in begun ? begun : undefined;
+  const error = isCurrent ? (check.error ?? run.error) : null;
+  const hasRun = id !== undefined && run.data !== undefined && run.data.state !== "running";
+  useEffect(() => {
+    // The preview may have counted the machine of the check.
+    if (hasRun) {
+      void client.resetQueries({ queryKey: ["scaling-preview"] });
+    }
+  }, [hasRun]);
+  const isOk = ec2 ? ec2.ok : hasRun ? run.data?.state === "succeeded" : undefined;
+  const isCancelled = run.data?.state === "cancelled";
+  const cancel = () => {
+    if (id !== undefined && !hasRun) {
+      void send("POST", `/api/v1/runs/${id}/cancel`).catch(sayProblem);
+    }
+  };
+  const isShown = isCurrent && !error && !isCancelled;
+  return {
+    begin: () => {
+      // One for earlier input may still wait for a machine.
+      cancel();
+      check.mutate(subject);
+    },
+    cancel,
+    verdict: !isShown ? "none" : isOk === undefined ? "running" : isOk ? "ok" : "failed",
+    run: isShown && id !== undefined ? run.data : undefined,
+    findings: isShown ? ec2?.findings : undefined,
+    error,
+    pool,
+    keepPool: () => {
+      unused.current = null;
+    },
+  } as const;
+}
