@@ -4,7 +4,17 @@ import { queryOptions } from "@tanstack/react-query";
 import { DEFAULT_RANGE, type Range, resolve } from "../lib/graphs/range";
 import { type Answer, continued, type Result, resultOf } from "../lib/promql/answer";
 import type { Outcome } from "../lib/promql/lines";
-import { alertIntervalOf, intervalOf, type Timing, timingOf, withTimes } from "../lib/promql/timing";
+import {
+  alertIntervalOf,
+  hasRateInterval,
+  intervalOf,
+  ratedIn,
+  rateIntervalOf,
+  rateWindow,
+  type Timing,
+  timingOf,
+  withTimes,
+} from "../lib/promql/timing";
 import { takingTurns } from "../lib/promql/turns";
 import { ApiError, api } from "./client";
 import { client, objects } from "./queries";
@@ -48,24 +58,51 @@ export interface Wanted {
   limit?: number | undefined;
 }
 
-type Times = Timing & { from: number; to: number };
+interface Times extends Timing {
+  from: number;
+  to: number;
+  /** For each expression with `$__rate_interval`, how often its series are read. */
+  rated: { expr: string; interval: number }[];
+  /** What `$__rate_interval` is in these expressions, in ms. */
+  windows: number[];
+}
+
+/** The counters that the series of these selectors come from. */
+function jobsOf(match: string[], range: Range) {
+  return { ...labelValues("job", { match, range }), staleTime: 60_000, retry: false };
+}
+
+function filled(expr: string, times: Times): string {
+  return withTimes(expr, { ...times, ...times.rated.find((one) => one.expr === expr) });
+}
 
 async function timesOf(exprs: readonly string[], { range = DEFAULT_RANGE, step }: Wanted): Promise<Times> {
   const counters = await client.fetchQuery(objects("counter")).catch(() => []);
   const { from, to } = resolve(range, Date.now());
-  return { ...timingOf(to - from, intervalOf(exprs, counters)), ...(step ? { step } : {}), from, to };
+  const timing = { ...timingOf(to - from, intervalOf(exprs, counters)), ...(step ? { step } : {}) };
+  const rated = await Promise.all(
+    exprs.filter(hasRateInterval).map(async (expr) => {
+      const match = ratedIn(expr, counters);
+      // If a selector is wrong, the query itself says so.
+      const jobs = match.length > 0 ? await client.fetchQuery(jobsOf(match, range)).catch(() => []) : [];
+      return { expr, interval: rateIntervalOf(expr, counters, jobs) };
+    }),
+  );
+  return { ...timing, from, to, rated, windows: rated.map(({ interval }) => rateWindow({ ...timing, interval })) };
 }
 
 /** An expression without variables for times, for a place that has no graph, such as a trigger. */
 export function resolvedQuery(expr: string, range: Range = DEFAULT_RANGE): string {
   const { from, to } = resolve(range, Date.now());
-  const interval = alertIntervalOf(expr, client.getQueryData(objects("counter").queryKey) ?? []);
+  const counters = client.getQueryData(objects("counter").queryKey) ?? [];
+  const jobs = client.getQueryData(jobsOf(ratedIn(expr, counters), range).queryKey);
+  const interval = alertIntervalOf(expr, counters, jobs);
   // The window of a rate must not depend on how far somebody had zoomed out.
   return withTimes(expr, { length: to - from, step: interval, interval });
 }
 
 async function readInstant(expr: string, times: Times, limit: number, signal: AbortSignal): Promise<Result> {
-  return resultOf(await ask<Answer>("query", { query: withTimes(expr, times), time: times.to / 1000, limit }, signal));
+  return resultOf(await ask<Answer>("query", { query: filled(expr, times), time: times.to / 1000, limit }, signal));
 }
 
 /**
@@ -79,7 +116,7 @@ async function readRange(expr: string, times: Times, limit: number, signal: Abor
   const last = step > SHORT_STEP_MS ? to - (to % step) : to;
   const first = last - Math.floor(Math.max(0, last - from) / step) * step;
   const span = { start: (first - ago) / 1000, end: (to - ago) / 1000, step: step / 1000 };
-  const result = resultOf(await ask<Answer>("query_range", { query: withTimes(expr, times), ...span, limit }, signal));
+  const result = resultOf(await ask<Answer>("query_range", { query: filled(expr, times), ...span, limit }, signal));
   // In an instant query `start()` would be another time.
   return last === to || expr.includes("start()")
     ? result

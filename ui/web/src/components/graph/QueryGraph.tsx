@@ -4,6 +4,7 @@ import { graphQuery } from "../../api/promql";
 import type { Range } from "../../lib/graphs/range";
 import type { Query } from "../../lib/promql/address";
 import { queryLines, remarksOf, type SeriesStyle } from "../../lib/promql/lines";
+import { isFlattening, windowsText } from "../../lib/promql/timing";
 import { Trouble, Wait, Words } from "../parts";
 import { Graph } from "./Graph";
 import { type GraphProps, HEIGHT } from "./props";
@@ -55,6 +56,8 @@ export function QueryPlot({
       </div>
     );
   }
+  // In a panel, only a window that flattens the graph is worth a line.
+  const windows = data.windows.filter((one) => !look.fill || isFlattening(one, data.step));
   return (
     <div className={look.fill ? "plot-fill" : undefined}>
       {errors.length > 0 && (
@@ -79,6 +82,7 @@ export function QueryPlot({
         from={data.from}
         to={data.to}
       />
+      {windows.length > 0 && <p className="plot-note plot-window">{windowsText(windows)}</p>}
     </div>
   );
 }

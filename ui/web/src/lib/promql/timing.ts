@@ -1,7 +1,7 @@
 import type { Schemas } from "../../api/client";
 import { isPlain } from "../fleet/fleet";
 import { stepFor } from "../graphs/range";
-import { apiSpan, parseSpan } from "../time";
+import { apiSpan, parseSpan, spanText } from "../time";
 
 /** The length of a range, the step between its points, and how often its metrics are read, in ms. */
 export interface Timing {
@@ -22,6 +22,10 @@ function mayYield(type: string, expr: string): boolean {
   return !expr.includes("node_") || (type !== "peers" && type !== "jvm");
 }
 
+function spanOf(counter: Schemas["Counter"]): number {
+  return parseSpan(counter.interval ?? "10s") ?? 0;
+}
+
 /** The intervals of the counters that may be the source of these expressions: those that they name, or any with labels. */
 function intervalsOf(exprs: readonly string[], counters: readonly Schemas["Counter"][]): number[] {
   return exprs.flatMap((expr) => {
@@ -30,23 +34,75 @@ function intervalsOf(exprs: readonly string[], counters: readonly Schemas["Count
     const words = new Set(bare.match(/[\w.:-]+/g));
     const named = counters.filter((one) => isPlain(one) && words.has(one.name));
     const sources = named.length > 0 ? named : counters.filter((one) => !isPlain(one) && mayYield(one.type, expr));
-    return sources.map((one) => parseSpan(one.interval ?? "10s") ?? 0);
+    return sources.map(spanOf);
   });
 }
 
-/** How often the metrics of these expressions are read. Of the counters that may be their source, the slowest counts. */
+/** The longest time between two readings of the counters that may be the source of these expressions. */
 export function intervalOf(exprs: readonly string[], counters: readonly Schemas["Counter"][]): number {
   return Math.max(0, ...intervalsOf(exprs, counters)) || USUAL_INTERVAL_MS;
 }
 
+const RATE_INTERVAL = /\$\{?__rate_interval\b/;
+const STRING = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`;
+const RATED = new RegExp(
+  String.raw`${STRING}|([\w:]*\s*\{(?:${STRING}|[^}"'])*\}|[\w:]+)\s*\[\s*\$\{?__rate_interval\b`,
+  "g",
+);
+
+export function hasRateInterval(expr: string): boolean {
+  return RATE_INTERVAL.test(expr);
+}
+
 /**
- * Like `intervalOf`, for a trigger. Slow counters count only if there are no others: a window that is too short shows as an empty
- * graph in the form, but one of days would hide every peak unnoticed.
+ * The selectors whose series must be looked up to know the window of an expression's rates. There are none if all counters that
+ * may be their source have the same interval.
  */
-export function alertIntervalOf(expr: string, counters: readonly Schemas["Counter"][]): number {
+export function ratedIn(expr: string, counters: readonly Schemas["Counter"][]): string[] {
+  const differ = new Set(intervalsOf([expr], counters)).size > 1;
+  return differ ? [...new Set([...expr.matchAll(RATED)].flatMap(([, selector]) => selector?.trim() ?? []))] : [];
+}
+
+/**
+ * How often the series in the rates of an expression are read. `jobs` are the values of their label `job`, which names their
+ * counter. Without such a counter, slow counters count only if there are no others: a window that is too short shows as an empty
+ * graph, but one of days would hide every peak unnoticed.
+ */
+export function rateIntervalOf(
+  expr: string,
+  counters: readonly Schemas["Counter"][],
+  jobs: readonly string[] = [],
+): number {
+  const sources = counters.filter((one) => !isPlain(one) && jobs.includes(one.name));
+  if (sources.length > 0) {
+    return Math.max(...sources.map(spanOf));
+  }
   const all = intervalsOf([expr], counters);
   const quick = all.filter((interval) => interval <= QUICK_INTERVAL_MS);
-  return Math.max(USUAL_INTERVAL_MS, ...(quick.length > 0 ? quick : all));
+  // Series of another job are pushed, at an interval that no counter tells.
+  const least = jobs.length > 0 ? USUAL_INTERVAL_MS : 0;
+  return Math.max(least, ...(quick.length > 0 ? quick : all)) || USUAL_INTERVAL_MS;
+}
+
+/** Like `rateIntervalOf`, for a trigger, whose window is at least a minute. */
+export function alertIntervalOf(...of: Parameters<typeof rateIntervalOf>): number {
+  return Math.max(USUAL_INTERVAL_MS, rateIntervalOf(...of));
+}
+
+/** `$__rate_interval` in ms. It is long enough to leave out no sample between two steps, and to survive a failed reading. */
+export function rateWindow({ step, interval }: Omit<Timing, "length">): number {
+  return Math.max(step + interval, 4 * interval);
+}
+
+/** Names the windows of rates: `Rates over 40 s and 20 min`. */
+export function windowsText(windows: readonly number[]): string {
+  const spans = [...new Set(windows.toSorted((a, b) => a - b).map(spanText))];
+  return spans.length > 0 ? `Rates over ${spans.join(" and ")}` : "";
+}
+
+/** Whether slow readings make a window so long that it flattens peaks which the step of the graph would show. */
+export function isFlattening(window: number, step: number): boolean {
+  return window > Math.max(4 * QUICK_INTERVAL_MS, 2 * step);
 }
 
 export function timingOf(length: number, interval: number): Timing {
@@ -60,8 +116,7 @@ export function withTimes(expr: string, { length, step, interval }: Timing): str
   const values = new Map([
     ["interval", apiSpan(step)],
     ["interval_ms", String(step)],
-    // Long enough to leave out no sample between two steps, and to survive a failed reading.
-    ["rate_interval", apiSpan(Math.max(step + interval, 4 * interval))],
+    ["rate_interval", apiSpan(rateWindow({ step, interval }))],
     ["range", `${seconds}s`],
     ["range_s", String(seconds)],
     ["range_ms", String(seconds * 1000)],

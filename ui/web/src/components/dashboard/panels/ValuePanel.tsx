@@ -4,6 +4,7 @@ import { reduced, styled } from "../../../lib/dashboards/readings";
 import { refreshOf } from "../../../lib/graphs/range";
 import { countText } from "../../../lib/graphs/value";
 import { seriesNames } from "../../../lib/promql/names";
+import { isFlattening, windowsText } from "../../../lib/promql/timing";
 import { Trouble, Wait } from "../../parts";
 import { Bars, Gauges, Numbers } from "./figures";
 import type { PanelProps } from "./props";
@@ -58,9 +59,10 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
   }
   const Figures =
     panel.type === "table" ? ValueTable : panel.type === "bars" ? Bars : panel.type === "gauge" ? Gauges : Numbers;
+  const windows = results.flatMap(({ data }) => data?.windows.filter((one) => isFlattening(one, data.step)) ?? []);
   const note = results.some((one) => one.data?.isCut)
     ? `Only the first ${countText(limit)} series of a query are read.`
-    : results.flatMap((one) => one.data?.warnings ?? [])[0];
+    : (results.flatMap((one) => one.data?.warnings ?? [])[0] ?? windowsText(windows));
   return (
     <>
       <div className="board-scroll" tabIndex={readings.length > 1 ? 0 : undefined}>
