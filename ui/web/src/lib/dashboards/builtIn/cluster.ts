@@ -1,5 +1,5 @@
 import type { Dashboard } from "../types";
-import { diskUsed, LOWEST_DISKS, LOWEST_NETWORK_DEVICES, memoryUsed } from "./linux";
+import { diskUsed, LOWEST_DISKS, LOWEST_NETWORK_DEVICES, memoryUsed, stillRead } from "./linux";
 import { bars, graph, HOW_FULL, NONE_IS_GOOD, number, PERCENT, rate, row } from "./panels";
 
 const CLUSTER = 'cluster="$cluster"';
@@ -7,9 +7,10 @@ const IDLE = `node_cpu_seconds_total{${CLUSTER}, mode="idle"}`;
 
 /**
  * Over a range, all modes of all processors would be too many series for a large cluster. With the idle time alone it takes
- * `irate`, because `rate` is too low on a host that has just joined.
+ * `irate`, because `rate` is too low on a host that has just joined. The window still holds the samples of a removed or
+ * dead host, so only hosts with a present sample count.
  */
-const BUSY = `100 * clamp_min(1 - avg by (cluster, node) (irate(${IDLE}[3m])), 0)`;
+const BUSY = `100 * clamp_min(1 - avg by (cluster, node) (irate(${IDLE}[3m])) and on (cluster, node) ${stillRead(CLUSTER)}, 0)`;
 
 const spread = (each: string) => ({
   average: `avg by (cluster) (${each})`,

@@ -36,3 +36,8 @@ export function diskUsed(hosts: string, by = "node"): string {
   const [size, free, avail] = ["size", "free", "avail"].map((what) => `node_filesystem_${what}_bytes{${hosts}}`);
   return `max by (${by}) (100 / (1 + ${avail} / (${size} - ${free})) >= 0 unless node_filesystem_readonly{${hosts}} == 1)`;
 }
+
+/** One series for each of these hosts whose processors were read at the last attempt. */
+export function stillRead(hosts: string): string {
+  return `node_cpu_seconds_total{${hosts}, mode="idle", cpu="0"}`;
+}
