@@ -3,12 +3,15 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { checks, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { Muted } from "../../components/mutes/Muted";
+import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, When } from "../../components/parts";
 import { standText } from "../../lib/fleet/nodes";
 import { valueText } from "../../lib/graphs/value";
 import { gapOf } from "../../lib/home/gaps";
 import { watchPath } from "../../lib/setup/paths";
 import { watches } from "../../lib/triggers/clusters";
+import { mutes } from "../../lib/triggers/maintenance";
 import { troublesOn } from "../../lib/triggers/triggers";
 
 interface Props {
@@ -30,6 +33,8 @@ export function Health({ node, stand, seesTriggers }: Props) {
   const counters = useQuery(objects("counter")).data;
   const unit = (name?: string | null) => counters?.find((one) => one.name === name)?.unit ?? "";
   const troubles = troublesOn(states ?? [], node.name);
+  // A mute of the whole host stands beside its name already.
+  const windows = useWindows().filter((one) => one.trigger);
   const failing = useQuery(checks({ node: node.name, failing: "true" })).data ?? [];
   const alerts = failing.flatMap(({ counter, plugin }) => (plugin ? [{ counter, ...plugin }] : []));
   const gap = stand && counters && gapOf({ nodes: [node], stands: [stand], counters });
@@ -63,12 +68,18 @@ export function Health({ node, stand, seesTriggers }: Props) {
       </dd>
       <dt>Triggers</dt>
       <dd className="row">
-        {troubles.map(({ trigger, state, counter, value }) => (
-          <Link key={trigger} to={`/triggers/${encodeURIComponent(trigger)}`}>
-            <Badge state={state} text={`${trigger}: ${state.replace("-", " ")}`} />{" "}
-            <span className="quiet">{counter && `${counter} ${valueText(value, unit(counter))}`}</span>
-          </Link>
-        ))}
+        {troubles.map(({ trigger, state, counter, value }) => {
+          const muted = mutes(windows, node.cluster, node.name, Date.now(), { trigger, nodes: [node] });
+          return (
+            <span key={trigger} className="row tight">
+              <Link to={`/triggers/${encodeURIComponent(trigger)}`}>
+                <Badge state={state} text={`${trigger}: ${state.replace("-", " ")}`} />{" "}
+                <span className="quiet">{counter && `${counter} ${valueText(value, unit(counter))}`}</span>
+              </Link>
+              {muted && <Muted by={muted} />}
+            </span>
+          );
+        })}
         {states &&
           troubles.length === 0 &&
           (seesTriggers ? <Quiet node={node} /> : <span className="quiet">can't be seen with your role</span>)}

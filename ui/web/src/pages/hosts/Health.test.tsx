@@ -1,0 +1,24 @@
+import { expect, it, vi } from "vitest";
+import { rendered } from "../../components/rendered";
+
+vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
+vi.mock("../../api/rights", () => ({ useMay: () => true }));
+vi.mock("../../app/prefs", () => ({ useNow: () => Date.now(), usePrefs: () => ({ zone: "utc" }) }));
+const { muteWindows } = await import("../../api/mutes");
+const { triggerStates } = await import("../../api/queries");
+const { Health } = await import("./Health");
+
+it.each([
+  ["busy", true],
+  ["other", false],
+])("says beside a firing trigger if its steps are muted: a mute of %s", (trigger, isMuted) => {
+  const { text } = rendered(
+    <Health node={{ name: "web01", cluster: "web" } as never} stand={undefined} seesTriggers />,
+    [
+      [triggerStates, [{ trigger: "busy", enabled: true, subjects: [{ node: "web01", state: "firing" }] }]],
+      [muteWindows, [{ name: "m", trigger, only: "steps", from: "2020-01-01T00:00:00Z", to: "2999-01-01T00:00:00Z" }]],
+    ],
+  );
+  expect(text).toContain("busy: firing");
+  expect(text.includes("steps muted")).toBe(isMuted);
+});
