@@ -3,6 +3,7 @@ import { type UseMutationResult, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
 import { objects } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { MONO } from "../../components/form/field";
 import { useNames } from "../../components/hooks/useNames";
 import { Trouble } from "../../components/parts";
@@ -30,6 +31,9 @@ export function Form({ form, onChange, profiles, refused, begin }: Props) {
   const collector = useQuery(objects("counter")).data?.find(
     (one) => one.type === "linux" && isReadOn(one, form.cluster),
   );
+  // The suggested counter of the only cluster is for all clusters.
+  const isForAll = useMay("admin") && clusters.every((name) => name === form.cluster);
+  const where = isForAll ? "on all hosts, also those of later clusters" : "on all hosts of the cluster";
   const [wasSent, setSent] = useState(false);
   const { hosts, leftOut, isCurrent, error } = useHostList(form.text);
   const plan = planOf(form, hosts, { nodes, profiles });
@@ -84,7 +88,7 @@ export function Form({ form, onChange, profiles, refused, begin }: Props) {
           description={
             collector
               ? `The counter ${collector.name} does this on all hosts of the cluster.`
-              : "For Linux, on all hosts of the cluster. It needs no root, and installs nothing."
+              : `For Linux, ${where}. It needs no root, and installs nothing.`
           }
           disabled={Boolean(collector)}
           checked={form.collects || Boolean(collector)}
