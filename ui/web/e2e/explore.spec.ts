@@ -1,5 +1,5 @@
 import type { Page } from "@playwright/test";
-import { accessible, ask, expect, logIn, peer, test } from "./fixture";
+import { accessible, ask, expect, logIn, peer, shot, test } from "./fixture";
 
 /** Its name needs quotes in PromQL. */
 const METRIC = "explore.queue-length";
@@ -92,4 +92,20 @@ test("PromQL is completed, a wrong query leaves the others drawn, and a graph le
   );
   await page.getByRole("menuitem", { name: "Add to dashboard" }).click();
   await expect(page.getByRole("dialog", { name: "Add to a dashboard" })).toBeVisible();
+});
+
+test("a range is taken as people type it, in its fields and in a link", async ({ page }) => {
+  await logIn(page, "vera", 0, "/monitor?q=rate(node_context_switches_total[$__rate_interval])&from=now-6h");
+  await expect(page.getByText(/^Rates over 1 min/)).toBeVisible();
+  await page.getByRole("button", { name: "Last 6 h" }).click();
+  const from = page.getByRole("textbox", { name: /^From/ });
+  await expect(from).toHaveValue("now-6h");
+  await from.fill("2025-12-28 22:00");
+  await page.getByRole("textbox", { name: /^To/ }).fill("2025-12-28");
+  await shot(page, "range");
+  await from.press("Enter");
+  await expect(page.getByRole("button", { name: "28 Dec 2025 22:00:00 – 29 Dec 2025 00:00:00" })).toBeVisible();
+  await page.goto(page.url().replace(/from=\d+/, "from=soon"));
+  await expect(page.getByRole("alert")).toContainText("no valid range: soon");
+  await shot(page, "range-unreadable");
 });

@@ -1,8 +1,9 @@
-import { Button, Popover, TextInput } from "@mantine/core";
+import { Button, Popover, TextInput, type TextInputProps } from "@mantine/core";
 import { useState } from "react";
 import { usePrefs } from "../app/prefs";
-import { absolute, isRelative, RANGES, type Range, rangeText, resolve } from "../lib/graphs/range";
-import { inputMoment, inputText } from "../lib/time";
+import { isReadable, isRelative, RANGES, type Range, rangeIn, rangeText } from "../lib/graphs/range";
+import { inputText, momentText, type Zone } from "../lib/time";
+import { momentIn } from "../lib/typed/moment";
 
 interface Props {
   /** `null` if everything is shown. */
@@ -22,6 +23,11 @@ export function RangePicker({ range, onChange, all = false }: Props) {
   };
   return (
     <Popover opened={open} onChange={setOpen} position="bottom-end" trapFocus withinPortal>
+      {range && !isReadable(range, Date.now()) && (
+        <span className="problem small anywhere" role="alert">
+          The address has no valid range: {range.from} to {range.to}.
+        </span>
+      )}
       <Popover.Target>
         <Button onClick={() => setOpen(!open)} aria-expanded={open}>
           <span className="num">{range ? rangeText(range, Date.now(), zone) : "Any time"}</span>
@@ -45,6 +51,12 @@ export function RangePicker({ range, onChange, all = false }: Props) {
                 {one.label}
               </Button>
             ))}
+            <Button size="compact-xs" onClick={() => choose(rangeIn("today", "now", zone))}>
+              Today
+            </Button>
+            <Button size="compact-xs" onClick={() => choose(rangeIn("yesterday", "yesterday", zone))}>
+              Yesterday
+            </Button>
           </div>
           <FromTo range={range ?? { from: "-24h", to: "now" }} onChange={choose} />
         </div>
@@ -53,40 +65,56 @@ export function RangePicker({ range, onChange, all = false }: Props) {
   );
 }
 
+const ORDER: TextInputProps["inputWrapperOrder"] = ["label", "input", "description", "error"];
+const NO_TIME = "Write a time such as 2026-12-28 22:00, yesterday or now-6h.";
+
+/** The end of a range as one would type it. */
+function endText(end: string, zone: Zone): string {
+  return /^\d{1,14}$/.test(end) ? inputText(Number(end), zone).replace("T", " ") : end.replace(/^-/, "now-");
+}
+
 /** Takes two moments. It begins with those that are shown. */
 function FromTo({ range, onChange }: { range: Range; onChange: (range: Range) => void }) {
   const { zone } = usePrefs();
-  const [shown] = useState(() => resolve(range, Date.now()));
-  const [begin, setBegin] = useState(inputText(shown.from, zone));
-  const [end, setEnd] = useState(inputText(shown.to, zone));
-  const [from, to] = [inputMoment(begin, zone), inputMoment(end, zone)];
-  const isWrong = from !== null && to !== null && from >= to;
+  const [begin, setBegin] = useState(endText(range.from, zone));
+  const [end, setEnd] = useState(endText(range.to, zone));
+  const now = Date.now();
+  const [from, to] = [momentIn(begin, now, zone), momentIn(end || "now", now, zone, true)];
+  const typed = from !== null && to !== null ? rangeIn(begin, end, zone, now) : null;
+  const isRight = typed !== null && isReadable(typed, now);
+  const common = { size: "xs", autoComplete: "off", autoCapitalize: "none", inputWrapperOrder: ORDER };
   return (
-    <>
+    <form
+      className="stack"
+      onSubmit={(event) => {
+        event.preventDefault();
+        // React would pass the event on to a form around the button.
+        event.stopPropagation();
+        if (isRight) {
+          onChange(typed);
+        }
+      }}
+    >
       <TextInput
-        type="datetime-local"
-        step={1}
-        size="xs"
+        {...common}
         label={`From (${zone})`}
         value={begin}
+        description={from !== null && momentText(from, zone, now)}
+        error={from === null && NO_TIME}
         onChange={(event) => setBegin(event.currentTarget.value)}
       />
       <TextInput
-        type="datetime-local"
-        step={1}
-        size="xs"
+        {...common}
         label={`To (${zone})`}
+        placeholder="now"
         value={end}
-        error={isWrong && "It has to be after the beginning."}
+        description={to !== null && momentText(to, zone, now)}
+        error={to === null ? NO_TIME : typed && !isRight && "It has to be after the beginning."}
         onChange={(event) => setEnd(event.currentTarget.value)}
       />
-      <Button
-        variant="filled"
-        disabled={from === null || to === null || isWrong}
-        onClick={() => from !== null && to !== null && onChange(absolute(from, to))}
-      >
+      <Button type="submit" variant="filled" disabled={!isRight}>
         Show
       </Button>
-    </>
+    </form>
   );
 }

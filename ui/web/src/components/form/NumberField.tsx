@@ -1,6 +1,6 @@
 import { TextInput, type TextInputProps } from "@mantine/core";
 import { useEffect, useRef, useState } from "react";
-import { type Bounds, numberError, typedNumber } from "../../lib/typed/number";
+import { type Bounds, numberError, readingOf, typedNumber } from "../../lib/typed/number";
 
 interface Props extends Bounds, Omit<TextInputProps, "value" | "onChange" | "min" | "max"> {
   value: number | string | null | undefined;
@@ -9,13 +9,21 @@ interface Props extends Bounds, Omit<TextInputProps, "value" | "onChange" | "min
 }
 
 /** An input for a number. It never changes what was typed; it says what is wrong, and keeps its form from being sent. */
-export function NumberField({ value, onChange, integer, min, max, percent, error, ...rest }: Props) {
-  const bounds = { integer, min, max, percent };
+export function NumberField({ value, onChange, integer, min, max, percent, unit, error, description, ...rest }: Props) {
+  const bounds = { integer, min, max, percent, unit };
   const [typed, setTyped] = useState("");
   const text = typedNumber(typed, bounds) === value ? typed : String(value ?? "");
   const wrong = numberError(text, bounds);
   const input = useRef<HTMLInputElement>(null);
   useEffect(() => input.current?.setCustomValidity(wrong ?? ""), [wrong]);
+  // A text such as `80%` becomes a number once the unit is known.
+  const known = typeof value === "string" && numberError(value) ? typedNumber(value, bounds) : undefined;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: callers make `onChange` anew at each render
+  useEffect(() => {
+    if (typeof known === "number") {
+      onChange(known);
+    }
+  }, [known]);
   const isBegun = /^[+-]?\.?$/.test(text);
   return (
     <TextInput
@@ -24,6 +32,7 @@ export function NumberField({ value, onChange, integer, min, max, percent, error
       autoComplete="off"
       {...rest}
       ref={input}
+      description={readingOf(text, bounds) ?? description}
       error={(!isBegun && wrong) || error}
       value={text}
       onChange={(event) => {

@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useRef } from "react";
 import type { Schemas } from "../../api/client";
 import { objects, runsSince, tasksSince } from "../../api/queries";
-import { useNow } from "../../app/prefs";
+import { useNow, usePrefs } from "../../app/prefs";
 import {
   absolute,
   DEFAULT_RANGE,
@@ -20,7 +20,8 @@ import { useQueryString } from "../hooks/useQueryString";
 /** The time range and the refresh rate of a page with graphs. The URL keeps them; `start` applies if it names no range. */
 export function useView(start: Range = DEFAULT_RANGE) {
   const { params, change } = useQueryString();
-  const range = rangeIn(params.get("from") ?? undefined, params.get("to") ?? undefined) ?? start;
+  const { zone } = usePrefs();
+  const range = rangeIn(params.get("from") ?? undefined, params.get("to") ?? undefined, zone) ?? start;
   const refresh = params.get("refresh") ?? "10s";
   const before = useRef<Range[]>([]);
   const show = (next: Range) => change({ from: next.from, to: next.to === "now" ? null : next.to });

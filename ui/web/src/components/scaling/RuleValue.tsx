@@ -16,6 +16,7 @@ export function RuleValue(part: Part) {
       {...common}
       label={unit ? `${common.label} (${unit})` : common.label}
       placeholder={unit === "%" ? "such as 60" : common.placeholder}
+      unit={unit ?? ""}
       percent={unit === "ratio" ? 0.01 : 1}
       value={value as number | string | undefined}
       onChange={set}

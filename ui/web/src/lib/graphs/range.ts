@@ -1,4 +1,6 @@
 import { momentText, parseSpan, spanText, type Zone } from "../time";
+import { momentIn, offsetIn } from "../typed/moment";
+import { typedSpan } from "../typed/span";
 
 /** A time range as it stands in the URL: relative (`-1h` to `now`) or absolute (ms since the epoch). */
 export interface Range {
@@ -11,6 +13,7 @@ export const RANGES: { label: string; from: string }[] = [
   { label: "15 min", from: "-15m" },
   { label: "1 h", from: "-1h" },
   { label: "6 h", from: "-6h" },
+  { label: "12 h", from: "-12h" },
   { label: "24 h", from: "-24h" },
   { label: "7 d", from: "-7d" },
   { label: "30 d", from: "-30d" },
@@ -22,8 +25,7 @@ export function isRelative(range: Range): boolean {
   return range.to === "now";
 }
 
-/** The range in ms since the epoch. A range that cannot be read becomes the last hour. */
-export function resolve(range: Range, now: number): { from: number; to: number } {
+function endsOf(range: Range, now: number): { from: number; to: number } | null {
   const moment = (text: string): number | null => {
     if (text === "now") {
       return now;
@@ -37,15 +39,36 @@ export function resolve(range: Range, now: number): { from: number; to: number }
   };
   const to = moment(range.to);
   const from = moment(range.from);
-  if (from === null || to === null || from >= to) {
-    return { from: now - 3_600_000, to: now };
-  }
-  return { from, to };
+  return from === null || to === null || from >= to ? null : { from, to };
 }
 
-/** The range in the URL; `null` if there is none. */
-export function rangeIn(from: string | undefined, to: string | undefined): Range | null {
-  return from ? { from, to: to ?? "now" } : null;
+export function isReadable(range: Range, now: number): boolean {
+  return endsOf(range, now) !== null;
+}
+
+/** The range in ms since the epoch. A range that cannot be read becomes the last hour. */
+export function resolve(range: Range, now: number): { from: number; to: number } {
+  return endsOf(range, now) ?? { from: now - 3_600_000, to: now };
+}
+
+/** A typed time as the end of a range: `now-6h` is `-6h`, and a date is its ms. A text that is no time stays. */
+function endIn(text: string, zone: Zone, now: number, isEnd: boolean): string {
+  const offset = offsetIn(text);
+  if (offset === null) {
+    return String(momentIn(text, now, zone, isEnd) ?? text);
+  }
+  // Nothing is stored ahead of now.
+  return offset >= 0 ? "now" : `-${/^(?:now)?-(\d+[smhd])$/.exec(text)?.[1] ?? typedSpan(`${-offset} ms`)}`;
+}
+
+/** The range in the URL or in two fields, whose times may be as people type them; `null` if there is none. */
+export function rangeIn(
+  from: string | undefined,
+  to: string | undefined,
+  zone: Zone = "local",
+  now = Date.now(),
+): Range | null {
+  return from ? { from: endIn(from, zone, now, false), to: endIn(to || "now", zone, now, true) } : null;
 }
 
 /** The query string for a range. */
@@ -58,6 +81,9 @@ export function rangeText(range: Range, now: number, zone: Zone): string {
   const { from, to } = resolve(range, now);
   if (!isRelative(range)) {
     return `${momentText(from, zone, now)} – ${momentText(to, zone, now)}`;
+  }
+  if (/^\d+$/.test(range.from)) {
+    return `Since ${momentText(from, zone, now)}`;
   }
   return `Last ${RANGES.find((one) => one.from === range.from)?.label ?? spanText(to - from)}`;
 }

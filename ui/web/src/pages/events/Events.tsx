@@ -6,6 +6,7 @@ import type { Schemas } from "../../api/client";
 import { KINDS, type Kind } from "../../api/kinds";
 import { page } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { usePrefs } from "../../app/prefs";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { Icon } from "../../components/Icon";
 import { Pick } from "../../components/Pick";
@@ -29,10 +30,11 @@ export function Events() {
   const filter = useFilter(["type", "actor", "address", "token", "object", "name", "from", "to", "audit"], true);
   const mayExport = useMay("viewer");
   const [opened, setOpened] = useState<Event | null>(null);
-  const { from, to } = filter.filter;
+  const range = rangeIn(filter.filter["from"], filter.filter["to"], usePrefs().zone);
+  const asked = { ...filter.filter, ...(range && { from: range.from, to: isRelative(range) ? undefined : range.to }) };
   const query = useInfiniteQuery({
-    queryKey: ["event", "all", filter.filter],
-    queryFn: ({ pageParam }) => page<Event>("/api/v1/events", filter.filter, 100, pageParam),
+    queryKey: ["event", "all", asked],
+    queryFn: ({ pageParam }) => page<Event>("/api/v1/events", asked, 100, pageParam),
     initialPageParam: undefined as string | undefined,
     getNextPageParam: (last) => last.next ?? undefined,
     placeholderData: keepPreviousData,
@@ -46,12 +48,12 @@ export function Events() {
           <>
             <RangePicker
               all
-              range={rangeIn(from, to)}
+              range={range}
               onChange={(next) =>
                 filter.change({ from: next?.from ?? null, to: next && !isRelative(next) ? next.to : null }, true)
               }
             />
-            {mayExport && <Export filter={filter.filter} />}
+            {mayExport && <Export filter={asked} />}
           </>
         }
       />

@@ -7,6 +7,7 @@ import {
   joined,
   partsOf,
   selectorsIn,
+  unitOfExpression,
   withinClusters,
 } from "./expression";
 
@@ -58,4 +59,18 @@ it("keeps a typed comparison as it is, so that its alerts have the measured valu
 
 it("does not expect series of a selector within absent", () => {
   expect(selectorsIn('rate(a{x="1"}[1m]) > b or b or absent(c)')).toEqual(['a{x="1"}', "b"]);
+});
+
+it("knows percentages and ratios only where they are plain", () => {
+  const exprs = [
+    "100 * (1 - a / b)",
+    "a / b * 100",
+    "100 * a / b",
+    "100 - a",
+    'hit_ratio{a="b"}',
+    "a / b",
+    "1000 * a",
+    "",
+  ];
+  expect(exprs.map(unitOfExpression)).toEqual(["%", "%", "%", "%", "ratio", "", "", ""]);
 });

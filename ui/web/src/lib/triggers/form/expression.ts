@@ -100,3 +100,19 @@ export function joined({ measured, op, threshold }: Parts): string {
   // `and`, `or` and `unless` bind less than a comparison. The line break ends a comment.
   return comparedIn(plain)?.measured === left ? plain : `(${left}${left.includes("#") ? "\n" : ""}) ${op} ${threshold}`;
 }
+
+/** `%` or `ratio` if an expression plainly yields one of them, so that a threshold may be typed as `80%`. Otherwise empty. */
+export function unitOfExpression(expr: string): string {
+  const top = parser.parse(expr).topNode.firstChild;
+  const parts = top?.getChildren("Expr").map(({ from, to }) => expr.slice(from, to)) ?? [];
+  if (top?.name === "VectorSelector") {
+    const [, ending] = /^\s*[\w:]+_(ratio|percent)\b/.exec(expr) ?? [];
+    return ending === "percent" ? "%" : (ending ?? "");
+  }
+  const isShare = top?.getChild("Mul") ? parts.includes("100") : top?.getChild("Sub") && parts[0] === "100";
+  // `100 * a / b` is `(100 * a) / b`.
+  return isShare ||
+    (top?.getChild("Div") && unitOfExpression(parts[0] ?? "") === "%" && /^100\s*\*/.test(parts[0] ?? ""))
+    ? "%"
+    : "";
+}

@@ -57,8 +57,8 @@ export function PanelOptions({ panel, onChange }: Props) {
           max={20}
           {...field.value("decimals", undefined)}
         />
-        <NumberField label="Min" placeholder="auto" {...field.value("min", undefined)} />
-        <NumberField label="Max" placeholder="auto" {...field.value("max", undefined)} />
+        <NumberField label="Min" unit={panel.unit ?? ""} placeholder="auto" {...field.value("min", undefined)} />
+        <NumberField label="Max" unit={panel.unit ?? ""} placeholder="auto" {...field.value("max", undefined)} />
       </div>
       {isGraph ? (
         <Select key="stack" label="Stack" data={choices(STACKS)} {...field.value("stack", "")} />
@@ -75,6 +75,7 @@ export function PanelOptions({ panel, onChange }: Props) {
               <NumberField
                 size="xs"
                 aria-label="From"
+                unit={panel.unit ?? ""}
                 placeholder="From any value"
                 {...bind(threshold, change).value("from", undefined)}
               />

@@ -61,6 +61,7 @@ export function ConditionInput({ form, condition, at }: Props) {
         />
         <NumberField
           label="Threshold"
+          unit={unit}
           placeholder={unit && `in ${unit}`}
           description={shown !== String(condition.threshold) && shown}
           inputWrapperOrder={["label", "input", "description", "error"]}
@@ -69,17 +70,18 @@ export function ConditionInput({ form, condition, at }: Props) {
           onChange={(next) => form.set(["when", at, "threshold"], next)}
         />
       </div>
-      <Details form={form} condition={condition} at={at} />
+      <Details form={form} condition={condition} at={at} unit={unit} />
     </section>
   );
 }
 
-function Details({ form, condition: { recover, instance }, at }: Props) {
+function Details({ form, condition: { recover, instance }, at, unit }: Props & { unit: string }) {
   return (
     <Fold title="Recovery and instance" isNeeded={Boolean(instance) || (recover ?? "") !== ""}>
       <div className="trigger-inputs">
         <NumberField
           label="Recovers at"
+          unit={unit}
           placeholder="the threshold"
           value={recover}
           error={form.errorAt(`/when/${at}/recover`)}

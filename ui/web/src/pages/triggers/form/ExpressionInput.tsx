@@ -6,7 +6,13 @@ import { valueAt } from "../../../lib/forms/pointer";
 import { exactText, listText } from "../../../lib/graphs/value";
 import { COMPARISONS } from "../../../lib/hints/hint";
 import { EXAMPLES } from "../../../lib/triggers/form/examples";
-import { begunWith, HAS_RESULT, isCondition, type Parts } from "../../../lib/triggers/form/expression";
+import {
+  begunWith,
+  HAS_RESULT,
+  isCondition,
+  type Parts,
+  unitOfExpression,
+} from "../../../lib/triggers/form/expression";
 import type { TriggerFormState } from "./useTriggerForm";
 
 const CHOICES = [
@@ -70,6 +76,7 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
         {op !== HAS_RESULT && (
           <NumberField
             label="Threshold"
+            unit={unit || unitOfExpression(measured)}
             placeholder={unit && `in ${unit}`}
             description={shown !== String(threshold) && shown}
             inputWrapperOrder={["label", "input", "description", "error"]}

@@ -1,0 +1,79 @@
+/** Moments as people type them, and as Grafana's links have them: `yesterday`, `now-6h`, `2026-12-28 22:00`. */
+
+import type { Zone } from "../time";
+import { parseSpan } from "./span";
+
+const DAYS: Record<string, number> = { yesterday: -1, today: 0, tomorrow: 1 };
+const CLOCK = String.raw`(\d\d?):(\d\d)(?::(\d\d(?:\.\d+)?))?`;
+const WRITTEN = new RegExp(
+  String.raw`^(?:(\d{4})-(\d\d?)-(\d\d?)|(yesterday|today|tomorrow))?(?:(?:^|t|\s+)${CLOCK}\s*(z|utc|[+-]\d\d:?\d\d)?)?$`,
+);
+
+/** How far a text such as `now-6h`, `6 h ago` or `in 2 days` lies from now, in ms. `null` for any other text. */
+export function offsetIn(typed: string): number | null {
+  const text = typed.trim();
+  if (/^now$/i.test(text)) {
+    return 0;
+  }
+  const [, before, ago, ahead] =
+    /^(?:(?:(?:now\s*)?-|last\s)(.+)|(.+)\sago|(?:(?:now\s*)?\+|in\s)(.+))$/i.exec(text) ?? [];
+  const span = parseSpan(before ?? ago ?? ahead ?? "");
+  return span === null || ahead ? span : -span;
+}
+
+type Day = [year: number, month: number, day: number];
+
+function dayOf(at: number, zone: Zone, later = 0): Day {
+  const date = new Date(at);
+  return zone === "utc"
+    ? [date.getUTCFullYear(), date.getUTCMonth(), date.getUTCDate() + later]
+    : [date.getFullYear(), date.getMonth(), date.getDate() + later];
+}
+
+function momentOf(day: Day, zone: Zone, hour = 0, minute = 0): number {
+  return zone === "utc" ? Date.UTC(...day, hour, minute) : new Date(...day, hour, minute).getTime();
+}
+
+function exists([year, month, day]: Day): boolean {
+  return year >= 1970 && dayOf(Date.UTC(year, month, day), "utc").join() === [year, month, day].join();
+}
+
+/** How far a zone such as `+01:00` or `z` is ahead of UTC, in ms. */
+function aheadBy(zone: string): number {
+  const [, sign, hours = 0, minutes = 0] = /([+-])(\d\d):?(\d\d)/.exec(zone) ?? [];
+  return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
+}
+
+function writtenIn(text: string, now: number, zone: Zone, isEnd: boolean): number | null {
+  const [whole, year, month, date, word = "today", hour, minute, second = 0, own] = WRITTEN.exec(text) ?? [];
+  const day: Day = year ? [Number(year), Number(month) - 1, Number(date)] : dayOf(now, own ? "utc" : zone, DAYS[word]);
+  if (!whole || (year && !exists(day))) {
+    return null;
+  }
+  if (hour === undefined) {
+    return momentOf(day, zone, isEnd ? 24 : 0);
+  }
+  if (Number(hour) * 60 + Number(minute) > 24 * 60 || Number(minute) > 59 || Number(second) >= 60) {
+    return null;
+  }
+  const at = momentOf(day, own ? "utc" : zone, Number(hour), Number(minute));
+  return at + Math.round(Number(second) * 1000) - aheadBy(own ?? "");
+}
+
+/**
+ * The moment in a text, in ms since the epoch, or `null`. A day without a time is its beginning, or its end if `isEnd`. Dates
+ * such as `1/2/2026` are refused, because they are other days in other countries.
+ */
+export function momentIn(typed: string, now: number, zone: Zone, isEnd = false): number | null {
+  const text = typed.trim();
+  if (/^(\d{10}|\d{13})$/.test(text)) {
+    return Number(text.padEnd(13, "0"));
+  }
+  const offset = offsetIn(text.replace(/\/d$/, ""));
+  if (offset !== null) {
+    const at = text.endsWith("/d") ? momentOf(dayOf(now + offset, zone), zone, isEnd ? 24 : 0) : now + offset;
+    return Number.isNaN(new Date(at).getTime()) ? null : at;
+  }
+  // In a link, the plus of a zone has become a space.
+  return writtenIn(text.replace(/(T[\d:.]+) (?=\d)/, "$1+").toLowerCase(), now, zone, isEnd);
+}
