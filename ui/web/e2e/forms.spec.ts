@@ -101,6 +101,9 @@ test("the menu fits 900 pixels, and on a phone a row takes two lines until it is
   await logIn(page, "ada", 0, "/outputs");
   const menu = page.getByRole("navigation", { name: "Main" });
   expect(await menu.evaluate((one) => one.scrollHeight)).toBeLessThanOrEqual(900);
+  await expect(menu.locator("[aria-current=page]")).toHaveText("Counters");
+  const tabs = page.getByRole("navigation", { name: "Related pages" }).getByRole("link");
+  await expect(tabs).toHaveText(["Counters", "Last readings"]);
   await page.setViewportSize({ width: 390, height: 800 });
   const rows = page.getByRole("table", { name: "Last readings" }).locator("tbody tr");
   const opener = rows.first().getByRole("button", { name: "Whole row" });

@@ -11,8 +11,9 @@ test("a shell on a host is opened, used and closed, and its recording is played"
   await accessible(page);
   await shot(page, "terminal");
 
-  await page.getByRole("link", { name: "Sessions", exact: true }).click();
+  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Runs" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Close it" }).click();
+  await page.getByRole("link", { name: "Sessions", exact: true }).click();
   const session = page.getByRole("table", { name: "Sessions" }).getByRole("row").filter({ hasText: "otto" });
   await expect(session).toContainText(/shell.*ended.*web01/);
   await session.getByRole("link", { name: "shell" }).click();

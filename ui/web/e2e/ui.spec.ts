@@ -175,6 +175,7 @@ test("a graph is zoomed, panned, reset and isolated, and all of that is in the a
 test("why there is no data stands in words, and what a host printed is only text", async ({ page }) => {
   await logIn(page, "vera", 0, "/monitor?cluster=web&counter=broken");
   await expect(page.getByText("the script failed").first()).toBeVisible();
+  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Counters" }).click();
   await page.getByRole("link", { name: "Last readings" }).click();
   await page.getByLabel("Search in outputs").fill("onerror");
   await expect(page.locator("pre mark").first()).toHaveText("onerror");

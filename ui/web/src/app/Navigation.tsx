@@ -2,20 +2,31 @@ import { Link, useLocation } from "react-router";
 import { useRights } from "../api/rights";
 import { Brand } from "../components/Brand";
 import { Icon } from "../components/Icon";
-import { grouped, placeOf } from "../lib/navigation/menu";
+import { TabLinks } from "../components/Tabs";
+import { grouped, placeOf, tabsAt } from "../lib/navigation/menu";
 import { runFrom } from "../lib/runs/target";
 import { MENU } from "../pages";
 import { Connection } from "./Connection";
-import type { Entry } from "./page";
+import type { Line } from "./page";
 import { UserMenu } from "./UserMenu";
 import "./Navigation.css";
+
+const LINES = MENU.filter((entry): entry is Line => !entry.tabOf);
+
+/** The pages that share their line of the menu with the present one. */
+export function MenuTabs() {
+  const may = useRights();
+  const links = tabsAt(MENU, useLocation().pathname).filter(({ needs }) => !needs || may(...needs));
+  return links.length > 1 && <TabLinks label="Related pages" links={links} />;
+}
 
 /** The menu, with the present page marked. */
 export function Navigation({ open, onGo, onFind }: { open: boolean; onGo: () => void; onFind: () => void }) {
   const may = useRights();
-  const groups = grouped(MENU.filter(({ needs }) => !needs || may(...needs)));
+  const groups = grouped(LINES.filter(({ needs }) => !needs || may(...needs)));
   const { pathname, search } = useLocation();
-  const here = placeOf(MENU, pathname);
+  const place = placeOf(MENU, pathname);
+  const here = place?.tabOf ?? place?.to;
   return (
     <nav className={open ? "side open" : "side"} aria-label="Main">
       <Link to="/" onClick={onGo} aria-label="rscaler, home">
@@ -51,8 +62,8 @@ function Group({
   onGo,
 }: {
   name: string;
-  entries: Entry[];
-  here: Entry | undefined;
+  entries: Line[];
+  here: string | undefined;
   onGo: () => void;
 }) {
   return (
@@ -64,7 +75,7 @@ function Group({
           to={entry.to}
           className="item"
           onClick={onGo}
-          aria-current={entry === here ? "page" : undefined}
+          aria-current={entry.to === here ? "page" : undefined}
         >
           <Icon name={entry.icon} />
           {entry.text}

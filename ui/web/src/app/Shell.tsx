@@ -4,13 +4,16 @@ import { Outlet, useLocation } from "react-router";
 import { useLiveUpdates } from "../api/live";
 import { Brand } from "../components/Brand";
 import { Icon } from "../components/Icon";
+import { BelowHead } from "../components/parts";
 import { Trouble } from "./Connection";
 import { Finder } from "./Finder";
 import { KeyList } from "./KeyList";
 import { useKeys } from "./keys";
-import { Navigation } from "./Navigation";
+import { MenuTabs, Navigation } from "./Navigation";
 import { useMenu } from "./useMenu";
 import "./Shell.css";
+
+const TABS = <MenuTabs />;
 
 export function Shell() {
   useLiveUpdates();
@@ -57,7 +60,9 @@ export function Shell() {
       <div>
         <Trouble />
         <main id="content" tabIndex={-1} style={{ outline: "none" }}>
-          <Outlet />
+          <BelowHead value={TABS}>
+            <Outlet />
+          </BelowHead>
         </main>
       </div>
       <Finder open={finding} onClose={() => setFinding(false)} />

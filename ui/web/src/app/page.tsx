@@ -17,12 +17,25 @@ export interface Page {
   things?: Things[];
 }
 
-export interface Entry {
-  to: string;
-  text: string;
+export type Entry = Line | Tab;
+
+/** A line of the menu. */
+export interface Line extends Place {
   icon: IconName;
   /** The heading above it; empty for entries without a heading. */
   group: string;
+  tabOf?: never;
+}
+
+/** An entry that is shown as a tab on the page of a line. */
+interface Tab extends Place {
+  /** The path of that line. */
+  tabOf: string;
+}
+
+interface Place {
+  to: string;
+  text: string;
   /** Other paths at which this entry is marked as the present one. */
   under?: string[];
   /** The key that opens it after `g`. */

@@ -1,5 +1,5 @@
 import type { UseQueryResult } from "@tanstack/react-query";
-import { type ReactNode, useEffect } from "react";
+import { createContext, type ReactNode, use, useEffect } from "react";
 import { Link } from "react-router";
 import { ApiError } from "../api/client";
 import { useNow, usePrefs } from "../app/prefs";
@@ -9,6 +9,9 @@ import { inPageWords } from "../lib/plane/wording";
 import { agoText, clockText, fullText, momentText } from "../lib/time";
 import { type Tone, toneOf } from "../lib/tone";
 import "./parts.css";
+
+/** What each page shows below its heading. */
+export const BelowHead = createContext<ReactNode>(null);
 
 /** The title of a page, with the pages above it and its main buttons. */
 export function Head({
@@ -26,18 +29,21 @@ export function Head({
     document.title = `${title} · rscaler`;
   }, [title]);
   return (
-    <div className="head">
-      <h1>
-        {crumbs.map((crumb) => (
-          <Link key={crumb.to + crumb.text} to={crumb.to} className="crumb">
-            {crumb.text}
-          </Link>
-        ))}
-        <span>{title}</span>
-        {children}
-      </h1>
-      {actions && <div className="actions">{actions}</div>}
-    </div>
+    <>
+      <div className="head">
+        <h1>
+          {crumbs.map((crumb) => (
+            <Link key={crumb.to + crumb.text} to={crumb.to} className="crumb">
+              {crumb.text}
+            </Link>
+          ))}
+          <span>{title}</span>
+          {children}
+        </h1>
+        {actions && <div className="actions">{actions}</div>}
+      </div>
+      {use(BelowHead)}
+    </>
   );
 }
 

@@ -15,3 +15,9 @@ it("leads from each entry of the menu to a page, and gives each a key of its own
 it("has a page at the address above that of a cluster", () => {
   expect(PAGES.flatMap((page) => page.routes.map(({ path }) => path))).toContain("/clusters");
 });
+
+it("has at most 14 entries with Run a command, and each other page as a tab of one of them", () => {
+  const entries = MENU.filter((one) => !one.tabOf).map(({ to }) => to);
+  expect(entries.length + 1).toBeLessThanOrEqual(14);
+  expect(MENU.filter(({ tabOf }) => tabOf && !entries.includes(tabOf))).toEqual([]);
+});

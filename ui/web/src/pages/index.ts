@@ -23,26 +23,26 @@ import { page as triggers } from "./triggers/page";
 /** All pages, in the order of the menu. To add one, create a folder with a `page.ts` and add it here. */
 export const PAGES = [
   home,
-  clusters,
-  hosts,
-  setup,
-  scaling,
-  outputs,
   dashboards,
   monitor,
   triggers,
   notifications,
   control,
-  actions,
+  terminals,
   jobs,
+  actions,
   schedules,
   projects,
-  terminals,
+  hosts,
+  clusters,
+  setup,
+  scaling,
   jmx,
   settings,
   peers,
   events,
   admin,
+  outputs,
 ];
 
 export const MENU = PAGES.flatMap((page) => page.menu ?? []);

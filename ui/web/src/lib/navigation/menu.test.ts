@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { grouped, placeOf } from "./menu";
+import { grouped, placeOf, tabsAt } from "./menu";
 
 const PLACES = [
   { to: "/", group: "" },
@@ -30,4 +30,10 @@ it("keeps entries of one heading together, whichever pages they come from", () =
     ["Fleet", ["/hosts", "/outputs"]],
     ["Settings", ["/admin", "/admin/users"]],
   ]);
+});
+
+it("has the same tabs on the page of an entry and on those of its tabs, but none further down", () => {
+  const places = [{ to: "/clusters", tabOf: "/hosts" }, { to: "/hosts" }, { to: "/runs" }];
+  const tabs = ["/hosts", "/clusters", "/hosts/web01"].map((path) => tabsAt(places, path).map(({ to }) => to));
+  expect(tabs).toEqual([["/hosts", "/clusters"], ["/hosts", "/clusters"], []]);
 });

@@ -26,3 +26,10 @@ export function grouped<P extends { group: string }>(places: readonly P[]): [str
   }
   return [...groups];
 }
+
+/** An entry and its tabs, if the path is that of one of them. Pages further down have none. */
+export function tabsAt<P extends Place & { tabOf?: string }>(places: readonly P[], path: string): P[] {
+  const here = places.find(({ to }) => to === path);
+  const first = here && (here.tabOf ?? here.to);
+  return first ? [...places.filter(({ to }) => to === first), ...places.filter(({ tabOf }) => tabOf === first)] : [];
+}

@@ -13,8 +13,7 @@ export const page: Page = {
     {
       to: "/actions",
       text: "Actions",
-      icon: "run",
-      group: "Runs",
+      tabOf: "/jobs",
       key: "a",
       more: "jobs scripts playbooks",
       under: ["/admin/actions"],

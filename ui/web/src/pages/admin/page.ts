@@ -17,10 +17,10 @@ export const page: Page = {
       to: "/admin/counters",
       text: "Counters",
       icon: "counter",
-      group: "Metrics",
+      group: "Watch",
       more: "metrics scripts exporters scrape collect",
     },
-    { to: "/admin", text: "All configuration", icon: "admin", group: "Settings", more: "administration apply YAML" },
+    { to: "/admin", text: "All configuration", tabOf: "/peers", more: "administration apply YAML" },
   ],
   found: Object.entries(KINDS).map(([kind, { path, title }]) => ({
     to: `/admin/${path}`,

@@ -18,8 +18,7 @@ export const page: Page = {
     {
       to: "/admin/clusters",
       text: "Clusters",
-      icon: "cluster",
-      group: "Fleet",
+      tabOf: "/hosts",
       key: "c",
       under: ["/clusters"],
     },

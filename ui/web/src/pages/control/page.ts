@@ -15,7 +15,7 @@ export const page: Page = {
       to: "/runs",
       text: "Runs",
       icon: "runs",
-      group: "Runs",
+      group: "Automate",
       key: "r",
       more: "activity commands executions",
       under: ["/run", "/tasks"],

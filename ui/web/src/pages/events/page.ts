@@ -10,5 +10,5 @@ export const page: Page = {
       ),
     },
   ],
-  menu: [{ to: "/events", text: "Audit log", icon: "events", group: "Settings", key: "e", more: "events" }],
+  menu: [{ to: "/events", text: "Audit log", tabOf: "/peers", key: "e", more: "events" }],
 };

@@ -18,7 +18,7 @@ export const page: Page = {
       to: "/hosts",
       text: "Hosts",
       icon: "node",
-      group: "Fleet",
+      group: "Manage hosts",
       key: "n",
       more: "nodes",
       under: ["/nodes", "/admin/nodes"],

@@ -22,7 +22,7 @@ export const page: Page = {
       to: "/jobs",
       text: "Jobs",
       icon: "job",
-      group: "Runs",
+      group: "Automate",
       more: "releases pipelines webhooks",
       under: ["/admin/jobs"],
     },

@@ -19,7 +19,7 @@ export const page: Page = {
       to: "/monitor",
       text: "Explore",
       icon: "monitor",
-      group: "Metrics",
+      group: "Watch",
       key: "m",
       more: "monitoring graphs counters samples metrics promql query compare",
     },

@@ -14,8 +14,7 @@ export const page: Page = {
     {
       to: "/notifications",
       text: "Notifications",
-      icon: "bell",
-      group: "Alerting",
+      tabOf: "/triggers",
       more: "receivers contact points notify Slack Teams Mattermost Telegram PagerDuty Opsgenie Alertmanager webhook email SMTP",
     },
   ],

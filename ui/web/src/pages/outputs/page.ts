@@ -14,8 +14,7 @@ export const page: Page = {
     {
       to: "/outputs",
       text: "Last readings",
-      icon: "outputs",
-      group: "Fleet",
+      tabOf: "/admin/counters",
       key: "k",
       more: "checks outputs scripts last output failing",
     },

@@ -17,7 +17,7 @@ export const page: Page = {
       to: "/peers",
       text: "Control plane",
       icon: "peers",
-      group: "Settings",
+      group: "Administer",
       key: "p",
       more: "peers leader backup",
       under: ["/admin/settings"],

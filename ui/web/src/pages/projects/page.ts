@@ -14,8 +14,7 @@ export const page: Page = {
     {
       to: "/projects",
       text: "Projects",
-      icon: "project",
-      group: "Runs",
+      tabOf: "/jobs",
       more: "git repositories fabfiles playbooks manifests",
       under: ["/admin/projects"],
     },

@@ -15,7 +15,7 @@ export const page: Page = {
       to: SCALING,
       text: "Scaling",
       icon: "scaling",
-      group: "Fleet",
+      group: "Manage hosts",
       more: "autoscaling policies machines",
       under: ["/admin/scaling-policies"],
     },

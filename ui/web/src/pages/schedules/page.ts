@@ -22,7 +22,7 @@ export const page: Page = {
       to: "/schedules",
       text: "Schedules",
       icon: "schedule",
-      group: "Runs",
+      group: "Automate",
       more: "cron times",
       under: ["/admin/schedules"],
     },

@@ -15,7 +15,7 @@ export const page: Page = {
       to: "/admin/ssh-profiles",
       text: "Connections and secrets",
       icon: "key",
-      group: "Settings",
+      group: "Administer",
       key: "s",
       more: "SSH profiles JVM profiles EC2 profiles machine profiles pools remote stores backup plans files keys passwords",
       under: [
@@ -32,7 +32,7 @@ export const page: Page = {
       to: "/admin/users",
       text: "Access",
       icon: "people",
-      group: "Settings",
+      group: "Administer",
       key: "u",
       more: "users tokens groups roles identity providers OpenID Connect",
       under: ["/admin/tokens", "/admin/groups", "/admin/identity-providers"],

@@ -28,8 +28,7 @@ export const page: Page = {
     {
       to: "/sessions",
       text: "Sessions",
-      icon: "terminal",
-      group: "Runs",
+      tabOf: "/runs",
       key: "i",
       more: "terminals recordings ssh shells",
     },

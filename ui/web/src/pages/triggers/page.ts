@@ -23,12 +23,12 @@ export const page: Page = {
       to: "/triggers",
       text: "Triggers",
       icon: "trigger",
-      group: "Alerting",
+      group: "Watch",
       key: "t",
       under: ["/admin/triggers"],
       more: "alerts firing rules conditions",
     },
-    { to: "/admin/maintenance-windows", text: "Mutes", icon: "mute", group: "Alerting", more: "maintenance silence" },
+    { to: "/admin/maintenance-windows", text: "Mutes", tabOf: "/triggers", more: "maintenance silence" },
   ],
   things: [
     things(objects("trigger"), (one: Schemas["Trigger"]) => [
