@@ -12,9 +12,9 @@ use rscaler_command::{
     Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
 };
 use rscaler_model::{
-    Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, Job, JvmProfile, Kind, Machine, MaintenanceWindow,
-    Meta, Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec, SshProfile, Token,
-    TokenHash, Trigger,
+    Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, Job, JvmProfile, Kind, MaintenanceWindow, Meta,
+    Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec, SshProfile, Token, TokenHash,
+    Trigger,
 };
 
 /// The most changes in one command.
@@ -404,18 +404,6 @@ impl State {
             "{kind} `{name}` is in use by {}{more}: change or delete them first, or in the same apply",
             shown.join(", ")
         )))
-    }
-
-    /// Refuses to delete a profile with which machines were made: they could not be deleted any more.
-    fn check_profiles_of_machines(&self, gone: &BTreeSet<&(Kind, Name)>) -> Result<(), Rejection> {
-        let made_with = |machine: &Machine| machine.source.profile().map(|(kind, name)| (kind, name.clone()));
-        let mut machines = self.machines().filter_map(|(node, machine)| Some((node, made_with(machine)?)));
-        match machines.find(|(_, profile)| gone.contains(profile)) {
-            Some((node, (kind, profile))) => Err(Rejection::conflict(format!(
-                "the machine of node `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the node first"
-            ))),
-            None => Ok(()),
-        }
     }
 
     /// Refuses to delete or demote the last administrator: a user with the role admin, or such a token that does not expire. People

@@ -1,7 +1,10 @@
 //! What the state knows about the machines of machine profiles: which hosts of a pool are in use, and which orders are over.
 
+use std::collections::BTreeSet;
+
 use super::removals::removal;
 use crate::State;
+use rscaler_command::Rejection;
 use rscaler_model::{
     Action, ActionKind, DeployNodeAction, DeployPart, Kind, Machine, MachineProfile, MachineSource, Name,
     RemovePart, Retry,
@@ -38,6 +41,18 @@ impl State {
 
     pub(super) fn machine_profile_of(&self, machine: &Machine) -> Option<&MachineProfile> {
         if let MachineSource::Profile(name) = &machine.source { self.machine_profile(name) } else { None }
+    }
+
+    /// Refuses to delete a profile with which machines were made: they could not be deleted any more.
+    pub(crate) fn check_profiles_of_machines(&self, gone: &BTreeSet<&(Kind, Name)>) -> Result<(), Rejection> {
+        let made_with = |machine: &Machine| machine.source.profile().map(|(kind, name)| (kind, name.clone()));
+        let mut machines = self.machines().filter_map(|(node, machine)| Some((node, made_with(machine)?)));
+        match machines.find(|(_, profile)| gone.contains(profile)) {
+            Some((node, (kind, profile))) => Err(Rejection::conflict(format!(
+                "the machine of node `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the node first"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// The host of a pool that a machine has got.
