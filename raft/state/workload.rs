@@ -49,6 +49,7 @@ pub fn apply_all<'a>(fleet: Fleet, measure: &'a mut Measure<'a>) {
     work.push_project();
     work.run_schedule_by_hand();
     work.run_job();
+    work.read_policy();
     work.put_files();
     work.change_all();
     work.delete_all();
@@ -362,8 +363,7 @@ impl Workload<'_> {
         self.configure("a job is deleted", vec![delete(Kind::Job, "release")]);
     }
 
-    /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.
-    fn scale(&mut self) {
+    fn put_policy(&mut self) {
         let deploy = DeployNodeAction {
             source: MachineSource::Demo,
             ssh_profile: name("ops"),
@@ -401,6 +401,27 @@ impl Workload<'_> {
             "a scaling policy",
             vec![put("add", Spec::Action(Arc::new(deploy))), put("web", policy)],
         );
+    }
+
+    /// These commands raise the feature level, so they come after those that are meant for the first one.
+    fn read_policy(&mut self) {
+        self.put_policy();
+        let state = &self.driver.state;
+        let meta = &state.object(Kind::ScalingPolicy, &name("web")).unwrap().meta;
+        let (version, at) = ((meta.uid, meta.version), state.clock().wall);
+        let (results, unmatched) = Default::default();
+        let readings =
+            rscaler_command::PolicyReadings { cluster: name("web"), version, at, results, unmatched };
+        self.apply("the readings of a policy", Command::ReadPolicy(Box::new(readings))).unwrap();
+        let replace = Command::ReplaceNode(name(&self.node(0)));
+        self.apply("a node of people is not replaced", replace).unwrap_err();
+        self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
+    }
+
+    /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.
+    fn scale(&mut self) {
+        self.put_policy();
+        let nodes = self.fleet.nodes as u32;
         let (cluster, wall) = (name("web"), self.driver.state.clock().wall);
         let version = self.driver.state.object(Kind::ScalingPolicy, &cluster).unwrap().meta.version;
         let at = Timestamp(wall.0 + 1);
@@ -408,17 +429,6 @@ impl Workload<'_> {
         self.apply("a schedule", schedule).unwrap();
         let desired = Command::SetDesired { cluster: cluster.clone(), nodes: nodes - 1 };
         self.apply("another size", desired).unwrap();
-        let uid = self.driver.state.object(Kind::ScalingPolicy, &cluster).unwrap().meta.uid;
-        let readings = rscaler_command::PolicyReadings {
-            cluster: cluster.clone(),
-            version: (uid, version),
-            at,
-            results: Default::default(),
-            unmatched: Default::default(),
-        };
-        self.apply("the readings of a policy", Command::ReadPolicy(Box::new(readings))).unwrap();
-        self.apply("a node of people is not replaced", Command::ReplaceNode(name(&self.node(0))))
-            .unwrap_err();
         let renewal = Command::Renew { cluster, change: RenewalChange::Start { batch: 1 } };
         self.apply("a renewal", renewal).unwrap();
         let seen = |number| MachineSeen {
