@@ -74,7 +74,7 @@ async fn only_own_old_orphans_that_never_served_are_deleted_and_what_ec2_finds_i
         ("StartInstances", String::new(), Some(MachineState::Recovered)),
         ("StartInstances", event("system-reboot", "maintenance"), None),
         ("StartInstances", event("instance-stop", "[Completed] degraded hardware"), None),
-        ("StartInstances", event("instance-retirement", "degraded hardware"), Some(MachineState::Unhealthy)),
+        ("StartInstances", event("instance-retirement", "degraded hardware"), Some(MachineState::Retiring)),
         ("StartInstances", disks(), None),
         ("StartInstances", disks(), Some(MachineState::Impaired)),
         ("TerminateInstances", String::new(), Some(MachineState::Gone)),
