@@ -5,6 +5,7 @@ import { expandText } from "../../lib/dashboards/interpolate";
 import { boxesOf, readingOrder } from "../../lib/dashboards/layout";
 import type { Dashboard, Panel, Row, Spot } from "../../lib/dashboards/types";
 import { plural } from "../../lib/graphs/value";
+import { BoardMarks } from "../graph/BoardMarks";
 import { Icon } from "../Icon";
 import { PanelCard } from "./PanelCard";
 import type { Board } from "./useBoard";
@@ -36,7 +37,7 @@ export function Rows({ dashboard, board, onEdit }: Props) {
     </PanelCard>
   );
   return (
-    <div className="board">
+    <BoardMarks dashboard={dashboard} board={board}>
       {dashboard.rows?.map((one, index) => (
         // biome-ignore lint/suspicious/noArrayIndexKey: rows have no names
         <Foldable key={index} row={one} board={board}>
@@ -52,7 +53,7 @@ export function Rows({ dashboard, board, onEdit }: Props) {
       >
         <div className="board-large">{large && <PanelCard panel={large} board={board} />}</div>
       </Modal>
-    </div>
+    </BoardMarks>
   );
 }
 
