@@ -40,6 +40,7 @@ pub use monitoring::connection_check::{
 };
 pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, TryCounter};
 pub use monitoring::delivery::DeliveryTrouble;
+pub use monitoring::jvm_check::{HostTest, JvmTest, JvmTestQuestion};
 pub use monitoring::mbean::{
     JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans,
 };
@@ -104,6 +105,7 @@ pub use plane::login::{
     Identity, Login, LoginAnswer, LoginProvider, LoginProviders, NewSession, PasswordChange, ProviderAnswer,
     Redirect, Session,
 };
+pub use plane::mark::{Mark, MarkType};
 pub use plane::peer::*;
 pub use plane::rights::{GivenRights, Grant, Role};
 pub use plane::settings::{AllSettings, Settings};

@@ -7,7 +7,7 @@
 //! | `files/projects` | `GET /api/v1/project-states`, `/projects/{name}/state`, `/files`, `/content`; `POST .../versions`, `/pieces`, `/sync` |
 //! | `files/puts` | `POST /api/v1/puts`: contents of files, one after the other |
 //! | `fleet/cluster_failures` | `GET /api/v1/cluster-failures` |
-//! | `fleet/connection_check` | `POST /api/v1/nodes/test-connection`, `/nodes/{name}/test-connection` |
+//! | `fleet/connection_check` | `POST /api/v1/nodes/test-connection`, `/nodes/{name}/test-connection`, `/nodes/{name}/test-jvm` |
 //! | `fleet/counter_trial` | `POST /api/v1/counters/try` |
 //! | `fleet/ec2_profiles` | `POST /api/v1/ec2-profiles/{name}/check`, `GET …/policy`, `GET …/instances` |
 //! | `fleet/host_lists` | `POST /api/v1/host-lists/parse` |
@@ -23,6 +23,7 @@
 //! | `plane/backups` | `GET /api/v1/backup`, `/backups`, `POST /backups/written`, `/backups/keyring`, `/resume` |
 //! | `plane/events` | `GET /api/v1/events`, `/events/export` |
 //! | `plane/health` | `GET /healthz`, `/readyz`, `/metrics` |
+//! | `plane/marks` | `GET /api/v1/marks` |
 //! | `plane/peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /steadiness` |
 //! | `plane/settings` | `GET PATCH /api/v1/settings` |
 //! | `plane/usage` | `GET /api/v1/usage`, `/counts` |
@@ -120,6 +121,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         triggers::alerts::endpoints(),
         triggers::deliveries::endpoints(),
         plane::events::endpoints(),
+        plane::marks::endpoints(),
         plane::peers::endpoints(),
         plane::backups::endpoints(),
         plane::settings::endpoints(),

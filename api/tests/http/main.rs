@@ -11,6 +11,7 @@ mod description;
 mod documents;
 mod history;
 mod limits;
+mod marks;
 mod mistakes;
 mod nodes;
 mod past;

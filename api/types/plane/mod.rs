@@ -4,6 +4,7 @@ pub(super) mod backups;
 pub(super) mod event;
 pub(super) mod history;
 pub(super) mod login;
+pub(super) mod mark;
 pub(super) mod peer;
 pub(super) mod rights;
 pub(super) mod settings;

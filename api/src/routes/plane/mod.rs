@@ -4,6 +4,7 @@ mod backup_status;
 pub(super) mod backups;
 pub(super) mod events;
 pub(super) mod health;
+pub(super) mod marks;
 pub(super) mod peers;
 pub(super) mod settings;
 pub(super) mod usage;

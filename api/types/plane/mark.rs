@@ -1,0 +1,57 @@
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{RunState, Time};
+
+/// An event that can explain a change in a graph. Dashboards draw it above their graphs.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct Mark {
+    /// The number of its event.
+    pub id: u64,
+    /// When it happened.
+    pub at: Time,
+    /// What happened.
+    #[serde(rename = "type")]
+    pub kind: MarkType,
+    /// The trigger that fired, the job that was released, or the cluster that was scaled.
+    #[schema(value_type = String)]
+    pub name: Name,
+    /// A sentence that describes it.
+    pub message: String,
+    /// The run of a release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<u64>,
+    /// The present state of that run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state: Option<RunState>,
+}
+
+impl Mark {
+    /// A mark with the time and the message of this event.
+    pub fn of(event: &rscaler_model::Event, kind: MarkType, name: &Name) -> Mark {
+        Mark {
+            id: event.id.0,
+            at: event.at.into(),
+            kind,
+            name: name.clone(),
+            message: event.message.clone(),
+            run: None,
+            state: None,
+        }
+    }
+}
+
+/// The type of a mark.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum MarkType {
+    /// A trigger fired.
+    Firing,
+    /// A job with `release: true` began.
+    Release,
+    /// A cluster should have another number of hosts, or the renewal of its machines began or ended.
+    Scaling,
+}
