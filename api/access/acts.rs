@@ -38,7 +38,7 @@ impl Caller {
                 }
             }
             let all =
-                if action.kind.changes_nodes() { " for the whole cluster" } else { " for all these nodes" };
+                if action.kind.changes_nodes() { " for the whole cluster" } else { " for all these hosts" };
             self.need_at(OPERATE, &site.places(Some(action), &step.target), all)?;
             self.may_use(state, OPERATE, action)?;
         }
@@ -53,7 +53,7 @@ impl Caller {
         self.need_at(
             OPERATE,
             &places::of_run(state, run, PRESENT),
-            " for all nodes that the new run would act on",
+            " for all hosts that the new run would act on",
         )?;
         // If an admin has set up steps for these nodes, they get the secrets again and again anyway.
         let is_by_hand = matches!(run.cause, Cause::Person(_) | Cause::ExecuteSchedule { .. });
@@ -71,7 +71,7 @@ impl Caller {
             return Ok(());
         };
         let places = places::of_trigger_steps(state, trigger);
-        self.need_at(OPERATE, &places, " for all nodes that the steps of this trigger act on")
+        self.need_at(OPERATE, &places, " for all hosts that the steps of this trigger act on")
     }
 
     /// Refuses to run a schedule by hand if its steps get secrets of others. It may be disabled, so they might never get them otherwise.

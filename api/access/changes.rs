@@ -79,13 +79,13 @@ impl Caller {
         match &object.spec {
             spec if let Some(trigger) = spec.trigger() => {
                 places.extend(places::of_trigger_steps(state, trigger));
-                what += " and all nodes that its steps act on";
+                what += " and all hosts that its steps act on";
             }
             spec if let Some(policy) = spec.policy() => {
                 places.extend(places::of_policy_steps(state, policy));
-                what += " and all nodes that its steps act on";
+                what += " and all hosts that its steps act on";
             }
-            Spec::Schedule(_) | Spec::Job(_) => what += " and all nodes that its steps act on",
+            Spec::Schedule(_) | Spec::Job(_) => what += " and all hosts that its steps act on",
             Spec::Dashboard(_) => {
                 what += " (a dashboard belongs to the cluster that its field `cluster` names)"
             }
@@ -167,7 +167,7 @@ impl Caller {
                 allowed.map_err(|problem| {
                     let kind = object.spec.kind();
                     Problem::forbidden(format!(
-                        "{kind} `{name}` would then act on node `{node}`, and {}",
+                        "{kind} `{name}` would then act on host `{node}`, and {}",
                         problem.detail
                     ))
                 })?;

@@ -147,7 +147,7 @@ fn check_paths(entries: &[Entry]) -> io::Result<()> {
     for ((path, kind), next) in pairs {
         if **kind != EntryKind::Directory && next.starts_with(path) {
             return Err(refused(format!(
-                "it has {}, but {} is no directory",
+                "it has {}, but {} is not a directory",
                 next.display(),
                 path.display()
             )));

@@ -45,7 +45,7 @@ fn of_tls(error: &rustls::Error) -> Option<String> {
     match error {
         rustls::Error::InvalidCertificate(error) => Some(of_certificate(error)),
         rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType) => {
-            Some("it speaks no TLS: write http://".to_string())
+            Some("it does not use TLS: write http://".to_string())
         }
         rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol) => Some(WRONG_PORT.to_string()),
         _ => None,
@@ -54,7 +54,7 @@ fn of_tls(error: &rustls::Error) -> Option<String> {
 
 /// What is said of the port where peers listen for each other.
 const WRONG_PORT: &str = "this looks like the port for peers: give that of the API, 7700 by default";
-const UNTRUSTED: &str = "its certificate is neither trusted here nor signed by an authority that is";
+const UNTRUSTED: &str = "its certificate is not trusted here, and no trusted authority has signed it";
 
 fn of_certificate(error: &CertificateError) -> String {
     match error {
@@ -78,7 +78,7 @@ fn of_certificate(error: &CertificateError) -> String {
         CertificateError::ApplicationVerificationFailure => {
             "its certificate is not the one with the given fingerprint".to_string()
         }
-        other => format!("its certificate is of no use: {other}"),
+        other => format!("its certificate can't be used: {other}"),
     }
 }
 
@@ -139,7 +139,7 @@ mod tests {
     fn a_tls_error_is_found_inside_a_streams_error() {
         let tls = rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType);
         let io = std::io::Error::other(std::io::Error::new(std::io::ErrorKind::InvalidData, tls));
-        assert_eq!(tls_error(&io).and_then(of_tls).unwrap(), "it speaks no TLS: write http://");
+        assert_eq!(tls_error(&io).and_then(of_tls).unwrap(), "it does not use TLS: write http://");
     }
 
     #[tokio::test]

@@ -85,7 +85,7 @@ pub enum Error {
     },
     /// The connection broke after a write was sent. It may have been carried out.
     #[error(
-        "{endpoint} accepted the request and did not answer; it may have been carried out, so look before you repeat it: {why}"
+        "{endpoint} accepted the request and did not answer; it may have been carried out, so check before you repeat it: {why}"
     )]
     Broken {
         /// The URL of the peer.
@@ -206,7 +206,7 @@ impl Builder {
         let mut headers = HeaderMap::new();
         if let Some(token) = &self.token {
             let mut value = HeaderValue::from_str(&format!("Bearer {}", token.trim()))
-                .map_err(|_| Error::Config("the token has characters that no token has".to_string()))?;
+                .map_err(|_| Error::Config("the token contains invalid characters".to_string()))?;
             value.set_sensitive(true);
             headers.insert(reqwest::header::AUTHORIZATION, value);
         }

@@ -63,7 +63,7 @@ pub(super) fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
     }
     // A connection to this address reaches the peer's own machine.
     if ip.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
-        return Err(format!("the address {ip} blocks a name, and is no host"));
+        return Err(format!("the address {ip} only blocks a name, and is not a host"));
     }
     Ok(vec![Host { name: name.to_string(), hostname: ip.to_string(), ..Host::default() }])
 }

@@ -101,7 +101,7 @@ fn entries(line: &str) -> Result<Vec<&str>, &'static str> {
         && !words[1..].iter().any(is_address)
     {
         let is_machine = !ip.is_loopback() && !ip.is_multicast();
-        return if is_machine { Ok(vec![line]) } else { Err("this address is no other machine") };
+        return if is_machine { Ok(vec![line]) } else { Err("this address is not that of another machine") };
     }
     // `web01 10.0.0.1` may be one host or two, and `ssh web01` is a command.
     let is_name = |word: &&str| !is_address(word) && word.contains(|c: char| c.is_ascii_digit() || c == '.');

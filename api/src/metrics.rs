@@ -139,10 +139,10 @@ impl Metrics {
             sessions: level("peers_alive", "Peers with a live session"),
             peers: level("peers", "Peers that were admitted"),
             open_tasks: level("tasks_open", "Tasks that have not ended"),
-            nodes_unassigned: level("nodes_unassigned", "Nodes with an SSH profile that no peer collects"),
+            nodes_unassigned: level("nodes_unassigned", "Hosts with an SSH profile that no peer collects"),
             nodes_missing: level(
                 "scaling_nodes_missing",
-                "Nodes that scaled clusters should have in service and do not",
+                "Hosts that scaled clusters should have in service and do not",
             ),
             rules_without_data: level(
                 "scaling_rules_without_data",
@@ -173,10 +173,10 @@ impl Metrics {
             series_watched: level("series_watched", "Series that triggers read, once for each trigger"),
             resident_memory: level("resident_memory_bytes", "All memory that this peer takes"),
             series_open_samples: level("series_open_samples", "Samples that are not in a stored block yet"),
-            series_former: level("series_former", "Series of nodes that were removed or have moved"),
+            series_former: level("series_former", "Series of hosts that were removed or have moved"),
             series_given_way: level(
                 "series_given_way",
-                "Ended series, such as those of former nodes, that were deleted to make room for new ones, since the control plane was created",
+                "Ended series, such as those of former hosts, that were deleted to make room for new ones, since the control plane was created",
             ),
             samples_bytes: level(
                 "samples_bytes",

@@ -88,7 +88,7 @@ pub(crate) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
     let path = value.to_str().ok().map(|path| path.strip_suffix('/').unwrap_or(path));
     path.filter(is_path).ok_or_else(|| {
         Problem::malformed(
-            "X-Forwarded-Prefix is a path such as /rscaler, made of letters, digits and - . _ ~",
+            "X-Forwarded-Prefix must be a path such as /rscaler, made of letters, digits and - . _ ~",
         )
     })
 }

@@ -61,7 +61,7 @@ impl Query {
         match self.text(key).as_deref() {
             None | Some("false") => Ok(false),
             Some("" | "true") => Ok(true),
-            Some(_) => Err(Problem::malformed(format!("parameter `{key}` is true or false"))),
+            Some(_) => Err(Problem::malformed(format!("parameter `{key}` must be true or false"))),
         }
     }
 
@@ -73,7 +73,7 @@ impl Query {
             None => Ok(LIMIT_DEFAULT),
             Some(Ok(limit)) if (1..=LIMIT_MAX).contains(&limit) => Ok(limit),
             Some(_) => {
-                Err(Problem::malformed(format!("parameter `limit` is a number from 1 to {LIMIT_MAX}")))
+                Err(Problem::malformed(format!("parameter `limit` must be a number from 1 to {LIMIT_MAX}")))
             }
         }
     }

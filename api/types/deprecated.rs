@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 #[serde(rename_all = "kebab-case")]
 #[deprecated(note = "use `ActionKind`, which has all types with their fields")]
 pub enum ActionType {
-    /// Runs a script on a node.
+    /// Runs a script on a host.
     Command,
     /// Waits.
     Pause,
@@ -22,7 +22,7 @@ pub enum ActionType {
 #[serde(rename_all = "kebab-case")]
 #[deprecated(note = "use `CounterSource`, which has the types with their fields")]
 pub enum CounterType {
-    /// A script on the node prints the values.
+    /// A script on the host prints the values.
     Ssh,
     /// Clients send the values.
     Push,

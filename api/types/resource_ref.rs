@@ -19,7 +19,7 @@ impl fmt::Display for ResourceRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ResourceRef::Object(kind, name) => write!(f, "{kind} `{name}`"),
-            ResourceRef::Run(id) => write!(f, "all nodes of run {id}"),
+            ResourceRef::Run(id) => write!(f, "all hosts of run {id}"),
             ResourceRef::Task(id) => write!(f, "task {id}"),
         }
     }

@@ -37,7 +37,7 @@ const ANSWER_BYTES_MAX: usize = 4 << 20;
 /// Each page has up to 1,000 names.
 const PAGES_MAX: usize = 100;
 
-const NOT_S3: &str = "the answer is not one of S3: check `endpoint_url`, which must not name the bucket";
+const NOT_S3: &str = "the answer does not come from S3: check `endpoint_url`, which must not name the bucket";
 
 pub(crate) struct Bucket {
     http: Client,

@@ -136,7 +136,7 @@ impl Destination for Directory {
         let path = self.path.join(name);
         tokio::task::spawn_blocking(move || durable::rename(&partial.0, &path)).await??;
         Ok((deleted > 0)
-            .then(|| format!("the disk is too small for all backups, so {deleted} went early"))
+            .then(|| format!("the disk is too small for all backups, so {deleted} had to be deleted early"))
             .or(warning))
     }
 

@@ -91,7 +91,7 @@ impl Maker {
             result = timeout(TIMEOUT, self.make(name, maker)) => {
                 result.unwrap_or_else(|_| Err(anyhow!("it took more than 12 hours")))
             }
-            () = self.until_lost(name, maker) => return warn!(plan = %name, "a backup is given up: it is no longer this peer's"),
+            () = self.until_lost(name, maker) => return warn!(plan = %name, "a backup is given up: another peer has taken it over"),
         };
         let result = result.map_err(|error| format!("{error:#}"));
         match &result {
@@ -153,7 +153,7 @@ impl Maker {
     }
 
     async fn make(&self, name: &Name, maker: Executor) -> anyhow::Result<StoredBackup> {
-        let (plan, began) = self.held(name, maker).context("it is no longer this peer's")?;
+        let (plan, began) = self.held(name, maker).context("another peer has taken it over")?;
         let names = Names::new(name, &self.control_plane);
         let destination: Box<dyn Destination> = match &plan.destination {
             BackupDestination::Directory(path) => {

@@ -63,7 +63,7 @@ const PEERS_MAX: usize = 7;
 pub fn run(options: Options) -> LocalBoxFuture<'static, anyhow::Result<()>> {
     Box::pin(async move {
         if !(1..=HOSTS_MAX).contains(&options.nodes) {
-            bail!("a demo has 1 to {HOSTS_MAX} nodes, not {}", options.nodes);
+            bail!("a demo has 1 to {HOSTS_MAX} hosts, not {}", options.nodes);
         }
         if !(1..=PEERS_MAX).contains(&options.peers) {
             bail!("a demo has 1 to {PEERS_MAX} peers, not {}", options.peers);

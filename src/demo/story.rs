@@ -151,7 +151,7 @@ impl Story {
             },
             EventType::TaskLost => (Tag::Trouble, message),
             EventType::PeerLost => {
-                (Tag::Peer, format!("{peer} is not heard of any more: the others take over its work"))
+                (Tag::Peer, format!("{peer} no longer answers: the others take over its work"))
             }
             EventType::PeerStarted => (Tag::Peer, format!("{peer} takes work")),
             EventType::PeerJoined => (Tag::Peer, format!("{peer} was admitted")),

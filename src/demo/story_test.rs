@@ -177,7 +177,7 @@ fn a_peer_is_called_by_its_name() {
     ];
     let told = story.tell(&view);
     let expected = [
-        (Tag::Peer, "p3 is not heard of any more: the others take over its work"),
+        (Tag::Peer, "p3 no longer answers: the others take over its work"),
         (Tag::Peer, "peer 9 takes work"),
     ];
     assert_eq!(texts(&told), expected);

@@ -55,7 +55,7 @@ pub(super) fn text(
     let mut hint = |command: String, why: &str| {
         let _ = writeln!(text, "  {command:<WIDTH$} # {why}");
     };
-    hint("rscaler status".to_owned(), "peers, nodes, triggers");
+    hint("rscaler status".to_owned(), "peers, hosts, triggers");
     hint(format!("rscaler query {LOAD} --cluster {CLUSTER}"), "samples of the hosts, kept by every peer");
     hint(format!("rscaler demo {dir}load {host} 0.9"), &format!("half a minute later {TRIGGER} fires"));
     hint(format!("rscaler trigger show {TRIGGER}"), "ok, pending, firing, and why");

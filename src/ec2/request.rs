@@ -127,7 +127,7 @@ fn user_data(text: &str, order: &Order) -> Result<String, String> {
     let text = text.replace("{{node}}", order.node.as_str()).replace("{{cluster}}", order.cluster.as_str());
     if text.len() > USER_DATA_BYTES_MAX {
         return Err(format!(
-            "`user_data` has {} bytes with the names of the node and its cluster, and EC2 accepts {USER_DATA_BYTES_MAX}: \
+            "`user_data` has {} bytes with the names of the host and its cluster, and EC2 accepts {USER_DATA_BYTES_MAX}: \
              move some of it into the `steps` of the deployment",
             text.len()
         ));

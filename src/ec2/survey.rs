@@ -161,11 +161,11 @@ fn impairment(status: &InstanceStatus) -> Option<&'static str> {
     let checks = [
         (
             status.system_status().and_then(|it| it.status()),
-            "EC2's check of the host below the instance fails",
+            "EC2's system status check of the instance fails",
         ),
         (
             status.instance_status().and_then(|it| it.status()),
-            "EC2's check of the instance fails: its system does not answer",
+            "EC2's instance status check fails: the operating system does not answer",
         ),
         (status.attached_ebs_status().and_then(|it| it.status()), "EC2's check of its disks fails"),
     ];
@@ -181,7 +181,7 @@ fn planned_end(status: &InstanceStatus) -> Option<String> {
         let text = event.description().unwrap_or("no reason given");
         // Past events stay in the list for a week.
         let is_past = text.starts_with("[Completed]") || text.starts_with("[Canceled]");
-        (!is_past).then(|| format!("EC2 has scheduled its end ({}): {text}", code.as_str()))
+        (!is_past).then(|| format!("EC2 has scheduled its retirement ({}): {text}", code.as_str()))
     })
 }
 

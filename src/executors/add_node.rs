@@ -70,7 +70,7 @@ impl AddNodeExecutor {
                 }
             };
             if self.put(run.cause.origin(), &reserved, &node, action).await? {
-                work.output.note(&format!("node `{reserved}` was added: {hostname}"));
+                work.output.note(&format!("host `{reserved}` was added: {hostname}"));
                 return Ok((reserved, true));
             }
         }
@@ -83,7 +83,7 @@ impl AddNodeExecutor {
             names.into_iter().find(|name| name.as_ref().map_or(true, |name| state.node(name).is_none()))
         };
         let name = self.handle.read(free).ok_or("there is no free name")?;
-        name.map_err(|error| format!("the cluster's name is too long for names of nodes: {error}"))
+        name.map_err(|error| format!("the cluster's name is too long for names of hosts: {error}"))
     }
 
     /// Creates the node. Returns false if another one has this name.
@@ -131,8 +131,8 @@ impl AddNodeExecutor {
         let change = Change::Delete { kind: Kind::Node, name: name.clone(), expect: Expect::Any };
         let actor = rscaler_model::Actor::System;
         match self.handle.submit(actor, Command::Configure(vec![change])).await {
-            Ok(_) => format!("node `{name}` was deleted again"),
-            Err(error) => format!("node `{name}` could not be deleted: {error}"),
+            Ok(_) => format!("host `{name}` was deleted again"),
+            Err(error) => format!("host `{name}` could not be deleted: {error}"),
         }
     }
 }
@@ -155,7 +155,7 @@ impl Executor<AddNodeAction> for AddNodeExecutor {
             () = sleep_until(give_up) => EndingResult::Failed,
         };
         if !is_new {
-            let why = format!("node `{name}` was there before, and could not be reached: {last}");
+            let why = format!("host `{name}` was there before, and could not be reached: {last}");
             return ending(result, None, why);
         }
         let deleted = self.delete(&name).await;

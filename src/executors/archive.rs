@@ -68,7 +68,7 @@ fn unpack_entries(content: &mut impl Read, directory: &Path) -> io::Result<()> {
             }
             EntryType::Link => std::fs::hard_link(place(directory, &target, false)?, &path)?,
             EntryType::Symlink => links.push((path, target)),
-            _ => return Err(refused(&format!("{} is no file", entry.path()?.display()))),
+            _ => return Err(refused(&format!("{} is not a regular file", entry.path()?.display()))),
         }
     }
     for (path, target) in &links {

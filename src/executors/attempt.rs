@@ -198,7 +198,7 @@ impl AttemptRunner {
                 }
                 () = awake::sleep_until(end_by) => {
                     let result = asked.unwrap_or(EndingResult::TimedOut);
-                    break ending(result, None, "it did not end in time when it was told to, and may still run");
+                    break ending(result, None, "it did not stop in time after the signal, and may still be running");
                 }
                 () = &mut pump => {}
             }

@@ -301,7 +301,7 @@ async fn a_command_whose_connection_breaks_is_found_again_and_counts_once() {
     let ended = world.ended(task).await;
     assert_eq!((ended.state, ended.exit_code), (TaskState::Succeeded, Some(0)), "{:?}", ended.reason);
     assert_eq!(pids(&file).len(), 1);
-    assert!(world.output(task, Stream::Note).contains("connection to the node was lost"));
+    assert!(world.output(task, Stream::Note).contains("connection to the host was lost"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -311,7 +311,7 @@ async fn a_command_on_a_node_out_of_reach_is_cancelled_at_once_and_ended_when_th
     let task = world.run("web01", command(&long(&file, 900))).await;
     let pid = until_begun(&world, task, &file).await;
     host.cut_off();
-    let noted = || world.output(task, Stream::Note).contains("connection to the node was lost");
+    let noted = || world.output(task, Stream::Note).contains("connection to the host was lost");
     until("the loss is noticed", noted, || world.task(task)).await;
 
     let asked = Instant::now();
@@ -335,7 +335,7 @@ async fn a_command_whose_connection_broke_is_ended_by_its_marker() {
     let task = world.run("web01", command(&script)).await;
     let pid = until_begun(&world, task, &file).await;
     host.kill_connections();
-    let noted = || world.output(task, Stream::Note).contains("connection to the node was lost");
+    let noted = || world.output(task, Stream::Note).contains("connection to the host was lost");
     until("the loss is noticed", noted, || world.task(task)).await;
     // The executor looks for the script once a second, on a new connection.
     world.pass(Duration::from_millis(1500)).await;
@@ -343,7 +343,7 @@ async fn a_command_whose_connection_broke_is_ended_by_its_marker() {
     world.handle.submit(Actor::System, Command::CancelTask(task)).await.unwrap();
     let ended = world.ended(task).await;
     assert_eq!(ended.state, TaskState::Cancelled);
-    assert!(ended.reason.as_ref().unwrap().contains("by its marker"), "{:?}", ended.reason);
+    assert!(ended.reason.as_ref().unwrap().contains("its process was found and ended"), "{:?}", ended.reason);
     assert!(!is_alive(pid), "SIGKILL came after the grace");
 }
 

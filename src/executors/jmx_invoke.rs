@@ -30,15 +30,15 @@ impl JmxInvokeExecutor {
         let jvms = self.targets.jvms(node);
         match (&action.jvm, jvms.as_slice()) {
             (Some(jvm), _) if jvms.contains(jvm) => Ok(jvm.clone()),
-            (Some(jvm), _) => Err(format!("node `{node}` has no JVM `{jvm}`")),
+            (Some(jvm), _) => Err(format!("host `{node}` has no JVM `{jvm}`")),
             (None, [one]) => Ok(one.clone()),
-            (None, []) => Err(format!("node `{node}` has no JVM")),
+            (None, []) => Err(format!("host `{node}` has no JVM")),
             (None, several) if let Some(jvm) = several.iter().find(|it| Some(it.as_str()) == of_alert) => {
                 Ok(jvm.clone())
             }
             (None, several) => {
                 let names: Vec<&str> = several.iter().map(Name::as_str).collect();
-                Err(format!("node `{node}` has several JVMs: name one of {} as `jvm`", names.join(", ")))
+                Err(format!("host `{node}` has several JVMs: name one of {} as `jvm`", names.join(", ")))
             }
         }
     }
@@ -86,7 +86,7 @@ fn judge(jvm: &Name, fault: &Fault) -> Ending {
 impl Executor<JmxInvokeAction> for JmxInvokeExecutor {
     async fn execute(&self, action: &JmxInvokeAction, work: &Work) -> Ending {
         let Some(node) = &work.task.node else {
-            return ending(EndingResult::Failed, None, "an operation needs a node");
+            return ending(EndingResult::Failed, None, "an operation needs a host");
         };
         match self.invoke(node, action, work).await {
             Ok(result) => {

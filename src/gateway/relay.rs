@@ -107,7 +107,7 @@ pub(super) async fn relay(
 
 async fn say_goodbye(client: Channel, end: &End, why_closed: &str) -> Result<(), Gone> {
     let last = match end {
-        End::Lost => "the connection to the node was lost",
+        End::Lost => "the connection to the host was lost",
         End::Gateway => why_closed,
         End::Refused(why) => why,
         End::Node | End::Client | End::Unread => "",

@@ -206,7 +206,7 @@ async fn show(
     follower: &Follower<'_>,
     life: &Life,
 ) -> TerminalEnd {
-    let mut end = TerminalEnd::Broken("the connection to the node was lost".to_owned());
+    let mut end = TerminalEnd::Broken("the connection to the host was lost".to_owned());
     loop {
         match node.wait().await {
             Some(ChannelMsg::Data { data } | ChannelMsg::ExtendedData { data, .. }) => {
@@ -224,7 +224,7 @@ async fn show(
                 end = TerminalEnd::Broken(format!("the shell was ended by SIG{}", signal_text(&signal_name)));
             }
             Some(ChannelMsg::Failure) => {
-                return TerminalEnd::Broken("the node refuses a terminal or a shell".to_owned());
+                return TerminalEnd::Broken("the host refuses a terminal or a shell".to_owned());
             }
             Some(ChannelMsg::Close) | None => return end,
             Some(_) => {}

@@ -49,7 +49,9 @@ impl HostKeys for ReplicatedHostKeys {
     async fn record_first(&self, host: &HostPath, key: &str) -> Result<Vec<String>, HostKeysUnavailable> {
         let path = replicated(host);
         let Some(node) = self.handle.read(|state| node_at(state, &path)) else {
-            return Err(HostKeysUnavailable("no node is reached by this way any more".to_string()));
+            return Err(HostKeysUnavailable(
+                "no host uses this address and SSH profile any more".to_string(),
+            ));
         };
         let command = Command::RecordHostKey { node, path, key: key.to_string() };
         let actor = Actor::Peer(self.handle.local());

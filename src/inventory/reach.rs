@@ -65,7 +65,7 @@ impl<'a> Reach<'a> {
             let names: Vec<&str> = nodes.iter().take(NAMED_MAX).map(Name::as_str).collect();
             let more = if names.len() < count { ", ..." } else { "" };
             return Err(NotFound::Ambiguous(format!(
-                "{count} nodes have the hostname `{host}` ({}{more}): write the name of one",
+                "{count} hosts have the hostname `{host}` ({}{more}): write the name of one",
                 names.join(", ")
             )));
         }

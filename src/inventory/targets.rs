@@ -26,13 +26,13 @@ pub enum TargetError {
     #[error("there is no node `{0}`")]
     NoNode(Name),
     /// The node has no SSH profile.
-    #[error("node `{0}` has no ssh-profile, so it can't be reached over SSH")]
+    #[error("host `{0}` has no ssh-profile, so it can't be reached over SSH")]
     NoProfile(Name),
     /// The profile that an action names is gone.
     #[error("the action logs in with ssh-profile `{0}`, which was deleted")]
     NoLogin(Name),
     /// There are too many jump hosts.
-    #[error("node `{0}` has more than {JUMPS_MAX} jump hosts in a row, or they form a circle")]
+    #[error("host `{0}` has more than {JUMPS_MAX} jump hosts in a row, or they form a circle")]
     Jumps(Name),
     /// A value that the profile refers to is missing or can't be read.
     #[error("ssh-profile `{profile}`: {error}")]

@@ -55,7 +55,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ("election_timeout", "after this time without a heartbeat another leader is elected [default: 200ms]"),
     ("renew_every", "how often this peer renews its session [default: 400ms]"),
     ("tasks_max", "how many tasks this peer runs at once [default: 64]"),
-    ("labels", "labels of this peer, such as `zone=eu-1,net=dmz`, which nodes can require"),
+    ("labels", "labels of this peer, such as `zone=eu-1,net=dmz`, which hosts can require"),
     ("grace", "how long an orderly stop may take [default: 30s]"),
     (
         "requests_per_second",
@@ -69,9 +69,9 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ),
     ("script_disk", "disk space for one Fabric script or playbook [default: 8GiB]"),
     ("java_home", "directory of the Java runtime for JMX, or `none` [default: the first that is found]"),
-    ("ssh_connect_timeout", "time limit for a TCP connection to a node [default: 5s]"),
+    ("ssh_connect_timeout", "time limit for a TCP connection to a host [default: 5s]"),
     ("ssh_login_timeout", "time limit for the SSH handshake, and again for the login [default: 15s]"),
-    ("ssh_keepalive", "after this time without data a node is sent a keepalive request [default: 6s]"),
+    ("ssh_keepalive", "after this time without data a host is sent a keepalive request [default: 6s]"),
     ("ssh_idle_close", "after this time an unused connection is closed [default: 15m]"),
 ];
 

@@ -24,7 +24,7 @@ pub(super) async fn follow_tags(handle: &Handle, providers: &Providers) {
     });
     for (cluster, tag) in followed {
         if let Err(error) = follow(handle, providers, &cluster, &tag).await {
-            warn!(%cluster, error, "the instances that it follows could not be compared with its nodes");
+            warn!(%cluster, error, "the instances that it follows could not be compared with its hosts");
         }
     }
 }
@@ -39,7 +39,7 @@ async fn follow(
     for instance in providers.tagged(&tag.ec2_profile, &tag.key, &tag.value).await? {
         match instance {
             Ok(instance) => running.push(instance),
-            Err(error) => warn!(%cluster, error, "an instance can't become a node"),
+            Err(error) => warn!(%cluster, error, "an instance can't be added as a host"),
         }
     }
     let Compared { mut changes, unseen } = handle.read(|state| compare(state, cluster, tag, &running));
@@ -53,7 +53,7 @@ async fn follow(
             return Ok(());
         }
         if let Err(error) = handle.submit(Actor::System, Command::Configure(vec![change])).await {
-            warn!(%cluster, %error, "a node could not follow its instance");
+            warn!(%cluster, %error, "a host could not follow its instance");
         }
     }
     Ok(())

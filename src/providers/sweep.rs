@@ -233,10 +233,10 @@ impl Sweeper {
         }
         let Ok(node) = Name::new(&orphan.node) else { return Ok(None) };
         let reason = if orphan.served {
-            "it was in service, and this control plane no longer knows it: delete it, or add a node for it"
+            "it was in service, and this control plane no longer knows it: delete the machine, or add it as a host"
         } else {
             provider.terminate(&orphan.instance).await?;
-            "its order was given up, or has another machine, so it was deleted"
+            "it was deleted, because its order was given up or already has another machine"
         };
         self.reported.insert(orphan.instance.clone());
         Ok(Some(saw(&node, &orphan.instance, MachineState::Orphaned, reason)))

@@ -114,7 +114,7 @@ pub(super) fn none_in_common(kind: &AlgorithmKind, theirs: &[String]) -> String 
         None if theirs.iter().any(|name| name.ends_with("-cert-v01@openssh.com")) => {
             "to accept a certificate, give its ssh-profile `host_authorities`".to_owned()
         }
-        None => "rscaler has none of these, so enable another one on the server".to_owned(),
+        None => "rscaler supports none of them, so enable another algorithm on the server".to_owned(),
     };
     let theirs: String = theirs.join(", ").chars().take(LIST_CHARS_MAX).collect();
     format!("no common {kind}: the server offers {theirs}; {remedy}")

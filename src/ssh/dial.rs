@@ -456,7 +456,7 @@ impl client::Handler for Client {
         let unavailable =
             |detail| HandlerError::HostKey(HostKeyError::RecordUnavailable { host: host.clone(), detail });
         let Some(text) = host_keys::record_form(&offered) else {
-            return Err(unavailable("the offered key can't be written down".into()));
+            return Err(unavailable("the offered key can't be encoded".into()));
         };
         self.recorded = self
             .host_keys

@@ -96,7 +96,7 @@ async fn weak_algorithms_are_only_used_if_the_endpoint_names_them() {
     let sshd = server("Ciphers 3des-cbc");
     assert_refused(
         log_in(sshd.endpoint()).await,
-        "no common cipher: the server offers 3des-cbc; rscaler has none",
+        "no common cipher: the server offers 3des-cbc; rscaler supports none",
     );
 }
 
@@ -189,7 +189,7 @@ async fn a_user_certificate_logs_in_and_a_refused_one_is_explained() {
         (format!("-s ca -n {user} -V +1d:+2d"), "the certificate is not valid before"),
         ("-s ca -n somebody".to_owned(), "the certificate is for somebody, not for"),
         (format!("-s other -n {user}"), "may not trust the certificate's authority SHA256:"),
-        (format!("-s ca -h -n {user}"), "the certificate is one for a host"),
+        (format!("-s ca -h -n {user}"), "this is a host certificate"),
     ] {
         assert_refused(log_in(with(&own, signed("ed25519", &options))).await, why);
     }
@@ -259,7 +259,7 @@ async fn a_host_is_trusted_only_with_a_valid_certificate_of_an_authority() {
     // sshd itself does not present these.
     let sshd = server("");
     for (script, why) in [
-        (sign("-s ca -n web01"), "is one for a user"),
+        (sign("-s ca -n web01"), "is a user certificate"),
         (format!("{}; {forge}", sign("-s ca -h")), "has a wrong signature"),
     ] {
         let text = run_in(dir.path(), &format!("{script}; cat host-cert.pub"));

@@ -177,7 +177,7 @@ impl Client {
         self.tell(Call::post("/api/v1/backups/keyring").json(saved)?).await
     }
 
-    /// Lets a control plane work that was restored paused.
+    /// Resumes a control plane that was restored as paused.
     #[doc(hidden)]
     pub async fn resume_plane(&self) -> Result<(), Error> {
         self.tell(Call::post("/api/v1/resume")).await

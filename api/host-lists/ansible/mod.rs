@@ -172,7 +172,7 @@ impl<'a> Importer<'a> {
         host.cluster = membership.innermost.first().map(|name| name.to_string());
         if membership.innermost.len() > 1 {
             let text = format!(
-                "it is in several groups, and has a label `{GROUP_LABEL}NAME` for each; a node has one cluster"
+                "it is in several groups, and has a label `{GROUP_LABEL}NAME` for each; a host has one cluster"
             );
             self.notes.remark(&host.name, &text);
         }
@@ -195,7 +195,7 @@ impl<'a> Importer<'a> {
             let why = if is_setting(name) {
                 "this setting of Ansible is not imported"
             } else {
-                "this variable is no label; --labels names those that should be"
+                "this variable is not imported as a label; name it in --labels to import it"
             };
             self.notes.leave_out(name, why);
         }

@@ -411,7 +411,7 @@ async fn catch_up(ctx: &Context, headers: &HeaderMap) -> Result<(), Problem> {
     let Some(seen) = headers.get(APPLIED) else { return Ok(()) };
     let seen: Option<u64> = seen.to_str().ok().and_then(|text| text.parse().ok());
     let seen = seen.ok_or_else(|| {
-        Problem::malformed("X-Rscaler-Applied is a log index, as an answer gave it under that name")
+        Problem::malformed("X-Rscaler-Applied must be a log index from the same header of an earlier answer")
     })?;
     if ctx.handle().wait_applied(seen, CATCH_UP_MAX).await {
         return Ok(());

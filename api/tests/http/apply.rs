@@ -107,7 +107,7 @@ async fn all_documents_or_none_and_each_mistake_with_its_position() {
         ("- {name: web}", "/0/kind", "one of cluster, node"),
         ("- {kind: cluster}", "/0/name", "needed"),
         ("- {kind: clutser, name: web}", "/0/kind", "no kind `clutser`"),
-        ("- {kind: cluster, name: [a]}", "/0/name", "a name is text"),
+        ("- {kind: cluster, name: [a]}", "/0/name", "a name must be text"),
         ("- {kind: cluster, name: a}\n- {kind: cluster, name: a}", "/0/name", "given twice"),
         ("- {kind: cluster, name: a}\n- {kind: cluster, name: b, x: 1}", "/1/x", "unknown field"),
         ("- {kind: user, name: a, role: admin}", "/0/password", "needs a password"),

@@ -49,7 +49,12 @@ async fn a_wrong_field_is_pointed_at() {
             "/key",
             "rscaler secret set NAME < /root/.ssh/id_ed25519",
         ),
-        ("ssh-profiles", json!({"name": "x", "user": "u", "key": "hello"}), "/key", "one begins with"),
+        (
+            "ssh-profiles",
+            json!({"name": "x", "user": "u", "key": "hello"}),
+            "/key",
+            "its first line must be like",
+        ),
         ("ssh-profiles", json!({"name": "x", "user": "u", "key": "ssh-ed25519 AAAA"}), "/key", "public key"),
         ("ssh-profiles", json!({"name": "x", "user": "u", "key": ""}), "/key", "this is empty"),
         (
@@ -322,11 +327,11 @@ async fn a_wrong_field_is_pointed_at() {
         ),
         ("triggers/busy/test", json!({"since": "0s"}), "/since", "longer than zero"),
         ("triggers/busy/test", json!({"trigger": {"cluster": "web"}}), "/trigger/when", "needed"),
-        ("peers/join-tokens", json!({"ttl": "2h"}), "/ttl", "1s to 1h"),
+        ("peers/join-tokens", json!({"ttl": "2h"}), "/ttl", "between 1s and 1h"),
         ("peers/join-tokens", json!({"role": "leader"}), "/role", "elected"),
         ("peers/leader", json!({"to": 9}), "/to", "no peer 9"),
         ("login", json!({"user": "ada", "password": "x", "ttl": "1y"}), "/ttl", "not a duration"),
-        ("login", json!({"user": "ada", "password": "x", "ttl": "60d"}), "/ttl", "1m to 30d"),
+        ("login", json!({"user": "ada", "password": "x", "ttl": "60d"}), "/ttl", "between 1m and 30d"),
     ] {
         let answer = fixture.post(&format!("/api/v1/{path}"), body.clone()).await;
         assert_eq!(
@@ -360,7 +365,7 @@ async fn what_cannot_be_read_is_told_so() {
     for (path, status, code, says) in [
         ("/api/v1/clusters?limit=0", 400, "malformed", "1 to 1000"),
         ("/api/v1/clusters?color=red", 400, "malformed", "no parameter `color`"),
-        ("/api/v1/clusters?cursor=A", 400, "malformed", "`next` of the last page"),
+        ("/api/v1/clusters?cursor=A", 400, "malformed", "`next` of the previous page"),
         ("/api/v1/clusters?selector==", 400, "malformed", "key=value"),
         ("/api/v1/clusters?consistency=strong", 400, "malformed", "linearizable"),
         ("/api/v1/clusters/web%zz", 400, "malformed", "invalid percent-encoding"),
@@ -418,7 +423,15 @@ async fn what_is_not_well_formed_is_told_so() {
             "application/yaml",
         ),
         (Method::POST, "/api/v1/apply", None, "a: [", 400, "malformed", "not YAML"),
-        (Method::PATCH, "/api/v1/clusters/web", json, "[]", 422, "invalid", "a merge patch is an object"),
+        (
+            Method::PATCH,
+            "/api/v1/clusters/web",
+            json,
+            "[]",
+            422,
+            "invalid",
+            "a merge patch must be a JSON object",
+        ),
         (
             Method::PUT,
             "/api/v1/clusters/web",

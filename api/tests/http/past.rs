@@ -154,7 +154,7 @@ async fn admins_delete_the_samples_of_their_own_nodes_and_the_audit_trail_tells_
     );
     let event = &fixture.get("/api/v1/events?limit=1").await.json()["items"][0];
     assert_eq!([&event["type"], &event["actor"]], ["samples-deleted", "token/admin"]);
-    assert_eq!(event["message"], "the samples of counter `sent` on all former nodes were deleted (2 series)");
+    assert_eq!(event["message"], "the samples of counter `sent` on all former hosts were deleted (2 series)");
 }
 
 #[tokio::test]

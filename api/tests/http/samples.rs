@@ -301,7 +301,7 @@ async fn remote_write_reaches_only_the_nodes_of_the_caller() {
     assert_eq!(remote_write(&fixture, VIEWER, &hosts, &times).await.status, 403);
     let answer = remote_write(&fixture, &token, &hosts, &times).await.json();
     assert_eq!((answer["accepted"].as_u64(), answer["dropped"].as_u64()), (Some(1), Some(2)), "{answer}");
-    assert_eq!(answer["not_kept"], "`queue` of `web01`: none of your nodes has this name or hostname");
+    assert_eq!(answer["not_kept"], "`queue` of `web01`: none of your hosts has this name or hostname");
     let counts =
         fixture.handle.read(|state| ["web01", "web02"].map(|node| state.series().count_of_node(node)));
     assert_eq!(counts, [0, 1]);

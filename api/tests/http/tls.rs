@@ -128,7 +128,7 @@ async fn what_is_wrong_with_a_certificate_is_told_at_once() {
         ("127.0.0.1", 2020..2021, false, "expired on 2021-01-01"),
         ("127.0.0.1", 3000..3001, false, "not valid before 3000-01-01"),
         ("p1.example.org", 2020..4000, false, "is for p1.example.org, not for 127.0.0.1"),
-        ("127.0.0.1", 2020..4000, true, "nor signed by an authority"),
+        ("127.0.0.1", 2020..4000, true, "no trusted authority has signed it"),
     ] {
         let (authority, certificate) = signed(name, years);
         let (address, _shutdown) = secure(&fixture, &certificate).await;
@@ -155,5 +155,5 @@ async fn http_and_https_taken_for_each_other_are_told() {
     assert_eq!(error.status(), Some(400));
     assert!(error.to_string().contains(&format!("this port requires TLS: use https://{address}")), "{error}");
     let error = client(fixture.address, Trust::Insecure).whoami().await.unwrap_err();
-    assert!(error.to_string().contains("it speaks no TLS: write http://"), "{error}");
+    assert!(error.to_string().contains("it does not use TLS: write http://"), "{error}");
 }

@@ -347,7 +347,7 @@ pub fn read_document<T: Document>(body: Value) -> Result<Draft<T>, Vec<FieldErro
     let Value::Object(mut fields) = body else {
         return Err(vec![FieldError::new(
             "",
-            format!("a document is an object, such as {{\"name\": ...}}, not {}", type_name(&body)),
+            format!("a document must be an object, such as {{\"name\": ...}}, not {}", type_name(&body)),
         )]);
     };
     let common: Map<String, Value> = COMMON.iter().filter_map(|key| fields.remove_entry(*key)).collect();
@@ -421,7 +421,7 @@ mod tests {
             (with("labels", json!({"a": 1})), "/labels/a", "give text"),
             (with("jvms", json!(["a", 1])), "/jvms/1", "1 does not fit here"),
             (errors::<Node>(json!({"name": "a", "cluster": "web"})), "/hostname", "is needed"),
-            (errors::<Node>(json!([])), "", "a document is an object"),
+            (errors::<Node>(json!([])), "", "a document must be an object"),
             (
                 errors::<Counter>(json!({"name": "c", "type": "push", "interval": 10, "clusters": []})),
                 "/interval",

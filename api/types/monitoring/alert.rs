@@ -18,7 +18,7 @@ pub struct Alert {
     pub trigger: Name,
     /// `pending`, `firing`, or `recovering` while `keep_firing_for` or `recover` keeps it.
     pub state: Standing,
-    /// The node that it is about.
+    /// The host that it is about.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// The cluster that it is about.

@@ -5,10 +5,10 @@ use utoipa::ToSchema;
 
 use crate::Time;
 
-/// The result of the last reading of a counter on a node. It explains why the counter's series have data or have none.
+/// The result of the last reading of a counter on a host. It explains why the counter's series have data or have none.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Check {
-    /// The name of the node on which the counter is read.
+    /// The name of the host on which the counter is read.
     #[schema(value_type = String)]
     pub node: Name,
     /// The name of the counter that is read.
@@ -29,19 +29,19 @@ pub struct Check {
     pub plugin: Option<PluginAlert>,
     /// How many readings have failed since the last one that succeeded.
     pub failures_in_row: u32,
-    /// How many readings have failed since the counter was first collected on this node.
+    /// How many readings have failed since the counter was first collected on this host.
     pub failures_total: u64,
     /// The output of the script, from the last reading that reported it.
     pub output: Option<CheckOutput>,
-    /// The peer that reads this node's counters.
+    /// The peer that reads this host's counters.
     pub collector: Option<u64>,
 }
 
 /// Why a reading produced no samples, or not all of them.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct CheckFailure {
-    /// The reason, for programs. `unreachable`: the node cannot be reached; `host-key`: its SSH host key is not
-    /// trusted, or differs from the recorded one; `authentication`: the node refuses the login; `timed-out`: the
+    /// The reason, for programs. `unreachable`: the host cannot be reached; `host-key`: its SSH host key is not
+    /// trusted, or differs from the recorded one; `authentication`: the host refuses the login; `timed-out`: the
     /// reading took longer than the counter's `timeout`; `exit`: the script failed; `parse`: the output is not what
     /// `parse` expects; `too-much-output`: the output is longer than what is read; `configuration`: a secret or file
     /// that the counter refers to is missing. For JVMs also `jvm-unreachable`; `jvm-authentication`; `no-java`: no
@@ -49,7 +49,7 @@ pub struct CheckFailure {
     /// threw an exception. `http`: a URL gave no answer, or not one of success.
     /// `incomplete`: samples were stored, but a limit has cut the reading, a part of the host did not answer, or a probe has failed.
     /// `too-many-series`: a quota is full, so some series of this counter were not created. Only in the
-    /// state of a node, `plugin`: a Nagios plugin reports a problem.
+    /// state of a host, `plugin`: a Nagios plugin reports a problem.
     pub code: String,
     /// The reason, for people.
     pub detail: String,
@@ -90,7 +90,7 @@ pub struct CheckOutput {
     pub duration_ms: u32,
 }
 
-/// The SSH host keys that are recorded for a node, as in a `.pub` file: `ssh-ed25519 AAAA...`.
+/// The SSH host keys that are recorded for a host, as in a `.pub` file: `ssh-ed25519 AAAA...`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HostKeys {
@@ -116,7 +116,7 @@ impl Check {
         }
     }
 
-    /// The last reading of a counter on a node, which the peer `collector` reads.
+    /// The last reading of a counter on a host, which the peer `collector` reads.
     pub fn new(
         node: Name,
         counter: Name,

@@ -18,7 +18,7 @@ pub struct TryCounter {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub name: Option<Name>,
-    /// The node on which it is read. Default: the first one on which the counter can be read.
+    /// The host on which it is read. Default: the first one on which the counter can be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
@@ -37,7 +37,7 @@ pub struct CounterTrial {
     /// The cluster for which it was read.
     #[schema(value_type = String)]
     pub cluster: Name,
-    /// The node on which it was read, unless it is read for a whole cluster.
+    /// The host on which it was read, unless it is read for a whole cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
@@ -76,6 +76,6 @@ pub struct CounterQuestion {
     pub document: serde_json::Value,
     /// The cluster for which it is read.
     pub cluster: Name,
-    /// The node on which it is read, unless it is read for a whole cluster.
+    /// The host on which it is read, unless it is read for a whole cluster.
     pub node: Option<Name>,
 }

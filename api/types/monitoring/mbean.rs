@@ -83,7 +83,7 @@ pub struct MbeanArgument {
 /// never removed or changed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct JvmQuestion {
-    /// The name of the node.
+    /// The name of the host.
     pub node: String,
     /// The name of the JVM profile.
     pub jvm: String,

@@ -4,17 +4,17 @@ use utoipa::ToSchema;
 
 use crate::{CheckFailure, Time};
 
-/// The health of a node, judged by the last reading of each of its counters.
+/// The health of a host, judged by the last reading of each of its counters.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct NodeState {
-    /// The name of the node whose health this is.
+    /// The name of the host whose health this is.
     #[schema(value_type = String)]
     pub node: Name,
     /// `ok`: all counters can be read; `failing`: some cannot, or a Nagios plugin reports a problem; `unreachable`: none can,
     /// because the host does not answer or refuses the login; `not-read`: there was no reading for three intervals, and for
-    /// at least 90 s. If no counter is read on the node, pushed samples count as readings.
+    /// at least 90 s. If no counter is read on the host, pushed samples count as readings.
     pub state: String,
-    /// Why the node is `failing` or `unreachable`: a failure that concerns the whole host, otherwise the failure of the
+    /// Why the host is `failing` or `unreachable`: a failure that concerns the whole host, otherwise the failure of the
     /// first counter by name, otherwise the worst problem that a plugin reports.
     pub failure: Option<CheckFailure>,
     /// How many counters have been read on it.

@@ -56,7 +56,7 @@ pub struct SampleQuery {
 /// The answer to a request for samples.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct SamplesAnswer {
-    /// The series that have samples in the time range. Those of former nodes come last.
+    /// The series that have samples in the time range. Those of former hosts come last.
     pub series: Vec<SeriesPoints>,
     /// The parts of the time range for which single samples are no longer stored, oldest first.
     #[serde(default)]
@@ -78,18 +78,18 @@ pub struct RolledUp {
 pub struct SeriesPoints {
     /// The name of the counter that the samples belong to.
     pub counter: String,
-    /// The node; absent if several series were combined with `across`.
+    /// The host; absent if several series were combined with `across`.
     pub node: Option<String>,
     /// The JVM, if the series belongs to one.
     pub jvm: Option<String>,
-    /// Which of the counter's values on this node, if it has several, such as one per disk.
+    /// Which of the counter's values on this host, if it has several, such as one per disk.
     pub instance: Option<String>,
     /// The unit of the values, such as `bytes`.
     pub unit: String,
     /// Pairs of time and value, oldest first: `[ms since the Unix epoch, value]`. With `step`, the time is the start of
     /// the step.
     pub points: Vec<(i64, f64)>,
-    /// Set if the node was removed since, or has moved to another cluster. The series then gets no more samples.
+    /// Set if the host was removed since, or has moved to another cluster. The series then gets no more samples.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former: Option<FormerNode>,
 }
@@ -99,11 +99,11 @@ pub struct SeriesPoints {
 pub struct SeriesInfo {
     /// The name of the counter that the series belongs to.
     pub counter: String,
-    /// The name of the node on which the values are measured.
+    /// The name of the host on which the values are measured.
     pub node: String,
     /// The JVM, if the series belongs to one.
     pub jvm: Option<String>,
-    /// Which of the counter's values on this node, if it has several, such as one per disk.
+    /// Which of the counter's values on this host, if it has several, such as one per disk.
     pub instance: Option<String>,
     /// The unit of the values, such as `bytes`.
     pub unit: String,
@@ -119,16 +119,16 @@ pub struct SeriesInfo {
 pub struct LabelledSample {
     /// The name of a counter of type `push`.
     pub counter: String,
-    /// The node it was measured on. Either this or `cluster` is needed.
+    /// The host it was measured on. Either this or `cluster` is needed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub node: String,
-    /// The cluster, if the value belongs to no single node, such as the length of a shared queue.
+    /// The cluster, if the value belongs to no single host, such as the length of a shared queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<String>,
     /// The JVM, if the value belongs to one: 1 to 200 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jvm: Option<String>,
-    /// Which of the counter's values on this node, if it has several, such as one per disk: 1 to 200 bytes.
+    /// Which of the counter's values on this host, if it has several, such as one per disk: 1 to 200 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// Further labels for PromQL. Elsewhere they are the instance, written like `{shop="eu"}`, which may take 200 bytes.
@@ -151,18 +151,18 @@ pub struct LabelledSamples {
     pub samples: Vec<LabelledSample>,
 }
 
-/// A sample of a node, without labels. Other programs build this struct, so it can't get another field.
+/// A sample of a host, without labels. Other programs build this struct, so it can't get another field.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Sample {
     /// The name of a counter of type `push`.
     pub counter: String,
-    /// The node it was measured on.
+    /// The host it was measured on.
     pub node: String,
     /// The JVM, if the value belongs to one: 1 to 200 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jvm: Option<String>,
-    /// Which of the counter's values on this node, if it has several, such as one per disk: 1 to 200 bytes.
+    /// Which of the counter's values on this host, if it has several, such as one per disk: 1 to 200 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// When it was measured, in ms since the Unix epoch. Default: now.
@@ -194,7 +194,7 @@ pub struct SamplesPushed {
     /// sample with that time, and which of these it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_kept: Option<String>,
-    /// If new series could not be created: which quota is full, that of the node, the counter or the client.
+    /// If new series could not be created: which quota is full, that of the host, the counter or the client.
     #[serde(default)]
     pub no_new_series: Option<String>,
 }

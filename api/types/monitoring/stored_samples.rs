@@ -4,13 +4,13 @@ use utoipa::ToSchema;
 
 use crate::Time;
 
-/// A node that was removed, or has moved to another cluster, and still has samples of the time before.
+/// A host that was removed, or has moved to another cluster, and still has samples of the time before.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FormerNode {
-    /// The name that it had. Another node may have it by now.
+    /// The name that it had. Another host may have it by now.
     #[schema(value_type = String)]
     pub name: Name,
-    /// Tells it from other former nodes of the same name. Those that left later have greater numbers.
+    /// Tells it from other former hosts of the same name. Those that left later have greater numbers.
     pub number: u64,
     /// The cluster that it has left.
     #[schema(value_type = String)]
@@ -33,16 +33,16 @@ impl From<&rscaler_model::FormerNode> for FormerNode {
     }
 }
 
-/// Which samples to delete: those that match all that is given. At least a node, a cluster or a counter is needed.
+/// Which samples to delete: those that match all that is given. At least a host, a cluster or a counter is needed.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct DeleteSamples {
-    /// Those of the node of this name, and of former nodes that had it.
+    /// The series of the host with this name, and of former hosts with the same name.
     pub node: Option<Name>,
     /// Those that were measured in this cluster.
     pub cluster: Option<Name>,
-    /// Those of this counter.
+    /// The series of this counter.
     pub counter: Option<Name>,
-    /// Only those of former nodes.
+    /// Only those of former hosts.
     pub former: bool,
     /// Only count them.
     pub dry_run: bool,
@@ -55,8 +55,8 @@ impl DeleteSamples {
         let counter = self.counter.as_ref().map(|counter| format!("of counter `{counter}`"));
         let of = if counter.is_some() { "on" } else { "of" };
         let nodes = match &self.node {
-            Some(node) => Some(format!("{of} {former}node `{node}`")),
-            None => (self.former || counter.is_none()).then(|| format!("{of} all {former}nodes")),
+            Some(node) => Some(format!("{of} {former}host `{node}`")),
+            None => (self.former || counter.is_none()).then(|| format!("{of} all {former}hosts")),
         };
         let cluster = self.cluster.as_ref().map(|cluster| format!("in cluster `{cluster}`"));
         [counter, nodes, cluster].into_iter().flatten().collect::<Vec<_>>().join(" ")
@@ -68,9 +68,9 @@ impl DeleteSamples {
 pub struct SamplesDeleted {
     /// The number of series.
     pub series: usize,
-    /// How many present nodes they belong to.
+    /// How many present hosts they belong to.
     pub nodes: usize,
-    /// How many former nodes they belong to.
+    /// How many former hosts they belong to.
     pub former_nodes: usize,
     /// Whether some are still being deleted. That goes on by itself, at about 10,000 series a second.
     pub pending: bool,
@@ -85,13 +85,14 @@ pub struct SampleUsage {
     pub bytes_max: Option<u64>,
     /// Set while `keep_bytes` shortens the retention: the samples before this time were deleted for it.
     pub cut_before: Option<Time>,
-    /// The number of series, with those of former nodes.
+    /// The number of series, with those of former hosts.
     pub series: usize,
-    /// How many former nodes still have samples.
+    /// How many former hosts still have samples.
     pub former_nodes: usize,
     /// How many series these have.
     pub former_series: usize,
-    /// How many ended series, such as those of former nodes, were ever deleted before their retention ended, because there was no room for more series.
+    /// How many ended series, such as those of former hosts, were ever deleted before their retention ended, because there
+    /// was no room for more series.
     pub given_way: u64,
     /// When that last happened.
     pub given_way_at: Option<Time>,

@@ -55,14 +55,14 @@ pub struct TriggerState {
     pub since: Option<Time>,
     /// Samples before this time are ignored, because the trigger was created, enabled or changed then.
     pub watched_from: Option<Time>,
-    /// The last firing of the trigger, or with `per: node` that of each node. Only those that have fired, or would fire
+    /// The last firing of the trigger, or with `per: node` that of each host. Only those that have fired, or would fire
     /// but for a cooldown or maintenance window.
     pub firings: Vec<TriggerFiring>,
     /// What the trigger watches, such as a condition on one series.
     pub subjects: Vec<TriggerSubject>,
     /// How many subjects were left out of `subjects`.
     pub more: usize,
-    /// The nodes of those subjects that are neither `ok` nor `waiting`, each with its most urgent state.
+    /// The hosts of those subjects that are neither `ok` nor `waiting`, each with its most urgent state.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(value_type = BTreeMap<String, Standing>)]
     pub more_nodes: BTreeMap<Name, Standing>,
@@ -141,10 +141,10 @@ pub struct Acknowledge {
     pub note: String,
 }
 
-/// The last firing of a trigger, or with `per: node` that of one node.
+/// The last firing of a trigger, or with `per: node` that of one host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TriggerFiring {
-    /// The node that fired. Only with `per: node`.
+    /// The host that fired. Only with `per: node`.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// Whether it has fired and has not recovered since.
@@ -171,7 +171,7 @@ pub struct TriggerFiring {
 /// One thing that a trigger watches. Each has its own state.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TriggerSubject {
-    /// The node; absent if values of the whole cluster are compared.
+    /// The host; absent if values of the whole cluster are compared.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// The counter, if it is a single series.
@@ -203,7 +203,7 @@ pub struct TriggerSubject {
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct ExecuteTrigger {
-    /// The node for steps whose target is `firing-node` or `node`. Needed only if there is such a step.
+    /// The host for steps whose target is `firing-node` or `node`. Needed only if there is such a step.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
 }
@@ -247,7 +247,7 @@ pub struct TriggerTest {
 pub struct TestFiring {
     /// When it would have fired, by the times of the samples.
     pub at: Time,
-    /// The node that would have fired. Only with `per: node`.
+    /// The host that would have fired. Only with `per: node`.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// When it would have recovered; absent if it had not by the end of the time range.

@@ -4,16 +4,16 @@ use utoipa::ToSchema;
 
 use crate::{Document, FieldError, Fields};
 
-/// A named group of nodes that do the same work.
+/// A named group of hosts that do the same work.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
-    /// Take in instances of EC2 by themselves.
+    /// Add and remove hosts automatically, following the EC2 instances that have a tag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
 }
 
-/// Running instances with a tag become nodes of the cluster within a minute, and their nodes are deleted when they are terminated.
+/// Running instances with a tag become hosts of the cluster within a minute, and their hosts are deleted when they are terminated.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Follow {
@@ -23,7 +23,7 @@ pub struct Follow {
     /// The tag with its value.
     #[schema(example = "role=web")]
     pub tag: String,
-    /// The SSH profile of the nodes.
+    /// The SSH profile of the hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ssh_profile: Option<Name>,

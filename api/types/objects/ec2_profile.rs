@@ -31,7 +31,7 @@ pub struct Ec2Profile {
     /// The instance type, or several: if there is no capacity for the first one, the next one is tried.
     #[serde(default, skip_serializing_if = "OneOrMore::is_empty")]
     pub instance_type: OneOrMore,
-    /// The key pair for logins. The SSH profile of the nodes needs its private key.
+    /// The key pair for logins. The SSH profile of the hosts needs its private key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_name: Option<String>,
     /// The ids of security groups. They must let the peers connect over SSH.
@@ -52,13 +52,13 @@ pub struct Ec2Profile {
     #[serde(default = "yes")]
     #[schema(default = true)]
     pub metadata_tokens: bool,
-    /// Disks, if those of the image are not enough.
+    /// Further disks, or changes to the image's disks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disks: Vec<Ec2Disk>,
     /// Launch spot instances, which are cheaper but can be taken away at any time.
     #[serde(default)]
     pub spot: bool,
-    /// With `spot`: so many machines of each cluster are on demand all the same.
+    /// With `spot`: how many machines of each cluster are on-demand instances nevertheless.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_demand_base: Option<u32>,
     /// With `spot`: launch on demand if there is no spot capacity of any type in any subnet.
@@ -67,13 +67,13 @@ pub struct Ec2Profile {
     /// Tags of the instances and their disks. rscaler adds tags of its own, which begin with `rscaler:`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tags: BTreeMap<String, String>,
-    /// The names of classic load balancers in which nodes are registered.
+    /// The names of classic load balancers in which hosts are registered.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub load_balancers: Vec<String>,
-    /// The ARNs of target groups in which nodes are registered.
+    /// The ARNs of target groups in which hosts are registered.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub target_groups: Vec<String>,
-    /// Replace a node that a load balancer has found unhealthy for this time. Empty: never.
+    /// Replace a host that a load balancer has found unhealthy for this time. Empty: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace_unhealthy: Option<Span>,
     /// Whether instances get a public IP address. Empty: yes if `address` is a public one; otherwise the launch template or the

@@ -4,7 +4,7 @@ use utoipa::ToSchema;
 
 use crate::{Document, FieldError, Fields, GivenRights, Grant, Role};
 
-/// Rights with a name. Users and tokens name their groups. An identity provider says which of its groups become which groups here.
+/// A named set of rights. Users and tokens list their groups. An identity provider maps its own groups to rscaler's groups.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Group {

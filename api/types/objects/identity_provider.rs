@@ -19,10 +19,10 @@ pub struct IdentityProvider {
     /// The secret of that registration. Empty for a public client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_secret: Option<Credential>,
-    /// For each group as the provider names it, the group here. People who are in none of them can't log in.
+    /// Maps each group of the provider to a group of rscaler. People who are in none of these groups can't log in.
     #[schema(value_type = BTreeMap<String, String>)]
     pub groups: BTreeMap<String, Name>,
-    /// The scopes to ask for besides `openid`. Dex and Okta tell groups only with the scope `groups`; Google refuses it.
+    /// The scopes to ask for besides `openid`. Dex and Okta send groups only with the scope `groups`; Google refuses it.
     #[serde(default = "usual_scopes")]
     #[schema(default = usual_scopes)]
     pub scopes: Vec<String>,
@@ -35,7 +35,7 @@ pub struct IdentityProvider {
     #[serde(default = "usual_groups_claim")]
     #[schema(default = "groups")]
     pub groups_claim: String,
-    /// The certificates to trust, as PEM. Empty: those that the system trusts.
+    /// The certificates to trust, as PEM. Empty: the system's trusted certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
 }

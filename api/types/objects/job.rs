@@ -32,15 +32,15 @@ pub struct Job {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refs: Option<Vec<String>>,
     /// Actions of type email or webhook that send a message when a step waits for approval, and when a run of its webhook fails.
-    /// Absent: those of the settings. An empty list: none.
+    /// Absent: the default receivers from the settings. An empty list: nobody is notified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub notify: Option<Vec<Name>>,
     /// Lets GitHub, GitLab, Alertmanager or any program that knows a secret start it, at `/api/v1/jobs/NAME/webhook`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<JobWebhook>,
-    /// The cluster remembers its last successful run. Each new machine gets the steps that are for the cluster, with the same values,
-    /// before it serves.
+    /// Makes the job a release: the cluster remembers the job's last successful run. Before a new machine serves, it gets
+    /// that run's steps for the cluster, with the same values.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub release: bool,
 }
@@ -53,7 +53,7 @@ fn queue() -> Overlap {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JobWebhook {
-    /// What the sender has to know: the text itself, or `{secret: NAME}`.
+    /// The secret that the sender must present: the text itself, or `{secret: NAME}`.
     secret: Credential,
     /// Only these events of GitHub or GitLab, such as `push` or `Tag Push Hook`. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -5,16 +5,16 @@ use utoipa::ToSchema;
 use crate::documents::variants::same_variants;
 use crate::{Credential, Document, FieldError, Fields, Text};
 
-/// How to connect to a JVM on a node.
+/// How to connect to a JVM on a host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JvmProfile {
-    /// The port of the JMX agent, or of Jolokia, on the node. Give the port or the `url`.
+    /// The port of the JMX agent, or of Jolokia, on the host. Give the port or the `url`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = 9010)]
     pub port: Option<u16>,
     /// The whole address, if the port alone does not say it: `service:jmx:rmi:///jndi/rmi://{host}:9010/jmxrmi`, or
-    /// `http://{host}:8778/jolokia/`. `{host}` stands for the host name of the node.
+    /// `http://{host}:8778/jolokia/`. `{host}` stands for the host's `hostname`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// The user to log in as, if the JVM asks for one.
@@ -26,13 +26,14 @@ pub struct JvmProfile {
     /// Use TLS: the connection is encrypted, and the JVM must show a certificate that is trusted.
     #[serde(default)]
     pub tls: bool,
-    /// With TLS: the certificates to trust, as PEM, PKCS #12 or a Java key store (JKS). Empty: those that Java or the system trusts.
+    /// With TLS: the certificates to trust, as PEM, PKCS #12 or a Java key store (JKS). Empty: the trusted certificates of
+    /// Java or the system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust_store: Option<Text>,
     /// The password of the trust store, if it is PKCS #12 or JKS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust_store_password: Option<Credential>,
-    /// The name in the JVM's certificate, if that is not the host name of the node. `{host}` stands for that host name, as in
+    /// The name in the JVM's certificate, if it differs from the host's `hostname`. `{host}` stands for the `hostname`, as in
     /// `{host}.example.org`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "jmx.example.org")]
@@ -92,7 +93,7 @@ impl Document for JvmProfile {
 /// The protocol that is used to talk to a JVM:
 ///
 /// - `rmi`: JMX over RMI. The peer that reads the JVM needs a Java runtime.
-/// - `rmi-over-ssh`: the same, through the SSH connection of the node. Only the SSH port must be open, and a wrong
+/// - `rmi-over-ssh`: the same, through the SSH connection of the host. Only the SSH port must be open, and a wrong
 ///   `java.rmi.server.hostname` in the JVM does not matter.
 /// - `jolokia`: JSON over HTTP to a Jolokia agent in the JVM. No peer needs Java.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
@@ -101,7 +102,7 @@ pub enum JvmTransport {
     /// JMX over RMI. The peer that reads the JVM needs a Java runtime.
     #[default]
     Rmi,
-    /// JMX over RMI, through the SSH connection of the node.
+    /// JMX over RMI, through the SSH connection of the host.
     RmiOverSsh,
     /// JSON over HTTP to a Jolokia agent in the JVM. No peer needs Java.
     Jolokia,

@@ -11,7 +11,7 @@ use crate::{Document, FieldError, Fields, Span, Text};
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct MachineProfile {
-    /// Standby hosts, each as `HOST` or `HOST:PORT`. Each is given to one node at a time.
+    /// Standby hosts, each as `HOST` or `HOST:PORT`. Each one serves in one cluster at a time.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = json!(["10.0.0.21", "10.0.0.22"]))]
     pub pool: Option<Vec<String>>,
@@ -36,11 +36,11 @@ pub struct MachineProfile {
     /// `create` gets the first in `$RSCALER_TYPE`, and the next one if that has no capacity.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub types: Vec<String>,
-    /// The node on which the scripts run. Empty: they run confined on a peer.
+    /// The host on which the scripts run. Empty: they run confined on a peer.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
-    /// Run the scripts as root on that node, through sudo.
+    /// Run the scripts as root on that host, through sudo.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub sudo: bool,
     /// Environment variables of the scripts. Everybody who may read the profile sees them: write a password as `{secret: NAME}`.

@@ -20,7 +20,7 @@ pub struct WindowDocument {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     cluster: Option<Name>,
-    /// The node whose values make no trigger fire.
+    /// The host for which no trigger fires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     node: Option<Name>,
@@ -28,11 +28,11 @@ pub struct WindowDocument {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     trigger: Option<Name>,
-    /// The values of the nodes with these labels make no trigger fire.
+    /// No trigger fires for the hosts with these labels.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "zone=b", required = false)]
     node_labels: Labels,
-    /// The alerts with these labels stay silent. The labels of their nodes count, too.
+    /// The alerts with these labels stay silent. The labels of their hosts count, too.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "mountpoint=/var", required = false)]
     alert_labels: Labels,
@@ -44,7 +44,7 @@ pub struct WindowDocument {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Time, required = false)]
     to: Option<Time>,
-    /// Makes it recur: when it opens, as the five fields of a crontab.
+    /// For a recurring window: when it opens, as the five fields of a crontab.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "0 2 * * 0")]
     cron: Option<String>,
@@ -58,7 +58,7 @@ pub struct WindowDocument {
     /// The reason, for others to read.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     reason: String,
-    /// Holds back only `messages`, so that steps still run, or only `steps`, so that receivers are still told. Empty: both.
+    /// Holds back only `messages`, so that steps still run, or only `steps`, so that receivers are still notified. Empty: both.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     only: Option<WindowPart>,
 }
@@ -136,7 +136,7 @@ fn is_of_cluster(
     }
 }
 
-const OF_CLUSTER: &str = "Only windows of this cluster, its nodes or its triggers, and those for labels.";
+const OF_CLUSTER: &str = "Only windows of this cluster, its hosts or its triggers, and those for labels.";
 
 /// A window that does not recur is shown as one with no `length`.
 impl Document for WindowDocument {

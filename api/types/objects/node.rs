@@ -38,11 +38,11 @@ pub struct Node {
 impl Document for Node {
     const KIND: Kind = Kind::Node;
     const FILTERS: &'static [Filter<rscaler_model::Node>] = &[
-        ("cluster", "Only nodes of this cluster.", |node, _, cluster| node.cluster.as_str() == cluster),
-        ("ssh_profile", "Only nodes that use this SSH profile.", |node, _, profile| {
+        ("cluster", "Only hosts of this cluster.", |node, _, cluster| node.cluster.as_str() == cluster),
+        ("ssh_profile", "Only hosts that use this SSH profile.", |node, _, profile| {
             node.ssh_profile.as_ref().is_some_and(|name| name.as_str() == profile)
         }),
-        ("jvm", "Only nodes that have a JVM of this profile.", |node, _, profile| {
+        ("jvm", "Only hosts that have a JVM of this profile.", |node, _, profile| {
             node.jvms.iter().any(|name| name.as_str() == profile)
         }),
     ];

@@ -8,14 +8,15 @@ use crate::{Document, FieldError, Fields, Text};
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RemoteStore {
-    /// Where it takes remote write.
+    /// The store's remote-write URL.
     #[schema(example = "http://metrics:8428/api/v1/write")]
     pub url: String,
-    /// The counters whose series it gets. They are of the types `linux`, `jvm`, `scrape` or `remote-write`, or scripts with `parse: metrics`.
+    /// The counters whose series are forwarded. They must have one of the types `linux`, `jvm`, `scrape` or `remote-write`,
+    /// or scripts with `parse: metrics`.
     #[schema(value_type = Vec<String>)]
     pub counters: Vec<Name>,
-    /// The peers go on storing only the metrics whose whole name matches one of these regular expressions, and those that
-    /// counters of type `query` read. Empty: all.
+    /// The peers keep a local copy only of the metrics whose whole name matches one of these regular expressions, and of the
+    /// metrics that counters of type `query` read. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
     /// The tenant in Mimir or Thanos.
@@ -30,7 +31,7 @@ pub struct RemoteStore {
     /// A secret with a bearer token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Text>,
-    /// The certificates to trust instead of those of the system, in PEM.
+    /// The certificates to trust, in PEM. They replace the system's trusted certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
 }

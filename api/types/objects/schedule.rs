@@ -31,13 +31,14 @@ pub struct Schedule {
     pub cluster: Option<Name>,
     /// The actions that run, one after the other: 1 to 64. Not with `job`.
     pub steps: Vec<Step>,
-    /// What becomes of times that passed while the control plane was down for more than a minute.
+    /// What happens to scheduled times that passed while the control plane was down for more than a minute.
     #[serde(default)]
     pub missed: Missed,
-    /// What happens if a time comes before the last run has ended.
+    /// What happens if a run is due before the previous run has ended.
     #[serde(default)]
     pub overlap: Overlap,
-    /// Actions of type email or webhook that send a message when its runs fail. Absent: those of the settings. An empty list: none.
+    /// Actions of type email or webhook that send a message when its runs fail. Absent: the default receivers from the
+    /// settings. An empty list: nobody is notified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub notify: Option<Vec<Name>>,
@@ -51,7 +52,7 @@ fn yes() -> bool {
     true
 }
 
-/// Missed times get one run together (`once`), none (`skip`), or one each, for the last 100 (`all`).
+/// After missed times, the schedule runs once (`once`), does not run (`skip`), or runs once for each of the last 100 missed times (`all`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Missed {
@@ -64,7 +65,7 @@ pub enum Missed {
     All,
 }
 
-/// If the last run has not ended, a time gets no run (`skip`), its run waits (`queue`), or it begins at once (`allow`).
+/// If the previous run has not ended, the new run is skipped (`skip`), waits (`queue`), or begins at once (`allow`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Overlap {
@@ -197,7 +198,7 @@ impl ScheduleTimes {
         };
         match Calendar::new(&times) {
             Err(why) => Err(vec![error(why)]),
-            Ok(calendar) if calendar.never_comes() => wrong("cron", "this time never comes"),
+            Ok(calendar) if calendar.never_comes() => wrong("cron", "this cron expression matches no date"),
             Ok(calendar) => Ok((times, calendar)),
         }
     }

@@ -9,13 +9,13 @@ use utoipa::{PartialSchema, ToSchema};
 
 use crate::{Credential, Document, FieldError, Fields, Text};
 
-/// How to log in to nodes over SSH.
+/// How to log in to hosts over SSH.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SshProfile {
     /// The account to log in as, such as `ops`.
     pub user: String,
-    /// The SSH port of nodes that have no port of their own.
+    /// The SSH port of hosts that have no port of their own.
     #[serde(default = "default_port")]
     #[schema(default = 22)]
     pub port: u16,
@@ -25,25 +25,26 @@ pub struct SshProfile {
     /// The passphrase of the key, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<Credential>,
-    /// A user certificate for the key: the content of its `-cert.pub` file. If a node refuses it, the key alone is tried.
+    /// A user certificate for the key: the content of its `-cert.pub` file. If a host refuses it, the key alone is tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Text>,
-    /// The password to log in with, if the nodes accept passwords.
+    /// The password to log in with, if the hosts accept passwords.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Credential>,
-    /// Whether a node is trusted at the first connection. `strict`: only if its host key was recorded before. `accept-new`: the first key is
+    /// Whether a host is trusted at the first connection. `strict`: only if its host key was recorded before. `accept-new`:
+    /// the first key is
     /// recorded. `pinned`: only these keys. A key that differs from the recorded one is refused, unless one of
     /// `host_authorities` has certified it.
     #[serde(default)]
     pub host_key: HostKeyPolicy,
-    /// The public keys of authorities that sign host certificates. A node with a valid certificate for its `hostname` is trusted.
+    /// The public keys of authorities that sign host certificates. A host with a valid certificate for its `hostname` is trusted.
     #[serde(default, deserialize_with = "keys", skip_serializing_if = "Vec::is_empty")]
     pub host_authorities: Vec<String>,
     /// Weak algorithms to allow for old servers: some of [`SshProfile::LEGACY_ALGORITHMS`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(schema_with = legacy_algorithms)]
     pub legacy_algorithms: Vec<String>,
-    /// The node to connect through (a bastion), if the others cannot be reached directly.
+    /// The jump host (bastion) to connect through, if the hosts cannot be reached directly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub jump: Option<Name>,
@@ -139,7 +140,7 @@ impl Document for SshProfile {
     }
 }
 
-/// Which SSH host keys of a node are trusted: `strict`, `accept-new` or `{pinned: "ssh-ed25519 AAAA..."}`.
+/// Which SSH host keys are trusted: `strict`, `accept-new` or `{pinned: "ssh-ed25519 AAAA..."}`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum HostKeyPolicy {
     /// Only keys that were recorded before.

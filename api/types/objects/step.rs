@@ -35,7 +35,7 @@ pub struct Step {
     /// How long it waits for approval; then it fails. Default: 24h.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approve_within: Option<Span>,
-    /// The least role that may approve it: `operator` (default) or `admin`.
+    /// The lowest role that may approve the step: `operator` (default) or `admin`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approve_role: Option<Role>,
     /// Replaces the `timeout` of the action.

@@ -11,23 +11,23 @@ use utoipa::{PartialSchema, ToSchema};
 /// Where a step runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Target {
-    /// Every node of the run's cluster.
+    /// Every host of the run's cluster.
     Cluster,
-    /// The node that the run was started for.
+    /// The host that the run was started for.
     Node,
-    /// The node that was added to the cluster last.
+    /// The host that was added to the cluster last.
     LastNode,
-    /// The node whose values made the trigger fire.
+    /// The host whose values made the trigger fire.
     FiringNode,
-    /// Every node of the cluster except the one that fired.
+    /// Every host of the cluster except the one that fired.
     OtherNodes,
-    /// The node of this name.
+    /// The host of this name.
     Named(Name),
-    /// The nodes that a selector chooses.
+    /// The hosts that a selector chooses.
     Selected(Selector),
 }
 
-/// The nodes that fit all parts that are given.
+/// The hosts that fit all parts that are given.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Selector {
     /// `None` looks at all clusters.
@@ -156,8 +156,8 @@ impl PartialSchema for Target {
             .item(ObjectBuilder::new().property("node", text()).required("node"))
             .item(selector)
             .description(Some(
-                "Where a step runs: on each node of the cluster, on the node that the run was started for, on the newest node, on \
-                 the node that fired, on all but that node, on a node that you name, or on the nodes that fit all parts of a \
+                "Where a step runs: on each host of the cluster, on the host that the run was started for, on the newest host, on \
+                 the host that fired, on all but that host, on a host that you name, or on the hosts that fit all parts of a \
                  selector. Its `nodes` may contain `*` and `?`; its `labels` may also be a map.",
             ))
             .into()
@@ -186,7 +186,7 @@ impl From<Target> for rscaler_model::Target {
     }
 }
 
-/// Converts a target, or returns `None` if the step runs on no node or on a list of nodes.
+/// Converts a target, or returns `None` if the step runs on no host or on a list of hosts.
 pub(crate) fn target_of(target: &rscaler_model::Target) -> Option<Target> {
     Some(match target {
         // The list is in `RunStep::nodes`.

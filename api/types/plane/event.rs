@@ -31,7 +31,7 @@ pub struct Event {
     /// The kind of object it is about.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub object: Option<String>,
-    /// The name of the object, trigger or node it is about. For a failed login: the user name that was given.
+    /// The name of the object, trigger or host it is about. For a failed login: the user name that was given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub name: Option<Name>,
@@ -95,13 +95,13 @@ impl Event {
 pub struct Evidence {
     /// The name of the counter whose value was compared.
     pub counter: String,
-    /// The node. Empty for a value over the cluster; `counter` is then the counter of the `avg`, `min`, `max`, `sum` or
+    /// The host. Empty for a value over the cluster; `counter` is then the counter of the `avg`, `min`, `max`, `sum` or
     /// `count` that was compared, or a query with a value for the whole cluster.
     pub node: String,
     /// The JVM, if the value is of one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jvm: Option<String>,
-    /// Which of the counter's values on this node, if it has several.
+    /// Which of the counter's values on this host, if it has several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// When it was measured.
@@ -158,7 +158,7 @@ pub enum EventType {
     PeerLost,
     /// A peer started and takes work.
     PeerStarted,
-    /// The SSH host keys of a node were recorded or forgotten.
+    /// The SSH host keys of a host were recorded or forgotten.
     HostKey,
     /// The settings were changed.
     SettingsChanged,
@@ -176,7 +176,7 @@ pub enum EventType {
     LoginFailed,
     /// A host can be reached again, or no longer.
     NodeReachability,
-    /// The machine of a node came into service, is replaced or was deleted.
+    /// The machine of a host came into service, is replaced or was deleted.
     Machine,
     /// A cluster grows or shrinks.
     Scaled,

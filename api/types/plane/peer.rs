@@ -33,7 +33,7 @@ pub struct Peer {
     pub feature_level: u16,
     /// How many tasks are assigned to it.
     pub tasks: u64,
-    /// How many nodes it reads counters from.
+    /// How many hosts it reads counters from.
     pub nodes: u64,
     /// Whether it is running and reachable.
     pub alive: bool,

@@ -46,9 +46,9 @@ impl Role {
 pub struct Grant {
     /// The role there.
     pub role: Role,
-    /// It holds for these clusters, with their nodes, triggers, schedules and runs.
+    /// It holds for these clusters, with their hosts, triggers, schedules and runs.
     pub clusters: Vec<Name>,
-    /// It holds for clusters and nodes with these labels, such as `team=shop,zone=b`. Nodes also have the labels of their cluster.
+    /// It holds for clusters and hosts with these labels, such as `team=shop,zone=b`. Hosts also have the labels of their cluster.
     /// The `jobs` of its document are among these conditions, too.
     pub labels: Labels,
     /// Whether terminals may be opened and replayed there. Default: yes for operators and admins.
@@ -64,11 +64,11 @@ pub struct Grant {
 struct GrantDocument {
     /// The role there.
     role: Role,
-    /// It holds for these clusters, with their nodes, triggers, schedules and runs.
+    /// It holds for these clusters, with their hosts, triggers, schedules and runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     clusters: Vec<Name>,
-    /// It holds for clusters and nodes with these labels, such as `team=shop,zone=b`. Nodes also have the labels of their cluster.
+    /// It holds for clusters and hosts with these labels, such as `team=shop,zone=b`. Hosts also have the labels of their cluster.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "team=shop")]
     labels: Labels,

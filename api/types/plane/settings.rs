@@ -32,7 +32,7 @@ pub struct AllSettings {
     /// The most series, live and ended: 1000 to 16000000. Above 1572864, their limits of memory grow with it. Absent: 1572864.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub series_max: Option<u32>,
-    /// The most live series of one counter, or of one client that pushes, on one node: 10 to 1000000. Absent: 100000.
+    /// The most live series of one counter, or of one client that pushes, on one host: 10 to 1000000. Absent: 100000.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub series_per_node: Option<u32>,
     /// How long the audit trail is kept: 1d to 10 years. If it outgrows its space before, the oldest events of the user or token with

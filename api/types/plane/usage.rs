@@ -32,6 +32,6 @@ impl From<rscaler_state::Usage> for Usage {
 pub struct Counts {
     /// The number of clusters.
     pub clusters: usize,
-    /// The number of nodes in them.
+    /// The number of hosts in them.
     pub nodes: usize,
 }

@@ -19,7 +19,7 @@ pub struct Change {
     /// What changed: a kind of configuration object, such as `node`, or `run`, `task`, `output`, `assignment`,
     /// `host-keys`, `session`, `peer`, `samples`, `check`, `trigger-state`, `schedule-state`, `event`.
     pub kind: String,
-    /// The name of the object, node or trigger.
+    /// The name of the object, host or trigger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub name: Option<Name>,

@@ -9,7 +9,7 @@ use crate::documents::extended::{Extended, LaterFields};
 use crate::objects::target::target_of;
 use crate::{Argument, Arguments, HostOptions, LastRun, Run, Target, When, show_arguments};
 
-/// The most nodes that a plan names for a step.
+/// The most hosts that a plan names for a step.
 const NODES_SHOWN_MAX: usize = 1000;
 
 /// What the start of a job chooses.
@@ -25,7 +25,7 @@ pub struct JobRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// The node for steps with the target `node`, `firing-node` or `other-nodes`.
+    /// The host for steps with the target `node`, `firing-node` or `other-nodes`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
@@ -70,16 +70,16 @@ pub struct PlannedStep {
     pub action: Option<Name>,
     /// What the action does, in one line.
     pub summary: String,
-    /// Where it runs. Absent if it needs no node, or if its script chooses.
+    /// Where it runs. Absent if it needs no host, or if its script chooses.
     pub target: Option<Target>,
-    /// Whether its script chooses the nodes.
+    /// Whether its script chooses the hosts.
     pub script_chooses: bool,
-    /// On how many nodes it would run.
+    /// On how many hosts it would run.
     pub count: usize,
     /// The first 1000 of them, in their order.
     #[schema(value_type = Vec<String>)]
     pub nodes: Vec<Name>,
-    /// The nodes of its target on which it would not run.
+    /// The hosts of its target on which it would not run.
     pub left_out: Vec<LeftOutNode>,
     /// The values that it gets.
     #[schema(value_type = BTreeMap<String, Argument>)]
@@ -90,7 +90,7 @@ pub struct PlannedStep {
     pub approve: bool,
     /// Whether check mode skips it.
     pub skipped: bool,
-    /// Why it would fail, with the nodes as they are now.
+    /// Why it would fail, with the hosts as they are now.
     pub problem: Option<String>,
 }
 
@@ -115,13 +115,13 @@ impl From<StepPreview> for PlannedStep {
     }
 }
 
-/// A node that fits the target of a step, and on which the step does not run.
+/// A host that fits the target of a step, and on which the step does not run.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct LeftOutNode {
     /// The index of the step, counted from 0.
     pub step: u32,
-    /// The name of the node.
+    /// The name of the host.
     #[schema(value_type = String)]
     pub node: Name,
     /// Why it is left out.
@@ -188,7 +188,7 @@ pub struct RunNotes {
     /// With `job`: the values, the ref, the tags and check mode that it was started with.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub started_with: Option<JobRequest>,
-    /// The first 100 nodes that fit the target of a step, but were not in service.
+    /// The first 100 hosts that fit the target of a step, but were not in service.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<LeftOutNode>,
     /// How many more there were.

@@ -12,21 +12,21 @@ use crate::{
     Action, Argument, Arguments, Evidence, Labels, OnFailure, Percent, Role, Span, Target, Text, Time, When,
 };
 
-/// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of nodes
+/// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of hosts
 /// may be given as well, because the action defines the rest. With `invoke`, `env`, `stdin` and `sudo` are not allowed. The other fields mean
 /// the same as in an action.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RunRequest {
-    /// The names of the nodes to run it on: at most 1000, or 32 if any contains `*` or `?`. `nodes`, `labels` and `cluster` only go
-    /// with `POST /api/v1/nodes/run`, which chooses the nodes that fit all that are given.
+    /// The names of the hosts to run it on: at most 1000, or 32 if any contains `*` or `?`. `nodes`, `labels` and `cluster` only go
+    /// with `POST /api/v1/nodes/run`, which chooses the hosts that fit all that are given.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
-    /// Conditions on the labels of the nodes, such as `role=db,zone!=b`.
+    /// Conditions on the labels of the hosts, such as `role=db,zone!=b`.
     #[serde(skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String)]
     pub labels: Labels,
-    /// Only nodes of this cluster.
+    /// Only hosts of this cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
@@ -58,28 +58,28 @@ pub struct RunRequest {
     /// Whether to run the script as root, through sudo.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sudo: Option<bool>,
-    /// How long it may take on one node. Default: 60s.
+    /// How long it may take on one host. Default: 60s.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
-    /// On how many nodes it runs at the same time. Default: as many as the peers can handle.
+    /// On how many hosts it runs at the same time. Default: as many as the peers can handle.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parallelism: Option<u32>,
-    /// Process the nodes in groups of this size, each after the one before has ended. Default: all in one group.
+    /// Process the hosts in groups of this size, each after the one before has ended. Default: all in one group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub batch: Option<u32>,
-    /// Start it on no further nodes once more than this share has failed, such as `25%`. Default: `100%`.
+    /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`. Default: `100%`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_failures: Option<Percent>,
-    /// How many nodes go first, by themselves. If it fails on one of them, it is started on no other.
+    /// The number of canary hosts, which go first. If the action fails on a canary, it is not started on the other hosts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub canary: Option<u32>,
     /// The time between two batches, and after the canaries.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub batch_pause: Option<Span>,
-    /// Which nodes come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
+    /// Which hosts come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order: Option<String>,
-    /// A script that has to succeed on each node after the command. It is tried until `timeout`.
+    /// A script that has to succeed on each host after the command. It is tried until `timeout`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health: Option<Text>,
 }
@@ -88,7 +88,7 @@ pub struct RunRequest {
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RetryRequest {
-    /// Leave out steps and nodes that have succeeded. Steps with a `result`, an approval or another `when` are repeated in any case.
+    /// Leave out steps and hosts that have succeeded. Steps with a `result`, an approval or another `when` are repeated in any case.
     pub failed_only: bool,
     /// Values for the secret parameters that a person has typed. These are erased when a run ends.
     #[serde(skip_serializing_if = "Arguments::is_empty")]
@@ -104,7 +104,7 @@ pub struct Decision {
     pub step: Option<u32>,
 }
 
-/// The nodes that a selector chooses now.
+/// The hosts that a selector chooses now.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Selected {
     /// How many there are.
@@ -130,11 +130,11 @@ pub struct Approval {
     pub approved: Option<bool>,
 }
 
-/// An operation of an MBean in a JVM of a node.
+/// An operation of an MBean in a JVM of a host.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Invoke {
-    /// The JVM, by the name of its JVM profile. Needed only if the node has several JVMs.
+    /// The JVM, by the name of its JVM profile. Needed only if the host has several JVMs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub jvm: Option<Name>,
@@ -169,7 +169,7 @@ pub struct Run {
     /// The cluster it was started for.
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// The node it was started for.
+    /// The host it was started for.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// The steps, in the order in which they run.
@@ -214,7 +214,7 @@ pub enum RunState {
 /// - `waiting`: not started.
 /// - `running`: some of its tasks have not ended.
 /// - `succeeded`: all its tasks succeeded.
-/// - `failed`: at least one of its tasks did not succeed, or there was no node to run on.
+/// - `failed`: at least one of its tasks did not succeed, or there was no host to run on.
 /// - `skipped`: not run, because of the results of earlier steps, or because the run was cancelled.
 /// - `cancelled`: somebody cancelled the run.
 /// - `needs-approval`: it waits until a person approves it.
@@ -227,7 +227,7 @@ pub enum StepState {
     Running,
     /// All its tasks succeeded.
     Succeeded,
-    /// At least one of its tasks did not succeed, or there was no node to run on.
+    /// At least one of its tasks did not succeed, or there was no host to run on.
     Failed,
     /// The step was not run, because of the results of earlier steps, or because the run was cancelled.
     Skipped,
@@ -246,7 +246,7 @@ same_variants! {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Cause {
     /// `person`: a user or a client started it; `trigger`: a trigger fired; `execute`: somebody ran the steps of a
-    /// trigger by hand; `scaling`: a cluster grows, shrinks or replaces a node; `schedule`: the time of a schedule has come;
+    /// trigger by hand; `scaling`: a cluster grows, shrinks or replaces a host; `schedule`: the time of a schedule has come;
     /// `notification`: a message is sent, with its title as `reason`; `webhook`: the webhook of a job was called.
     #[serde(rename = "type")]
     pub kind: String,
@@ -298,7 +298,7 @@ pub struct RunStep {
     pub stdin_bytes: Option<u64>,
     /// Where the step runs.
     pub target: Option<Target>,
-    /// The nodes to run on, if the request named several.
+    /// The hosts to run on, if the request named several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub nodes: Vec<Name>,
@@ -315,7 +315,7 @@ pub struct RunStep {
     pub approval: Option<Approval>,
     /// `waiting` until the run reaches this step.
     pub state: StepState,
-    /// The numbers of its tasks, one task per node. Empty until the step starts.
+    /// The numbers of its tasks, one task per host. Empty until the step starts.
     pub tasks: Vec<u64>,
     /// How many of its tasks have ended.
     pub ended: u32,

@@ -4,7 +4,7 @@ use utoipa::ToSchema;
 
 use crate::TaskState;
 
-/// The output of all tasks of a run. Output that is the same on several nodes is there once.
+/// The output of all tasks of a run. Output that is the same on several hosts is there once.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct RunOutput {
     /// In the order of the steps; within a step, failures first, and then the smallest group. At most 200.
@@ -18,7 +18,7 @@ pub struct RunOutput {
 pub struct OutputGroup {
     /// The index of the step, counted from 0.
     pub step: u32,
-    /// Their nodes, in the order of the tasks.
+    /// Their hosts, in the order of the tasks.
     #[schema(value_type = Vec<String>)]
     pub nodes: Vec<Name>,
     /// The number of the first task, which has the whole output.

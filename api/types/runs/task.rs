@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 use crate::Time;
 use crate::documents::variants::same_variants;
 
-/// The work of one step on one node.
+/// The work of one step on one host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Task {
     /// The number of the task, unique across all runs.
@@ -25,7 +25,7 @@ pub struct Task {
     /// What the task does, in one line, such as `uptime -p` or the first line of the script. If there is more, it ends
     /// with `…`; the run has the complete text.
     pub summary: String,
-    /// The node it runs on; absent if it needs none, such as a pause.
+    /// The host it runs on; absent if it needs none, such as a pause.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// Whether the task waits, runs or has ended, and with which result.
@@ -49,7 +49,7 @@ pub struct Task {
     /// How far it has come, if it has several stages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stage: Option<String>,
-    /// The node that it has added.
+    /// The host that it has added.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub added_node: Option<Name>,

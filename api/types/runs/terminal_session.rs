@@ -4,12 +4,12 @@ use utoipa::ToSchema;
 
 use crate::Time;
 
-/// What a person did on a node with `rscaler ssh`, `rscaler cp` or a terminal on the page.
+/// What a person did on a host with `rscaler ssh`, `rscaler cp` or a terminal on the page.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TerminalSession {
     /// The number of the session. It is also the number of a run: cancel that to end the session.
     pub id: u64,
-    /// The name of the node that the person connected to.
+    /// The name of the host that the person connected to.
     #[schema(value_type = String)]
     pub node: Name,
     /// Who opened it, such as `user/ana`.
@@ -32,7 +32,7 @@ pub struct TerminalSession {
     pub peer: Option<String>,
 }
 
-/// A file that a task has left behind, such as one that a script fetched from its node.
+/// A file that a task has left behind, such as one that a script fetched from its host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TaskFile {
     /// The file's name, or its path in the task's directory.

@@ -41,7 +41,7 @@ pub struct Ec2Running {
     pub instances: Vec<Ec2Instance>,
 }
 
-/// A running EC2 instance, with the data that is needed to add it as a node.
+/// A running EC2 instance, with the data that is needed to add it as a host.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Ec2Instance {
     /// The instance id, such as `i-0123456789abcdef0`.
@@ -55,7 +55,7 @@ pub struct Ec2Instance {
 }
 
 impl Ec2Instance {
-    /// The name for its node: its `Name` tag as far as nodes can have that, or its id if another node has the name.
+    /// The name for its host: its `Name` tag as far as hosts can have that, or its id if another host has the name.
     pub fn node_name(&self, is_taken: impl Fn(&Name) -> bool) -> Name {
         let tag = self.tags.get("Name").map(String::as_str).unwrap_or_default();
         let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');

@@ -79,14 +79,14 @@ impl From<&rscaler_state::Release> for ClusterRelease {
 /// What a scaling policy would have done, with all its fields.
 pub type TestDocument = Extended<ScalingTest, Shortage>;
 
-/// How long the nodes had more load than a target allows.
+/// How long the hosts had more load than a target allows.
 #[derive(Clone, Copy, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Shortage {
-    /// For how many minutes the policy's nodes would have been above a target. `null` if it has no rule of type `target`.
+    /// For how many minutes the policy's hosts would have been above a target. `null` if it has no rule of type `target`.
     pub minutes_above_target: Option<f64>,
-    /// The same for the nodes that there were.
+    /// The same for the hosts that there were.
     pub real_minutes_above_target: Option<f64>,
 }
 
@@ -118,7 +118,7 @@ pub struct PreviewRequest {
 /// What a scaling policy would do if it were saved now.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ScalingPreview {
-    /// How many nodes the cluster has, with those that are being added.
+    /// How many hosts the cluster has, with those that are being added.
     pub actual: u32,
     /// How many it would have after the first decision. The difference is launched at once.
     pub desired: u32,
@@ -135,7 +135,7 @@ pub struct ScalingPreview {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct CheckMachines {
-    /// The cluster in which the machine is a node for a moment. It never gets requests there.
+    /// The cluster in which the machine is a host for a moment. It never gets requests there.
     #[schema(value_type = String)]
     pub cluster: Name,
     /// The SSH profile with which a peer logs in to it.

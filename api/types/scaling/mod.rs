@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 use super::documents::variants::same_variants;
 use super::{Span, Time};
 
-/// How many nodes a cluster has and should have, and why.
+/// How many hosts a cluster has and should have, and why.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ClusterScaling {
     /// The name of the cluster that this status describes.
@@ -19,29 +19,29 @@ pub struct ClusterScaling {
     /// The name of the cluster's scaling policy; absent if it has none.
     #[schema(value_type = Option<String>)]
     pub policy: Option<Name>,
-    /// How many nodes it should have. Absent without a policy.
+    /// How many hosts it should have. Absent without a policy.
     pub desired: Option<u32>,
-    /// How many nodes are in service.
+    /// How many hosts are in service.
     pub actual: u32,
     /// The fewest that it may have now.
     pub min: Option<u32>,
     /// The most that it may have now.
     pub max: Option<u32>,
-    /// How many nodes are being added.
+    /// How many hosts are being added.
     pub coming: u32,
-    /// How many nodes are being removed.
+    /// How many hosts are being removed.
     pub leaving: u32,
-    /// How many nodes are being added or removed.
+    /// How many hosts are being added or removed.
     pub in_flight: u32,
     /// What it does now and why, in a sentence.
     pub explanation: String,
     /// Until when it waits before it grows or shrinks.
     pub cooldown_until: Option<Time>,
-    /// The run that should have made a missing node, if it failed.
+    /// The run that should have made a missing host, if it failed.
     pub failed_run: Option<u64>,
     /// What each rule wants, in the order of the policy.
     pub rules: Vec<RuleWant>,
-    /// How many nodes it will probably need in each of the next 24 hours, going by the last three weeks.
+    /// How many hosts it will probably need in each of the next 24 hours, going by the last three weeks.
     pub forecast: Vec<Forecast>,
     /// Whether all machines are being replaced.
     pub renewal: Option<Renewal>,
@@ -49,7 +49,7 @@ pub struct ClusterScaling {
     pub dry_run: bool,
     /// The last decisions, newest first.
     pub decisions: Vec<ScalingDecision>,
-    /// The machines that rscaler has made or makes for it, by the names of their nodes.
+    /// The machines that rscaler has made or makes for it, by the names of their hosts.
     pub machines: Vec<Machine>,
 }
 
@@ -58,9 +58,9 @@ pub struct ClusterScaling {
 pub struct RuleWant {
     /// The rule in a few words, such as `avg of load1 near 2`.
     pub rule: String,
-    /// How many nodes it wants. Absent if it has no opinion or no data.
+    /// How many hosts it wants. Absent if it has no opinion or no data.
     pub nodes: Option<u32>,
-    /// How many nodes it recommends, if it only gives advice.
+    /// How many hosts it recommends, if it only gives advice.
     pub advice: Option<u32>,
     /// The value that it has measured for the cluster.
     pub value: Option<f64>,
@@ -75,7 +75,7 @@ pub struct Renewal {
     pub left: u32,
     /// Whether it undoes another renewal.
     pub undoing: bool,
-    /// A new node that is warming up or fails. No old machine is removed until it works.
+    /// A new host that is warming up or fails. No old machine is removed until it works.
     #[schema(value_type = Option<String>)]
     pub waits_for: Option<Name>,
     /// How many at once.
@@ -84,16 +84,16 @@ pub struct Renewal {
     pub paused: bool,
 }
 
-/// A decision about the number of a cluster's nodes.
+/// A decision about the number of a cluster's hosts.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ScalingDecision {
     /// When it was made.
     pub at: Time,
-    /// The number of nodes before.
+    /// The number of hosts before.
     pub from: u32,
-    /// The number of nodes from then on.
+    /// The number of hosts from then on.
     pub to: u32,
-    /// Why the number of nodes was changed, as text for people.
+    /// Why the number of hosts was changed, as text for people.
     pub reason: String,
     /// What each rule measured and wanted at that time. Empty if a person or a schedule has decided.
     pub inputs: Vec<RuleWant>,
@@ -101,10 +101,10 @@ pub struct ScalingDecision {
     pub dry_run: bool,
 }
 
-/// A machine that rscaler has made for a node.
+/// A machine that rscaler has made for a host.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Machine {
-    /// The name of the machine's node. The name is reserved before the node exists.
+    /// The name of the machine's host. The name is reserved before the host exists.
     #[schema(value_type = String)]
     pub node: Name,
     /// The stage that the machine has reached, from `reserved` to `leaving`.
@@ -164,7 +164,7 @@ pub enum MachineStage {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReplaceReason {
-    /// No peer has reached its node for a while.
+    /// No peer has reached its host for a while.
     Unreachable,
     /// The provider reports that it does not work.
     Impaired,
@@ -229,7 +229,7 @@ impl From<rscaler_model::RuleInput> for RuleWant {
     }
 }
 
-/// Says what a cluster does now and why. `retry` is when it may add a node again after the last one failed.
+/// Says what a cluster does now and why. `retry` is when it may add a host again after the last one failed.
 pub fn explain(
     size: ClusterSize,
     row: &rscaler_model::Scaling,
@@ -262,10 +262,10 @@ pub fn explain(
     let wanted = wanted.max().unwrap_or(desired);
     match verdict.held {
         None if size.serving > desired => {
-            let why = "rscaler removes only nodes whose machine it has made, and that are neither protected nor busy";
+            let why = "rscaler removes only hosts whose machine it has made, and that are neither protected nor busy";
             (format!("It needs only {}, but has {}: {why}.", nodes(desired), size.serving), None)
         }
-        None => ("It has as many nodes as it needs.".to_string(), None),
+        None => ("It has as many hosts as it needs.".to_string(), None),
         Some(Held::GrowsAt(at)) => (
             format!("It needs {}. It grew a moment ago, and waits before it grows again.", nodes(wanted)),
             Some(at.into()),
@@ -273,7 +273,7 @@ pub fn explain(
         Some(Held::ShrinksAt(at)) => {
             let to = verdict.low.map_or(wanted, |(_, most)| most);
             (
-                format!("It needs only {}, and shrinks to {to} if that stays so.", nodes(wanted)),
+                format!("It needs only {}, and shrinks to {to} if the load stays this low.", nodes(wanted)),
                 Some(at.into()),
             )
         }
@@ -284,9 +284,9 @@ pub fn explain(
         Some(Held::NoData(rule)) => {
             (format!("It keeps its size, because rule {} has no data.", rule + 1), None)
         }
-        Some(Held::Changing) => ("It does not shrink while new nodes warm up.".to_string(), None),
+        Some(Held::Changing) => ("It does not shrink while new hosts warm up.".to_string(), None),
         Some(Held::Fixed) => {
-            let why = "none may be removed: they are busy, or people have made or protected them";
+            let why = "no host may be removed: each one is busy, is protected, or was added by hand";
             (format!("It needs only {}, but {why}.", nodes(wanted)), None)
         }
     }
@@ -296,11 +296,11 @@ fn nodes(count: u32) -> String {
     if count == 1 { "1 node".to_string() } else { format!("{count} nodes") }
 }
 
-/// How many nodes a cluster should have.
+/// How many hosts a cluster should have.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Desired {
-    /// The number of nodes. Rules of the scaling policy may change it again.
+    /// The number of hosts. Rules of the scaling policy may change it again.
     pub desired: u32,
 }
 
@@ -356,20 +356,20 @@ pub struct ScalingTest {
     pub from: Time,
     /// The end of the tested time range.
     pub to: Time,
-    /// How many hours its nodes would have run, altogether.
+    /// How many hours its hosts would have run, altogether.
     pub node_hours: f64,
-    /// How many hours the nodes that there were have run, altogether.
+    /// How many hours the hosts that there were have run, altogether.
     pub real_node_hours: f64,
-    /// How many nodes there would have been and how many there were, oldest first; at most 360 times.
+    /// How many hosts there would have been and how many there were, oldest first; at most 360 times.
     pub sizes: Vec<TestedSize>,
     /// What it would have decided, oldest first; at most 1000.
     pub decisions: Vec<ScalingDecision>,
-    /// For each of the next 24 hours, the nodes that were needed in the same hour of earlier weeks. Empty if less than six
+    /// For each of the next 24 hours, the hosts that were needed in the same hour of earlier weeks. Empty if less than six
     /// days were tested.
     pub forecast: Vec<Forecast>,
 }
 
-/// The most nodes from a time until the next one.
+/// The most hosts from a time until the next one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TestedSize {
     /// When this part of the tested time begins.
@@ -380,12 +380,12 @@ pub struct TestedSize {
     pub real_nodes: u32,
 }
 
-/// How many nodes a cluster will probably need in an hour.
+/// How many hosts a cluster will probably need in an hour.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Forecast {
     /// The start of the hour.
     pub at: Time,
-    /// The number of nodes.
+    /// The number of hosts.
     pub nodes: u32,
 }
 

@@ -37,7 +37,7 @@ impl Ec2 {
                         let id = answer.instances().first().and_then(|instance| instance.instance_id());
                         let id = id.unwrap_or("an instance");
                         let why = format!(
-                            "this API carries out dry runs: it has launched {id}, which belongs to no node"
+                            "this API carries out dry runs: it has launched {id}, which belongs to no host"
                         );
                         findings.push(finding(LAUNCH, Err(why)));
                         break;
@@ -83,7 +83,7 @@ impl Ec2 {
             if is_tied_to_tags {
                 found.ok = true;
                 found.detail =
-                    "not checked: the policy seems to depend on tags. Check again within an hour after a node was removed"
+                    "not checked: the policy seems to depend on tags. Check again within an hour after a host was removed"
                         .to_string();
             } else {
                 found.detail +=

@@ -103,7 +103,7 @@ impl Job<'_> {
         let mut nodes = Vec::new();
         for name in own {
             let node = handle.read(|state| node(state, targets, name, true));
-            let mut node = node.ok_or_else(|| format!("node `{name}` was deleted"))?;
+            let mut node = node.ok_or_else(|| format!("host `{name}` was deleted"))?;
             // Among all nodes, some may have no SSH profile.
             let password = targets
                 .sudo_password(name)

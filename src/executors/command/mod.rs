@@ -49,7 +49,7 @@ const STALLED_AFTER: Duration = Duration::from_secs(1);
 const STARTS_MAX: u64 = 8;
 
 /// The stage of a task whose marker can vanish. Later attempts read it.
-pub(super) const VOLATILE_MARKER: &str = "started, with its marker in the node's memory";
+pub(super) const VOLATILE_MARKER: &str = "started, with its marker in the host's memory";
 
 const LEFT_IN_BACKGROUND: &str = "warning: a program that the script left in the background dies when it next \
     prints. To keep it, redirect its output: `nohup PROGRAM >/dev/null 2>&1 &`";
@@ -108,7 +108,7 @@ impl CommandExecutor {
         action: &CommandAction,
         input: Option<Vec<u8>>,
     ) -> Result<ScriptAttempt<'a>, String> {
-        let node = work.task.node.as_ref().ok_or("a command needs a node to run on")?;
+        let node = work.task.node.as_ref().ok_or("a command needs a host to run on")?;
         let targets = self.targets.for_action(&work.action);
         let first = targets.endpoint(node).map_err(|error| error.to_string())?;
         let (variables, missing) = self.variables(work)?;
@@ -194,11 +194,11 @@ impl ScriptAttempt<'_> {
                 Ok(finished) => return judge(&finished.outcome, self.work),
                 Err(Error::ConnectionLost { detail, .. }) => {
                     info!(node = %self.node, detail, "the connection was lost in the middle of a command");
-                    self.work.output.note(&format!("the connection to the node was lost: {detail}"));
+                    self.work.output.note(&format!("the connection to the host was lost: {detail}"));
                     match self.find_result(self.history.epoch(start)).await {
                         Some(ending) => return ending,
                         None if has_volatile_marker => {
-                            let reason = "the connection was lost, and the node, whose disk is full, has no record of the script";
+                            let reason = "the connection was lost, and the host, whose disk is full, has no record of the script";
                             return ending(EndingResult::Unknown, None, reason);
                         }
                         None => continue,
@@ -229,7 +229,7 @@ impl ScriptAttempt<'_> {
         match started {
             Ok(prepared) => Started::Ready(Box::new(prepared)),
             Err(Error::Fenced { other, state, .. }) => {
-                debug!(node = %self.node, other, state, "an earlier attempt's marker stands in the way");
+                debug!(node = %self.node, other, state, "the host has the marker of another attempt, so the script was not started");
                 self.resume().await.map_or(Started::Again, Started::Over)
             }
             Err(Error::ConnectionLost { .. } | Error::Unreachable { .. }) if self.has_time() => {
@@ -290,9 +290,9 @@ impl ScriptAttempt<'_> {
                 Ok(Err(error)) => Err(self.not_started(&error)),
                 Err(_) => {
                     let reason = if self.work.deadline.elapsed() > STALLED_AFTER {
-                        "its time ran out while its peer stood still, nothing was started"
+                        "it timed out while its peer was stalled; nothing was started"
                     } else {
-                        "the node could not be reached in time, nothing was started"
+                        "the host could not be reached in time, nothing was started"
                     };
                     Err(ending(EndingResult::TimedOut, None, reason))
                 }

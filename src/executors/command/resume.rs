@@ -42,7 +42,7 @@ impl ScriptAttempt<'_> {
             Err(ending) => return Some(ending),
         };
         if probe == Probe::NeverStarted && !self.history.may_repeat() && !self.trusts_missing_marker() {
-            let reason = "an earlier attempt may have been started, but the node has no record of it";
+            let reason = "an earlier attempt may have been started, but the host has no record of it";
             return Some(ending(EndingResult::Unknown, None, reason));
         }
         match self.history.after_fence(probe) {
@@ -52,7 +52,7 @@ impl ScriptAttempt<'_> {
                 Some(self.adopt(code))
             }
             Next::Wait | Next::GiveUp => {
-                let reason = "an earlier attempt was started, and the node does not know how it ended";
+                let reason = "an earlier attempt was started, and the host does not know how it ended";
                 Some(ending(EndingResult::Unknown, None, reason))
             }
         }
@@ -63,11 +63,11 @@ impl ScriptAttempt<'_> {
         match self.wait_for_end(Some(epoch)).await {
             Ok(Probe::NeverStarted) => None,
             Ok(Probe::Finished { epoch: at, code }) if at == epoch => {
-                self.work.output.note("the script finished on the node; output may be missing");
+                self.work.output.note("the script finished on the host; output may be missing");
                 Some(self.adopt(code))
             }
             Ok(_) => {
-                let reason = "the connection was lost, and the node does not know how the script ended";
+                let reason = "the connection was lost, and the host does not know how the script ended";
                 Some(ending(EndingResult::Unknown, None, reason))
             }
             Err(ending) => Some(ending),
@@ -127,7 +127,7 @@ impl ScriptAttempt<'_> {
     /// of the script, if it is known. The error is how the task ends if it is cancelled, or out of time.
     async fn wait_for_end(&self, mut runs: Option<u64>) -> Result<Probe, Ending> {
         let mut is_reachable = false;
-        let mut last = "the node could not be reached".to_string();
+        let mut last = "the host could not be reached".to_string();
         let tries_until = Instant::now() + SEARCH_OVERTIME;
         let searching = async {
             loop {
@@ -241,10 +241,10 @@ impl ScriptAttempt<'_> {
         let ended = self.executor.pool.end(&self.slot, &endpoint, &command);
         match timeout(END_TIMEOUT, ended).await {
             Ok(Ok(true)) => {
-                ending(EndingResult::Cancelled, None, "it was cancelled, and found and ended by its marker")
+                ending(EndingResult::Cancelled, None, "it was cancelled, and its process was found and ended")
             }
             Ok(Ok(false)) => {
-                let reason = "it was cancelled, but still runs on the node after SIGKILL";
+                let reason = "it was cancelled, but still runs on the host after SIGKILL";
                 ending(EndingResult::Unknown, None, reason)
             }
             _ => self.end_when_back(epoch),
@@ -254,7 +254,7 @@ impl ScriptAttempt<'_> {
     /// Ends the script as soon as the node can be reached, without waiting for that.
     fn end_when_back(&self, epoch: u64) -> Ending {
         self.executor.pool.end_when_back(&self.slot, &self.endpoint(), self.marked(epoch));
-        let reason = "it was cancelled while the node can't be reached: the script may go on there until the connection \
+        let reason = "it was cancelled while the host can't be reached: the script may go on there until the connection \
                       is back, or until its time limit";
         ending(EndingResult::Cancelled, None, reason)
     }

@@ -57,14 +57,14 @@ impl MachineExecutor {
     async fn job(&self, work: &Work) -> Result<Job, String> {
         // An earlier part of the run may have ended at another peer a moment ago.
         self.handle.linearize().await.map_err(|error| error.to_string())?;
-        let node = work.task.node.clone().ok_or("the task has no node")?;
+        let node = work.task.node.clone().ok_or("the task has no host")?;
         let (machine, facts, keeps_facts) = self.handle.read(|state| {
             let facts = state.machine_facts(&node).cloned().unwrap_or_default();
             (state.machine(&node).cloned(), facts, state.keeps_machine_facts())
         });
-        let machine = machine.ok_or_else(|| format!("node `{node}` has no machine any more"))?;
+        let machine = machine.ok_or_else(|| format!("host `{node}` has no machine any more"))?;
         if machine.run != Some(work.task.run) {
-            return Err(format!("this run has given up the machine of node `{node}`"));
+            return Err(format!("this run has given up the machine of host `{node}`"));
         }
         let provider = self.providers.of(&machine.source).await?;
         let waiting = Mutex::new(facts.waiting.as_ref().map(|waiting| waiting.reason.clone()));

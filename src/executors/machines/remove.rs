@@ -46,8 +46,8 @@ impl MachineExecutor {
         if may_stay && job.provider.is_protected(instance).await {
             report(work, MachineReport::Protected).await?;
             return Err(format!(
-                "{instance} has termination protection, so node `{}` stays in service and has got the label \
-                 `protected: \"true\"`. To remove it, lift both",
+                "{instance} has termination protection, so host `{}` stays in service and has got the label \
+                 `protected: \"true\"`. To remove the host, turn off the protection and delete the label",
                 job.node
             ));
         }

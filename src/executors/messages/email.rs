@@ -63,7 +63,7 @@ impl MessageExecutor {
             if earlier != Some(stage.as_str()) {
                 work.reports.reached(stage).await;
             }
-            return Err(Refusal::Temporary(format!("{why}. The others have it")));
+            return Err(Refusal::Temporary(format!("{why}. The other recipients have got the message")));
         }
         if !refusals.is_empty() {
             missed.get_or_init(|| work.output.cleaned(&why));
@@ -72,7 +72,7 @@ impl MessageExecutor {
             Some(answer) => {
                 format!("{host} answered {} {}", answer.code(), answer.first_line().unwrap_or_default())
             }
-            None => format!("{host} has taken it for the others at an earlier attempt"),
+            None => format!("{host} accepted the message for the other recipients at an earlier attempt"),
         })
     }
 
@@ -132,7 +132,7 @@ fn mailbox(text: &str) -> Result<Mailbox, String> {
         let mailbox = parts.and_then(|(name, address)| {
             Some(Mailbox::new(Some(name.trim().to_string()), address.trim().parse().ok()?))
         });
-        mailbox.ok_or_else(|| format!("`{text}` is no address: {error}"))
+        mailbox.ok_or_else(|| format!("`{text}` is not a mail address: {error}"))
     })
 }
 

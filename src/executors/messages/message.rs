@@ -334,10 +334,7 @@ impl Message {
             }
         }
         if self.status == "recovered" || self.recovered.count > 0 && self.alerts.is_empty() {
-            lines.push(format!(
-                "Over by {}. What was measured when it fired:",
-                self.at.to_jiff().strftime(TIME)
-            ));
+            lines.push(format!("Over by {}. Values when it fired:", self.at.to_jiff().strftime(TIME)));
         }
         let shown = self.details.len().max(self.alerts.len().min(names_max));
         lines.extend((0..shown).flat_map(|position| self.lines_about(position)));

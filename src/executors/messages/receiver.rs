@@ -74,8 +74,8 @@ impl<'a> Receiver<'a> {
     /// A request to `path` behind the action's address, and the name of its host.
     fn request(&self, method: Method, path: &str) -> Result<(RequestBuilder, String), String> {
         let base = if path.is_empty() { self.base.as_str() } else { self.base.trim_end_matches('/') };
-        let url =
-            Url::parse(&format!("{base}{path}")).map_err(|error| format!("`url` is no address: {error}"))?;
+        let url = Url::parse(&format!("{base}{path}"))
+            .map_err(|error| format!("`url` is not a valid URL: {error}"))?;
         let host = url.host_str().unwrap_or_default().to_string();
         let request = self.client.request(method, url);
         Ok((self.headers.iter().fold(request, |request, (name, value)| request.header(name, value)), host))

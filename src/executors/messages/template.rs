@@ -101,7 +101,7 @@ pub(super) fn fill_in(template: &str, syntax: Syntax, message: &impl Serialize) 
     }
     match serde_json::from_str::<serde::de::IgnoredAny>(&text) {
         Err(error) if syntax == Syntax::Json => Err(format!(
-            "the template makes no JSON ({error}); values bring their own quotes, as in {{\"text\": {{{{ title }}}} }}"
+            "the template's output is not JSON ({error}); values are inserted with their quotes, as in {{\"text\": {{{{ title }}}} }}"
         )),
         _ => Ok(text),
     }
@@ -126,7 +126,7 @@ mod tests {
         assert!(!filled("{{ title }}", Syntax::Html).unwrap().contains('<'));
         assert_eq!(filled("[{{ cluster }}]", Syntax::Text).unwrap(), "[]");
         for (template, why) in [
-            (r#"{"text": "{{ title }}"}"#, "own quotes"),
+            (r#"{"text": "{{ title }}"}"#, "with their quotes"),
             ("{{ titel }}", "variable `titel`"),
             ("{{ title", "syntax error"),
         ] {

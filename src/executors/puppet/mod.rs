@@ -100,7 +100,7 @@ impl PuppetExecutor {
             project::pack(&project, &files.files(), installed.as_deref())
         });
         let packed = packed.await.map_err(|error| error.to_string())?;
-        packed.map_err(|error| format!("the project can't be sent to the node: {error}"))
+        packed.map_err(|error| format!("the project can't be sent to the host: {error}"))
     }
 }
 

@@ -18,7 +18,7 @@ pub(super) async fn validate(files: &Workspace, output: &OutputSink) -> Result<(
         .into_iter()
         .find(|prefix| ["bin/puppet", "bin/ruby"].iter().all(|it| prefix.join(it).is_file()));
     let prefix = prefix.ok_or(
-        "this peer has no Puppet to read the manifests with: install it there, or try the action on a node with `noop: true`",
+        "this peer has no Puppet to read the manifests with: install it there, or try the action on a host with `noop: true`",
     )?;
     let read = vec![files.files(), OWN_PREFIX.into()];
     let mut script =
@@ -27,7 +27,7 @@ pub(super) async fn validate(files: &Workspace, output: &OutputSink) -> Result<(
     let said = inspection::run(script).await?;
     let mut mistakes = said.lines();
     let Some(first) = mistakes.next() else {
-        output.note("The manifests, templates and data have no syntax errors. No node was contacted.");
+        output.note("The manifests, templates and data have no syntax errors. No host was contacted.");
         return Ok(());
     };
     said.lines().for_each(|mistake| output.note(mistake));

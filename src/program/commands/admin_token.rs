@@ -44,8 +44,7 @@ pub(crate) async fn run(args: AdminTokenArgs) -> Done {
     };
     if timeout(TIMEOUT, granted).await.is_err() {
         return Err(Failure::NoAnswer(format!(
-            "the peer has not made it: it has to run, and to reach a majority. As soon as it does, the token is in {}. \
-             To prevent that, delete {}",
+            "the peer has not made the token yet: it must be running and reach a majority. It will then write the token to {}. To cancel the request, delete {}",
             dir.join(FILE).display(),
             request.display()
         )));

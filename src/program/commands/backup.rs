@@ -215,7 +215,7 @@ fn open(path: &Path) -> Result<Box<dyn Read + Send>, Failure> {
 fn read_keyring(path: &Path) -> Result<Keyring, Failure> {
     let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
     peer::read_keyring(&bytes)
-        .map_err(|error| Failure::Failed(format!("{} is no keyring: {error}", path.display())))
+        .map_err(|error| Failure::Failed(format!("{} is not a keyring: {error}", path.display())))
 }
 
 pub(crate) async fn restore(args: RestoreArgs) -> Done {

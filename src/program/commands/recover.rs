@@ -33,7 +33,7 @@ pub(crate) struct RecoverArgs {
 pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
     let failed = |error: peer::Error| Failure::Failed(format!("{:#}", anyhow::Error::from(error)));
     if !args.dry_run {
-        check_can_ask(args.yes, "go on with this survivor alone")?;
+        check_can_ask(args.yes, "continue with this peer alone")?;
     }
     let (survivor, damage) = peer::survey_with_damage(&args.data_dir).await.map_err(failed)?;
     let mut found = describe(&survivor);
@@ -80,9 +80,9 @@ pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
             names.join(", ")
         );
     }
-    confirm(args.yes, &format!("go on with peer {own} alone"))?;
+    confirm(args.yes, &format!("continue with peer {own} alone"))?;
     peer::recover(&args.data_dir).await.map_err(failed)?;
-    eprintln!("done: start peer {own} as always, and let others join with `rscaler peers token`");
+    eprintln!("done: start peer {own} as usual, and let other peers join with `rscaler peers token`");
     Ok(())
 }
 

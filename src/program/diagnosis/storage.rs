@@ -44,7 +44,7 @@ pub(super) fn check(data_dir: &Path, trend: &DiskTrend) -> Vec<Finding> {
 /// A warning if the limit for open files is too low for a large fleet.
 pub(super) fn check_open_files() -> Option<Finding> {
     let limit = getrlimit(Resource::Nofile).maximum.filter(|limit| *limit < open_files::ENOUGH)?;
-    let message = format!("only {limit} files may be open, and each node and client needs one");
+    let message = format!("only {limit} files may be open, and each host and client needs one");
     Some(Finding::warning(
         CHECK,
         message,

@@ -77,7 +77,7 @@ impl Running {
         stops.forwarding.cancel();
         services.ended("forwarder", limits.step()).await;
         if timeout(limits.step(), pool.shutdown()).await.is_err() {
-            warn!("not all connections to nodes were closed in time");
+            warn!("not all connections to hosts were closed in time");
         }
         services.abort().await;
         let left = if is_alone { Duration::ZERO } else { limits.left().max(Duration::from_secs(1)) };

@@ -84,7 +84,7 @@ impl Profile {
     async fn start(&self, order: &Order, start: Option<&Value>) -> Result<LaunchResult, ProviderError> {
         let Some(host) = &order.choice.subnet else {
             let reason = format!(
-                "no host of the pool `{}` is free: each is a node already, or could not be started",
+                "no host of the pool `{}` is free: each one is in a cluster already, or could not be started",
                 self.name
             );
             return Ok(LaunchResult::NoCapacity { reason });

@@ -204,7 +204,7 @@ impl Drive {
             Some(stop) => Some(Err(Error::ConnectionLost {
                 host: self.inner.endpoint.address(),
                 detail: format!(
-                    "the command was told to end ({:?}), but the node did not confirm its end",
+                    "the command was told to end ({:?}), but the host did not confirm its end",
                     stop.outcome
                 ),
             })),

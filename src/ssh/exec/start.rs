@@ -49,7 +49,7 @@ pub(super) async fn prepare(connection: &Connection, mut request: Request) -> Re
     let place = match timeout_at(deadline, inner.commands.clone().acquire_owned()).await {
         Ok(place) => place.map_err(|_| inner.unreachable("closed"))?,
         Err(_) => {
-            let what = "waiting for other commands on this node (nothing was started)";
+            let what = "waiting for other commands on this host (nothing was started)";
             return Err(inner.took_too_long(what, request.start_within));
         }
     };

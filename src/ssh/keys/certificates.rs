@@ -24,7 +24,7 @@ pub(crate) fn read_user(text: &str, key: &PrivateKey) -> Result<Certificate, Str
     let certificate = Certificate::from_openssh(text.trim_start_matches('\u{feff}').trim())
         .map_err(|_| "the certificate can't be read; it must be the content of a -cert.pub file")?;
     if !certificate.cert_type().is_user() {
-        return Err("the certificate is one for a host; sign the key without `ssh-keygen -h`".to_owned());
+        return Err("this is a host certificate; sign the key without `ssh-keygen -h`".to_owned());
     }
     if certificate.public_key() != key.public_key().key_data() {
         return Err(format!(
@@ -83,7 +83,7 @@ pub(crate) fn check_host(
         return invalid("is signed with SHA-1; sign it again, or allow `legacy_algorithms: [ssh-rsa]`");
     }
     if !certificate.cert_type().is_host() {
-        return invalid("is one for a user; sign the key with `ssh-keygen -h`");
+        return invalid("is a user certificate; sign the key with `ssh-keygen -h`");
     }
     if !certificate.critical_options().is_empty() {
         return invalid("has critical options, and none are defined for hosts");

@@ -29,7 +29,7 @@ pub(crate) enum KeyError {
         "the private key is on a security key (FIDO), which a peer can't use; make another one with `ssh-keygen -t ed25519`"
     )]
     SecurityKey,
-    #[error("the key is a public one, and the private one is needed: the file without `.pub`")]
+    #[error("the key is a public key: give the private key, which is the file without `.pub`")]
     Public,
     #[error(
         "the private key has lost its line breaks; store its file again with `rscaler secret set NAME < FILE`"

@@ -29,7 +29,7 @@ async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
     let (ok, said) = add(&["--fingerprint", &host.fingerprint()]);
     assert!(ok && said.contains("/hosts/box"), "{said}");
     let (ok, said) = add(&["--fingerprint", "SHA256:other"]);
-    assert!(!ok && said.contains("none of those given"), "{said}");
+    assert!(!ok && said.contains("not among the given ones"), "{said}");
     let (ok, said) = add(&["--triggers"]);
     assert!(ok && said.contains("known already") && said.contains("triggers created: host-down, "), "{said}");
     Api::of_peer(&plane, 0).until_found("node_memory_MemTotal_bytes{node='box'} > 0").await;

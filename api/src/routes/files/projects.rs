@@ -191,7 +191,9 @@ async fn tasks(request: Request) -> Answer {
     let path = query.text("path").unwrap_or_default();
     query.finish()?;
     if path.starts_with('/') || path.split('/').any(|part| part == "..") {
-        return Err(Problem::malformed("parameter `path` begins at the project's root, and has no `..`"));
+        return Err(Problem::malformed(
+            "parameter `path` must be relative to the project's root, without `..`",
+        ));
     }
     stored(&request, None)?;
     let peer =
@@ -238,8 +240,9 @@ async fn push(mut request: Request) -> Answer {
     }
     let contents: Pieces = contents.into_iter().flatten().collect();
     let entries = in_turn(&request, move || rscaler_archive::read(&contents, |_, _| Ok(()))).await?;
-    let entries = entries
-        .map_err(|error| Problem::field("/pieces", format!("this is no archive of a project: {error}")))?;
+    let entries = entries.map_err(|error| {
+        Problem::field("/pieces", format!("this is not an archive of a project: {error}"))
+    })?;
     if known.is_none() {
         let (name, spec) = (project.clone(), Spec::Project(Box::default()));
         let put = Change::Put {

@@ -11,7 +11,7 @@ use rscaler_types::{ClusterFailure, List, ResourceRef};
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/cluster-failures", Access::VIEWER.somewhere(), "Lists the counters that fail for a whole cluster", list)
-            .describe("These are queries, and URLs that are the same for all nodes. `/api/v1/checks` has the readings on nodes.")
+            .describe("These are queries, and URLs that are the same for all hosts. `/api/v1/checks` has the readings on hosts.")
             .pages()
             .answers::<List<ClusterFailure>>(200, "One page of the list, sorted by counter."),
     ]

@@ -23,7 +23,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::post("/api/v1/counters/try", Access::ADMIN.somewhere(), "Shows what a counter would yield", try_counter)
             .describe(
-                "Reads the counter once, on one node or for one cluster, and stores no sample. It needs the rights to save the \
+                "Reads the counter once, on one host or for one cluster, and stores no sample. It needs the rights to save the \
                  counter. A script really runs, so the audit trail records the trial.",
             )
             .body::<TryCounter>()
@@ -119,7 +119,9 @@ fn place(
         if asked.node.is_some() {
             return Err(Problem::field(
                 "/node",
-                format!("counter `{name}` is read for a whole cluster: name that"),
+                format!(
+                    "counter `{name}` is read once for a whole cluster: name a cluster instead of a host"
+                ),
             ));
         }
         let cluster = clusters
@@ -136,11 +138,11 @@ fn place(
         Some(node) => readable(node).ok_or_else(|| {
             Problem::field(
                 "/node",
-                format!("the clusters of counter `{name}` have no node `{node}` with {needs}"),
+                format!("the clusters of counter `{name}` have no host `{node}` with {needs}"),
             )
         }),
         None => clusters.flat_map(|cluster| state.nodes_of(cluster)).find_map(readable).ok_or_else(|| {
-            Problem::conflict(format!("the clusters of counter `{name}` have no node with {needs}"))
+            Problem::conflict(format!("the clusters of counter `{name}` have no host with {needs}"))
         }),
     }
 }
@@ -151,7 +153,7 @@ fn reads_jvms(counter: &rscaler_model::Counter) -> bool {
 
 /// For the audit trail.
 fn in_words(counter: &rscaler_model::Counter, cluster: &Name, node: Option<&Name>) -> String {
-    let place = node.map_or_else(|| format!("for cluster `{cluster}`"), |node| format!("on node `{node}`"));
+    let place = node.map_or_else(|| format!("for cluster `{cluster}`"), |node| format!("on host `{node}`"));
     let what = match &counter.source {
         CounterSource::Ssh(ssh) => match &ssh.script {
             Value::Inline(script) => script,

@@ -22,13 +22,13 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get(
             "/api/v1/node-states",
             Access::VIEWER.somewhere(),
-            "Lists the health of all nodes",
+            "Lists the health of all hosts",
             states,
         )
-        .describe("For all details of a node, see `GET /api/v1/nodes/{name}/checks`.")
+        .describe("For all details of a host, see `GET /api/v1/nodes/{name}/checks`.")
         .pages()
-        .query("cluster", "Only nodes of this cluster.")
-        .query("node", "Only this node.")
+        .query("cluster", "Only hosts of this cluster.")
+        .query("node", "Only this host.")
         .answers::<List<NodeState>>(200, "Sorted by name."),
     ]
 }

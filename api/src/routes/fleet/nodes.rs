@@ -26,26 +26,26 @@ const LOOKED_AT_ONCE: usize = 10_000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/nodes/{name}/host-keys", Access::VIEWER.of(Kind::Node), "Shows the recorded SSH host keys of a node", host_keys)
+        Endpoint::get("/api/v1/nodes/{name}/host-keys", Access::VIEWER.of(Kind::Node), "Shows the recorded SSH keys of a host", host_keys)
             .answers::<HostKeys>(200, "The recorded keys."),
-        Endpoint::put("/api/v1/nodes/{name}/host-keys", Access::ADMIN, "Sets the SSH host keys of a node", set_host_keys)
+        Endpoint::put("/api/v1/nodes/{name}/host-keys", Access::ADMIN, "Sets the SSH keys of a host", set_host_keys)
             .body::<HostKeys>()
             .answers::<HostKeys>(200, "The keys after the change."),
-        Endpoint::delete("/api/v1/nodes/{name}/host-keys", Access::ADMIN, "Deletes the recorded SSH host keys of a node", forget_host_keys)
+        Endpoint::delete("/api/v1/nodes/{name}/host-keys", Access::ADMIN, "Deletes the recorded SSH keys of a host", forget_host_keys)
             .describe("Do this after a host was reinstalled. With `host_key: accept-new`, its next key is then recorded.")
             .answers_nothing(204, "No key is recorded any more."),
-        Endpoint::get("/api/v1/nodes/{name}/checks", Access::VIEWER.of(Kind::Node), "Shows the results of the last readings on a node", checks)
-            .describe("One for each counter that is read on the node: whether it produced samples, why not, and the output of its script.")
+        Endpoint::get("/api/v1/nodes/{name}/checks", Access::VIEWER.of(Kind::Node), "Shows the results of the last readings on a host", checks)
+            .describe("One for each counter that is read on the host: whether it produced samples, why not, and the output of its script.")
             .pages()
             .answers::<List<Check>>(200, "Sorted by counter."),
-        Endpoint::get("/api/v1/checks", Access::VIEWER.somewhere(), "Searches the last readings of all nodes", search)
+        Endpoint::get("/api/v1/checks", Access::VIEWER.somewhere(), "Searches the last readings of all hosts", search)
             .pages()
             .query("search", "Only readings whose output or failure message contains this text.")
             .query("failing", "`true`: only readings that failed, and Nagios plugins that report a problem.")
-            .query("cluster", "Only on nodes of this cluster.")
-            .query("node", "Only on this node.")
+            .query("cluster", "Only on hosts of this cluster.")
+            .query("node", "Only on this host.")
             .query("counter", "Only of this counter.")
-            .answers::<List<Check>>(200, "Sorted by node and counter. A page may have fewer than `limit` items although `next` is not `null`."),
+            .answers::<List<Check>>(200, "Sorted by host and counter. A page may have fewer than `limit` items although `next` is not `null`."),
     ]
 }
 
@@ -202,9 +202,13 @@ async fn search(request: Request) -> Answer {
         None => None,
         Some(Some((node, counter))) => match (Name::new(node), Name::new(counter)) {
             (Ok(node), Ok(counter)) => Some((node, counter)),
-            _ => return Err(Problem::malformed("parameter `cursor` is the `next` of the last page")),
+            _ => {
+                return Err(Problem::malformed("parameter `cursor` must be the `next` of the previous page"));
+            }
         },
-        Some(None) => return Err(Problem::malformed("parameter `cursor` is the `next` of the last page")),
+        Some(None) => {
+            return Err(Problem::malformed("parameter `cursor` must be the `next` of the previous page"));
+        }
     };
     let caller = request.caller()?;
     let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {

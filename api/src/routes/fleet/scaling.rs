@@ -26,17 +26,17 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get(
             "/api/v1/clusters/{name}/scaling",
             Access::VIEWER.of(Kind::Cluster),
-            "Shows how many nodes a cluster has and should have, and why",
+            "Shows how many hosts a cluster has and should have, and why",
             show,
         )
         .answers::<ScalingDocument>(200, "Its size, its last decisions, and its machines."),
         Endpoint::post(
             "/api/v1/clusters/{name}/scale",
             Access::OPERATOR.of(Kind::Cluster),
-            "Changes how many nodes a cluster should have",
+            "Changes how many hosts a cluster should have",
             set_desired,
         )
-        .describe("The cluster needs a scaling policy, which says how nodes are added and removed.")
+        .describe("The cluster needs a scaling policy, which says how hosts are added and removed.")
         .body::<Desired>()
         .answers::<ScalingDocument>(202, "The cluster begins to change."),
         Endpoint::post(
@@ -57,12 +57,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             super::scaling_replay::test,
         )
         .describe(
-            "It replays the load that the cluster had, as if it had been spread over the nodes that there would have been. For times at \
-             which the cluster had no policy, only the samples of its present nodes are known. To test a policy before it acts, store it \
+            "It replays the load that the cluster had, as if it had been spread over the hosts that there would have been. For times at \
+             which the cluster had no policy, only the samples of its present hosts are known. To test a policy before it acts, store it \
              with `dry_run: true`.",
         )
         .body_as::<TestScaling>(&["application/json"], Required::False)
-        .answers::<TestDocument>(200, "Its decisions, how long its nodes would have run, and how long they would have been too few."),
+        .answers::<TestDocument>(200, "Its decisions, how long its hosts would have run, and how long they would have been too few."),
         Endpoint::post(
             "/api/v1/scaling-preview",
             Access::VIEWER.somewhere(),
@@ -71,7 +71,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .body::<PreviewRequest>()
         .answers::<ScalingPreview>(200, "Its first decision, and what it would have done in the past."),
-        Endpoint::post("/api/v1/nodes/{name}/replace", Access::OPERATOR.of(Kind::Node), "Replaces the machine of one node", replace)
+        Endpoint::post("/api/v1/nodes/{name}/replace", Access::OPERATOR.of(Kind::Node), "Replaces the machine of one host", replace)
             .describe("It is removed when another one is in service. Its cluster needs a scaling policy.")
             .answers::<ScalingDocument>(202, "The replacement begins."),
         Endpoint::post(

@@ -36,7 +36,7 @@ pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec
         state.machines_of(cluster).all(|(_, it)| state.clock().wall.since(it.since) > policy.warm_up);
     if let Some(at) = rules.iter().position(|rule| rule.no_data).filter(|_| is_settled) {
         let effect = if size.staying() == 0 {
-            "no rule can add its first node: give it `min: 1`"
+            "no rule can add its first host: give it `min: 1`"
         } else {
             "the cluster does not follow its load"
         };
@@ -51,7 +51,7 @@ pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec
     }
     let mut serving = state.machines_of(cluster).filter(|(node, _)| state.is_in_service(node));
     if let Some(waiting) = serving.find_map(|(node, _)| state.machine_facts(node)?.waiting.as_ref()) {
-        all.push(format!("Nobody can ask whether its machines still exist: {}.", waiting.reason));
+        all.push(format!("rscaler can't check whether its machines still exist: {}.", waiting.reason));
     }
     all.extend(unhealthy_nodes(state, cluster));
     all.extend(state.releases_of(cluster).iter().filter_map(|release| half_release(state, cluster, release)));
@@ -79,7 +79,7 @@ pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec
         && !policy.rules.is_empty()
         && policy.rules.iter().enumerate().all(is_of_nodes)
     {
-        all.push("With `min: 0` it can shrink to nothing and never return, because its rules measure only its own nodes.".to_string());
+        all.push("With `min: 0` it can shrink to nothing and never return, because its rules measure only its own hosts.".to_string());
     }
     all
 }
@@ -91,7 +91,7 @@ fn unhealthy_nodes(state: &State, cluster: &Name) -> Option<String> {
     let first = nodes.first()?;
     let fate =
         if state.machine(first).is_none() { " rscaler replaces only machines that it has made." } else { "" };
-    Some(format!("`unhealthy` names node `{first}`{more}.{fate}"))
+    Some(format!("`unhealthy` names host `{first}`{more}.{fate}"))
 }
 
 /// A later run of a release's job that has changed some nodes, and then failed.
@@ -108,7 +108,7 @@ fn half_release(state: &State, cluster: &Name, release: &Release) -> Option<Stri
             && has_changed(run)
     })?;
     Some(format!(
-        "Run {} of job `{}` has ended halfway, so its nodes may differ. New ones get run {}.",
+        "Run {} of job `{}` has ended halfway, so its hosts may differ. New ones get run {}.",
         run.id, release.job, release.run
     ))
 }
@@ -124,8 +124,8 @@ fn failing_nodes(state: &State, cluster: &Name) -> Option<String> {
         .machines_of(cluster)
         .filter(|(node, machine)| machine.is_failing() && state.is_in_service(node));
     Some(match (failing.next()?, failing.count()) {
-        ((node, _), 0) => format!("Node `{node}` does not work or can't be reached."),
-        ((node, _), more) => format!("Node `{node}` and {more} more do not work or can't be reached."),
+        ((node, _), 0) => format!("Host `{node}` does not work or can't be reached."),
+        ((node, _), more) => format!("Host `{node}` and {more} more do not work or can't be reached."),
     })
 }
 

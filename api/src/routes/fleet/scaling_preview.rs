@@ -55,7 +55,7 @@ pub(super) async fn preview(mut request: Request) -> Answer {
     reply::ok(&ScalingPreview {
         actual,
         desired: verdict.desired,
-        reason: reason.unwrap_or_else(|| "no rule asks for more nodes now".to_string()),
+        reason: reason.unwrap_or_else(|| "no rule asks for more hosts now".to_string()),
         rules: inputs.into_iter().map(Into::into).collect(),
         past,
     })

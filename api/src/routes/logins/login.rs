@@ -82,7 +82,7 @@ fn hand_out(issued: Issued) -> Answer {
 pub(crate) fn life(asked: Option<Span>) -> Result<Duration, Problem> {
     let life = asked.map_or(LIFE_DEFAULT, |ttl| ttl.0);
     if life < Duration::from_secs(60) || life > LIFE_MAX {
-        return Err(Problem::field("/ttl", "a login lasts from 1m to 30d"));
+        return Err(Problem::field("/ttl", "a login must last between 1m and 30d"));
     }
     Ok(life)
 }

@@ -43,7 +43,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("For `rscaler backup --confirm-keyring`. When the keys are replaced, the copy is reported as outdated.")
             .body::<SavedKeyring>()
             .answers_nothing(204, "The copy has the key in use."),
-        Endpoint::post("/api/v1/resume", Access::ADMIN, "Lets a control plane work that was restored paused", resume)
+        Endpoint::post("/api/v1/resume", Access::ADMIN, "Resumes a control plane that was restored as paused", resume)
             .answers_nothing(204, "It is not paused."),
     ]
 }
@@ -69,8 +69,8 @@ async fn confirm(mut request: Request) -> Answer {
         return Err(Problem::conflict("the keys are being replaced: copy the keyring when that is done"));
     }
     let digest = handle.keyring().digest(keys.current);
-    let digest =
-        digest.ok_or_else(|| Problem::unavailable("this peer has not received the key in use yet"))?;
+    let digest = digest
+        .ok_or_else(|| Problem::unavailable("this peer has not received the current encryption key yet"))?;
     if !saved.has(digest) {
         return Err(Problem::conflict(format!(
             "this copy lacks key {}, so it does not open new backups: copy `keyring` again from the data directory of a peer",

@@ -37,7 +37,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("object", "Only events about this kind of object, such as `node`.")
             .query(
                 "name",
-                "Only events about the object with this name. With `object`, also those of the kept runs that were started for this node \
+                "Only events about the object with this name. With `object`, also those of the kept runs that were started for this host \
                  or cluster, or with this action.",
             )
             .query(
@@ -52,7 +52,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("audit", "`true`: only the audit trail, which has what people and their programs did.")
             .answers::<List<Event>>(200, "One page of the list."),
         filtered(Endpoint::get("/api/v1/events/export", Access::VIEWER, "Exports the audit trail, oldest first", export))
-            .describe("One event on each line, up to the newest one at the time of the request. Only without filters is the chain of hashes whole.")
+            .describe("One event on each line, up to the newest one at the time of the request. The hash chain is complete only if you give no filters.")
             .query("after", "Only events whose `audit.number` is greater, to continue an earlier export.")
             .answers_as(200, "JSON lines.", "application/x-ndjson"),
     ]
@@ -70,7 +70,7 @@ struct Filter {
 
 impl Filter {
     fn read(query: &mut Query, now: i64) -> Result<Filter, Problem> {
-        let unknown = || Problem::malformed("parameter `object` is a kind of object, such as `node`");
+        let unknown = || Problem::malformed("parameter `object` must be a kind of object, such as `node`");
         Ok(Filter {
             kind: query.word("type")?,
             actor: query.text("actor"),

@@ -59,7 +59,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers_nothing(204, "The role will change soon."),
         Endpoint::post("/api/v1/peers/{id}/drain", Access::ADMIN, "Drains a peer: gives it no new work", drain)
             .describe(
-                "Other peers take over its nodes and its leadership at once. Tasks that it already runs continue; \
+                "Other peers take over its hosts and its leadership at once. Tasks that it already runs continue; \
                  `GET /api/v1/peers` shows how many there are. If there is no other peer, it keeps working.",
             )
             .answers_nothing(204, "The peer gets no new work."),
@@ -67,7 +67,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers_nothing(204, "The peer gets new work again."),
         Endpoint::delete("/api/v1/peers/{id}", Access::ADMIN, "Removes a peer permanently", remove)
         .describe(
-            "Drain the peer first, and wait until it has no tasks and no nodes: tasks that it still runs are lost, or run again by \
+            "Drain the peer first, and wait until it has no tasks and no hosts: tasks that it still runs are lost, or run again by \
              another peer if their action allows that. A token whose text is on the disk of the peer, such as `admin` on the first \
              peer, is deleted as well. The removal is refused if you use that token for this request, or if nobody else could \
              manage the control plane afterwards. If the peer is a voter, it first loses its vote, which takes a few seconds.",
@@ -306,13 +306,16 @@ async fn join_token(mut request: Request) -> Answer {
     let body: JoinToken = request.json_or_default().await?;
     let ttl = body.ttl.unwrap_or(Span(TOKEN_LIFE_MAX)).0;
     if ttl < Duration::from_secs(1) || ttl > TOKEN_LIFE_MAX {
-        return Err(Problem::field("/ttl", "a join token lives from 1s to 1h"));
+        return Err(Problem::field("/ttl", "a join token must last between 1s and 1h"));
     }
     let role = match body.role {
         None | Some(PeerRole::Voter) => rscaler_model::PeerRole::Voter,
         Some(PeerRole::Learner) => rscaler_model::PeerRole::Learner,
         Some(PeerRole::Leader) => {
-            return Err(Problem::field("/role", "a peer joins as voter or learner; who leads is elected"));
+            return Err(Problem::field(
+                "/role",
+                "a peer joins as a voter or a learner; the leader is elected",
+            ));
         }
     };
     let token = join_token::JoinToken::of(derive_secret(&request.ctx, "join-token", request.seed(0)?)?);

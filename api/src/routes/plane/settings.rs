@@ -105,7 +105,7 @@ async fn change(mut request: Request) -> Answer {
     let bytes_max = request.ctx.limits().body_bytes_max;
     let patch = request.json_value(bytes_max, Some("application/merge-patch+json")).await?;
     if !patch.is_object() {
-        return Err(Problem::field("", "a merge patch is an object"));
+        return Err(Problem::field("", "a merge patch must be a JSON object"));
     }
     let mut tried = 0;
     loop {

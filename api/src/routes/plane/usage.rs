@@ -20,7 +20,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             200,
             "If a limit is reached, the oldest data is deleted; for the configuration, changes that need more are refused.",
         ),
-        Endpoint::get("/api/v1/counts", Access::VIEWER.somewhere(), "Counts the clusters and nodes", count)
+        Endpoint::get("/api/v1/counts", Access::VIEWER.somewhere(), "Counts the clusters and hosts", count)
             .answers::<Counts>(200, "How many of them the caller may see."),
     ]
 }

@@ -136,7 +136,9 @@ async fn follow(request: Request) -> Answer {
         None => None,
         Some(value) => {
             let id = value.to_str().ok().and_then(|text| text.trim().parse::<u64>().ok());
-            Some(id.ok_or_else(|| Problem::malformed("Last-Event-ID is the id of an event: a number"))?)
+            Some(id.ok_or_else(|| {
+                Problem::malformed("Last-Event-ID must be the id of an event, which is a number")
+            })?)
         }
     };
     let cursor = last.unwrap_or_else(|| ring.newest());

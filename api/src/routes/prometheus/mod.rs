@@ -82,7 +82,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             |it| Box::pin(rules::rules(it)),
         ),
         ("alerts", "Lists the alerts that fire or are pending", &[], |it| Box::pin(rules::alerts(it))),
-        ("query_exemplars", "Lists no exemplars: none are stored", &[], |_| Box::pin(nothing(json!([])))),
+        ("query_exemplars", "Returns an empty list, because rscaler stores no exemplars", &[], |_| {
+            Box::pin(nothing(json!([])))
+        }),
     ];
     let both = |(path, summary, parameters, handler): (&str, &str, Parameters<'_>, Handler)| {
         let (path, access) = (format!("/prometheus/api/v1/{path}"), Access::VIEWER.somewhere());

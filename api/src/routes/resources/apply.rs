@@ -34,7 +34,7 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
                  have changed the object since then, nothing is applied, and the answer is 409 with the fields that differ. So \
                  a document with `version` 0 can only create its object. With \
                  `dry_run`, nothing is changed, and the answer has the differences. With `prune`, objects that no document names \
-                 are deleted; users, tokens, groups, identity providers, mutes that have not ended, and nodes \
+                 are deleted; users, tokens, groups, identity providers, mutes that have not ended, and hosts \
                  that the control plane has launched are never deleted, and secrets only if the documents contain secrets.",
             )
             .query("dry_run", "`true`: only return what would change.")

@@ -46,7 +46,7 @@ impl<'a> Sealer<'a> {
                 self.keeps = true;
                 return present.cloned().map(Some).ok_or_else(|| {
                     let detail =
-                        "nothing is stored here that could stay: give the value itself or `{secret: NAME}`";
+                        "no value is stored here yet, so there is none to keep: give the value itself or `{secret: NAME}`";
                     Problem::field(format!("/{field}"), detail)
                 });
             }
@@ -104,16 +104,16 @@ fn unfit(kind: Kind, field: &str, text: &str) -> Option<String> {
         "this is empty: leave the field out if there is none".to_string()
     } else if is_path {
         format!(
-            "this is the path of a file, and what the file holds is needed: put it into a secret (`rscaler secret set NAME < {text}`), and \
+            "this is the path of a file, but the file's content is needed: put the content into a secret (`rscaler secret set NAME < {text}`), and \
              write {{secret: NAME}} here"
         )
     } else if text.starts_with("ssh-") || text.starts_with("ecdsa-") {
-        "this is a public key, and the private one is needed: the file without `.pub`".to_string()
+        "this is a public key: give the private key, which is the file without `.pub`".to_string()
     } else if text.starts_with("-----BEGIN ") && text.contains(" PRIVATE KEY-----") {
         "this key has lost its line breaks: put its file into a secret (`rscaler secret set NAME < FILE`), and write {secret: NAME} here"
             .to_string()
     } else {
-        "this is not a private key: one begins with `-----BEGIN OPENSSH PRIVATE KEY-----` or the like"
+        "this is not a private key: its first line must be like `-----BEGIN OPENSSH PRIVATE KEY-----`"
             .to_string()
     })
 }

@@ -87,7 +87,7 @@ fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
         let mut fail =
             |field: &str, detail: String| errors.push(FieldError::new(format!("/{position}{field}"), detail));
         if !body.is_object() {
-            fail("", "a document is an object with `kind` and `name`".to_string());
+            fail("", "a document must be an object with `kind` and `name`".to_string());
             continue;
         }
         let kind = match body.get("kind").and_then(Value::as_str) {
@@ -125,7 +125,7 @@ fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
                     let detail = if said.is_string() {
                         error.to_string()
                     } else {
-                        "a name is text, such as web-01".to_string()
+                        "a name must be text, such as web-01".to_string()
                     };
                     fail("/name", detail);
                     continue;

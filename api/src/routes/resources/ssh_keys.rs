@@ -88,7 +88,7 @@ fn spec_of(change: &Change) -> Option<&Spec> {
 fn unfit(key: &str, has_passphrase: bool) -> Option<&'static str> {
     let key = key.trim_start_matches('\u{feff}').trim_start();
     if PUBLIC.iter().any(|begin| key.starts_with(begin)) {
-        return Some("its key is a public one, and the private one is needed: the file without `.pub`");
+        return Some("its key is a public key: give the private key, which is the file without `.pub`");
     }
     (!has_passphrase && is_encrypted(key)).then_some(
         "its key has a passphrase: give that in the profile's `passphrase`, or take it off the key with `ssh-keygen -p -f FILE`",

@@ -39,7 +39,10 @@ pub(super) fn prepare(
     let rights = match existing.filter(|object| caller::is_login(object)) {
         Some(_) if token.rights() == GivenRights::default() => Rights::default(),
         Some(_) => {
-            return Err(Problem::field("/role", "a login has the rights of its user or token: change these"));
+            return Err(Problem::field(
+                "/role",
+                "a login has the rights of its user or token: change that user or token instead",
+            ));
         }
         None => token.rights().convert().map_err(|error| Problem::invalid(vec![error]))?,
     };

@@ -85,7 +85,7 @@ async fn hashing<T: Send + 'static>(
 /// Refuses a password that is too short or too long. `pointer` names its field.
 pub(crate) fn check_password(password: &str, pointer: &str) -> Result<(), Problem> {
     if !PASSWORD_BYTES.contains(&password.len()) {
-        return Err(Problem::field(pointer, "a password takes 8 to 1024 bytes"));
+        return Err(Problem::field(pointer, "a password must have 8 to 1024 bytes"));
     }
     Ok(())
 }

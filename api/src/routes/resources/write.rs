@@ -78,7 +78,7 @@ pub(super) async fn patch(kind: Kind, mut request: Request) -> Answer {
         let mut document = convert::render(&name, &existing, Detail::Whole)?;
         let patch = body.to_patch(kind, &document);
         if !patch.is_object() {
-            return Err(Problem::field("", "a merge patch is an object"));
+            return Err(Problem::field("", "a merge patch must be a JSON object"));
         }
         patch_file(&patch, &mut document);
         merge(&mut document, &patch);

@@ -30,7 +30,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post(
             "/api/v1/clusters/{name}/run",
             Access::OPERATOR.of(Kind::Cluster),
-            "Runs a command, action or MBean operation on all nodes of a cluster",
+            "Runs a command, action or MBean operation on all hosts of a cluster",
             on_cluster,
         )
         .describe(describe)
@@ -39,7 +39,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post(
             "/api/v1/nodes/{name}/run",
             Access::OPERATOR.of(Kind::Node),
-            "Runs a command, action or MBean operation on a node",
+            "Runs a command, action or MBean operation on a host",
             on_node,
         )
         .describe(describe)
@@ -48,7 +48,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post(
             "/api/v1/nodes/run",
             Access::OPERATOR.somewhere(),
-            "Runs a command, action or MBean operation on several nodes",
+            "Runs a command, action or MBean operation on several hosts",
             on_nodes,
         )
         .describe(describe)
@@ -61,20 +61,20 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post("/api/v1/actions/{name}/test", Access::OPERATOR, "Tests an action", test)
             .describe(
                 "An action of type email or webhook sends a test message, and the result of the run says whether the receiver has taken it. \
-                 One of type ansible, fabric or puppet is checked for mistakes on a peer, without contacting any node.",
+                 One of type ansible, fabric or puppet is checked for mistakes on a peer, without contacting any host.",
             )
             .body_as::<TestAction>(&["application/json"], Required::False)
             .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::get(
             "/api/v1/selected-nodes",
             Access::VIEWER.somewhere(),
-            "Shows the nodes that a run would be started on",
+            "Shows the hosts that a run would be started on",
             selected,
         )
-        .query("cluster", "Only nodes of this cluster.")
+        .query("cluster", "Only hosts of this cluster.")
         .query("nodes", "Names with commas between them. They may contain `*` and `?`.")
         .query("labels", "Conditions such as `role=db,zone!=b`.")
-        .answers::<Selected>(200, "The nodes in service that fit all parameters."),
+        .answers::<Selected>(200, "The hosts in service that fit all parameters."),
     ]
 }
 
@@ -120,7 +120,7 @@ async fn test(mut request: Request) -> Answer {
         Some(content.is_message() || matches!(content.type_name(), "ansible" | "fabric" | "puppet"))
     };
     if request.ctx.handle().read(can_be_tested) == Some(false) {
-        return Err(Problem::field("", format!("`{name}` sends no message: run it on a node instead")));
+        return Err(Problem::field("", format!("`{name}` sends no message: run it on a host instead")));
     }
     let body = RunRequest { action: Some(name), with, ..RunRequest::default() };
     start(&request, body, Scope::default(), Target::Nowhere).await
@@ -170,7 +170,7 @@ async fn on_nodes(mut request: Request) -> Answer {
     if selector.names.len() > Target::NODES_MAX || selector == NodeSelector::default() {
         return Err(Problem::field(
             "/nodes",
-            format!("name 1 to {} nodes, or give `labels` or `cluster`", Target::NODES_MAX),
+            format!("name 1 to {} hosts, or give `labels` or `cluster`", Target::NODES_MAX),
         ));
     }
     // A name without `*` and `?` that no node has is a mistake.
@@ -281,7 +281,7 @@ fn what(request: &Request, mut body: RunRequest) -> Result<What, Problem> {
             inline(request, kind, &body)
         }
         (None, Some(action), None) => {
-            refuse(only_with_command(&body).chain(only_inline(&body)), "an action defines it itself")?;
+            refuse(only_with_command(&body).chain(only_inline(&body)), "the action defines this itself")?;
             Ok(What::Named(action))
         }
         (None, None, Some(invoke)) => {

@@ -39,8 +39,9 @@ async fn answer(mut request: Request) -> Answer {
     let task = task.ok_or_else(|| Problem::not_found("task", id))?;
     let asked = task.question.as_ref();
     let asked = asked.filter(|asked| input.question.is_none_or(|number| number == asked.number));
-    let asked =
-        asked.ok_or_else(|| Problem::conflict(format!("task {id} does not ask this, or no longer")))?;
+    let asked = asked.ok_or_else(|| {
+        Problem::conflict(format!("task {id} is not waiting for an answer to this question"))
+    })?;
     let text = if input.text.is_empty() { asked.default.clone().unwrap_or_default() } else { input.text };
     let by = request.caller()?.actor.to_string();
     let answer = TaskInput { task: id.0, question: asked.number, text, by };

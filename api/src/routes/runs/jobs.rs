@@ -31,7 +31,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .describe("It is refused for the same mistakes as a start, and starts nothing.")
         .body_as::<JobRequest>(&["application/json"], Required::False)
-        .answers::<JobPlan>(200, "Its steps, with their nodes as they are now."),
+        .answers::<JobPlan>(200, "Its steps, with their hosts as they are now."),
         Endpoint::get(
             "/api/v1/job-states",
             Access::VIEWER.somewhere(),

@@ -47,7 +47,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("messages_of", "Only runs that send a message about the trigger, schedule or cluster of this name.")
             .query("held", "`true`: only runs that are paused or wait for an approval.")
             .query("cluster", "Only runs that were started for this cluster.")
-            .query("node", "Only runs that were started for this node.")
+            .query("node", "Only runs that were started for this host.")
             .query("trigger", "Only runs that this trigger started.")
             .query("action", "Only runs with a step of this action.")
             .query("by", "Only runs that the user or the token of this name started.")
@@ -78,7 +78,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .body_as::<RetryRequest>(&["application/json"], Required::False)
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::post("/api/v1/runs/{id}/pause", Access::OPERATOR.on(On::Run), "Pauses a run", |request| pause(request, true))
-            .describe("Tasks that peers have already go on; no other begins.")
+            .describe("Tasks that a peer has already taken continue. No other task begins.")
             .answers::<RunDocument>(200, "The run."),
         Endpoint::post("/api/v1/runs/{id}/resume", Access::OPERATOR.on(On::Run), "Resumes a paused run", |request| pause(request, false))
             .answers::<RunDocument>(200, "The run."),
@@ -94,7 +94,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .pages()
             .query("run", "Only tasks of this run.")
             .query("state", "Only tasks in this state. `open`: all that have not ended. `asking`: those that wait for an answer.")
-            .query("node", "Only tasks on this node.")
+            .query("node", "Only tasks on this host.")
             .query("peer", "Only tasks whose present or last attempt is on this peer.")
             .query("action", "Only tasks of this action.")
             .answers::<List<Task>>(

@@ -24,7 +24,7 @@ static TURN: Semaphore = Semaphore::const_new(1);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/runs/{id}/output", Access::VIEWER.on(On::Run), "Shows the output of a run, the same output once", show)
+        Endpoint::get("/api/v1/runs/{id}/output", Access::VIEWER.on(On::Run), "Shows the output of a run, grouping the hosts that printed the same", show)
             .query("search", "Only lines that contain this text, in upper or lower case. Tasks without such a line are left out.")
             .answers::<RunOutput>(200, "The output until now."),
     ]

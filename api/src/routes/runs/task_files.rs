@@ -21,7 +21,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             list,
         )
         .describe(
-            "For example those that a Fabric script fetched from its node. They are deleted with the run.",
+            "For example those that a Fabric script fetched from its host. They are deleted with the run.",
         )
         .pages()
         .answers::<List<TaskFile>>(200, "One page."),

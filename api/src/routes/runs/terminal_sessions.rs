@@ -24,7 +24,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             list,
         )
         .pages()
-        .query("node", "Only sessions on this node.")
+        .query("node", "Only sessions on this host.")
         .answers::<List<TerminalSession>>(
             200,
             "One page. It may have fewer than `limit` items although `next` is not `null`.",

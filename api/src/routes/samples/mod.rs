@@ -53,20 +53,20 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_node: Handler = |request| Box::pin(of_node(request));
     let of_jvm: Handler = |request| Box::pin(of_jvm(request));
     vec![
-        Endpoint::get("/api/v1/series", Access::VIEWER.somewhere(), "Lists series, sorted by node", list)
+        Endpoint::get("/api/v1/series", Access::VIEWER.somewhere(), "Lists series, sorted by host", list)
             .pages()
-            .query("cluster", "Only series on nodes of this cluster.")
-            .query("node", "Only series on this node.")
+            .query("cluster", "Only series on hosts of this cluster.")
+            .query("node", "Only series on this host.")
             .query("jvm", "Only series of this JVM.")
             .query("counter", "Only series of this counter.")
             .answers::<List<SeriesInfo>>(200, "One page of the list."),
         samples(
             "/api/v1/clusters/{name}/counters/{counter}/samples", On::Anywhere,
-            "Returns the samples of a counter on all nodes of a cluster",
+            "Returns the samples of a counter on all hosts of a cluster",
             of_cluster,
         )
         .describe(
-            "These include the nodes that it had in the time range, and that were removed or have moved since. Their series have \
+            "These include the hosts that it had in the time range, and that were removed or have moved since. Their series have \
              `former`. That holds for a deleted cluster, too. A series of the whole cluster has no `node`.",
         ),
         samples(
@@ -75,21 +75,21 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             of_scaling,
         )
         .describe(
-            "They are recorded every ten seconds, and stay when nodes are removed. The series have the instances `actual` (nodes in \
+            "They are recorded every ten seconds, and stay when hosts are removed. The series have the instances `actual` (hosts in \
              service), `desired`, and one for each measure, such as `avg(load1)`.",
         ),
         samples(
             "/api/v1/nodes/{name}/counters/{counter}/samples", On::Anywhere,
-            "Returns the samples of a counter on a node",
+            "Returns the samples of a counter on a host",
             of_node,
         )
         .describe(
-            "The samples of removed nodes of this name, and those from before the node moved to its cluster, are series of their own. \
+            "The samples of removed hosts of this name, and those from before the host moved to its cluster, are series of their own. \
              They have `former`, and need the right for the cluster in which they were measured.",
         ),
         samples(
             "/api/v1/nodes/{name}/jvms/{jvm}/counters/{counter}/samples", On::Anywhere,
-            "Returns the samples of a counter from a JVM of a node",
+            "Returns the samples of a counter from a JVM of a host",
             of_jvm,
         ),
         Endpoint::post(
@@ -260,7 +260,7 @@ pub(crate) fn moment(query: &mut Query, key: &'static str, now: i64) -> Result<O
     let Some(text) = query.text(key) else { return Ok(None) };
     let wrong = || {
         Problem::malformed(format!(
-            "parameter `{key}` is a time: \"2026-02-03T04:05:06Z\", ms since the epoch, or \"-1h\""
+            "parameter `{key}` must be a time: \"2026-02-03T04:05:06Z\", ms since the epoch, or \"-1h\""
         ))
     };
     if text == "now" {

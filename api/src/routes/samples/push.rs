@@ -224,7 +224,7 @@ impl<'s, 'a> Places<'s, 'a> {
         if definition.covers(cluster) {
             return Ok(());
         }
-        let of_node = if kind == Kind::Node { format!(" of node `{name}`") } else { String::new() };
+        let of_node = if kind == Kind::Node { format!(" of host `{name}`") } else { String::new() };
         Err(("counter", format!("counter `{counter}` does not cover cluster `{cluster}`{of_node}")))
     }
 

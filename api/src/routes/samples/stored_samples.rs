@@ -26,12 +26,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get(
             "/api/v1/former-nodes",
             Access::VIEWER.somewhere(),
-            "Lists the nodes that were removed or have moved and still have samples, sorted by name",
+            "Lists the hosts that were removed or have moved and still have samples, sorted by name",
             former_nodes,
         )
         .pages()
-        .query("cluster", "Only those that have left this cluster.")
-        .query("node", "Only those of this name.")
+        .query("cluster", "Only hosts that have left this cluster.")
+        .query("node", "Only hosts with this name.")
         .answers::<List<FormerNode>>(200, "One page of the list."),
         Endpoint::get(
             "/api/v1/samples/usage",
@@ -43,13 +43,13 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::delete("/api/v1/samples", Access::ADMIN.somewhere(), "Deletes samples", delete)
             .describe(
                 "Deletes the series that match all given parameters, with their samples of all times. At least one of `node`, \
-                 `cluster` and `counter` is needed. It needs the role admin for the nodes concerned; with neither `node` nor \
+                 `cluster` and `counter` is needed. It needs the role admin for the hosts concerned; with neither `node` nor \
                  `cluster`, for the whole control plane. Counters that are still read begin new series.",
             )
-            .query("node", "Those of the node of this name, and of former nodes that had it.")
-            .query("cluster", "Those that were measured in this cluster, which may have been deleted.")
-            .query("counter", "Those of this counter.")
-            .query("former", "`true`: only those of nodes that were removed or have moved.")
+            .query("node", "The series of the host with this name, and of former hosts with the same name.")
+            .query("cluster", "The series that were measured in this cluster. The cluster may have been deleted.")
+            .query("counter", "The series of this counter.")
+            .query("former", "`true`: only the series of hosts that were removed or have moved.")
             .query("dry_run", "`true`: only count them.")
             .answers::<SamplesDeleted>(200, "How many series were deleted, or would be."),
     ]
@@ -180,7 +180,7 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
     }
     for former in former {
         if !caller.has_for_former(state, ADMINISTER, former) {
-            let place = format!(" for the former node `{}` of cluster `{}`", former.name, former.cluster);
+            let place = format!(" for the former host `{}` of cluster `{}`", former.name, former.cluster);
             return Err(caller.lacks(ADMINISTER, &place));
         }
         places.push(former.place());

@@ -16,13 +16,13 @@ const LISTED_MAX: usize = 100_000;
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/alerts", Access::VIEWER.somewhere(), "Lists the alerts that fire or are pending", list)
-            .describe("Those that fire come first, and the newest of them. It includes the alerts about the control plane itself.")
+            .describe("Firing alerts come first, newest first. The list includes the alerts about the control plane itself.")
             .pages()
             .query("trigger", "Only alerts of this trigger.")
             .query("state", "Only alerts in this state: `firing`, `recovering` or `pending`.")
-            .query("selector", "Only alerts with these labels, such as `node=web01` or `cluster=web,severity!=info`. The labels of their nodes count, too.")
+            .query("selector", "Only alerts with these labels, such as `node=web01` or `cluster=web,severity!=info`. The labels of their hosts count, too.")
             .answers::<List<Alert>>(200, "One page of the list."),
-        Endpoint::get("/api/v1/window-openings", Access::VIEWER.somewhere(), "Lists when the windows that recur are open", openings)
+        Endpoint::get("/api/v1/window-openings", Access::VIEWER.somewhere(), "Lists when recurring maintenance windows are open", openings)
             .pages()
             .answers::<List<WindowOpening>>(200, "One page of the list: the present or next opening of each window."),
     ]

@@ -34,7 +34,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/api/v1/triggers/{name}/state", Access::VIEWER.of(Kind::Trigger), "Shows the state of a trigger", state)
             .answers::<TriggerStatus>(200, "Its state, its last firings, and everything that it watches."),
         Endpoint::get("/api/v1/trigger-states", Access::VIEWER.somewhere(), "Lists the states of all triggers", states)
-            .describe("Sorted by name. Of each trigger, only subjects that are not `ok` are included, at most 50; `more_nodes` has the nodes of the others.")
+            .describe("Sorted by name. Of each trigger, only subjects that are not `ok` are included, at most 50; `more_nodes` has the hosts of the others.")
             .pages()
             .query("cluster", "Only triggers that watch this cluster.")
             .query("state", "Only triggers in this state: `firing`, `no-data`, `recovering`, `pending`, `waiting`, `ok`.")
@@ -43,8 +43,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("Regardless of its conditions, its cooldown and maintenance windows.")
             .body_as::<ExecuteTrigger>(&["application/json"], Required::False)
             .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
-        Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR.of(Kind::Trigger), "Says that somebody takes care of a firing", acknowledge)
-            .describe("The trigger then neither repeats its message nor escalates, until it fires for another node.")
+        Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR.of(Kind::Trigger), "Acknowledges a firing trigger", acknowledge)
+            .describe("The trigger then neither repeats its message nor escalates, until it fires for another host.")
             .body_as::<Acknowledge>(&["application/json"], Required::False)
             .answers::<TriggerStatus>(200, "Its state."),
         Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER.somewhere(), "Tests when a trigger would have fired", replay::test)

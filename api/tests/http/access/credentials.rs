@@ -114,7 +114,7 @@ async fn a_credential_can_refer_to_a_secret_instead_and_only_what_is_there_can_s
     let nothing = fixture.put(SSH, json!({"user": "ops", "password": {"set": true}})).await;
     assert_eq!(nothing.status, 422, "{}", nothing.text());
     assert_eq!(nothing.json()["errors"][0]["pointer"], "/password");
-    assert!(nothing.text().contains("nothing is stored here"), "{}", nothing.text());
+    assert!(nothing.text().contains("no value is stored here"), "{}", nothing.text());
 
     assert_eq!(fixture.put(SSH, json!({"user": "ops", "password": "typed"})).await.status, 201);
     let mut copy = fixture.get(SSH).await.json();

@@ -4,23 +4,23 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Adds a node to the run's cluster, for example for a machine that a script of an earlier step has made. It is named after the
-/// cluster, such as `web-4`. The action waits until the node can be reached over SSH; if that takes longer than the action's
-/// `timeout`, the node is deleted again. Later steps reach it with the target `last-node`.
+/// Adds a host to the run's cluster, for example for a machine that a script of an earlier step has made. It is named after the
+/// cluster, such as `web-4`. The action waits until the host can be reached over SSH; if that takes longer than the action's
+/// `timeout`, the host is deleted again. Later steps reach it with the target `last-node`.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddNodeAction {
-    /// The `result` of an earlier step's action. That action must print the host name or address of the node.
+    /// The `result` of an earlier step's action. That action must print the DNS name or the address of the new host.
     #[schema(example = "address")]
     pub hostname_from: String,
-    /// The SSH profile of the node.
+    /// The SSH profile of the host.
     #[schema(value_type = String)]
     pub ssh_profile: Name,
-    /// The names of the JVM profiles that the new node gets.
+    /// The names of the JVM profiles that the new host gets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub jvms: Vec<Name>,
-    /// The labels that the new node gets.
+    /// The labels that the new host gets.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(example = json!({"role": "web"}))]
     pub node_labels: BTreeMap<String, String>,

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
 
-/// Runs an Ansible playbook once for all nodes of a step. Each cluster is a group of the inventory, and so is each label, such as
+/// Runs an Ansible playbook once for all hosts of a step. Each cluster is a group of the inventory, and so is each label, such as
 /// `role_web`. The playbook needs no keys, passwords or known hosts, because all its connections go through the peer that runs it.
 /// The action's `timeout` is 5m by default.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -59,7 +59,7 @@ pub struct AnsibleAction {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vault_password: Option<Text>,
     /// Whether the playbook itself can open TCP connections from the peer, for example with `delegate_to: localhost`. It always
-    /// reaches the nodes.
+    /// reaches the hosts.
     #[serde(default)]
     pub network: bool,
 }

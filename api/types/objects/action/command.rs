@@ -5,13 +5,14 @@ use utoipa::ToSchema;
 
 use crate::Text;
 
-/// Runs a script on a node.
+/// Runs a script on a host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandAction {
-    /// The script to run on the node. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`.
+    /// The script to run on the host. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`.
     pub script: Text,
-    /// The arguments of the script, which it finds in `$1`, `$2` and so on. Other users of the node may see them, so give passwords in `env`
+    /// The arguments of the script, which it finds in `$1`, `$2` and so on. Other users of the host may see them, so give
+    /// passwords in `env`
     /// or `stdin`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub args: Vec<Text>,

@@ -2,14 +2,14 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Copies a file to a node.
+/// Copies a file to a host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CopyAction {
     /// The file to copy: the name of an object of kind `file`.
     #[schema(value_type = String)]
     pub file: Name,
-    /// The path of the file on the node, including its name.
+    /// The path of the file on the host, including its name.
     #[schema(example = "/etc/app.conf")]
     pub to: String,
     /// The permissions of the file, as for `chmod`.

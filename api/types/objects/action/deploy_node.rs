@@ -4,9 +4,9 @@ use rscaler_model::{DeployPart, MachineSource, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Adds a node to the run's cluster: starts a machine for it, waits until a peer can log in, runs the `steps` that set it up, and
-/// registers it with its load balancers. The node is named after the cluster, such as `web-4`. If anything fails, the machine is
-/// deleted again. The `timeout` is for each part of this.
+/// Adds a host to the run's cluster: starts a machine for it, waits until a peer can log in, runs the `steps` that set it up, and
+/// registers it with its load balancers. The host is named after the cluster, such as `web-4`. If anything fails, the machine is
+/// deleted again. The `timeout` applies to each of these parts separately.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeployNodeAction {
@@ -17,18 +17,19 @@ pub struct DeployNodeAction {
     /// `demo`: a simulated host of `rscaler demo`, in place of an `ec2_profile`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<Provider>,
-    /// The SSH profile of the node.
+    /// The SSH profile of the host.
     #[schema(value_type = String)]
     pub ssh_profile: Name,
-    /// The names of the JVM profiles that the new node gets.
+    /// The names of the JVM profiles that the new host gets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub jvms: Vec<Name>,
-    /// The labels of the node. With `protected: "true"` it is never removed.
+    /// The labels of the host. With `protected: "true"` it is never removed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(example = json!({"role": "web"}))]
     pub node_labels: BTreeMap<String, String>,
-    /// What sets it up before it gets requests, in order: actions such as commands, playbooks, Fabric scripts and Puppet manifests.
+    /// The actions that set the host up before it gets requests, in order, such as commands, playbooks, Fabric scripts and
+    /// Puppet manifests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<NodeStep>,
 }
@@ -41,11 +42,11 @@ pub enum Provider {
     Demo,
 }
 
-/// A step on a node that is deployed or removed.
+/// A step on a host that is deployed or removed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NodeStep {
-    /// The action to run on the node.
+    /// The action to run on the host.
     #[schema(value_type = String)]
     pub action: Name,
 }

@@ -17,7 +17,7 @@ pub struct EmailAction {
     /// How the connection is encrypted.
     #[serde(default)]
     pub security: SmtpSecurity,
-    /// The certificates to trust instead of those of the system, in PEM.
+    /// The certificates to trust, in PEM. They replace the system's trusted certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
     /// The user to log in as.
@@ -63,8 +63,9 @@ impl EmailAction {
             let named = text.trim().strip_suffix('>').and_then(|text| text.rsplit_once('<'));
             let error = named.map_or(text, |(_, address)| address).trim().parse::<lettre::Address>().err()?;
             let text: String = text.chars().take(320).collect();
-            let detail =
-                format!("`{text}` is no address ({error}): write ops@example.com or Ops <ops@example.com>");
+            let detail = format!(
+                "`{text}` is not a mail address ({error}): write ops@example.com or Ops <ops@example.com>"
+            );
             Some(FieldError::new(pointer, detail))
         };
         let to = self.to.iter().find_map(|to| check("/to", to));

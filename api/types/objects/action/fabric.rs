@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
 
-/// Runs tasks of a Fabric script for a node. Scripts for Fabric 1 and for Fabric 2 and 3 run unchanged. They need no keys,
+/// Runs tasks of a Fabric script for a host. Scripts for Fabric 1 and for Fabric 2 and 3 run unchanged. They need no keys,
 /// passwords or known hosts, because all their connections go through the peer that runs them.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -36,7 +36,7 @@ pub struct FabricAction {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub files: Vec<Name>,
-    /// Whether the script itself can open TCP connections, for example with `local("curl …")`. It always reaches the nodes.
+    /// Whether the script itself can open TCP connections, for example with `local("curl …")`. It always reaches the hosts.
     #[serde(default)]
     pub network: bool,
 }

@@ -20,7 +20,7 @@ pub type ActionDocument = Extended<Action, HostOptions>;
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct HostOptions {
-    /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each node's own profile.
+    /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
     /// Empty: the user of that profile.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
@@ -36,20 +36,20 @@ pub struct HostOptions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     machine_profile: Option<Name>,
-    /// Actions such as commands, playbooks, Fabric scripts and Puppet manifests, in order. They set a new node up before it gets
-    /// requests, or run before a node is deleted. A step that fails ends a deployment, but not a removal.
+    /// Actions such as commands, playbooks, Fabric scripts and Puppet manifests, in order. They set a new host up before it gets
+    /// requests, or run before a host is deleted. A step that fails ends a deployment, but not a removal.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     steps: Vec<MachineStep>,
 }
 
-/// A step for a node that is deployed or removed.
+/// A step for a host that is deployed or removed.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct MachineStep {
     /// The action to run.
     #[schema(value_type = String)]
     action: Name,
-    /// Where it runs. Empty: on the node itself. Elsewhere, it finds the node in `$RSCALER_MACHINE` and `$RSCALER_MACHINE_ADDRESS`.
+    /// Where it runs. Empty: on the host itself. Elsewhere, it finds the host in `$RSCALER_MACHINE` and `$RSCALER_MACHINE_ADDRESS`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     target: Option<Target>,
     /// Values for the parameters of the action.

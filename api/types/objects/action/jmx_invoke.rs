@@ -8,7 +8,7 @@ use crate::Text;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JmxInvokeAction {
-    /// The JVM, by its JVM profile. It can be left out if the node has only one.
+    /// The JVM, by its JVM profile. It can be left out if the host has only one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub jvm: Option<Name>,

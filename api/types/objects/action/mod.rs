@@ -58,29 +58,29 @@ pub type Action = Typed<ActionKind, ActionOptions>;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ActionKind {
-    /// Runs a script on a node.
+    /// Runs a script on a host.
     Command(CommandAction),
     /// Waits. With a duration, it gives earlier steps time to take effect. Without one, it only marks in the history
-    /// that the run has reached this step. It runs on no node.
+    /// that the run has reached this step. It runs on no host.
     Pause(PauseAction),
     /// Calls an operation of an MBean in a JVM. The result becomes the output of the task.
     JmxInvoke(JmxInvokeAction),
-    /// Copies a file to a node. If the node already has the file with the same content and permissions, nothing is
+    /// Copies a file to a host. If the host already has the file with the same content and permissions, nothing is
     /// written.
     Copy(CopyAction),
-    /// Runs tasks of a Fabric script for a node.
+    /// Runs tasks of a Fabric script for a host.
     Fabric(FabricAction),
-    /// Applies a Puppet manifest to a node.
+    /// Applies a Puppet manifest to a host.
     Puppet(PuppetAction),
-    /// Runs an Ansible playbook for all nodes of a step.
+    /// Runs an Ansible playbook for all hosts of a step.
     Ansible(AnsibleAction),
-    /// Adds a node to the run's cluster.
+    /// Adds a host to the run's cluster.
     AddNode(AddNodeAction),
     /// What a person did in a terminal. It can't be stored as an action.
     Terminal(TerminalAction),
-    /// Makes a machine, sets it up, and puts it into service as a node of the run's cluster.
+    /// Makes a machine, sets it up, and puts it into service as a host of the run's cluster.
     DeployNode(DeployNodeAction),
-    /// Removes a node and its machine.
+    /// Removes a host and its machine.
     RemoveNode(RemoveNodeAction),
     /// Posts a message as JSON, to a chat, a pager or a program of your own.
     Webhook(WebhookAction),
@@ -185,7 +185,7 @@ pub struct ActionOptions {
     /// The values that it asks for when it is run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parameters: Vec<Parameter>,
-    /// How long it may take on one node before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet,
+    /// How long it may take on one host before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet,
     /// `add-node` and all that name a project, and 15m for `deploy-node` and `remove-node`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
@@ -193,35 +193,35 @@ pub struct ActionOptions {
     #[serde(default)]
     pub retry: Retry,
     /// What to do if the peer that runs it is lost, and its result can't be found out. `retry`: another peer runs it again, so
-    /// it must do no harm if it runs twice. `fail`: the task ends as `lost`. Commands, copies and Puppet go on at their node, and
-    /// another peer reports their results.
+    /// it must do no harm if it runs twice. `fail`: the task ends as `lost`. Commands, copies and Puppet keep running on
+    /// their host, and another peer reports their results.
     #[serde(default)]
     pub on_executor_loss: ExecutorLoss,
-    /// On how many nodes it runs at the same time. 0: as many as the peers can handle.
+    /// On how many hosts it runs at the same time. 0: as many as the peers can handle.
     #[serde(default)]
     pub parallelism: u32,
-    /// Process the nodes in groups of this size, each after the one before has ended. 0: all in one group.
+    /// Process the hosts in groups of this size, each after the one before has ended. 0: all in one group.
     #[serde(default)]
     pub batch: u32,
-    /// How many nodes go first, by themselves. If it fails on one of them, it is started on no other.
+    /// The number of canary hosts, which go first. If the action fails on a canary, it is not started on the other hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<u32>,
     /// The time between two batches, and after the canaries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch_pause: Option<Span>,
-    /// Which nodes come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
+    /// Which hosts come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "-name")]
     pub order: Option<String>,
-    /// A script that is run on each node after the action, every two seconds until it succeeds. If it doesn't within `timeout`, the
+    /// A script that is run on each host after the action, every two seconds until it succeeds. If it doesn't within `timeout`, the
     /// task fails. Then no further batch begins, unless `max_failures` allows a share below 100%.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<Text>,
-    /// Start it on no further nodes once more than this share has failed, such as `25%`.
+    /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`.
     #[serde(default)]
     pub max_failures: Percent,
     /// The name of a variable in which later steps get what this action printed: at most 4 KiB of text, without the last line end.
-    /// A node gets its own result, or else the one on which all nodes of the action agree.
+    /// A host gets its own result, or else the one on which all hosts of the action agree.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "version")]
     pub result: Option<String>,

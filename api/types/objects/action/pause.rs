@@ -3,7 +3,7 @@ use utoipa::ToSchema;
 
 use crate::Span;
 
-/// Delays the next step of the run by a fixed time. It needs no node.
+/// Delays the next step of the run by a fixed time. It needs no host.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PauseAction {

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
 
-/// Applies a Puppet manifest to a node. The output shows each resource that changed or failed, with its difference. The action's
+/// Applies a Puppet manifest to a host. The output shows each resource that changed or failed, with its difference. The action's
 /// `timeout` is 5m by default.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -35,14 +35,14 @@ pub struct PuppetAction {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub hiera: Option<Name>,
-    /// Facts in addition to those of the node.
+    /// Facts in addition to those of the host.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(example = json!({"role": "web"}))]
     pub facts: BTreeMap<String, String>,
     /// Only show what would change.
     #[serde(default)]
     pub noop: bool,
-    /// Install Puppet or OpenVox if the node has neither.
+    /// Install Puppet or OpenVox if the host has neither.
     #[serde(default = "yes")]
     #[schema(default = true)]
     pub install: bool,

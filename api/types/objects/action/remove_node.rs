@@ -4,23 +4,24 @@ use utoipa::ToSchema;
 
 use super::NodeStep;
 
-/// Removes a node that rscaler has deployed: takes it out of its load balancers, waits until they have ended its connections, runs
-/// `steps` on it, and deletes its machine. The target of the step says which node; with `cluster` or none, `choose` does. Nodes
+/// Removes a host that rscaler has deployed: takes it out of its load balancers, waits until they have ended its connections, runs
+/// `steps` on it, and deletes its machine. The target of the step names the host. If the target is `cluster` or is missing,
+/// `choose` selects the host. Hosts
 /// with the label `protected: "true"` are never removed.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RemoveNodeAction {
-    /// Which node of the cluster goes first.
+    /// Which host of the cluster goes first.
     #[serde(default)]
     #[schema(default = "oldest")]
     pub choose: Choose,
-    /// What runs on the node before it is deleted, such as a command that saves its logs. If a step fails, the node is deleted
+    /// What runs on the host before it is deleted, such as a command that saves its logs. If a step fails, the host is deleted
     /// nevertheless.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<NodeStep>,
 }
 
-/// Which node of a cluster is removed first:
+/// Which host of a cluster is removed first:
 ///
 /// - `oldest`, `newest`: the one that was created first or last.
 /// - `billing-hour`: the one that is nearest to the end of an hour since its start.
@@ -28,14 +29,14 @@ pub struct RemoveNodeAction {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Choose {
-    /// The node that was created first.
+    /// The host that was created first.
     #[default]
     Oldest,
-    /// The node that was created last.
+    /// The host that was created last.
     Newest,
-    /// The node that is nearest to the end of an hour since its start.
+    /// The host that is nearest to the end of an hour since its start.
     BillingHour,
-    /// The node with the lowest value of this counter.
+    /// The host with the lowest value of this counter.
     #[schema(value_type = String)]
     Lowest(Name),
 }

@@ -2,7 +2,7 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Fetches the git repository of a project. It runs on no node. The action's `timeout` is 5m by default.
+/// Fetches the git repository of a project. It runs on no host. The action's `timeout` is 5m by default.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SyncProjectAction {

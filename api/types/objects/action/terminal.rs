@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// What a person did on a node with `rscaler ssh`, `rscaler cp` or a terminal on the page. It can't be stored as an action.
+/// What a person did on a host with `rscaler ssh`, `rscaler cp` or a terminal on the page. It can't be stored as an action.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TerminalAction {

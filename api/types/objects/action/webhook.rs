@@ -32,7 +32,7 @@ pub struct WebhookAction {
     /// A secret with which each request is signed, as the specification Standard Webhooks describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signing_key: Option<Text>,
-    /// The certificates to trust instead of those of the system, in PEM.
+    /// The certificates to trust, in PEM. They replace the system's trusted certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
 }

@@ -27,7 +27,7 @@ pub struct Linux {
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
-    /// Not the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
+    /// Leave out the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
     /// The systemd units whose state is always read, such as `nginx` or `postgresql@*`. Failed units are read in any case.
@@ -36,16 +36,17 @@ pub struct Linux {
     /// The programs whose processes are counted and measured, as `ps -e` names them, such as `nginx`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub processes: Vec<String>,
-    /// The directory with the `*.prom` files. By default, the two in which node exporters usually have them.
+    /// The directory with the `*.prom` files. By default, the two directories that node exporters usually use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub textfile_directory: Option<String>,
-    /// Not the disks and network devices whose whole name matches one of these regular expressions, such as `tap.*`.
+    /// Leave out the disks and network devices whose whole name matches one of these regular expressions, such as `tap.*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude_devices: Vec<String>,
-    /// Not the file systems whose whole mount point matches one of these regular expressions, such as `/mnt/.*`.
+    /// Leave out the file systems whose whole mount point matches one of these regular expressions, such as `/mnt/.*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude_mounts: Vec<String>,
-    /// Whether the network devices and mounts of containers are read. By default only by counters that were made before version 0.2.0.
+    /// Whether the network devices and mounts of containers are read. Default: no, except for counters that were created
+    /// before version 0.2.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub containers: Option<bool>,
 }
@@ -58,7 +59,7 @@ pub struct RemoteWrite {
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
-    /// Not the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
+    /// Leave out the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
     /// Rules that change the labels of the kept series, or drop them, as in Prometheus.
@@ -73,7 +74,7 @@ pub struct PeersCounter {
     /// Only the metrics whose whole name matches one of these regular expressions, such as `rscaler_raft_.*`. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
-    /// Not the metrics whose whole name matches one of these regular expressions, such as `.*_bucket`.
+    /// Leave out the metrics whose whole name matches one of these regular expressions, such as `.*_bucket`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
 }
@@ -83,11 +84,11 @@ pub struct PeersCounter {
 #[serde(deny_unknown_fields)]
 #[schema(as = ScrapeCounter)]
 pub struct Scrape {
-    /// The address to read. `{host}` stands for the hostname of each node. Without it, a peer reads the address once for each cluster.
+    /// The address to read. `{host}` stands for the hostname of each host. Without it, a peer reads the address once for each cluster.
     /// A probe can also try a port: `tcp://{host}:5432`.
     #[schema(example = "http://{host}:9100/metrics")]
     pub url: String,
-    /// From where the address is read: from a `peer`, the default, or from each node through `ssh`, so that an exporter may
+    /// From where the address is read: from a `peer`, the default, or from each host through `ssh`, so that an exporter may
     /// listen on 127.0.0.1.
     #[serde(default)]
     pub via: Via,
@@ -97,7 +98,7 @@ pub struct Scrape {
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
-    /// Not the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
+    /// Leave out the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
     /// The user for basic authentication.
@@ -109,7 +110,7 @@ pub struct Scrape {
     /// A secret with a bearer token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Text>,
-    /// The certificates to trust instead of those of the system, in PEM.
+    /// The certificates to trust, in PEM. They replace the system's trusted certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
     /// Turn this on to accept any certificate.
@@ -142,7 +143,7 @@ pub enum Via {
     /// From a peer.
     #[default]
     Peer,
-    /// From the node, through its SSH connection.
+    /// From the host, through its SSH connection.
     Ssh,
 }
 

@@ -16,14 +16,14 @@ use crate::documents::variants::same_variants;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct JvmCounter {
-    /// Only the JVMs with these profiles. Empty: all that a node has. The nodes of a cluster that follows a tag get these JVMs.
+    /// Only the JVMs with these profiles. Empty: all JVMs of a host. The hosts of a cluster that follows a tag get these JVMs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     jvms: Vec<Name>,
     /// Only the metrics whose whole name matches one of these regular expressions, such as `jvm_memory.*`. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     keep: Vec<String>,
-    /// Not the metrics whose whole name matches one of these regular expressions, such as `jvm_threads_state`.
+    /// Leave out the metrics whose whole name matches one of these regular expressions, such as `jvm_threads_state`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     drop: Vec<String>,
     /// Rules of the JMX exporter that turn further MBeans into metrics. The first one that matches a value counts.

@@ -32,15 +32,15 @@ pub type Counter = Typed<CounterSource, CounterOptions>;
 #[schema(as = CounterSource)]
 #[non_exhaustive]
 pub enum Source {
-    /// Runs a script on each node and reads the values from its output.
+    /// Runs a script on each host and reads the values from its output.
     Ssh(SshCounter),
     /// Takes values that clients send with `POST /api/v1/samples`.
     Push(PushCounter),
-    /// Reads an attribute of an MBean from each JVM of the node.
+    /// Reads an attribute of an MBean from each JVM of the host.
     Jmx(JmxCounter),
-    /// Reads CPU, memory, disks, network and more from each node over SSH, under the names of Prometheus's node exporter.
+    /// Reads CPU, memory, disks, network and more from each host over SSH, under the names of Prometheus's node exporter.
     Linux(Box<Linux>),
-    /// Reads memory, garbage collection, threads, Tomcat and more from each JVM of the node, under the names of Prometheus's JMX exporter.
+    /// Reads memory, garbage collection, threads, Tomcat and more from each JVM of the host, under the names of Prometheus's JMX exporter.
     Jvm(Box<JvmCounter>),
     /// Reads the metrics of a Prometheus exporter, or probes a URL.
     Scrape(Box<Scrape>),
@@ -58,7 +58,7 @@ pub enum Source {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SshCounter {
-    /// The script that runs on the node and prints the value. It is run by `sh`, unless its first line names another program, such as
+    /// The script that runs on the host and prints the value. It is run by `sh`, unless its first line names another program, such as
     /// `#!/bin/bash`.
     pub script: Text,
     /// How to read the script's output. `number`, the default, takes output that is one number.
@@ -105,7 +105,8 @@ pub struct CounterOptions {
     /// The unit to show beside the value, such as `bytes`, `%` or `load`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,
-    /// The clusters on whose nodes the counter is read. `*` means all clusters, which is the default for `remote-write` and `record`. `peers` has none.
+    /// The clusters on whose hosts the counter is read. `*` means all clusters, which is the default for `remote-write` and
+    /// `record`. `peers` has none.
     pub clusters: Vec<String>,
 }
 

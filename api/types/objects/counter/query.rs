@@ -12,7 +12,7 @@ use crate::{FieldError, Span};
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct QueryCounter {
-    /// The expression, which is evaluated for each cluster. Results with the label `node` are stored for that node, others
+    /// The expression, which is evaluated for each cluster. Results with the label `node` are stored for that host, others
     /// for the cluster.
     #[schema(example = "max by (node) (node_load1)")]
     pub query: String,
@@ -29,7 +29,7 @@ pub struct QueryCounter {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum QueryScope {
-    /// Those of the cluster and its nodes.
+    /// Those of the cluster and its hosts.
     #[default]
     Cluster,
     /// All, also those that belong to no cluster.

@@ -13,45 +13,45 @@ use utoipa::{PartialSchema, ToSchema};
 use crate::cron::{Cron, normalize};
 use crate::{Aggregate, Document, FieldError, Fields, Filter, Operator, Span};
 
-/// Keeps the number of a cluster's nodes between two bounds, as its rules ask for. It grows if any rule wants more nodes, and
-/// shrinks only if all rules are content with fewer. Each cluster has at most one policy.
+/// Keeps the number of a cluster's hosts between two bounds, as its rules ask for. It grows if any rule wants more hosts, and
+/// shrinks only if every rule asks for fewer hosts. Each cluster has at most one policy.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ScalingPolicy {
     /// The cluster to scale.
     #[schema(value_type = String, example = "web")]
     pub cluster: Name,
-    /// The fewest nodes that it may have.
+    /// The minimum number of hosts.
     pub min: u32,
-    /// The most nodes that it may have. While nodes are replaced, there may be some more for a short time.
+    /// The maximum number of hosts. While hosts are replaced, the cluster may exceed it for a short time.
     pub max: u32,
-    /// The action of type `deploy-node` that adds a node.
+    /// The action of type `deploy-node` that adds a host.
     #[schema(value_type = String)]
     pub deploy: Name,
-    /// The action of type `remove-node` that removes a node. Empty: the oldest one goes, without further steps.
+    /// The action of type `remove-node` that removes a host. Empty: the oldest one goes, without further steps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub remove: Option<Name>,
-    /// When it grows and shrinks: at most 16 rules. Without rules, it only keeps the number of nodes that you ask for.
+    /// When it grows and shrinks: at most 16 rules. Without rules, it only keeps the number of hosts that you ask for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<ScalingRule>,
-    /// How long it waits after it has grown until it grows again.
+    /// How long the cluster waits after growing before it grows again.
     #[serde(default = "cooldown_out")]
     #[schema(default = "1m")]
     pub cooldown_out: Span,
-    /// How long fewer nodes must have been enough before it shrinks. A longer time keeps nodes for the next peak.
+    /// How long fewer hosts must have been enough before it shrinks. A longer time keeps hosts for the next peak.
     #[serde(default = "cooldown_in")]
     #[schema(default = "4m")]
     pub cooldown_in: Span,
-    /// How long the values of a new node do not count, because it does not take its full share yet.
+    /// How long the values of a new host do not count, because it does not take its full share yet.
     #[serde(default = "warm_up")]
     #[schema(default = "2m")]
     pub warm_up: Span,
-    /// Replace a node that no peer has reached for this time. Empty: never. A node is deleted only when another one is in service, so
-    /// all nodes stay if it is rscaler that can't reach them.
+    /// Replace a host that no peer has reached for this time. Empty: never. A host is deleted only when another one is in
+    /// service, so no host is lost if the fault is in the peers' own network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace_unreachable: Option<Span>,
-    /// Only record what it would do.
+    /// Only record the decisions, without adding or removing hosts.
     #[serde(default)]
     pub dry_run: bool,
 }
@@ -70,38 +70,38 @@ fn warm_up() -> Span {
 
 /// A rule of a scaling policy:
 ///
-/// - `target`: keeps the value of a counter for each node near a target, such as a load of 2.5.
-/// - `step`: adds or removes nodes while the value of a counter is above or below a threshold.
-/// - `schedule`: sets the bounds or the number of nodes at certain times.
-/// - `forecast`: says how many nodes were needed at this time of earlier weeks, and can add them before the load comes.
+/// - `target`: keeps the value of a counter for each host near a target, such as a load of 2.5.
+/// - `step`: adds or removes hosts while the value of a counter is above or below a threshold.
+/// - `schedule`: sets the bounds or the number of hosts at certain times.
+/// - `forecast`: says how many hosts were needed at this time of earlier weeks, and can add them before the load comes.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "type", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ScalingRule {
-    /// Keeps the value of a counter for each node near a target.
+    /// Keeps the value of a counter for each host near a target.
     Target {
         /// The name of the counter to keep near `value`. Give this, `measure` or `expr`.
         #[schema(value_type = String, example = "load1")]
         counter: Name,
-        /// If the counter has several values for a node: the one that counts. Empty: all of them.
+        /// If the counter has several values for a host: the one that counts. Empty: all of them.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         instance: Option<String>,
-        /// How the values of the nodes are combined: `avg`, `min`, `max`, or `sum`, which is divided by the number of nodes.
+        /// How the values of the hosts are combined: `avg`, `min`, `max`, or `sum`, which is divided by the number of hosts.
         #[serde(default = "average")]
         #[schema(default = "avg")]
         aggregate: Aggregate,
-        /// The target for each node, in the unit of the counter.
+        /// The target for each host, in the unit of the counter.
         #[schema(example = 2.5)]
         value: f64,
     },
-    /// Adds or removes nodes while a condition holds.
+    /// Adds or removes hosts while a condition holds.
     Step {
         /// The name of the counter to compare with `threshold`. Give this, `measure` or `expr`.
         #[schema(value_type = String, example = "queue")]
         counter: Name,
-        /// If the counter has several values for a node: the one that counts. Empty: all of them.
+        /// If the counter has several values for a host: the one that counts. Empty: all of them.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         instance: Option<String>,
-        /// How the values of the nodes are combined: `avg`, `min`, `max`, `sum` or `count`.
+        /// How the values of the hosts are combined: `avg`, `min`, `max`, `sum` or `count`.
         #[serde(default = "average")]
         #[schema(default = "avg")]
         aggregate: Aggregate,
@@ -113,14 +113,14 @@ pub enum ScalingRule {
         #[serde(default, rename = "for")]
         #[schema(default = "0s")]
         hold: Span,
-        /// Add this many nodes, such as `2`, or this share of the present ones, such as `50%`. Give `add` or `remove`.
+        /// Add this many hosts, such as `2`, or this share of the present ones, such as `50%`. Give `add` or `remove`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         add: Option<Amount>,
-        /// Remove this many nodes, or this share of them.
+        /// Remove this many hosts, or this share of them.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         remove: Option<Amount>,
     },
-    /// Sets the bounds or the number of nodes at certain times.
+    /// Sets the bounds or the number of hosts at certain times.
     Schedule {
         /// The times as in a crontab: minute, hour, day of the month, month, day of the week.
         #[schema(example = "0 7 * * 1-5")]
@@ -129,23 +129,23 @@ pub enum ScalingRule {
         #[serde(default = "utc")]
         #[schema(default = "UTC")]
         time_zone: String,
-        /// The fewest nodes from then on, until another schedule says something else.
+        /// The minimum number of hosts from then on, until another schedule changes it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         min: Option<u32>,
-        /// The most nodes from then on, until another schedule says something else.
+        /// The maximum number of hosts from then on, until another schedule changes it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         max: Option<u32>,
-        /// The number of nodes from then on. The other rules may change it again.
+        /// The number of hosts from then on. The other rules may change it again.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         desired: Option<u32>,
     },
-    /// Expects as many nodes as the policy's targets wanted in the same hour of the last three weeks.
+    /// Expects as many hosts as the policy's targets wanted in the same hour of the last three weeks.
     Forecast {
-        /// How long before they are needed nodes are added. Give at least the time that a new node takes.
+        /// How far ahead of the expected load hosts are added. Give at least the time that a new host needs to start.
         #[serde(default = "ahead")]
         #[schema(default = "15m")]
         ahead: Span,
-        /// Add these nodes, and keep them. Otherwise the forecast is only shown as advice.
+        /// Add the hosts that the forecast asks for, and keep them. Otherwise the forecast is only shown as advice.
         #[serde(default)]
         act: bool,
     },
@@ -163,12 +163,12 @@ fn utc() -> String {
     "UTC".to_string()
 }
 
-/// A number of nodes, or a share of the present ones such as `50%`.
+/// A number of hosts, or a share of the present ones such as `50%`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Amount {
-    /// A fixed number of nodes, written as a number such as `2`.
+    /// A fixed number of hosts, written as a number such as `2`.
     Nodes(u32),
-    /// A percentage of the current nodes, written as a string such as `"50%"`.
+    /// A percentage of the current hosts, written as a string such as `"50%"`.
     Percent(u32),
 }
 
@@ -187,7 +187,7 @@ impl<'de> Deserialize<'de> for Amount {
         impl Visitor<'_> for AmountVisitor {
             type Value = Amount;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a number of nodes such as 2, or a share such as \"50%\"")
+                f.write_str("a number of hosts such as 2, or a share such as \"50%\"")
             }
             fn visit_u64<E: de::Error>(self, nodes: u64) -> Result<Amount, E> {
                 let number = u32::try_from(nodes).map(Amount::Nodes);
@@ -211,7 +211,7 @@ impl PartialSchema for Amount {
         OneOfBuilder::new()
             .item(ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(1)))
             .item(ObjectBuilder::new().schema_type(Type::String).pattern(Some("^[0-9]+ ?%$")))
-            .description(Some("A number of nodes, or a share of the present ones such as `50%`."))
+            .description(Some("A number of hosts, or a share of the present ones such as `50%`."))
             .into()
     }
 }
@@ -293,7 +293,7 @@ impl ScalingRule {
                     (None, Some(Amount::Percent(share))) => {
                         rscaler_model::ScalingChange::RemovePercent(share)
                     }
-                    _ => return Err(("add", "give `add` or `remove`: how many nodes".to_string())),
+                    _ => return Err(("add", "give `add` or `remove`: how many hosts".to_string())),
                 };
                 rscaler_model::ScalingRule::Step {
                     measure: rscaler_model::ScalingMeasure { counter, instance, aggregate: aggregate.into() },

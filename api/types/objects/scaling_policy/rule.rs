@@ -23,7 +23,7 @@ struct Source {
     /// A ready measure of each host. The cluster needs a counter of type `linux`, or a node exporter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     measure: Option<Measure>,
-    /// PromQL over the series of the cluster, with a result for each node or one for the whole cluster.
+    /// PromQL over the series of the cluster, with a result for each host or one for the whole cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "sum by (node) (rate(http_requests_total[1m]))")]
     expr: Option<String>,
@@ -92,7 +92,7 @@ impl Serialize for Rule {
         if self.0.later == Source::default() {
             return self.0.base.serialize(serializer);
         }
-        let Value::Object(mut fields) = json!(self.0) else { unreachable!("a rule is an object") };
+        let Value::Object(mut fields) = json!(self.0) else { unreachable!("a rule must be an object") };
         fields.retain(|name, _| name != "counter");
         fields.serialize(serializer)
     }
@@ -150,7 +150,7 @@ fn read_percent(fields: &mut Map<String, Value>, is_target: bool) -> Result<(), 
             Err("this measure is in percent: write `60%` or 60, not 0.6")
         }
         Some(percent) if is_target && percent >= 100.0 => {
-            Err("a host can't have more than all: give a target below 100 %")
+            Err("a host can't exceed 100 %: give a target below 100 %")
         }
         _ => Ok(()),
     }

@@ -68,7 +68,7 @@ pub struct Escalation {
 
 pub(super) const FLAPPING: u8 = 6;
 
-/// The usual `group_wait`. Other nodes, or a trigger that it depends on, may be about to fire.
+/// The usual `group_wait`. Other hosts, or a trigger that it depends on, may be about to fire.
 fn group_wait(per: rscaler_model::Per, depends_on: &[Name]) -> Span {
     Span::secs(if per != rscaler_model::Per::Trigger || !depends_on.is_empty() { 60 } else { 0 })
 }
@@ -138,7 +138,7 @@ pub struct Condition {
     /// The counter whose value is compared.
     #[schema(value_type = String, example = "load1")]
     pub counter: Name,
-    /// If the counter has several values for a node, such as one per disk: the one to compare. Empty: all of them.
+    /// If the counter has several values for a host, such as one per disk: the one to compare. Empty: all of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// How the value is compared with the threshold: `>` holds while the value is above it.
@@ -209,13 +209,13 @@ pub enum Aggregate {
     Count,
 }
 
-/// Whether the steps of a trigger run once for all its alerts (`trigger`), for each node (`node`), or for each alert (`series`).
+/// Whether the steps of a trigger run once for all its alerts (`trigger`), for each host (`node`), or for each alert (`series`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Per {
     /// Once for the whole cluster.
     Trigger,
-    /// Separately for each node.
+    /// Separately for each host.
     Node,
     /// Separately for each series.
     Series,
@@ -295,8 +295,8 @@ same_variants! {
 }
 
 impl Trigger {
-    /// The value of `per` that is used if the trigger does not set it: if a step runs on the node that fired, it should
-    /// run on each such node, not only on the first. If it only sends messages, they should name each node.
+    /// The value of `per` that is used if the trigger does not set it: if a step runs on the host that fired, it should
+    /// run on each such host, not only on the first. If it only sends messages, they should name each host.
     fn fires_per(&self) -> Per {
         let is_each = self.aggregate == Aggregate::Each;
         let acts_where_it_fired = self

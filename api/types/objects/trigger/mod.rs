@@ -58,7 +58,7 @@ pub struct TriggerDocument {
     /// With `expr`: it fails if it has more results than this. Empty: 20000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     limit: Option<u32>,
-    /// The cluster whose nodes it watches. `when` needs it.
+    /// The cluster whose hosts it watches. `when` needs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, example = "web", required = false)]
     cluster: Option<Name>,
@@ -75,19 +75,20 @@ pub struct TriggerDocument {
     #[serde(default, rename = "for")]
     #[schema(default = "0s")]
     hold: Span,
-    /// With `when`: whether the value of each node is compared by itself (`each`), or one value over the whole cluster, such as its average (`avg`).
+    /// With `when`: whether the value of each host is compared by itself (`each`), or one value over the whole cluster, such
+    /// as its average (`avg`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Aggregate, required = false)]
     aggregate: Option<Aggregate>,
-    /// Whether its steps run once for all alerts (`trigger`), for each node (`node`), or for each alert (`series`). Empty: `series` with
-    /// `expr`. With `when`, `node` if a step acts on the node that fired or if it has no steps, and otherwise `trigger`.
+    /// Whether its steps run once for all alerts (`trigger`), for each host (`node`), or for each alert (`series`). Empty: `series` with
+    /// `expr`. With `when`, `node` if a step acts on the host that fired or if it has no steps, and otherwise `trigger`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     per: Option<Per>,
-    /// How long it waits after it has run its steps until it may run them again for the same trigger, node or series. Messages don't wait.
+    /// How long it waits after it has run its steps until it may run them again for the same trigger, host or series. Messages don't wait.
     #[serde(default)]
     #[schema(default = "0s")]
     cooldown: Span,
-    /// With `when`: what happens if a node sends no values: nothing (`ignore`), or it fires after a time that you choose (`fire_after`).
+    /// With `when`: what happens if a host sends no values: nothing (`ignore`), or it fires after a time that you choose (`fire_after`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = NoData, required = false)]
     no_data: Option<NoData>,
@@ -112,12 +113,12 @@ pub struct TriggerDocument {
     /// When it stops its repairs, and tells a person. Empty: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     give_up: Option<GiveUp>,
-    /// Actions of type email or webhook that send a message when it fires, when it recovers, and when its runs fail. Absent: those of the
-    /// settings. An empty list: none.
+    /// Actions of type email or webhook that send a message when it fires, when it recovers, and when its runs fail. Absent:
+    /// the default receivers from the settings. An empty list: nobody is notified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     notify: Option<Vec<Name>>,
-    /// How long it gathers news for one message, at most 1h. Empty: 30s with `expr`. With `when`, 1m if it fires for each node or has
+    /// How long it gathers news for one message, at most 1h. Empty: 30s with `expr`. With `when`, 1m if it fires for each host or has
     /// `depends_on`, and otherwise 0s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     group_wait: Option<Span>,
@@ -127,7 +128,8 @@ pub struct TriggerDocument {
     /// Whom else it tells if nobody acknowledges.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     escalate: Option<Escalation>,
-    /// Other triggers. While one of them fires for a node, or has `per: trigger` and fires, this one sends no message about it. Its steps still run.
+    /// Other triggers. While one of them fires for a host, or has `per: trigger` and fires, this one sends no message about
+    /// it. Its steps still run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     depends_on: Vec<Name>,
@@ -145,7 +147,7 @@ pub struct GiveUp {
     after: u32,
     /// In which time: 1m to 30d.
     within: Span,
-    /// Turn this on to count the runs for each node by themselves.
+    /// Turn this on to count the runs for each host by themselves.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     per_node: bool,
 }
@@ -292,13 +294,14 @@ impl TriggerDocument {
             (Some(_), _) if self.cluster.is_some() && self.clusters.is_some() => {
                 return Err(FieldError::new("/cluster", "give `cluster` or `clusters`, not both"));
             }
-            (Some(_), _) => {
-                (&of_conditions[..], "this is for a trigger without `expr`: say it in the expression")
-            }
+            (Some(_), _) => (
+                &of_conditions[..],
+                "this field is only for a trigger without `expr`: put the condition into the expression",
+            ),
             (None, Some(_)) => {
                 (&of_expression[..], "this is for a trigger with `expr`, and this one has `when`")
             }
-            (None, None) => return Err(FieldError::new("/when", "this field is needed, or else `expr`")),
+            (None, None) => return Err(FieldError::new("/when", "give this field or `expr`")),
         };
         let given = others.iter().find(|(_, is_given)| *is_given);
         given.map_or(Ok(()), |(field, _)| Err(FieldError::new(format!("/{field}"), detail)))

@@ -72,7 +72,7 @@ impl Jvm {
             Access::Open(_, port) => format!("port {port}"),
             Access::Guarded(transport, port) => format!(
                 "port {port} wants a login or TLS: make a jvm-profile with `port: {port}`, `transport: {transport}` and its \
-                 `user`, `password` or `tls`, and name it in the node's `jvms`"
+                 `user`, `password` or `tls`, and name it in the host's `jvms`"
             ),
             Access::Local(port) => {
                 format!("Jolokia listens only on localhost:{port}: give it `host=0.0.0.0`")
@@ -99,7 +99,7 @@ fn name_of(main: &str) -> String {
         .unwrap_or_else(|| "java".to_string())
 }
 
-/// The JVMs of a host that its node does not name yet. A search that fails is told, and fails nothing else.
+/// The JVMs of a host that its host does not name yet. A search that fails is told, and fails nothing else.
 async fn find(client: &Client, host: &Host, profiles: &[Value]) -> Result<Vec<Jvm>, Failure> {
     let script = include_str!("find_jvms.sh");
     let counter = json!({"name": "find-jvms", "type": "ssh", "script": script, "timeout": "10s", "clusters": [host.cluster]});
@@ -127,7 +127,7 @@ async fn jvms_of(client: &Client, host: &Host) -> Result<Vec<Value>, Failure> {
     Ok(node["jvms"].as_array().cloned().unwrap_or_default())
 }
 
-/// Lists the JVMs of the hosts, and gives the open ones to their nodes if the user wants that. Returns whether it has.
+/// Lists the JVMs of the hosts, and gives the open ones to their hosts if the user wants that. Returns whether it has.
 pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) -> Result<bool, Failure> {
     let mut profiles: Vec<Value> = client.list(Kind::JvmProfile, None, PROFILES_MAX).await?;
     let searches: Vec<_> = hosts.iter().map(|host| find(client, host, &profiles)).collect();

@@ -36,10 +36,10 @@ pub struct AddArgs {
     /// Log in with this SSH profile
     #[arg(long, conflicts_with = "identity", value_parser = values::name, add = complete::names(Kind::SshProfile))]
     ssh_profile: Option<Name>,
-    /// The cluster of the nodes; it is created if it is missing
+    /// The cluster of the hosts; it is created if it is missing
     #[arg(long, default_value = DEFAULT_CLUSTER, value_parser = values::name, add = complete::names(Kind::Cluster))]
     cluster: Name,
-    /// The name of the node, for a single host. Default: its address
+    /// The name of the host, for a single host. Default: its address
     #[arg(long, value_parser = values::name)]
     name: Option<Name>,
     /// Trust only host keys with these fingerprints, without asking; with commas between them
@@ -65,7 +65,7 @@ pub struct AddArgs {
 struct Host {
     name: String,
     cluster: String,
-    /// Whether its node was there before.
+    /// Whether its host was there before.
     known: bool,
     #[serde(skip)]
     profile: String,
@@ -101,7 +101,7 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     };
     if plan.hosts.iter().any(|host| host.known && differs(host)) {
         eprintln!(
-            "Known hosts keep their name, cluster and SSH profile. `rscaler edit node NAME` changes the last two."
+            "Known hosts keep their name, cluster and SSH profile. To change the cluster or the profile, run `rscaler edit node NAME`."
         );
     }
     tokio::select! {
@@ -195,7 +195,7 @@ async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool
             .map(|more| format!(", and {more} more"));
         offered.truncate(3);
         eprintln!(
-            "Repeat this with --triggers to be told of: {}{}.",
+            "Repeat this with --triggers to be notified of: {}{}.",
             offered.join(", "),
             more.unwrap_or_default()
         );

@@ -119,7 +119,7 @@ impl Plan {
             self.names.reserve(Kind::Node, args.name.as_ref().map_or(&address.host, |name| name.as_str()));
         if let Some(taken) = args.name.as_ref().filter(|wanted| **wanted != name) {
             return Err(Failure::Failed(format!(
-                "node `{taken}` exists, with another address: choose another --name"
+                "host `{taken}` exists, with another address: choose another --name"
             )));
         }
         let mut node = json!({"kind": Kind::Node.as_str(), "name": name, "cluster": args.cluster});

@@ -9,7 +9,7 @@ use crate::confirm;
 use crate::output::cell;
 
 const OTHER_KEY: &str =
-    "its fingerprint is none of those given. Of a host with several keys, give that of each type";
+    "its fingerprint is not among the given ones. If a host has several keys, give the fingerprint of each";
 pub(super) const AT_ONCE: usize = 8;
 /// Progress is told after this many hosts.
 const TELL_EVERY: usize = 25;

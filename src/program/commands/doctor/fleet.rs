@@ -98,12 +98,12 @@ async fn check_receivers(client: &Client) -> Result<Vec<Finding>, Error> {
     if !silent.is_empty() {
         findings.push(Finding::warning(
             "receivers",
-            format!("nobody is told when these triggers fire: {}", some_of(&silent)),
+            format!("no notification is sent when these triggers fire: {}", some_of(&silent)),
             "give them `notify`, or name an action of type email or webhook for all: `rscaler settings set notify=ACTION`",
         ));
     }
     if !has_default && !receivers.is_empty() {
-        let message = "nobody is told of a lost peer, a filling disk or a failed backup";
+        let message = "no notification is sent for a lost peer, a filling disk or a failed backup";
         findings.push(Finding::skipped("receivers", message).advise("`rscaler settings set notify=ACTION`"));
     }
     Ok(findings)

@@ -241,7 +241,7 @@ impl Installation {
         }
         // It may have got its data just before the stop.
         if is_taken(&config.data_dir) {
-            self.write(MARK_FILE, "This machine has had a peer, so `rscaler init` does not create another control plane unasked.\n")?;
+            self.write(MARK_FILE, "This machine has had a peer, so `rscaler init` does not create another control plane unless you ask for it.\n")?;
             return done.map_err(|failure| {
                 failure.and("\n  the peer keeps its data: `sudo rscaler init` continues its set-up")
             });

@@ -205,7 +205,7 @@ fn passwords_are_named_but_not_printed() {
     imported.assert_says(&[
         "label db_pass, label url: it may be a secret",
         "vault.yml: it is encrypted",
-        "root: this variable is no label",
+        "root: this variable is not imported as a label",
     ]);
     assert!(!home.path("ran").exists());
 }

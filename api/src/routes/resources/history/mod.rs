@@ -36,7 +36,7 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
 }
 
 fn kind_of(word: &str) -> Result<Kind, Problem> {
-    Kind::meant_by(word).ok_or_else(|| Problem::malformed("`kind` is a kind of object, such as `node`"))
+    Kind::meant_by(word).ok_or_else(|| Problem::malformed("`kind` must be a kind of object, such as `node`"))
 }
 
 async fn list(request: Request) -> Answer {

@@ -23,7 +23,7 @@ const LOSSES: [(Kind, &str); 3] = [
     (Kind::Project, "projects come back without their files: push or sync them again"),
     (
         Kind::Node,
-        "nodes come back without their host keys: if you had set some, use `rscaler host-keys set` again",
+        "hosts come back without their host keys: if you had set some, use `rscaler host-keys set` again",
     ),
     (
         Kind::Trigger,
@@ -105,7 +105,8 @@ fn explain(mut problem: Problem, objects: &[String], left: &[Applied], change: O
     }
     // The others often fail because they refer to one of these.
     reasons.extend(left.iter().flat_map(|object| &object.warnings).take(3).cloned());
-    reasons.extend(change.map(|change| format!("mend that, and then run `rscaler undo --change {change}`")));
+    reasons
+        .extend(change.map(|change| format!("fix the cause, and then run `rscaler undo --change {change}`")));
     problem.detail = reasons.join("; ");
     problem
 }

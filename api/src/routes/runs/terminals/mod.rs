@@ -20,15 +20,15 @@ const USUAL: TerminalSize = TerminalSize { columns: 80, rows: 24 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/nodes/{name}/ssh", Access::TERMINALS.of(Kind::Node), "Opens an SSH connection to a node", ssh)
+        Endpoint::get("/api/v1/nodes/{name}/ssh", Access::TERMINALS.of(Kind::Node), "Opens an SSH connection to a host", ssh)
             .describe(
                 "Needs HTTP/1.1 with `Connection: Upgrade` and `Upgrade: ssh`. After the answer, the connection is one to an SSH \
-                 server that leads to this node alone, as the user of its SSH profile. It accepts every client without a key, and \
+                 server that leads to this host alone, as the user of its SSH profile. It accepts every client without a key, and \
                  has a new host key each time. `rscaler ssh` and `rscaler cp` use it. It ends after an hour without input and output.",
             )
             .query("user", "The name with which the SSH client logs in. Refused if it is neither `rscaler` nor the profile's user.")
             .answers_nothing(101, "The connection is an SSH connection now."),
-        Endpoint::get("/api/v1/nodes/{name}/terminal", Access::TERMINALS.of(Kind::Node), "Opens a terminal on a node", terminal)
+        Endpoint::get("/api/v1/nodes/{name}/terminal", Access::TERMINALS.of(Kind::Node), "Opens a terminal on a host", terminal)
             .describe(
                 "A WebSocket. Binary frames are the bytes of the terminal, in both directions. Text frames are JSON: the client sends \
                  `{\"resize\": {\"columns\": 100, \"rows\": 30}}`, and the last message of the peer is `{\"end\": {\"exit_code\": 0}}` or \
@@ -64,7 +64,7 @@ async fn terminal(request: Request) -> Answer {
     query.finish()?;
     let size = TerminalSize { columns, rows };
     if !size.is_valid() {
-        return Err(Problem::malformed("parameters `columns` and `rows` are numbers from 1 to 1000"));
+        return Err(Problem::malformed("parameters `columns` and `rows` must be numbers from 1 to 1000"));
     }
     check_upgrade(&request.headers, "websocket")?;
     let key = request.headers.get(SEC_WEBSOCKET_KEY).map(HeaderValue::as_bytes);

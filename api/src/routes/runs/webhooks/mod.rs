@@ -26,7 +26,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             )
             .takes("application/json")
             .answers::<WebhookAnswer>(202, "It has started a run.")
-            .answers::<WebhookAnswer>(200, "It has started none: it is a repetition, or the webhook does not select it."),
+            .answers::<WebhookAnswer>(200, "No run was started: the request repeats an earlier one, or the webhook's filters do not match it."),
     ]
 }
 

@@ -22,7 +22,7 @@ use rscaler_types::{Problem, SamplesPushed};
 
 /// Samples of an agent that is neither catching up nor has a wrong clock are younger than this.
 const AGENT_DELAY_MS: u64 = 600_000;
-const UNCOVERED: &str = "no counter of type remote-write covers the cluster of its node";
+const UNCOVERED: &str = "no counter of type remote-write covers the cluster of its host";
 const DROPPED: &str = "`metric_relabel_configs` drops it";
 const AHEAD: &str = "samples are more than 5 minutes ahead of the control plane's clock: set the clock of the machine that measures";
 
@@ -187,7 +187,7 @@ impl Takers {
                 Err(why) => why,
                 Ok(Home { node: Some((_, cluster)), .. }) if !counter.covers(cluster) => UNCOVERED,
                 Ok(Home { node: None, .. }) if !counter.clusters.contains(&ClusterSelector::All) => {
-                    "it is of no node, and no counter of type remote-write covers all clusters"
+                    "the series belongs to no host, and no counter of type remote-write covers all clusters"
                 }
                 Ok(home) => {
                     let is_kept =

@@ -60,7 +60,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post("/prometheus/api/v1/write", Access::OPERATOR.somewhere(), "Stores samples that Prometheus or an agent sends", receive)
             .describe(
                 "Remote write 1.0: Protocol Buffers, compressed with Snappy; at most 8 MiB and 100,000 samples. The label `node`, or else \
-                 `instance` without its port, or else `host`, is the name or the `hostname` of a node. A counter of type `remote-write` \
+                 `instance` without its port, or else `host`, is the name or the `hostname` of a host. A counter of type `remote-write` \
                  stores series as they come. A counter of type `push` stores the metric of its name, in lower case and with `.` for `:`; \
                  the other labels, and that port, become the instance. Other series are left out. Too many requests get 503, because Prometheus drops its samples on 429.",
             )
@@ -189,9 +189,9 @@ fn own_node_exactly(state: &State, caller: &Caller, host: &str) -> Found<Name> {
     let mut at_host = state.nodes_at_host(host).filter_map(own);
     match (at_host.next(), at_host.next()) {
         (Some(only), None) => Ok(only),
-        (Some(_), Some(_)) => Err("several nodes have this hostname: name one in the label `node`"),
+        (Some(_), Some(_)) => Err("several hosts have this hostname: name one in the label `node`"),
         (None, _) if host.is_empty() => Err("it has none of the labels `node`, `instance` and `host`"),
-        (None, _) => Err("none of your nodes has this name or hostname"),
+        (None, _) => Err("none of your hosts has this name or hostname"),
     }
 }
 

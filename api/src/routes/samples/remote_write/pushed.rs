@@ -16,7 +16,7 @@ use crate::routes::samples::push::INSTANCE_BYTES_MAX;
 use crate::routes::samples::write::Row;
 use rscaler_access::caller::Caller;
 
-const UNCOVERED: &str = "the counter does not cover the cluster of this node";
+const UNCOVERED: &str = "the counter does not cover the cluster of this host";
 
 /// The counters of type `push`, and what the state says about one request.
 pub(super) struct Pushed {

@@ -59,7 +59,7 @@ pub(super) struct Rest {
 }
 
 fn malformed(error: impl std::fmt::Display) -> Problem {
-    Problem::malformed(format!("this is no request of remote write: {error}"))
+    Problem::malformed(format!("this is not a remote-write request: {error}"))
 }
 
 fn too_large() -> Problem {
