@@ -33,7 +33,7 @@ impl Gateway {
         };
         write("known_hosts", &self.known_hosts(), 0o644)?;
         write("rscaler_ssh.py", HELPER, 0o644)?;
-        let quoted = |path: &Path| format!("'{}'", path.display().to_string().replace('\'', r"'\''"));
+        let quoted = |path: &Path| rscaler_ssh::shell_word(&path.display().to_string());
         let real = |name: &str| {
             let mut paths = DIRECTORIES.iter().map(|directory| Path::new(directory).join(name));
             paths.find(|path| path.is_file()).map(|path| quoted(&path.canonicalize().unwrap_or(path)))

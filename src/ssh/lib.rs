@@ -63,6 +63,7 @@ pub use host_keys::HostKeysUnavailable;
 pub use host_keys::MemoryHostKeys;
 pub use options::Options;
 pub use pool::{Pool, Urgency};
+pub use quote::word as shell_word;
 pub use secret::Secret;
 pub use shell::{CheckEnd, CheckLimits, CheckOutput};
 pub use state::Marked;

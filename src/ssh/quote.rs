@@ -1,7 +1,7 @@
 //! Quotes text for shells, and creates random words.
 
 /// Quotes `text` as one word of POSIX shell. It may contain anything but NUL. Newlines are kept.
-pub(super) fn word(text: &str) -> String {
+pub fn word(text: &str) -> String {
     let mut out = String::with_capacity(text.len() + 2);
     out.push('\'');
     out.push_str(&text.replace('\'', "'\\''"));

@@ -14,7 +14,7 @@ use rscaler_inventory::Targets;
 use rscaler_sandbox::{Confinement, Process, Script};
 use rscaler_ssh::exec::{CommandEnd, Fence, Request, Sudo};
 use rscaler_ssh::mask::Secrets;
-use rscaler_ssh::{Pool, Probe};
+use rscaler_ssh::{Pool, Probe, shell_word};
 
 /// The most that a script may print. The list of 10,000 machines fits.
 const OUTPUT_BYTES_MAX: usize = 8 * MIB;
@@ -110,7 +110,7 @@ impl Runner {
         request.patient_bytes = request.output_bytes_max;
         let (fence, timeout) = (request.fence.clone(), request.timeout);
         let connection = self.pool.connection(node.as_str(), &endpoint, rscaler_ssh::Urgency::Now).await;
-        let connection = connection.map_err(|error| format!("node `{node}`: {error}"))?;
+        let connection = connection.map_err(|error| format!("host `{node}`: {error}"))?;
         let running = match (connection.exec(request).await, fence) {
             (Err(rscaler_ssh::Error::Fenced { .. }), Some(fence)) => {
                 let earlier = b"an earlier attempt has run it".to_vec();
@@ -122,7 +122,7 @@ impl Runner {
                     }
                 };
             }
-            (running, _) => running.map_err(|error| format!("node `{node}`: {error}"))?,
+            (running, _) => running.map_err(|error| format!("host `{node}`: {error}"))?,
         };
         let (finished, stdout, stderr) =
             running.collect(OUTPUT_BYTES_MAX).await.map_err(|error| error.to_string())?;
@@ -168,17 +168,16 @@ async fn confined(request: &Request) -> Ended {
 
 /// Shell code that sets the variables, and then becomes the script.
 fn starter(request: &Request) -> String {
-    let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
     let mut code = String::new();
     for (name, value) in &request.env {
-        let _ = writeln!(code, "export {name}={}", quoted(value));
+        let _ = writeln!(code, "export {name}={}", shell_word(value));
     }
     let first_line = request.script.lines().next().and_then(|line| line.strip_prefix("#!"));
     let program =
-        first_line.unwrap_or("/bin/sh").split_whitespace().map(quoted).collect::<Vec<_>>().join(" ");
+        first_line.unwrap_or("/bin/sh").split_whitespace().map(shell_word).collect::<Vec<_>>().join(" ");
     code + &format!(
         "cd && printf %s {} >script && exec {program} ./script </dev/null",
-        quoted(&request.script)
+        shell_word(&request.script)
     )
 }
 
