@@ -17,7 +17,7 @@ pub(crate) struct Nginx {
 impl Nginx {
     /// Without TLS, which peers on a loopback address don't have.
     pub(crate) async fn before(plane: &Plane) -> Nginx {
-        let manual = include_str!("../../../docs/proxy.md");
+        let manual = include_str!("../../../docs/configuration.md");
         let example = manual.split("```nginx").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
         let address = free_address();
         let mut example = example.replace("443 ssl", &address).replace("https://", "http://");
