@@ -1,8 +1,7 @@
 /** One peer that has only its token, and a real sshd. The tests build on each other. */
 
 import { generateKeyPairSync } from "node:crypto";
-import type { Page } from "@playwright/test";
-import { accessible, ask, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
+import { accessible, ask, counted, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
 
 const host: { hostname: string; port: number; user: string; key: string; fingerprint: string } = JSON.parse(
   process.env["RSCALER_UI_HOST"] ?? "{}",
@@ -11,19 +10,6 @@ const host: { hostname: string; port: number; user: string; key: string; fingerp
 async function names(kinds: string): Promise<string[]> {
   const { items } = await (await ask("GET", kinds, undefined, 0)).json();
   return items.map(({ name }: { name: string }) => name);
-}
-
-/** The clicks and the filled fields. The browser counts, so that no step of a test can be left out of the sum. */
-async function counted(page: Page) {
-  const effort = { click: 0, input: 0 };
-  await page.exposeFunction("count", (type: keyof typeof effort) => effort[type]++);
-  await page.addInitScript(() => {
-    const filled = new Set();
-    const count = (type: string) => Reflect.get(window, "count")(type);
-    addEventListener("click", () => count("click"), true);
-    addEventListener("input", ({ target }) => !filled.has(target) && filled.add(target) && count("input"), true);
-  });
-  return effort;
 }
 
 test.describe.configure({ mode: "serial" });

@@ -52,6 +52,19 @@ export async function logIn(page: Page, user: string, at = 0, path = "/"): Promi
   await expect(page.getByRole("navigation", { name: "Main" })).toBeAttached();
 }
 
+/** The clicks and the filled fields. The browser counts, so that no step of a test can be left out of the sum. */
+export async function counted(page: Page) {
+  const effort = { click: 0, input: 0 };
+  await page.exposeFunction("count", (type: keyof typeof effort) => effort[type]++);
+  await page.addInitScript(() => {
+    const filled = new Set();
+    const count = (type: string) => Reflect.get(window, "count")(type);
+    addEventListener("click", () => count("click"), true);
+    addEventListener("input", ({ target }) => !filled.has(target) && filled.add(target) && count("input"), true);
+  });
+  return effort;
+}
+
 /** The serious accessibility problems of a page, by all rules of WCAG 2.2 AA or by the given ones. */
 export async function barriers(page: Page, rules?: string[]): Promise<string[]> {
   if (await page.evaluate(() => typeof axe === "undefined")) {
