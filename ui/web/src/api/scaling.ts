@@ -1,6 +1,6 @@
 import { queryOptions } from "@tanstack/react-query";
 import type { Preview } from "../lib/scaling/preview";
-import { api, must, type Schemas, send } from "./client";
+import { api, fieldErrors, must, type Schemas, send } from "./client";
 
 /** How many hosts a cluster has and should have, and why. */
 export function scaling(cluster: string) {
@@ -29,6 +29,10 @@ export function replace(node: string): Promise<Schemas["ClusterScaling"]> {
 export function scalingPreview(policy: object) {
   return queryOptions({
     queryKey: ["scaling-preview", policy],
-    queryFn: ({ signal }) => send<Preview>("POST", "/api/v1/scaling-preview", { policy, since: "7d" }, {}, signal),
+    queryFn: ({ signal }) => {
+      const ask = (since?: string) => send<Preview>("POST", "/api/v1/scaling-preview", { policy, since }, {}, signal);
+      // What the policy does now is known even if last week cannot be replayed.
+      return ask("7d").catch((error) => (fieldErrors(error).has("/since") ? ask() : Promise.reject(error)));
+    },
   });
 }

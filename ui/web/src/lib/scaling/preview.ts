@@ -105,7 +105,12 @@ export function pastRows(past: Past): { title: string; would: string; was: strin
 }
 
 /** What to ask before a policy is saved; `null` if that neither launches nor removes a machine. */
-export function saveQuestion(preview: Preview, policy: Draft, units: Record<string, string> = {}) {
+export function saveQuestion(
+  preview: Preview,
+  policy: Draft,
+  units: Record<string, string> = {},
+  instanceType?: string,
+) {
   const change = changeOf(preview, policy);
   if (change === 0) {
     return null;
@@ -116,7 +121,7 @@ export function saveQuestion(preview: Preview, policy: Draft, units: Record<stri
   const text = [
     nowText(preview, policy, units),
     sizeText(policy, preview).replaceAll("`", ""),
-    change < 0 && DELETED,
+    change < 0 ? DELETED : instanceType && `Each new host is an EC2 instance of type ${instanceType}.`,
     past && `${pastTitle(past)} with this policy: ${costs?.join(", ")}.`,
   ];
   return {

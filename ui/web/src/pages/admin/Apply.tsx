@@ -6,32 +6,40 @@ import { say } from "../../app/toast";
 import { LazyEditor } from "../../components/editor/LazyEditor";
 import { Unsaved } from "../../components/editor/Unsaved";
 import { Trouble } from "../../components/parts";
+import { sizeNotes } from "../../components/scaling/sizeQuestion";
 import { plural } from "../../lib/graphs/value";
-import { Effects } from "./Effects";
+import { Effects, Warnings } from "./Effects";
 
 type Answer = Schemas["ApplyAnswer"];
+
+function apply(text: string, query = "") {
+  return send<Answer>("POST", `/api/v1/apply${query}`, text, { "content-type": "application/yaml" });
+}
+
+/** What the documents would change, and how many machines their scaling policies would launch. */
+async function planOf(text: string) {
+  const { changes } = await apply(text, "?dry_run=true");
+  const yaml = await import("yaml");
+  const documents = yaml.parseAllDocuments(text, { merge: true }).flatMap((one) => one.toJS() ?? []);
+  return { changes, notes: await sizeNotes(changes, documents) };
+}
 
 /** Applies several documents at once, after it has shown what they would change. */
 export function ApplyButton() {
   const [open, setOpen] = useState(false);
   const [text, setText] = useState("");
-  const [plan, setPlan] = useState<Answer | null>(null);
-  const apply = useMutation({
-    mutationFn: (isDry: boolean) =>
-      send<Answer>("POST", `/api/v1/apply${isDry ? "?dry_run=true" : ""}`, text, {
-        "content-type": "application/yaml",
-      }),
-    onSuccess: (answer, isDry) => {
-      if (isDry) {
-        setPlan(answer);
-        return;
-      }
-      say(`${plural(answer.changes.filter((one) => one.effect !== "unchanged").length, "change")} applied.`);
+  const look = useMutation({ mutationFn: planOf, gcTime: 0 });
+  const plan = look.data;
+  const save = useMutation({
+    mutationFn: () => apply(text),
+    onSuccess: ({ changes }) => {
+      say(`${plural(changes.filter((one) => one.effect !== "unchanged").length, "change")} applied.`);
       setOpen(false);
-      setPlan(null);
+      look.reset();
       setText("");
     },
   });
+  const error = look.error ?? save.error;
   return (
     <>
       <Button onClick={() => setOpen(true)}>Apply YAML</Button>
@@ -44,25 +52,27 @@ export function ApplyButton() {
             value={text}
             onChange={(next) => {
               setText(next);
-              setPlan(null);
+              look.reset();
+              save.reset();
             }}
           />
-          {apply.isError && <Trouble error={apply.error} />}
+          {error && <Trouble error={error} />}
           {plan && <Effects changes={plan.changes} />}
+          {plan && <Warnings {...plan} />}
           <div className="row">
             <Button
               variant={plan ? "default" : "filled"}
-              loading={apply.isPending}
+              loading={look.isPending}
               disabled={!text.trim()}
-              onClick={() => apply.mutate(true)}
+              onClick={() => look.mutate(text)}
             >
               What would change?
             </Button>
             <Button
               variant={plan ? "filled" : "default"}
               disabled={!plan}
-              loading={apply.isPending}
-              onClick={() => apply.mutate(false)}
+              loading={save.isPending}
+              onClick={() => save.mutate()}
             >
               Apply
             </Button>

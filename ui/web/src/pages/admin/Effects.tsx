@@ -1,6 +1,9 @@
 import type { Schemas } from "../../api/client";
+import { KINDS, type Kind } from "../../api/kinds";
+import { Words } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { placeText } from "../../lib/forms/fieldNames";
+import { inPageWords } from "../../lib/plane/wording";
 
 /** What an apply or an undo would do to each object. */
 export function Effects({ changes }: { changes: Schemas["Applied"][] }) {
@@ -10,10 +13,20 @@ export function Effects({ changes }: { changes: Schemas["Applied"][] }) {
       items={changes}
       id={(one) => `${one.kind}/${one.name}`}
       columns={[
-        { title: "Object", cell: (one) => `${one.kind} ${one.name}` },
+        { title: "Object", cell: (one) => `${KINDS[one.kind as Kind]?.one ?? one.kind} ${one.name}` },
         { title: "Effect", tight: true, cell: (one) => one.effect },
         { title: "Fields", cell: (one) => (one.diff ?? []).map((diff) => placeText(diff.pointer)).join(", ") },
       ]}
     />
   );
+}
+
+/** The warnings of the API about these changes, and further `notes`. */
+export function Warnings({ changes, notes }: { changes: Schemas["Applied"][]; notes: string[] }) {
+  const warnings = changes.flatMap((change) => change.warnings ?? []).map(inPageWords);
+  return [...new Set([...warnings, ...notes])].map((text) => (
+    <p key={text} className="notice" role="status">
+      <Words text={text} />
+    </p>
+  ));
 }

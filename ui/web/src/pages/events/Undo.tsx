@@ -3,8 +3,9 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { api, must, type Schemas, send } from "../../api/client";
 import { useMay } from "../../api/rights";
 import { say } from "../../app/toast";
-import { Trouble, Words } from "../../components/parts";
-import { Effects } from "../admin/Effects";
+import { Trouble } from "../../components/parts";
+import { sizeNotes } from "../../components/scaling/sizeQuestion";
+import { Effects, Warnings } from "../admin/Effects";
 
 type Event = Schemas["Event"];
 
@@ -13,17 +14,24 @@ const ACCESS_KINDS = ["user", "token", "group", "identity-provider"];
 
 const undo = (body: Schemas["Undo"]) => send<Schemas["ApplyAnswer"]>("POST", "/api/v1/undo", body);
 
+async function planOf(body: Schemas["Undo"]) {
+  const { changes } = await undo({ ...body, dry_run: true });
+  return { changes, notes: await sizeNotes(changes, []) };
+}
+
 /** Undoes the change that an event tells of, or brings back its version. It first shows what that would change. */
 export function Undo({ event, onDone }: { event: Event; onDone: () => void }) {
   const mayChange = useMay("admin", "somewhere");
   const isChange = ["created", "updated", "deleted"].includes(event.type);
   const isOffered = mayChange && isChange && !ACCESS_KINDS.includes(event.object ?? "");
   const version = useEarlierVersion(event, isOffered);
-  const plan = useMutation({ mutationFn: (body: Schemas["Undo"]) => undo({ ...body, dry_run: true }) });
+  const plan = useMutation({ mutationFn: planOf });
   const apply = useMutation({
     mutationFn: undo,
-    onSuccess: () => {
-      say("The change is undone.");
+    onSuccess: ({ changes }, { version: restored }) => {
+      const isPartial = changes.some(({ effect, warnings }) => effect === "unchanged" && warnings?.length);
+      const undone = isPartial ? "Only a part of the change is undone." : "The change is undone.";
+      say(restored ? `Version ${restored} is restored.` : undone);
       onDone();
     },
   });
@@ -37,15 +45,9 @@ export function Undo({ event, onDone }: { event: Event; onDone: () => void }) {
     <>
       <div className="row">
         <Button onClick={() => plan.mutate({ change: event.id })}>Undo this change…</Button>
-        {version && <Button onClick={() => plan.mutate(version)}>Bring back version {version.version}…</Button>}
+        {version && <Button onClick={() => plan.mutate(version)}>Restore version {version.version}…</Button>}
       </div>
-      {changes
-        .flatMap((change) => change.warnings ?? [])
-        .map((warning) => (
-          <p key={warning} role="status">
-            <Words text={warning} />
-          </p>
-        ))}
+      {plan.data && <Warnings {...plan.data} />}
       {plan.isSuccess && changed.length === 0 && <p className="quiet">Nothing would change.</p>}
       {plan.isSuccess && changed.length > 0 && (
         <>

@@ -1,18 +1,14 @@
 import { useMutation } from "@tanstack/react-query";
 import { ApiError } from "../../../api/client";
-import { client, objects } from "../../../api/queries";
-import { scalingPreview } from "../../../api/scaling";
-import { unitsOf } from "../../../lib/fleet/fleet";
-import { draftOf, saveQuestion } from "../../../lib/scaling/preview";
+import { sizeQuestion } from "../../../components/scaling/sizeQuestion";
+import { draftOf } from "../../../lib/scaling/preview";
 import type { Edited } from "./useEdit";
 
 type Value = Record<string, unknown>;
 
 async function questionAbout(value: Value) {
-  const policy = draftOf(value);
   try {
-    const preview = await client.fetchQuery({ ...scalingPreview(policy), staleTime: 0, retry: false });
-    return saveQuestion(preview, policy, unitsOf(client.getQueryData(objects("counter").queryKey) ?? []));
+    return await sizeQuestion(value);
   } catch (error) {
     // A policy that is not valid launches nothing, and the answer to saving says what is wrong.
     if (error instanceof ApiError && [400, 404, 422].includes(error.status)) {
