@@ -4,7 +4,7 @@ import { plural } from "../../lib/graphs/value";
 import { choicesOf, leftOutTexts } from "../../lib/jobs/jobs";
 import { jobPath } from "../../lib/navigation/paths";
 import { runState } from "../../lib/runs/questions";
-import { causeText, failuresText, isTerminal, placeText, stepText, tasksOf } from "../../lib/runs/runs";
+import { causeText, isTerminal, placeText, shortfallTexts, stepText, tasksOf } from "../../lib/runs/runs";
 import { Badge, When, Words } from "../parts";
 import { type Column, Table } from "../Table";
 import { Took } from "./Took";
@@ -79,10 +79,11 @@ const runColumns = (lostIn: ReturnType<typeof useLost>): Column<Run>[] => [
     minor: true,
     cell: (run) => {
       const { total, ended, failed } = tasksOf(run);
+      const shortfall = shortfallTexts(run, lostIn(run.id)).join(", ");
       return (
         <span className="num">
           {ended === total ? plural(total, "task") : `${ended} of ${total} ended`}
-          {failed > 0 && <span style={{ color: "var(--firing)" }}> · {failuresText(failed, lostIn(run.id))}</span>}
+          {shortfall && <span style={{ color: `var(--${failed > 0 ? "firing" : "pending"})` }}> · {shortfall}</span>}
         </span>
       );
     },

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { canRepeatFailed, changedActions, failedPartTexts, lostText } from "./again";
+import { canRepeatFailed, changedActions, failedPartTexts, lostText, riskTexts } from "./again";
 
 const STEP = { action: "release", type: "command", when: "succeeded", tasks: [1, 2, 3, 4], failed: 0, not_begun: 0 };
 const run = (...steps: object[]) =>
@@ -34,4 +34,12 @@ it("warns of hosts whose result was lost, and of no others", () => {
   expect(lostText([failed])).toBeNull();
   expect(lostText([failed, { state: "lost", node: "web02" }])).toContain("1 host may have run it already: web02.");
   expect(lostText([{ state: "lost" }])).toContain("It may have run already.");
+});
+
+it("warns before a repetition that adds or removes hosts, or that reaches many", () => {
+  const risks = (type: string, tasks: number) => riskTexts({ steps: [{ type, tasks: Array(tasks).fill(1) }] } as never);
+  expect(risks("command", 49)).toEqual([]);
+  expect(risks("command", 50)).toEqual(["This run had 50 tasks."]);
+  expect(risks("deploy-node", 1)).toEqual(["This adds another host."]);
+  expect(risks("remove-node", 1).join(" ")).toMatch(/deleted with their disks/);
 });

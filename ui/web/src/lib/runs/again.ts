@@ -1,8 +1,10 @@
 /** What it means to repeat a run. */
 
 import type { Schemas } from "../../api/client";
+import { DELETED } from "../fleet/scaling";
 import { listText, plural } from "../graphs/value";
 import { doneText } from "./runs";
+import { WIDE } from "./target";
 
 type Run = Schemas["Run"];
 type Step = Schemas["RunStep"];
@@ -75,4 +77,15 @@ export function changedActions(
         steps.some(({ action }) => action === name) && Date.parse(updated) > Date.parse(created),
     )
     .map(({ name }) => name);
+}
+
+/** Why a whole run is repeated only after a question. */
+export function riskTexts({ steps }: Run): string[] {
+  const has = (...types: string[]) => steps.some(({ type }) => types.includes(type));
+  const most = Math.max(0, ...steps.map(({ tasks }) => tasks.length));
+  return [
+    has("add-node", "deploy-node") && "This adds another host.",
+    has("remove-node") && `This removes a host again. ${DELETED}`,
+    most >= WIDE && `This run had ${plural(steps.flatMap(({ tasks }) => tasks).length, "task")}.`,
+  ].filter((text) => text !== false);
 }

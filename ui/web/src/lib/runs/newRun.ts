@@ -1,7 +1,7 @@
 /** The form for a new run: what is entered in it, and what the API gets of that. */
 
 import type { Schemas } from "../../api/client";
-import type { Chosen, Target } from "./target";
+import type { Chosen, Start, Target } from "./target";
 
 export interface Wanted extends Chosen {
   nodes: string[];
@@ -104,7 +104,7 @@ export function actionOf(wanted: Wanted): Record<string, unknown> {
 }
 
 /** What is missing before the run can start, as a sentence; `null` if nothing is. */
-export function missingFor({ kind, command, action, target, search }: Wanted, chosen: Target): string | null {
+export function missingFor({ kind, command, action, target, search }: Wanted, chosen: Target | Start): string | null {
   if ("missing" in chosen) {
     return chosen.missing;
   }

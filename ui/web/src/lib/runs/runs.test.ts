@@ -13,6 +13,7 @@ import {
   placeText,
   reasonsOf,
   reasonText,
+  shortfallTexts,
   stateOn,
   stepPlace,
   stepText,
@@ -219,4 +220,11 @@ it("does not call lost tasks failed", () => {
     "3 lost",
     "3 failed or lost",
   ]);
+});
+
+it("counts the hosts that a run has not reached, and does not call cancelled tasks failed", () => {
+  const steps = [{ tasks: [1, 2, 3, 4], ended: 4, failed: 1, not_begun: 2 }];
+  const run = { state: "failed", steps, left_out: [{ node: "a" }, { node: "a" }], more_left_out: 2 };
+  expect(shortfallTexts(run as never, 0)).toEqual(["1 failed", "2 not begun", "3 left out"]);
+  expect(shortfallTexts({ state: "cancelled", steps } as never, 0)).toEqual(["1 cancelled or failed", "2 not begun"]);
 });

@@ -278,3 +278,15 @@ export function failuresText(failed: number, lost: number | undefined): string {
   }
   return [failed > lost && `${failed - lost} failed`, lost > 0 && `${lost} lost`].filter(Boolean).join(", ");
 }
+
+/** What has kept a run from succeeding on all hosts of its target: `1 failed`, `2 not begun`, `3 left out`. */
+export function shortfallTexts(run: Run, lost: number | undefined): string[] {
+  const { failed, notBegun } = tasksOf(run);
+  const leftOut = new Set(run.left_out?.map(({ node }) => node)).size + (run.more_left_out ?? 0);
+  // The API counts a task that was cancelled after its start as failed.
+  const isCancelled = run.state === "cancelled" || run.cancel_requested;
+  const failures = failuresText(failed, lost).replace("failed", isCancelled ? "cancelled or failed" : "failed");
+  return [failed > 0 && failures, notBegun > 0 && `${notBegun} not begun`, leftOut > 0 && `${leftOut} left out`].filter(
+    (text) => text !== false,
+  );
+}

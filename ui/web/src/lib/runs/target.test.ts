@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Machine } from "../fleet/scaling";
-import { notInService, runFrom, runOnHostsPath, selectedTarget, targetOf } from "./target";
+import { fitsSelector, notInService, runFrom, runOnHostsPath, selectedTarget, startOf, targetOf } from "./target";
 
 const HOSTS = [
   { name: "db01", cluster: "db" },
@@ -68,4 +68,25 @@ it("marks a run on very many hosts, however they were chosen", () => {
     expect(on(all.slice(1))).not.toHaveProperty("isWide");
   }
   expect(selectedTarget(true, 50)).toHaveProperty("isWide", true);
+});
+
+it.each([
+  ["command", { target: "cluster" }, "Run on cluster web, 2 hosts", false],
+  ["webhook", { target: "cluster" }, "Run once", false],
+  ["deploy-node", { target: "cluster", cluster: "empty" }, "Add 1 host to empty", true],
+  ["remove-node", { target: "cluster" }, "Remove 1 host from web", true],
+  ["remove-node", { target: "nodes", nodes: ["web01"] }, "Remove web01", true],
+  ["remove-node", { target: "all" }, "Choose a cluster, or the hosts to remove.", false],
+  ["deploy-node", { target: "nodes", nodes: ["web01"] }, "Choose the cluster that gets the new host.", false],
+])("says what an action of type %s does with %j", (type, more, text, asks) => {
+  const chosen = { cluster: "web", nodes: [], ...more } as never;
+  const start = startOf(chosen, targetOf(chosen, HOSTS), { type } as never);
+  expect(["missing" in start ? start.missing : start.label, "question" in start]).toEqual([text, asks]);
+});
+
+it("finds the hosts of a selector by their labels and by patterns of names", () => {
+  const host = { name: "web.01", labels: { zone: "b" } };
+  const fitting = [{ nodes: ["db*", "web.?1"] }, { labels: "zone=b", nodes: ["*"] }, { labels: "zone" }];
+  const others = [{ nodes: ["web"] }, { nodes: ["w.b*"] }, { labels: "zone!=b", nodes: ["*"] }];
+  expect([...fitting, ...others].filter((selector) => fitsSelector(host, selector))).toEqual(fitting);
 });

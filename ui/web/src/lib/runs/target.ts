@@ -1,14 +1,16 @@
 /** Where a new run acts: on the host or cluster of the page before, or on what a person chooses. It is never guessed. */
 
 import type { Schemas } from "../../api/client";
-import type { Machine } from "../fleet/scaling";
+import { DELETED, type Machine } from "../fleet/scaling";
 import { plural } from "../graphs/value";
+import { needsHost } from "../schedules/form";
+import { fitsLabels, type Labelled } from "../triggers/maintenance";
 import { SCRIPT_CHOOSES } from "./steps";
 
 /** The limit of the API. */
 const NAMED_MAX = 1000;
 /** From so many hosts on, the form asks before it starts a run. */
-const WIDE = 50;
+export const WIDE = 50;
 const QUERY_LENGTH_MAX = 2000;
 
 /** The path of the form for a new run, with the host or cluster of the present page chosen. */
@@ -112,4 +114,44 @@ function allTarget(count: number | undefined): Target {
 export function runOnHostsPath(hosts: readonly string[]): string {
   const query = new URLSearchParams(hosts.map((host) => ["node", host])).toString();
   return `/run${query.length > QUERY_LENGTH_MAX ? "#" : "?"}${query}`;
+}
+
+export function runsOnEachHost(action: Schemas["Action"]): boolean {
+  return needsHost(action) && action.type !== "deploy-node" && action.type !== "remove-node";
+}
+
+/** The button that starts a run, and what it asks first; or what is missing before the run can start. */
+export type Start = { label: string; question?: string } | { missing: string };
+
+/** Some actions do not run on each chosen host: they add or remove a host, or need none. `action` is absent for a command. */
+export function startOf(chosen: Chosen, where: Target, action?: Schemas["Action"]): Start {
+  const cluster = chosen.target === "cluster" && chosen.cluster;
+  if (action?.type === "deploy-node") {
+    return cluster
+      ? { label: `Add 1 host to ${cluster}`, question: "This launches a machine, or takes one from a pool." }
+      : { missing: "Choose the cluster that gets the new host." };
+  }
+  if (action?.type === "remove-node") {
+    const named = chosen.target === "nodes" && "on" in where && where.on;
+    return cluster || named
+      ? { label: `Remove ${named || `1 host from ${cluster}`}`, question: DELETED }
+      : { missing: "Choose a cluster, or the hosts to remove." };
+  }
+  if ("missing" in where) {
+    return where;
+  }
+  if (action && !runsOnEachHost(action)) {
+    return { label: "Run once" };
+  }
+  const question = "You can cancel a run, but that does not undo what it has done on a host.";
+  return { label: `Run on ${where.on}`, ...(where.isWide && { question }) };
+}
+
+/** Whether a host has these labels, and a name that fits one of these patterns with `*` and `?`. */
+export function fitsSelector(host: Labelled, { labels, nodes }: { labels?: string; nodes?: string[] }): boolean {
+  const fitsName = (pattern: string) => {
+    const parts = [...pattern].map((one) => ({ "*": ".*", "?": "." })[one] ?? one.replace(/\W/, "\\$&"));
+    return new RegExp(`^${parts.join("")}$`).test(host.name);
+  };
+  return (!labels || fitsLabels(labels, host.labels ?? {})) && (nodes?.some(fitsName) ?? true);
 }

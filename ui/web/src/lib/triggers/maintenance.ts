@@ -32,7 +32,7 @@ export function heldText({ only }: Partial<Window>): string {
 }
 
 /** Whether labels fit a selector such as `role=db,zone!=b,ssd,!spare`. */
-function fits(selector: string, labels: Record<string, string>): boolean {
+export function fitsLabels(selector: string, labels: Record<string, string>): boolean {
   return selector.split(",").every((term) => {
     const [key = "", value] = term.split(/!=|==?/).map((part) => part.trim());
     if (value === undefined) {
@@ -48,9 +48,9 @@ function coversHost(
   { name, cluster = "", labels = {} }: Labelled,
 ): boolean {
   if (alert_labels) {
-    return !alert_labels.includes("!") && fits(alert_labels, { ...labels, node: name, cluster });
+    return !alert_labels.includes("!") && fitsLabels(alert_labels, { ...labels, node: name, cluster });
   }
-  return node_labels ? fits(node_labels, labels) : node === name;
+  return node_labels ? fitsLabels(node_labels, labels) : node === name;
 }
 
 export function byLastEnd(a: Window, b: Window): number {

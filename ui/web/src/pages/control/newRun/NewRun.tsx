@@ -17,7 +17,7 @@ import { useStandstill } from "../../../components/hooks/useStandstill";
 import { Icon } from "../../../components/Icon";
 import { Empty, Head, Trouble } from "../../../components/parts";
 import { actionOf, hasInputs, missingFor, missingValue, type Wanted, wantedFrom } from "../../../lib/runs/newRun";
-import { targetOf } from "../../../lib/runs/target";
+import { runsOnEachHost, startOf, targetOf } from "../../../lib/runs/target";
 import { earlierCommands } from "./earlier";
 import { Limits } from "./Limits";
 import { Parameters, useParameters } from "./Parameters";
@@ -64,19 +64,20 @@ function NewRunForm() {
   const selected = useSelected(wanted);
   const parameters = useParameters(wanted);
   const nodes = useQuery(objects("node")).data;
-  const action = useQuery(objects("action")).data?.find(({ name }) => name === wanted.action);
-  const mayLeaveToScript = useMay("operator") && wanted.kind === "action" && choosesHosts(action);
+  const actions = useQuery(objects("action")).data;
+  const action = actions?.find(({ name }) => wanted.kind === "action" && name === wanted.action);
+  const mayLeaveToScript = useMay("operator") && choosesHosts(action);
   const leftOut = useLeftOut(wanted);
   const chosen = wanted.target === "selector" ? selected.target : targetOf(wanted, nodes, leftOut.length);
   const target =
     wanted.target === "script" && !mayLeaveToScript
-      ? { missing: "This cannot choose its own hosts. Choose where it runs." }
-      : chosen;
+      ? { missing: "This action cannot choose its own hosts. Choose where it runs." }
+      : startOf(wanted, chosen, action);
   const missing = missingFor(wanted, target) ?? missingValue(wanted, parameters);
   const fields = start.error instanceof ApiError ? start.error.fields : [];
   const [asks, setAsks] = useState(false);
-  const begin = () => ("isWide" in target ? setAsks(true) : start.mutate());
-  const runOn = "on" in target ? `Run on ${target.on}` : "Run";
+  const { label = "Run", question } = "label" in target ? target : {};
+  const begin = () => (question ? setAsks(true) : start.mutate());
   const part: Part = {
     wanted,
     set: (change) => {
@@ -108,7 +109,7 @@ function NewRunForm() {
         <Where {...part} mayLeaveToScript={mayLeaveToScript} />
         {wanted.kind === "action" && wanted.action && "missing" in target && <AsLastTime {...part} />}
         {wanted.target === "selector" && <Selector {...part} selected={selected} />}
-        <LeftOut hosts={leftOut} />
+        {(!action || runsOnEachHost(action)) && <LeftOut hosts={leftOut} />}
         <What {...part} />
         <Parameters {...part} parameters={parameters} />
         <Limits {...part} />
@@ -122,7 +123,7 @@ function NewRunForm() {
             loading={start.isPending}
             leftSection={<Icon name="run" size={14} />}
           >
-            {runOn}
+            {label}
           </Button>
           {still ? (
             <span className="small">Nothing can be started without a leader: {still.answering}.</span>
@@ -134,9 +135,9 @@ function NewRunForm() {
       </form>
       <Confirm
         open={asks}
-        title={`${runOn}?`}
-        text="You can cancel a run, but that does not undo what it has done on a host."
-        verb="Run"
+        title={`${label}?`}
+        text={question ?? ""}
+        verb={label.split(" ")[0] ?? label}
         onYes={async () => start.mutate()}
         onClose={() => setAsks(false)}
       />

@@ -10,7 +10,7 @@ import { Icon } from "../../../components/Icon";
 import { Trouble, Words } from "../../../components/parts";
 import { Caution } from "../../../components/runs/Caution";
 import { listText } from "../../../lib/graphs/value";
-import { canRepeatFailed, changedActions, failedPartTexts, lostText } from "../../../lib/runs/again";
+import { canRepeatFailed, changedActions, failedPartTexts, lostText, riskTexts } from "../../../lib/runs/again";
 import { typedSecrets } from "../../../lib/runs/steps";
 import type { Run } from "../Runs";
 
@@ -46,9 +46,10 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
   };
   const verbs = canRepeatFailed(run) ? [FAILED, ALL] : [ALL];
   const lost = lostText(tasks ?? []);
-  const mustAsk = (verb: string) => verb === FAILED || lost !== null || secrets.length > 0 || changed.length > 0;
+  const risks = riskTexts(run);
+  const mustAsk = (verb: string) => verb === FAILED || lost !== null || [...secrets, ...changed, ...risks].length > 0;
   const notes = [
-    ...(asked === FAILED ? failedPartTexts(run) : []),
+    ...(asked === FAILED ? failedPartTexts(run) : risks),
     ...(changed.length > 0 ? [`Changed since this run: ${listText(changed)}.`] : []),
     AS_IT_WAS,
   ];

@@ -2,11 +2,13 @@ import { SegmentedControl, TextInput } from "@mantine/core";
 import { Link } from "react-router";
 import { useQueryString } from "../../../components/hooks/useQueryString";
 import { Badge, Empty, Meter, Section } from "../../../components/parts";
+import { countText } from "../../../lib/graphs/value";
 import { taskState } from "../../../lib/runs/questions";
-import { failedFirst, hasEnded, hostText, tasksOf } from "../../../lib/runs/runs";
+import { failedFirst, hasEnded, hostText, shortfallTexts, tasksOf } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 import { type Task, TaskTerminal } from "../TaskTerminal";
 import { GroupedOutput } from "./GroupedOutput";
+import { TASKS_READ } from "./useTasks";
 
 /** At most this many terminals are open at once; the other tasks are links. */
 const OPEN_MAX = 24;
@@ -82,6 +84,14 @@ export function RunTasks({
       ) : (
         <SideBySide tasks={tasks} only={only} search={search} />
       )}
+      {!isGrouped && tasks.length >= TASKS_READ && tasksOf(run).total > tasks.length && (
+        <p className="quiet">
+          Only {countText(tasks.length)} of {countText(tasksOf(run).total)} tasks are listed here.{" "}
+          <Link className="link" to={`/tasks?run=${run.id}`}>
+            All tasks
+          </Link>
+        </p>
+      )}
     </>
   );
 }
@@ -111,17 +121,13 @@ function Progress({ run, lost }: { run: Run; lost: number }) {
     <>
       <span style={{ width: 140 }}>
         <Meter
-          part={ended / total}
+          part={(ended - notBegun) / total}
           bad={failed / total}
           tone={run.state === "running" ? "busy" : "ok"}
           label={`${ended} of ${total} tasks have ended`}
         />
       </span>
-      <span className="num small quiet">
-        {ended} of {total} ended{failed > lost && `, ${failed - lost} failed`}
-        {lost > 0 && `, ${lost} lost (result unknown)`}
-        {notBegun > 0 && `, ${notBegun} not begun`}
-      </span>
+      <span className="num small quiet">{[`${ended} of ${total} ended`, ...shortfallTexts(run, lost)].join(", ")}</span>
     </>
   );
 }
