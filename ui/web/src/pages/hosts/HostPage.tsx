@@ -16,7 +16,7 @@ import { ActiveWindows } from "../../components/mutes/ActiveWindows";
 import { Mute } from "../../components/mutes/Mute";
 import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
-import { Badge, Empty, Head, Loaded, Section } from "../../components/parts";
+import { Badge, Head, Loaded, Section } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
 import { hostsOf } from "../../lib/fleet/nodes";
 import { terminalPath } from "../../lib/navigation/paths";
@@ -24,8 +24,7 @@ import { covering } from "../../lib/triggers/maintenance";
 import { Configuration } from "./Configuration";
 import { Health } from "./Health";
 import { Graphs, Jvms, LastReadings, RunsHere, SessionsHere } from "./lists";
-
-const CRUMBS = [{ to: "/hosts", text: "Hosts" }];
+import { CRUMBS, RemovedHost } from "./RemovedHost";
 
 /** One host: its health, graphs, runs, JVMs, outputs and configuration. */
 export function HostPage() {
@@ -34,16 +33,13 @@ export function HostPage() {
   if (query.data) {
     return <One key={name} node={query.data} />;
   }
+  if (query.data === null) {
+    return <RemovedHost name={name} />;
+  }
   return (
     <>
       <Head title={name} crumbs={CRUMBS} />
-      <Loaded query={query}>
-        {() => (
-          <Empty title="There is no such host. It may have been deleted.">
-            <Link to="/hosts">All hosts</Link>
-          </Empty>
-        )}
-      </Loaded>
+      <Loaded query={query}>{() => null}</Loaded>
     </>
   );
 }

@@ -72,7 +72,7 @@ function State({ host: { stand, health }, muted }: { host: Host; muted: Window |
     <>
       <Badge bare state={worst} text={health.why} /> {muted && <Muted by={muted} />}
       {stand?.failure && (
-        <div className="desc cut host-failure" title={stand.failure.detail}>
+        <div className="desc host-failure" title={stand.failure.detail}>
           <Words text={`${worst === stand.state ? "" : `${standText(stand)}: `}${stand.failure.detail}`} />
         </div>
       )}

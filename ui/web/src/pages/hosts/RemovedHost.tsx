@@ -1,0 +1,62 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link, Navigate, useSearchParams } from "react-router";
+import { all, type Schemas } from "../../api/client";
+import { HistoryButton } from "../../components/HistoryButton";
+import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
+import { LastRuns } from "../../components/runs/LastRuns";
+import { absolute, searchOf } from "../../lib/graphs/range";
+import { clusterPath } from "../../lib/navigation/paths";
+import { Graphs } from "./lists";
+
+export const CRUMBS = [{ to: "/hosts", text: "Hosts" }];
+
+const HOUR = 3_600_000;
+
+/** The page of a name that no host has. A host that was removed keeps its samples and its runs for some time. */
+export function RemovedHost({ name }: { name: string }) {
+  const query = useQuery({
+    queryKey: ["node", "list", "former", name],
+    queryFn: () => all<Schemas["FormerNode"]>("/api/v1/former-nodes", { node: name }),
+  });
+  const last = query.data?.toSorted((a, b) => b.number - a.number)[0];
+  return (
+    <>
+      <Head title={name} crumbs={CRUMBS} actions={last && <HistoryButton kind="node" name={name} />}>
+        {last && <Badge state="removed" />}
+      </Head>
+      <Loaded query={query}>
+        {() =>
+          last ? (
+            <Past host={last} />
+          ) : (
+            <Empty title="There is no such host, and no samples of it are kept.">
+              <Link to="/hosts">All hosts</Link>
+            </Empty>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function Past({ host: { name, cluster, joined, left } }: { host: Schemas["FormerNode"] }) {
+  const [params] = useSearchParams();
+  if (!params.has("from")) {
+    const end = Date.parse(left);
+    return <Navigate replace to={`?${searchOf(absolute(Math.max(Date.parse(joined), end - HOUR), end))}`} />;
+  }
+  return (
+    <>
+      <p className="prose">
+        This host was in the cluster <Link to={clusterPath(cluster)}>{cluster}</Link> from{" "}
+        <When at={joined} as="moment" /> until <When at={left} as="moment" />. Its samples are still kept.
+      </p>
+      <div className="stack">
+        <Graphs node={{ name, cluster, hostname: "" }} />
+      </div>
+      <Section title="Runs">
+        <LastRuns of="node" name={name} />
+      </Section>
+    </>
+  );
+}
