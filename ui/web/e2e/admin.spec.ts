@@ -374,5 +374,5 @@ test("a cluster's size is typed freely, and shrinking asks first", async ({ page
   await expect(dialog).toContainText("deleted with their disks");
   await shot(page, "shrink");
   await dialog.getByRole("button", { name: /^Remove/ }).click();
-  await expect(page.locator(".feed")).toContainText(/Removed 1 host: user otto asked for it.*→ 2/);
+  await expect(page.locator(".feed")).toContainText(/Ordered the removal of 1 host: user otto asked for it.*→ 2/);
 });

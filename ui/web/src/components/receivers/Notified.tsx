@@ -32,6 +32,7 @@ export function Notified({ notify }: { notify: readonly string[] | null | undefi
           <Link className="link" to="/notifications">
             {name}
           </Link>
+          {usual?.routes?.[name] && <span className="quiet"> (only with {usual.routes[name]})</span>}
           {undelivered.includes(name) && (
             <>
               {" "}

@@ -19,7 +19,7 @@ interface Props {
 
 /** Chooses receivers, or makes a new one without leaving the form. */
 export function NotifyInput({ value, onChange, error }: Props) {
-  const usual = useQuery(settings).data?.notify;
+  const { notify: usual, routes = {} } = useQuery(settings).data ?? {};
   const receivers = useReceivers();
   const mayAdd = useMay("admin");
   const [isAdding, setAdding] = useState(false);
@@ -43,6 +43,13 @@ export function NotifyInput({ value, onChange, error }: Props) {
       {undelivered.length > 0 && (
         <p className="notice">The last message to {listText(undelivered)} was not delivered.</p>
       )}
+      {Object.entries(routes)
+        .filter(([name]) => (value ?? usual)?.includes(name))
+        .map(([name, route]) => (
+          <p key={name} className="hint">
+            {name} gets only messages with the labels <code>{route}</code>.
+          </p>
+        ))}
       <div className="row wide">
         {mayAdd && (
           <Button leftSection={<Icon name="plus" size={14} />} onClick={() => setAdding(true)}>

@@ -182,6 +182,12 @@ export function resizeText(from: number, to: number): string {
 
 export const DELETED = "The machines that leave are deleted with their disks, or go back to their pool.";
 
+/** How many hosts the rules want, if that is more than the policy allows. */
+export function wantedAboveMax({ rules = [], max }: Scaling): number | null {
+  const wanted = Math.max(0, ...rules.map(({ nodes }) => nodes ?? 0));
+  return typeof max === "number" && wanted > max ? wanted : null;
+}
+
 /** How a cluster is doing, as a badge. Trouble comes first. */
 export function stateOf(scaling: Scaling): { state: string; text: string } {
   const { actual, coming, machines, rules, renewal } = scaling;
@@ -194,7 +200,7 @@ export function stateOf(scaling: Scaling): { state: string; text: string } {
     [coming > 0, "running", "growing"],
     [actual < (scaling.desired ?? 0), "warning", "too small"],
     [removing(scaling) > 0, "running", "shrinking"],
-    [rules.some(({ nodes }) => (nodes ?? 0) > (scaling.max ?? Number.POSITIVE_INFINITY)), "warning", "at its limit"],
+    [wantedAboveMax(scaling) !== null, "warning", "at its limit"],
     [rules.some((rule) => rule.no_data), "no-data", "no data"],
   ];
   const [, state, text] = states.find(([holds]) => holds) ?? [true, "ok", "steady"];

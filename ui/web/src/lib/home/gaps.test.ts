@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { gapOf } from "./gaps";
+import { gapsOf } from "./gaps";
 
 it.each([
   [null, ["*"], "not-read", [], "box1 is not monitored yet.", "Give box1 an SSH profile"],
@@ -22,7 +22,7 @@ it.each([
   "names what is missing with profile %s, a counter on %j, state %s and triggers %j",
   (ssh_profile, clusters, state, triggers, text, act) => {
     const nodes = [{ name: "box1", cluster: "web", ssh_profile }];
-    const gap = gapOf({ nodes, stands: [{ node: "box1", state }], counters: [{ clusters }], triggers } as never);
+    const [gap] = gapsOf({ nodes, stands: [{ node: "box1", state }], counters: [{ clusters }], triggers } as never);
     expect([gap?.text, gap?.act?.text]).toEqual([text, act]);
   },
 );
@@ -33,12 +33,33 @@ it.each([
   [{}, undefined, undefined],
   [{ notify: ["slack"] }, [], undefined],
   [{ notify: [] }, [], undefined],
-  [{ steps: [{ action: "restart" }] }, [], undefined],
+  [{ steps: [{ action: "restart" }] }, [], "There is no default receiver, so failed repairs notify nobody."],
   [{ escalate: { to: ["pager"] } }, [], undefined],
 ])("warns of a trigger with %j that would do nothing with the default receivers %j", (more, usual, text) => {
   const triggers = [
     { name: "host-down", ...more },
     { name: "off", enabled: false },
   ];
-  expect(gapOf({ nodes: [], stands: [], counters: [], triggers, usual } as never)?.text).toBe(text);
+  expect(gapsOf({ nodes: [], stands: [], counters: [], triggers, usual } as never)[0]?.text).toBe(text);
+});
+
+it("does not let one gap hide the others", () => {
+  const gaps = gapsOf({
+    nodes: [
+      { name: "box1", cluster: "web" },
+      { name: "db1", cluster: "db" },
+    ],
+    stands: [{ node: "box1", state: "not-read" }],
+    counters: [],
+    triggers: [{ name: "busy", cluster: "web" }],
+    schedules: [{ name: "nightly" }],
+    policies: [{ name: "web" }],
+    usual: [],
+  } as never);
+  expect(gaps.map(({ text }) => text)).toEqual([
+    "box1 is not monitored yet.",
+    "No trigger watches the cluster db.",
+    "The trigger busy notifies nobody.",
+    "There is no default receiver, so failed schedules and failed scaling notify nobody.",
+  ]);
 });

@@ -3,13 +3,17 @@
 import type { Schemas } from "../../api/client";
 import { isReadOn } from "../fleet/fleet";
 import { listText, plural } from "../graphs/value";
+import { usesDefault } from "../receivers/users";
 import { watchPath } from "../setup/paths";
 import { watches } from "../triggers/clusters";
+import { hasSteps } from "../triggers/form/brakes";
 
 export interface Gap {
   text: string;
   /** The next step, for admins. */
   act?: { text: string; to: string };
+  /** It hides no trouble from Home, so Home may still say that all is quiet. */
+  isMinor?: true;
 }
 
 interface Fleet {
@@ -18,12 +22,21 @@ interface Fleet {
   counters: readonly Schemas["Counter"][];
   /** Absent if the person can't see all of them. */
   triggers?: readonly Schemas["Trigger"][] | undefined;
+  schedules?: readonly Schemas["Schedule"][] | undefined;
+  policies?: readonly Schemas["ScalingPolicy"][] | undefined;
   /** The default receivers, if they are known. */
   usual?: readonly string[] | undefined;
 }
 
-/** The first of these: hosts of which nothing is read, hosts or clusters that no trigger watches, triggers that reach nobody. */
-export function gapOf({ nodes, stands, counters, triggers, usual }: Fleet): Gap | null {
+const CHOOSE_RECEIVER = { text: "Choose a receiver", to: "/notifications" };
+
+/** Hosts of which nothing is read, clusters that no trigger watches, and messages that reach nobody, in this order. */
+export function gapsOf(fleet: Fleet): Gap[] {
+  const silent = fleet.usual?.length === 0 ? [unheardTriggers(fleet), unheardFailures(fleet)] : [];
+  return [unreadHosts(fleet), unwatchedClusters(fleet), ...silent].filter((gap) => gap !== null);
+}
+
+function unreadHosts({ nodes, stands, counters }: Fleet): Gap | null {
   const silent = new Map(stands.filter(({ state }) => state === "not-read").map((stand) => [stand.node, stand]));
   const unread = nodes.filter(({ name }) => silent.has(name));
   const who = (some: typeof unread) =>
@@ -43,41 +56,49 @@ export function gapOf({ nodes, stands, counters, triggers, usual }: Fleet): Gap 
       : { text: `Give ${first.name} an SSH profile`, to: `/admin/nodes/${encodeURIComponent(first.name)}` };
     return { text: `${who(lacking)} not monitored yet.`, act };
   }
-  if (unread.length > 0) {
-    return { text: `${who(unread)} waiting for a reading.` };
-  }
-  if (nodes[0] && triggers?.length === 0) {
-    return {
-      text: "No trigger watches your hosts yet.",
-      act: { text: "See suggested triggers", to: watchPath(nodes[0].cluster) },
-    };
-  }
-  if (triggers?.length && triggers.every(({ enabled }) => enabled === false)) {
-    return { text: "All triggers are disabled." };
-  }
-  const enabled = triggers?.filter((one) => one.enabled !== false);
-  const unwatched = [...new Set(nodes.map(({ cluster }) => cluster))].filter((cluster) =>
-    enabled?.every((one) => !watches(one, cluster)),
-  );
-  if (unwatched[0]) {
-    return {
-      text: `No trigger watches the ${unwatched.length === 1 ? "cluster" : "clusters"} ${listText(unwatched)}.`,
-      act: { text: "See suggested triggers", to: watchPath(unwatched[0]) },
-    };
-  }
-  return usual?.length === 0 ? unheard(triggers ?? []) : null;
+  return unread.length > 0 ? { text: `${who(unread)} waiting for a reading.` } : null;
 }
 
-/** Triggers whose only effect is a message to the default receivers. With `notify: []` somebody has chosen silence. */
-function unheard(triggers: readonly Schemas["Trigger"][]): Gap | null {
-  const names = triggers
-    .filter(
-      ({ enabled, notify, escalate, steps, job }) =>
-        enabled !== false && !notify && !escalate && !steps?.length && !job,
-    )
-    .map(({ name }) => name);
+function unwatchedClusters({ nodes, triggers }: Fleet): Gap | null {
+  if (!triggers) {
+    return null;
+  }
+  const enabled = triggers.filter(isEnabled);
+  if (triggers.length > 0 && enabled.length === 0) {
+    return { text: "All triggers are disabled." };
+  }
+  const clusters = [...new Set(nodes.map(({ cluster }) => cluster))];
+  const unwatched = clusters.filter((cluster) => !enabled.some((one) => watches(one, cluster)));
+  const [first] = unwatched;
+  if (!first) {
+    return null;
+  }
+  const named = `the ${unwatched.length === 1 ? "cluster" : "clusters"} ${listText(unwatched)}`;
+  return {
+    text: `No trigger watches ${triggers.length === 0 ? "your hosts yet" : named}.`,
+    act: { text: "See suggested triggers", to: watchPath(first) },
+  };
+}
+
+function isEnabled({ enabled }: { enabled?: boolean | undefined }): boolean {
+  return enabled !== false;
+}
+
+/** Triggers whose only effect is a message to the default receivers. */
+function unheardTriggers({ triggers = [] }: Fleet): Gap | null {
+  const names = triggers.filter((one) => usesDefault(one) && !one.escalate && !hasSteps(one)).map(({ name }) => name);
   const who = names.length === 1 ? `The trigger ${names[0]} notifies` : `${plural(names.length, "trigger")} notify`;
-  return names.length === 0
-    ? null
-    : { text: `${who} nobody.`, act: { text: "Choose a receiver", to: "/notifications" } };
+  return names.length === 0 ? null : { text: `${who} nobody.`, act: CHOOSE_RECEIVER };
+}
+
+/** Runs that begin by themselves, and whose failures go to the default receivers. */
+function unheardFailures({ triggers = [], schedules = [], policies = [] }: Fleet): Gap | null {
+  const failures = [
+    triggers.some((one) => usesDefault(one) && hasSteps(one)) && "failed repairs",
+    schedules.some(usesDefault) && "failed schedules",
+    policies.length > 0 && "failed scaling",
+  ].filter((text) => text !== false);
+  const verb = failures.join() === "failed scaling" ? "notifies" : "notify";
+  const text = `There is no default receiver, so ${new Intl.ListFormat("en-GB").format(failures)} ${verb} nobody.`;
+  return failures.length === 0 ? null : { text, act: CHOOSE_RECEIVER, isMinor: true };
 }

@@ -1,5 +1,6 @@
 import type { Schemas } from "../../api/client";
 import { plural } from "../graphs/value";
+import { spanText } from "../time";
 
 type Peer = Schemas["Peer"];
 
@@ -33,12 +34,19 @@ export function standstillOf(peers: readonly Peer[]): Standstill | null {
 export function removalTexts(peer: Peer): string[] {
   const has = [
     peer.tasks > 0 && `runs ${plural(peer.tasks, "task")}`,
-    peer.nodes > 0 && `collects ${plural(peer.nodes, "node")}`,
+    peer.nodes > 0 && `reads ${plural(peer.nodes, "host")}`,
   ].filter(Boolean);
-  const still = has.length > 0 ? ` It still ${has.join(" and ")}; what it runs would be lost.` : "";
+  const still = has.length > 0 ? ` It still ${has.join(" and ")}. Its running tasks would be lost.` : "";
   return [
     ...(peer.alive ? [`Drain it first, and wait until it has nothing to do.${still}`] : []),
     "It is removed for good: a machine that comes back joins with a new token. The control plane's keys are replaced, so take a new copy of the keyring for your backups.",
     "Destroy its disk, because all current secrets can be read from it. If you cannot, change the secrets, too.",
   ];
+}
+
+/** How the clock of a peer differs from the others; `null` if it does not. */
+export function clockText({ clock_ahead_ms: ahead }: Peer): string | null {
+  return ahead
+    ? `its clock is ${spanText(Math.abs(ahead))} ${ahead > 0 ? "ahead of" : "behind"} the other peers'`
+    : null;
 }

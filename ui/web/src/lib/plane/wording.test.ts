@@ -15,7 +15,7 @@ it("leaves what a script said in an event as it is", () => {
 
 it("says what a decision did, and then the value that led to it", () => {
   expect([decisionText(4, 3, false), decisionText(1, 3, true)]).toEqual([
-    "Removed 1 host",
+    "Ordered the removal of 1 host",
     "Would have ordered 2 hosts",
   ]);
   expect(decisionText(1, 4, false)).toBe("Ordered 3 hosts");
@@ -41,5 +41,11 @@ it.each([
 it("says all hosts for the pattern that fits them all", () => {
   expect(eventText({ type: "run-started", message: "run 1 started on nodes `*`: ls" })).toBe(
     "run 1 started on all hosts: ls",
+  );
+});
+
+it.each(["node", "host"])("does not say host twice for the key of a %s", (word) => {
+  expect(eventText({ type: "host-key", message: `host key of ${word} \`a\` recorded` })).toBe(
+    "SSH host key of `a` recorded",
   );
 });

@@ -3,6 +3,8 @@
 import { plural } from "../graphs/value";
 
 const PHRASES: Record<string, string> = {
+  "host key of node": "SSH host key of",
+  "host key of host": "SSH host key of",
   node: "host",
   nodes: "hosts",
   Node: "Host",
@@ -64,9 +66,9 @@ export function reasonText(reason: string): string {
     );
 }
 
-/** What a decision about the size of a cluster did, such as `Removed 1 host`. An order may still fail. */
+/** What a decision about the size of a cluster did, such as `Ordered 1 host`. An order may still fail. */
 export function decisionText(from: number, to: number, isDry: boolean): string {
-  const [more, fewer] = isDry ? ["Would have ordered", "Would have removed"] : ["Ordered", "Removed"];
+  const [more, fewer] = isDry ? ["Would have ordered", "Would have removed"] : ["Ordered", "Ordered the removal of"];
   return to === from
     ? `Kept ${plural(to, "host")}`
     : `${to > from ? more : fewer} ${plural(Math.abs(to - from), "host")}`;

@@ -11,3 +11,8 @@ export function usersOf<T extends Sender>(receiver: string, all: readonly T[], u
       steps.some(({ action }) => action === receiver),
   );
 }
+
+/** Whether a trigger, a schedule or a job sends its messages to the default receivers. `notify: []` chooses silence. */
+export function usesDefault({ notify, enabled }: Pick<Schemas["Trigger"], "notify" | "enabled">): boolean {
+  return !notify && enabled !== false;
+}

@@ -43,3 +43,16 @@ it("does not count the time of other steps, or of a run that goes on", () => {
   const runs = [run, { ...run, steps: [{}, {}] }, { ...run, finished: null }];
   expect(durationsOf(runs as never).map(({ ms }) => ms)).toEqual([2000]);
 });
+
+it("finds an action among the balancers of a policy, and as the heartbeat", () => {
+  const policies = [{ cluster: "web", deploy: "add", balancers: [{ action: "call" }] }];
+  const uses = usesOf("call", {
+    triggers: [],
+    schedules: [],
+    actions: [],
+    defaults: [],
+    heartbeat: "call",
+    policies,
+  } as never);
+  expect(uses.map(({ how }) => how)).toEqual(["updates load balancers", "heartbeat"]);
+});

@@ -36,6 +36,7 @@ export interface Referrers {
   actions: readonly Action[];
   /** The receivers of the settings. */
   defaults: readonly string[];
+  heartbeat?: string | null | undefined;
 }
 
 export interface Use {
@@ -48,7 +49,7 @@ export interface Use {
 /** The objects that name an action, and for what. */
 export function usesOf(
   action: string,
-  { triggers, schedules, jobs = [], policies, actions, defaults }: Referrers,
+  { triggers, schedules, jobs = [], policies, actions, defaults, heartbeat }: Referrers,
 ): Use[] {
   const inSteps = (steps: readonly { action: string }[] = []) =>
     steps.map((step, at) => step.action === action && (steps.length > 1 ? `step ${at + 1}` : "its only step"));
@@ -73,14 +74,18 @@ export function usesOf(
         inList(escalate?.to, "escalation"),
       ]),
     ),
-    ...policies.map(({ cluster, deploy, remove }) =>
+    ...policies.map(({ cluster, deploy, remove, balancers }) =>
       used("Scaling of", cluster, scalingPath(cluster), [
         deploy === action && "adds hosts",
         remove === action && "removes hosts",
+        balancers?.some((step) => step.action === action) && "updates load balancers",
       ]),
     ),
     ...actions.map((one) => used("Action", one.name, actionPath(one.name), inSteps("steps" in one ? one.steps : []))),
-    used("", "Notifications", "/notifications", [inList(defaults, "default receiver")]),
+    used("", "Notifications", "/notifications", [
+      inList(defaults, "default receiver"),
+      heartbeat === action && "heartbeat",
+    ]),
   ].filter(({ how }) => how !== "");
 }
 

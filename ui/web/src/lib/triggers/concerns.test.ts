@@ -280,10 +280,10 @@ it("lists runs that need approval or are paused", () => {
   ]);
 });
 
-it("lists a cluster that lacks hosts only if a new one has failed", () => {
+it("lists a cluster that lacks hosts because a new one has failed, but not while one is on its way", () => {
   const scalings = [
     { cluster: "shop", desired: 3, actual: 2, failed_run: 7 },
-    { cluster: "web", desired: 3, actual: 2, failed_run: null },
+    { cluster: "web", desired: 3, actual: 2, coming: 1, failed_run: null },
   ] as Schemas["ClusterScaling"][];
   expect(texts({ scalings })).toEqual(["shop failing: lacks 1 host: run 7 could not add one"]);
   expect(concernsOf({ ...NOTHING, scalings })[0]?.to).toBe("/clusters/shop?view=scaling");
@@ -307,4 +307,18 @@ it("lists what is wrong with backups once there are any", () => {
   expect(texts({ backups })).toEqual([]);
   expect(texts({ backups: { ...backups, last: at(5) } })).toEqual(["Backups failing: it is bad. What to do: mend it."]);
   expect(texts({ backups: { ...backups, paused: true } })[0]).toContain("Control plane paused");
+});
+
+it.each([
+  [
+    { warnings: ["While rule 1 has no data, the cluster does not follow its load."] },
+    "warning: While rule 1 has no data",
+  ],
+  [{ rules: [{ nodes: 9 }] }, "warning: its rules want 9 hosts, but its maximum is 4"],
+  [{ actual: 3, explanation: "It could not grow: no pool." }, "failing: lacks 1 host. It could not grow: no pool."],
+  [{ actual: 3, coming: 1 }, undefined],
+  [{ rules: [{ nodes: 9 }], dry_run: true }, undefined],
+])("lists a cluster that does not scale as it should: %j", (more, text) => {
+  const scaling = { cluster: "web", desired: 4, actual: 4, coming: 0, max: 4, rules: [], ...more };
+  expect(texts({ scalings: [scaling as never] })).toEqual(text ? [expect.stringContaining(`web ${text}`)] : []);
 });

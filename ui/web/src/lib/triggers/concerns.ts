@@ -1,11 +1,11 @@
 import type { Schemas } from "../../api/client";
 import { standText } from "../fleet/nodes";
-import { renewalText, type Scaling } from "../fleet/scaling";
+import type { Scaling } from "../fleet/scaling";
 import { listText, plural, valueText } from "../graphs/value";
-import { scalingPath } from "../navigation/paths";
+import { clockText } from "../plane/peers";
 import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
 import { awaited, doneText, identityOf, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "../runs/runs";
-import { spanText } from "../time";
+import { ofRenewal, ofSize } from "../scaling/concerns";
 import { type Alert, isBuiltIn, pageOf, summariesText } from "./alerts";
 import { type Labelled, mutes, type Window } from "./maintenance";
 import { isMessage } from "./messages";
@@ -102,7 +102,7 @@ export function concernsOf(known: Known): Concern[] {
     ...ofPlugins(checks),
     ...ofChecks(failing),
     ...(known.failures ?? []).map(ofFailure),
-    ...known.scalings.flatMap(ofLack),
+    ...known.scalings.filter((one) => !hasScalingAlert(known, one)).flatMap(ofSize),
     ...unmended(
       runs.filter((run) => !isMessage(run)),
       now,
@@ -185,6 +185,12 @@ function builtIn({ alerts }: Known): Alert[] {
   return alerts?.items.filter(({ trigger, state }) => isBuiltIn(trigger) && state === "firing") ?? [];
 }
 
+function hasScalingAlert(known: Known, scaling: Scaling): boolean {
+  return builtIn(known).some(
+    ({ trigger, cluster }) => trigger === "rscaler.scaling-fails" && cluster === scaling.cluster,
+  );
+}
+
 /** What the control plane tells of itself. */
 function ofBuiltIn(known: Known): Concern[] {
   return builtIn(known).map((alert) => {
@@ -207,7 +213,7 @@ function ofProblems(known: Known): Concern[] {
   );
   const common = { state: "no-data", since: null, act: "Open" };
   if (blind.length > SINGLE_PROBLEMS_MAX) {
-    const cause = `can find no alerts: ${listText(blind.map(({ trigger }) => trigger))}`;
+    const cause = `cannot fire: ${listText(blind.map(({ trigger }) => trigger))}`;
     return [{ ...common, id: "problems", what: plural(blind.length, "trigger"), to: "/triggers", cause }];
   }
   return blind.map(({ trigger, problem = "" }) => ({
@@ -332,14 +338,13 @@ function ofChecks(failing: readonly Check[]): Concern[] {
   }));
 }
 
-function ofPeer({ name, alive, clock_ahead_ms: ahead, refuses }: Schemas["Peer"]): Concern[] {
+function ofPeer(peer: Schemas["Peer"]): Concern[] {
+  const { name, alive, refuses } = peer;
   const cause = !alive
     ? "this peer of the control plane does not respond"
     : refuses
       ? `takes no writes: ${refuses}`
-      : ahead
-        ? `its clock is ${spanText(Math.abs(ahead))} ${ahead > 0 ? "ahead of" : "behind"} the other peers'`
-        : null;
+      : clockText(peer);
   const id = JSON.stringify(["peer", name]);
   return cause
     ? [{ id, what: name, to: "/peers", state: alive ? "failing" : "unreachable", cause, since: null, act: "Open" }]
@@ -504,27 +509,6 @@ function ofHeld(run: Run): Concern {
     since: null,
     act: step ? "Review" : "Open",
   };
-}
-
-/** A cluster that is too small because a new host has failed. */
-function ofLack({ cluster, desired, actual, failed_run: run }: Scaling): Concern[] {
-  const lacking = (desired ?? 0) - actual;
-  if (typeof run !== "number" || lacking <= 0) {
-    return [];
-  }
-  const id = JSON.stringify(["lack", cluster]);
-  const cause = `lacks ${plural(lacking, "host")}: run ${run} could not add one`;
-  return [{ id, what: cluster, to: scalingPath(cluster), state: "failing", cause, since: null, act: "Open" }];
-}
-
-/** A paused renewal goes on only if a person resumes it. */
-function ofRenewal(scaling: Scaling): Concern[] {
-  const { cluster, renewal } = scaling;
-  const cause = renewalText(scaling);
-  const id = JSON.stringify(["renewal", cluster]);
-  return renewal?.paused && cause
-    ? [{ id, what: cluster, to: scalingPath(cluster), state: "paused", cause, since: null, act: "Open" }]
-    : [];
 }
 
 /** A trigger that fired but could not start a run. */

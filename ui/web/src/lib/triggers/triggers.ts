@@ -225,7 +225,7 @@ function endOf({ from, changed }: Open, node: string, state: Schemas["TriggerSta
 /** The node for which a trigger has fired or recovered; empty for the whole cluster. */
 function nodeOfFiring({ evidence, message }: Event): string {
   // Series of the cluster may be among the evidence for a node.
-  return evidence?.map(nodeOf).find(Boolean) ?? /node `([^`]+)`/.exec(message)?.[1] ?? "";
+  return evidence?.map(nodeOf).find(Boolean) ?? /(?:node|host) `([^`]+)`/.exec(message)?.[1] ?? "";
 }
 
 /** Failures that concern the whole host, so that none of its counters can be read. */

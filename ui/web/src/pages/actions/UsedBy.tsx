@@ -27,6 +27,7 @@ export function UsedBy({ name }: { name: string }) {
     policies: policies.data,
     actions: actions.data,
     defaults: defaults.data.notify ?? [],
+    heartbeat: defaults.data.heartbeat,
   });
   if (uses.length === 0) {
     return (

@@ -4,9 +4,11 @@ import { Link } from "react-router";
 import { useMay } from "../../api/rights";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { Muted } from "../../components/mutes/Muted";
+import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, When, Words } from "../../components/parts";
-import { plural } from "../../lib/graphs/value";
+import { listText, plural } from "../../lib/graphs/value";
 import type { Concern } from "../../lib/triggers/concerns";
+import { scopeText } from "../../lib/triggers/maintenance";
 import { useConcerns } from "./useConcerns";
 import { useDismissed } from "./useDismissed";
 import "./Concerns.css";
@@ -15,15 +17,14 @@ const SHOWN_MAX = 12;
 
 /** All that needs attention, one row each, below a sentence that sums it up. */
 export function Concerns({ clusters, nodes }: { clusters: number; nodes: number }) {
-  const { concerns: all, isComplete, gap, failing, unseen } = useConcerns();
+  const { concerns: all, isComplete, gaps, failing, unseen } = useConcerns();
   const [showsAll, setShowsAll] = useState(false);
   const mayConfigure = useMay("admin");
   const dismissed = useDismissed();
   const concerns = all.filter((one) => !dismissed.has(one));
-  // A trigger is muted only if none of its alerts is heard.
-  const heard = new Set(concerns.filter((one) => !one.muted).map(({ what }) => what));
-  const muted = new Set(concerns.map(({ what }) => what).filter((what) => !heard.has(what))).size;
+  const muted = useWindows().map((one) => `${one.cluster ? "cluster " : ""}${scopeText(one)}`);
   const urgent = concerns.filter((one) => !one.muted).length;
+  const main = urgent === 0 && nodes > 0 ? gaps.find(({ isMinor }) => !isMinor) : undefined;
   return (
     <>
       <p className="lede">
@@ -31,7 +32,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
           ? isComplete && `${plural(urgent, "thing")} ${urgent === 1 ? "needs" : "need"} attention. `
           : nodes === 0
             ? "Nothing is watched yet. "
-            : isComplete && (gap ? `${gap.text} ` : failing === 0 && !unseen && "All is quiet. ")}
+            : isComplete && (main ? `${main.text} ` : failing === 0 && !unseen && "All is quiet. ")}
         <span className="quiet" hidden={clusters === 0}>
           {plural(nodes, "host")} in {plural(clusters, "cluster")}
           {failing > 0 && (
@@ -39,18 +40,29 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
               , <Link to="/outputs?failing=true">{failing} with failing readings</Link>
             </>
           )}
-          .{muted > 0 && ` ${plural(muted, "trigger")} ${muted === 1 ? "is" : "are"} muted.`}
+          .{muted.length > 0 && ` Muted: ${listText(muted, 2)}.`}
           {unseen && ` ${unseen}`}
         </span>
       </p>
-      {mayConfigure && gap?.act && (
-        <p className="row wide">
-          {urgent > 0 && gap.text}
-          <Button component={Link} to={gap.act.to} variant={urgent > 0 ? "default" : "filled"}>
-            {gap.act.text}
+      {mayConfigure && main?.act && (
+        <p>
+          <Button component={Link} to={main.act.to} variant="filled">
+            {main.act.text}
           </Button>
         </p>
       )}
+      {gaps
+        .filter((gap) => gap !== main)
+        .map(({ text, act }) => (
+          <p key={text}>
+            {text}{" "}
+            {mayConfigure && act && (
+              <Link className="link" to={act.to}>
+                {act.text}
+              </Link>
+            )}
+          </p>
+        ))}
       {concerns.length > 0 && (
         <ul className="card concerns" aria-label="Needs attention">
           {concerns.slice(0, showsAll ? concerns.length : SHOWN_MAX).map((one) => (

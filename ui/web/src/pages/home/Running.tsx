@@ -10,7 +10,8 @@ const SHOWN = 8;
 
 /** The runs in progress, if there are any, but no terminals or messages. A message that is stuck is listed as a concern. */
 export function Running() {
-  const going = useQuery(running).data?.items.filter((run) => !isTerminal(run) && !isMessage(run)) ?? [];
+  const { items = [], next } = useQuery(running).data ?? {};
+  const going = items.filter((run) => !isTerminal(run) && !isMessage(run));
   if (going.length === 0) {
     return null;
   }
@@ -24,6 +25,12 @@ export function Running() {
       }
     >
       <RunTable label="Running" items={going.slice(0, SHOWN)} />
+      {going.length > SHOWN && (
+        <Link className="link small" to="/runs?state=running">
+          and {next && "at least "}
+          {going.length - SHOWN} more
+        </Link>
+      )}
     </Section>
   );
 }

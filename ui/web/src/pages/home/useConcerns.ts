@@ -21,7 +21,8 @@ import { useNow } from "../../app/prefs";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
 import { useAsking } from "../../components/runs/useAsking";
 import { unitsOf } from "../../lib/fleet/fleet";
-import { gapOf } from "../../lib/home/gaps";
+import { listText } from "../../lib/graphs/value";
+import { type Gap, gapsOf } from "../../lib/home/gaps";
 import { isTerminal } from "../../lib/runs/runs";
 import { CONCERN_MS, concernsOf } from "../../lib/triggers/concerns";
 
@@ -30,78 +31,89 @@ const ALERTS_MAX = 300;
 
 /** All that needs attention. Until it `isComplete`, neither its count nor its absence means anything. */
 export function useConcerns() {
-  const states = useQuery(triggerStates).data;
-  const first = useQuery(alerts({}, ALERTS_MAX));
-  const hosts = useQuery(nodeStates).data;
   const now = useNow(60_000);
-  const runs = useEnded(now - CONCERN_MS);
-  const asking = useAsking(useQuery(running).data?.items ?? []);
-  const held = useQuery(heldRuns).data?.items ?? [];
-  const triggers = useQuery(objects("trigger")).data;
-  const plane = useQuery(peers).data ?? [];
-  const disturbances = useQuery(steadiness).data;
-  const backedUp = useQuery(backups).data;
-  const troubles = useQuery(deliveryTroubles).data;
-  const failures = useQuery(clusterFailures).data;
-  const scalings = useScalings();
-  const counters = useQuery(objects("counter")).data;
-  const windows = useQuery(muteWindows).data ?? [];
-  const labelled = useQuery(objects("node")).data ?? [];
+  const ended = useEnded(now - CONCERN_MS);
+  const read = {
+    triggers: useQuery(objects("trigger")),
+    "trigger states": useQuery(triggerStates),
+    alerts: useQuery(alerts({}, ALERTS_MAX)),
+    mutes: useQuery(muteWindows),
+    hosts: useQuery(objects("node")),
+    "host states": useQuery(nodeStates),
+    counters: useQuery(objects("counter")),
+    "failing counters": useQuery(clusterFailures),
+    "open runs": useQuery(running),
+    "waiting runs": useQuery(heldRuns),
+    schedules: useQuery(objects("schedule")),
+    "scaling policies": useQuery(objects("scaling-policy")),
+    peers: useQuery(peers),
+    elections: useQuery(steadiness),
+    backups: useQuery(backups),
+    deliveries: useQuery(deliveryTroubles),
+    settings: useQuery(settings),
+  };
+  const policies = read["scaling policies"].data;
+  // The values that the rules measure change without an event.
+  const scalings = useQueries({
+    queries: (policies ?? []).map(({ cluster }) => ({ ...scaling(cluster), refetchInterval: 30_000 })),
+  });
+  const hosts = read["host states"].data;
   const failing = hosts?.filter((host) => host.state === "failing").length ?? 0;
-  const failed = useQuery({ ...checks({ failing: "true" }), enabled: failing > 0 }).data;
+  const readings = useQuery({ ...checks({ failing: "true" }), enabled: failing > 0 });
+  const asking = useAsking(read["open runs"].data?.items ?? []);
   const unseen = useUnseenTriggers();
-  const defaults = useQuery(settings);
-  const units = unitsOf(counters ?? []);
+  const nodes = read.hosts.data ?? [];
+  const counters = read.counters.data;
   const concerns = concernsOf({
-    states: states ?? [],
-    triggers: triggers ?? [],
-    alerts: first.data,
+    states: read["trigger states"].data ?? [],
+    triggers: read.triggers.data ?? [],
+    alerts: read.alerts.data,
     hosts: hosts ?? [],
-    checks: (failing > 0 && failed) || [],
-    windows,
-    nodes: labelled,
-    runs: runs ?? [],
+    checks: (failing > 0 && readings.data) || [],
+    windows: read.mutes.data ?? [],
+    nodes,
+    runs: ended.runs,
     asking,
-    held,
-    peers: plane,
-    steadiness: disturbances,
-    backups: backedUp,
-    troubles,
-    failures,
-    scalings,
-    units,
+    held: read["waiting runs"].data?.items ?? [],
+    peers: read.peers.data ?? [],
+    steadiness: read.elections.data,
+    backups: read.backups.data,
+    troubles: read.deliveries.data,
+    failures: read["failing counters"].data,
+    scalings: scalings.flatMap(({ data }) => data ?? []),
+    units: unitsOf(counters ?? []),
     now,
   });
-  const isComplete = Boolean(
-    states &&
-      hosts &&
-      runs &&
-      triggers &&
-      counters &&
-      (failing === 0 || failed) &&
-      !defaults.isPending &&
-      !first.isPending,
-  );
-  const watching = { triggers: unseen ? undefined : triggers, usual: defaults.data?.notify };
-  const gap = hosts && counters && gapOf({ nodes: labelled, stands: hosts, counters, ...watching });
-  return { concerns, isComplete, gap, failing, unseen };
+  const sources = [
+    ...Object.entries(read),
+    ...ended.queries.map((query) => ["ended runs", query] as const),
+    ...scalings.map((query) => ["scaling", query] as const),
+    ...(failing > 0 ? [["last readings", readings] as const] : []),
+  ];
+  const unread = [...new Set(sources.filter(([, { isError }]) => isError).map(([name]) => name))];
+  const fleet = {
+    nodes,
+    triggers: unseen ? undefined : read.triggers.data,
+    schedules: read.schedules.data,
+    policies,
+    usual: read.settings.data?.notify,
+  };
+  const gaps: Gap[] = [
+    ...(unread.length > 0 ? [{ text: `This page is incomplete: it cannot read the ${listText(unread)}.` }] : []),
+    ...(hosts && counters ? gapsOf({ ...fleet, stands: hosts, counters }) : []),
+  ];
+  return { concerns, isComplete: sources.every(([, { isPending }]) => !isPending), gaps, failing, unseen };
 }
 
-/** Runs that failed since a time, and those that succeeded after the first of them; `undefined` until both are read. */
+/** Runs that failed since a time, and those that succeeded after the first of them. There are none until both are read. */
 function useEnded(from: number) {
-  const failed = useQuery(runsSince({ state: "failed" }, from)).data;
-  const first = failed?.at(-1);
+  const failed = useQuery(runsSince({ state: "failed" }, from));
+  const first = failed.data?.at(-1);
   const good = useQuery({
     ...runsSince({ state: "succeeded" }, first ? Date.parse(first.created) : 0),
     enabled: first !== undefined,
   });
-  if (!failed || (first && !good.data)) {
-    return undefined;
-  }
-  return [...failed, ...(good.data ?? [])].filter((run) => !isTerminal(run)).sort((a, b) => b.id - a.id);
-}
-
-function useScalings() {
-  const policies = useQuery(objects("scaling-policy")).data ?? [];
-  return useQueries({ queries: policies.map(({ cluster }) => scaling(cluster)) }).flatMap(({ data }) => data ?? []);
+  const all = first && good.data ? [...(failed.data ?? []), ...good.data] : [];
+  const runs = all.filter((run) => !isTerminal(run)).sort((a, b) => b.id - a.id);
+  return { runs, queries: first ? [failed, good] : [failed] };
 }

@@ -7,8 +7,8 @@ import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, When } from "../../components/parts";
 import { standText } from "../../lib/fleet/nodes";
-import { valueText } from "../../lib/graphs/value";
-import { gapOf } from "../../lib/home/gaps";
+import { listText, valueText } from "../../lib/graphs/value";
+import { gapsOf } from "../../lib/home/gaps";
 import { watchPath } from "../../lib/setup/paths";
 import { watches } from "../../lib/triggers/clusters";
 import { mutes } from "../../lib/triggers/maintenance";
@@ -22,7 +22,7 @@ interface Props {
 
 function readText(counters: number): string {
   if (counters === 0) {
-    return "none; its samples are pushed";
+    return "none, because its samples are pushed";
   }
   return counters === 1 ? "its counter is read" : `all ${counters} counters are read`;
 }
@@ -37,7 +37,7 @@ export function Health({ node, stand, seesTriggers }: Props) {
   const windows = useWindows().filter((one) => one.trigger);
   const failing = useQuery(checks({ node: node.name, failing: "true" })).data ?? [];
   const alerts = failing.flatMap(({ counter, plugin }) => (plugin ? [{ counter, ...plugin }] : []));
-  const gap = stand && counters && gapOf({ nodes: [node], stands: [stand], counters });
+  const gap = stand && counters && gapsOf({ nodes: [node], stands: [stand], counters })[0];
   const mayConfigure = useMay("admin", { node: node.name });
   return (
     <dl className="facts">
@@ -82,25 +82,43 @@ export function Health({ node, stand, seesTriggers }: Props) {
         })}
         {states &&
           troubles.length === 0 &&
-          (seesTriggers ? <Quiet node={node} /> : <span className="quiet">can't be seen with your role</span>)}
+          (seesTriggers ? (
+            <Quiet node={node} states={states} />
+          ) : (
+            <span className="quiet">can't be seen with your role</span>
+          ))}
       </dd>
     </dl>
   );
 }
 
-/** No trigger objects. That is good news only if there is one. */
-function Quiet({ node: { name, cluster } }: Pick<Props, "node">) {
+/** No trigger fires on a host. That is good news only if some trigger could fire. */
+function Quiet({ node: { name, cluster }, states }: Pick<Props, "node"> & { states: Schemas["TriggerState"][] }) {
   const triggers = useQuery(objects("trigger")).data?.filter((one) => watches(one, cluster));
   const mayAdd = useMay("admin", { cluster });
   if (!triggers) {
     return "…";
   }
+  const enabled = triggers.filter((one) => one.enabled !== false);
+  const blind = enabled
+    .map((one) => one.name)
+    .filter((one) => states.some(({ trigger, problem }) => trigger === one && problem));
+  if (blind.length > 0) {
+    return (
+      <span>
+        none fires, but{" "}
+        <Link className="link" to="/triggers">
+          {listText(blind)} cannot fire
+        </Link>
+      </span>
+    );
+  }
   if (triggers.length > 0) {
-    return triggers.some(({ enabled }) => enabled !== false) ? "quiet" : "all are disabled";
+    return enabled.length > 0 ? "quiet" : "all are disabled";
   }
   return (
     <>
-      none watches it yet{" "}
+      no trigger watches this host yet{" "}
       {mayAdd && (
         <Link className="link" to={watchPath(cluster, name)}>
           See suggested triggers

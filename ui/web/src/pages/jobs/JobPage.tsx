@@ -95,6 +95,7 @@ function Facts({ job: { steps, cluster, overlap, refs, notify, description } }: 
       <dt>Notifies</dt>
       <dd>
         <Notified notify={notify} />
+        <div className="desc">Only of approvals, and of failed runs that its webhook has started.</div>
       </dd>
       {description && (
         <>

@@ -10,10 +10,11 @@ const page = (notify: string[]) =>
   rendered(<Notifications />, [
     [objects("action"), [{ name: "slack", type: "webhook", format: "slack" }]],
     [objects("trigger"), [{ name: "host-down" }]],
+    [objects("scaling-policy"), [{ name: "web", cluster: "web" }]],
     [settings, { notify }],
   ]).text;
 
 it("offers to make a receiver the default while triggers reach nobody", () => {
-  expect(page([])).toMatch(/nobody hears from host-down\..*Make slack the default/);
+  expect(page([])).toMatch(/nobody gets messages about host-down, the scaling of web\..*Make slack the default/);
   expect(page(["slack"])).not.toContain("Make slack the default");
 });

@@ -10,6 +10,7 @@ import { Messages } from "../../components/receivers/Messages";
 import { NewReceiver } from "../../components/receivers/NewReceiver";
 import { Table } from "../../components/Table";
 import { listText } from "../../lib/graphs/value";
+import { usesDefault } from "../../lib/receivers/users";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 import "./Notifications.css";
 import { RECEIVER_COLUMNS } from "./columns";
@@ -38,7 +39,7 @@ export function Notifications() {
       <Loaded query={query}>
         {(all) =>
           all.length === 0 ? (
-            <Empty title="There are no receivers yet, so nobody hears of a trigger that fires.">
+            <Empty title="There are no receivers yet, so nobody is notified when a trigger fires.">
               A receiver is a channel in Slack, Teams, Mattermost or Telegram, a mailbox, a pager, or any webhook.{" "}
               {mayChange ? (
                 <button type="button" className="linkish" onClick={() => setAdding(true)}>
@@ -63,25 +64,31 @@ export function Notifications() {
   );
 }
 
-/** Says what default receivers are, and warns if triggers or schedules rely on them although there is none. */
+/** Says what default receivers are, and warns if there is none. */
 function Defaults({ mayChange, receivers }: { mayChange: boolean; receivers: string[] }) {
   const usual = useQuery(settings).data;
-  const senders = [...(useQuery(objects("trigger")).data ?? []), ...(useQuery(objects("schedule")).data ?? [])];
-  const relying = senders.filter((one) => !one.notify && one.enabled !== false).map(({ name }) => name);
+  const triggers = useQuery(objects("trigger")).data ?? [];
+  const schedules = useQuery(objects("schedule")).data ?? [];
+  const jobs = useQuery(objects("job")).data ?? [];
+  const policies = useQuery(objects("scaling-policy")).data ?? [];
+  const relying = [
+    ...[...triggers, ...schedules, ...jobs].filter(usesDefault).map(({ name }) => name),
+    ...policies.map(({ cluster }) => `the scaling of ${cluster}`),
+  ];
   return (
     <div className="prose">
       <p className="quiet">
-        Default receivers get the messages of triggers and schedules that name no receiver, and those about rscaler
-        itself.{" "}
+        Default receivers get the messages of triggers, schedules and jobs that name no receiver. They also get the
+        messages about failed scaling and about rscaler itself.{" "}
         {mayChange && usual && !usual.public_url && (
           <>
             For links in messages, <Link to="/admin/settings">set the address of this page</Link>.
           </>
         )}
       </p>
-      {usual?.notify?.length === 0 && relying.length > 0 && (
+      {usual?.notify?.length === 0 && (
         <p className="notice row no-default">
-          There is no default receiver, so nobody hears from {listText(relying)}.
+          There is no default receiver, so nobody gets messages about {listText(relying) || "rscaler itself"}.
           {mayChange &&
             receivers.length <= OFFERED_MAX &&
             receivers.map((name) => <MakeDefault key={name} name={name} />)}

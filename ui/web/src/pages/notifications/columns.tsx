@@ -76,7 +76,7 @@ function Users({ name }: { name: string }) {
     <p className="quiet small prose">
       {heartbeat === name
         ? `the heartbeat${links.length > 0 ? ", " : ""}`
-        : links.length === 0 && "no trigger or schedule"}
+        : links.length === 0 && (usual.includes(name) ? "scaling, and rscaler itself" : "no trigger, schedule or job")}
       {shown.map(({ text, to }, at) => (
         <span key={to}>
           {at > 0 && ", "}

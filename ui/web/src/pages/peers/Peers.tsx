@@ -38,7 +38,7 @@ export function Peers() {
                   download="rscaler.backup"
                   leftSection={<Icon name="download" size={14} />}
                 >
-                  Backup
+                  Download a backup
                 </Button>
                 <JoinButton leader={leader?.peer} />
               </>

@@ -4,6 +4,7 @@ import { currentSession } from "../../api/session";
 import { Badge, When } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { countText } from "../../lib/graphs/value";
+import { clockText } from "../../lib/plane/peers";
 import { PeerMenu } from "./PeerMenu";
 
 type Peer = Schemas["Peer"];
@@ -32,17 +33,20 @@ export const COLUMNS: Column<Peer>[] = [
 /** For admins only. */
 export const ACTIONS: Column<Peer> = { title: "Actions", tight: true, cell: (peer) => <PeerMenu peer={peer} /> };
 
-function Name({ peer: { id, name, alive, draining, has_keys, refuses } }: { peer: Peer }) {
+function Name({ peer }: { peer: Peer }) {
+  const { id, name, alive, draining, has_keys, refuses } = peer;
+  const clock = clockText(peer);
   return (
     <>
       <span className="row tight">
-        <span className={`dot tone-${alive ? "ok" : "firing"}`} />
+        <span className={`dot tone-${!alive || refuses ? "firing" : clock || !has_keys ? "pending" : "ok"}`} />
         <strong>{name}</strong>
         {currentSession()?.peer === id && <span className="tag">this page</span>}
       </span>
       {!alive && <div className="desc">not responding</div>}
       {alive && draining && <div className="desc">gets no new work</div>}
       {refuses && <div className="desc">takes no writes: {refuses}</div>}
+      {clock && <div className="desc">{clock}</div>}
       {alive && !has_keys && <div className="desc">waits for new keys</div>}
     </>
   );

@@ -12,7 +12,7 @@ import { listText } from "../../lib/graphs/value";
 import { workOf } from "../../lib/jobs/jobs";
 import { schedulePath } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
-import { type Schedule, timesText } from "../../lib/runs/schedules";
+import { blockingRun, type Schedule, timesText } from "../../lib/runs/schedules";
 import { RunNow } from "./RunNow";
 
 const NEW = "/admin/schedules/+new";
@@ -50,6 +50,15 @@ interface Row {
   state: Schemas["ScheduleState"] | undefined;
 }
 
+function State({ schedule, last }: { schedule: Schedule; last: Schemas["LastRun"] | null | undefined }) {
+  const run = blockingRun(schedule, last);
+  return run ? (
+    <Badge state="pending" text={`skips until run ${run.id} ends`} />
+  ) : (
+    <Badge state={schedule.enabled === false ? "disabled" : "enabled"} />
+  );
+}
+
 const COLUMNS: Column<Row>[] = [
   {
     title: "Schedule",
@@ -64,7 +73,7 @@ const COLUMNS: Column<Row>[] = [
   {
     title: "State",
     tight: true,
-    cell: ({ schedule }) => <Badge state={schedule.enabled === false ? "disabled" : "enabled"} />,
+    cell: ({ schedule, state }) => <State schedule={schedule} last={state?.last_run} />,
   },
   { title: "Times", cell: ({ schedule }) => timesText(schedule) },
   { title: "Steps", minor: true, cell: ({ schedule }) => listText(workOf(schedule)) },

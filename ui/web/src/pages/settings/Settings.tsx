@@ -78,18 +78,7 @@ export function SettingsPage() {
       <Head title="Settings" crumbs={[{ to: "/peers", text: "Control plane" }]} />
       <ComingDeletions version={query.data?.version} />
       <Loaded query={query}>
-        {({
-          version,
-          notify = [],
-          raw_only = [],
-          keep_bytes = null,
-          series_max = null,
-          series_per_node = null,
-          keep_audit,
-          stall_grace = null,
-          public_url = null,
-          ...stored
-        }) => (
+        {({ version, notify = [], raw_only = [], ...stored }) => (
           <form
             className="form"
             onSubmit={(event) => {
@@ -97,21 +86,13 @@ export function SettingsPage() {
               save.mutate();
             }}
           >
-            {Object.entries({
-              ...stored,
-              keep_bytes,
-              series_max,
-              series_per_node,
-              keep_audit,
-              stall_grace,
-              public_url,
-            }).map(([key, now]) => (
+            {Object.entries(WORDS).map(([key, { label, hint }]) => (
               <TextInput
                 key={key}
-                label={WORDS[key]?.label ?? key}
-                description={[WORDS[key]?.hint, key === "keep_bytes" && taken].filter(Boolean).join(" ")}
+                label={label}
+                description={[hint, key === "keep_bytes" && taken].filter(Boolean).join(" ")}
                 disabled={!mayChange}
-                value={value[key] ?? String(now ?? "")}
+                value={value[key] ?? String(stored[key as keyof typeof stored] ?? "")}
                 error={errors.get(toPointer([key]))}
                 onChange={(event) => set(key, event.currentTarget.value, version)}
               />
@@ -125,8 +106,8 @@ export function SettingsPage() {
               onChange={(names) => set("raw_only", names, version)}
             />
             <TagsInput
-              label="Notify"
-              description="Receivers for triggers and schedules that name none, and for failed scaling."
+              label="Default receivers"
+              description="For triggers, schedules and jobs that name no receiver, for failed scaling, and for trouble of rscaler itself."
               disabled={!mayChange}
               data={receivers}
               value={[value["notify"] ?? notify].flat()}

@@ -6,8 +6,8 @@ import { api, Once } from "../../api/client";
 import { sayProblem } from "../../app/toast";
 import { useStandstill } from "../../components/hooks/useStandstill";
 import { Icon } from "../../components/Icon";
-import { useSteps } from "../../components/runs/WorkList";
-import { workOf } from "../../lib/jobs/jobs";
+import { useSteps, WorkList } from "../../components/runs/WorkList";
+import { onlyCluster } from "../../lib/triggers/clusters";
 import type { Trigger } from "../../lib/triggers/triggers";
 
 export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] }) {
@@ -48,7 +48,10 @@ export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] 
       </Button>
       <Modal opened={open} onClose={() => setOpen(false)} title={`Run the steps of ${trigger.name}`} size="sm">
         <div className="stack">
-          <p>Its steps run now, whatever its condition, its cooldown and mutes say: {workOf(trigger).join(", ")}.</p>
+          <p>These steps run now, regardless of the condition, the cooldown and any mute:</p>
+          <div>
+            <WorkList work={trigger} cluster={onlyCluster(trigger)} />
+          </div>
           {needsNode && (
             <Select
               label="On the host"

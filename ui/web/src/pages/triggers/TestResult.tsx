@@ -2,29 +2,37 @@ import type { Schemas } from "../../api/client";
 import { When } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { absolute } from "../../lib/graphs/range";
-import { countText, listText, plural, valueText } from "../../lib/graphs/value";
+import { listText, plural, valueText } from "../../lib/graphs/value";
 import { evidenceText } from "../../lib/runs/runs";
-import { clustersText } from "../../lib/triggers/clusters";
+import { clustersOf, clustersText } from "../../lib/triggers/clusters";
 import type { Trigger } from "../../lib/triggers/triggers";
+import { useUnknown } from "./form/useUnknown";
 import { TriggerGraph } from "./TriggerGraph";
 
 /** When the trigger that was tested would have fired. */
 export function TestResult({ trigger, result }: { trigger: Trigger; result: Schemas["TriggerTest"] }) {
   const { firings, truncated, samples, rolled_up_before: rolledUpBefore } = result;
+  const unknown = useUnknown(trigger.expr ?? "", clustersOf(trigger));
+  // An expression that compares has no result while all is well.
+  const isBlind = samples === 0 && (!trigger.expr || unknown.length > 0);
   return (
     <>
       <p>
         <strong>
           {firings.length === 0
-            ? "It would not have fired"
-            : `It would have fired ${plural(firings.length, "time")}${truncated ? " and more" : ""}`}
+            ? isBlind
+              ? "There are no samples to test it with."
+              : "It would not have fired."
+            : `It would have fired ${truncated ? "at least " : ""}${plural(firings.length, "time")}.`}
         </strong>{" "}
-        <span className="quiet">by {countText(samples)} samples.</span>
+        <span className="quiet">
+          {samples > 0 ? `The test read ${plural(samples, "sample")}.` : !isBlind && "The expression had no result."}
+        </span>
       </p>
       {rolledUpBefore && (
         <p className="quiet small">
-          Before <When at={rolledUpBefore} as="moment" /> only the minimum and the maximum of each stretch of time are
-          kept: firings that these do not prove are missing.
+          Before <When at={rolledUpBefore} as="moment" /> only rollups of the samples are kept, so the test may miss
+          firings from that time.
         </p>
       )}
       <div className="card graph">

@@ -14,7 +14,7 @@ import { verdictOf } from "../../../lib/triggers/form/verdict";
 import { type Trigger, testedBands } from "../../../lib/triggers/triggers";
 import { ExpressionGraph } from "../ExpressionGraph";
 import { CounterGraph } from "../TriggerGraph";
-import { useTrial } from "./useTrial";
+import { DECIDING, useTrial } from "./useTrial";
 import type { TriggerFormState } from "./useTriggerForm";
 
 const RANGES = ["15m", "1h", "6h", "1d", "7d"].map((span) => ({
@@ -113,7 +113,9 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
   const { base } = form.edit;
   // An edit keeps the alerts that fire already, and runs no steps for them.
   const begins = !form.edited.saved || base["enabled"] === false;
-  const fires = verdict?.state === "firing" && !isOff && begins;
+  const firesNow = verdict?.state === "firing" && !isOff;
+  const fires = firesNow && begins;
+  const isChanged = DECIDING.some((field) => JSON.stringify(value[field]) !== JSON.stringify(base[field]));
   const cluster = useQuery(objects("cluster")).data?.find(({ name }) => name === form.cluster);
   const read = form.counters.filter(({ name }) => form.conditions.some(({ counter }) => counter === name));
   const [youngest] = [cluster, ...read]
@@ -128,6 +130,11 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
     form.obstacle,
     verdict?.hosts.length && `On ${listText(verdict.hosts, 6)}.`,
     fires && steps.length > 0 && `Once it is saved, it runs ${listText(steps)}.`,
+    firesNow &&
+      !begins &&
+      isChanged &&
+      steps.length > 0 &&
+      `Once it is saved, it runs ${listText(steps)} for each alert that does not fire yet.`,
     fires && parts && held > 0 && `It first waits for ${spanText(held)}.`,
     result &&
       youngest &&

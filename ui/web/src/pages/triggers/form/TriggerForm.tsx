@@ -16,6 +16,7 @@ import { Brakes } from "./Brakes";
 import { ConditionInput } from "./ConditionInput";
 import { ExpressionInput } from "./ExpressionInput";
 import { Preview } from "./Preview";
+import { WhileDown } from "./WhileDown";
 import "./TriggerForm.css";
 import type { TriggerFormState } from "./useTriggerForm";
 
@@ -186,10 +187,11 @@ function Conditions({ form }: Props) {
             disabled={conditions.length >= CONDITIONS_MAX}
             onClick={() => set(["when"], [...conditions, { op: ">" }])}
           >
-            Add condition
+            Add condition{" "}
           </Button>
-        )}
+        )}{" "}
       </div>
+      <WhileDown form={form} />
     </div>
   );
 }

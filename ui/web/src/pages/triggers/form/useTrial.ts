@@ -11,7 +11,7 @@ const NAME = "preview";
 const PATH = `/api/v1/triggers/${NAME}/test`;
 
 /** The fields that decide when a trigger fires. A change of others needs no new test. */
-const DECIDING =
+export const DECIDING =
   "expr clusters interval keep_firing_for query_offset limit cluster when match aggregate no_data cooldown for".split(
     " ",
   );

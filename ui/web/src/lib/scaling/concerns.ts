@@ -1,0 +1,41 @@
+/** What Home lists about clusters that scale. */
+
+import { renewalText, type Scaling, wantedAboveMax } from "../fleet/scaling";
+import { plural } from "../graphs/value";
+import { scalingPath } from "../navigation/paths";
+import { inPageWords } from "../plane/wording";
+import type { Concern } from "../triggers/concerns";
+
+function concern(kind: string, cluster: string, state: string, cause: string): Concern[] {
+  const id = JSON.stringify([kind, cluster]);
+  return [{ id, what: cluster, to: scalingPath(cluster), state, cause, since: null, act: "Open" }];
+}
+
+/** A cluster that has too few hosts, or whose policy cannot do its work. */
+export function ofSize(scaling: Scaling): Concern[] {
+  const { cluster, desired, actual, coming, max, warnings, failed_run: run } = scaling;
+  if (scaling.dry_run) {
+    return [];
+  }
+  const lacking = (desired ?? 0) - actual;
+  const lacks = `lacks ${plural(lacking, "host")}`;
+  if (typeof run === "number" && lacking > 0) {
+    return concern("size", cluster, "failing", `${lacks}: run ${run} could not add one`);
+  }
+  if (lacking > coming) {
+    return concern("size", cluster, "failing", `${lacks}. ${inPageWords(scaling.explanation)}`);
+  }
+  if (warnings?.length) {
+    return concern("size", cluster, "warning", inPageWords(warnings.join(" ")));
+  }
+  const wanted = wantedAboveMax(scaling);
+  return wanted === null
+    ? []
+    : concern("size", cluster, "warning", `its rules want ${plural(wanted, "host")}, but its maximum is ${max}`);
+}
+
+/** A paused renewal goes on only if a person resumes it. */
+export function ofRenewal(scaling: Scaling): Concern[] {
+  const cause = renewalText(scaling);
+  return scaling.renewal?.paused && cause ? concern("renewal", scaling.cluster, "paused", cause) : [];
+}

@@ -1,0 +1,57 @@
+import { expect, it, vi } from "vitest";
+import { rendered } from "../../components/rendered";
+
+vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
+vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
+vi.mock("../../app/prefs", () => ({ useNow: () => 0, usePrefs: () => ({ zone: "utc" }) }));
+vi.mock("./useDismissed", () => ({ useDismissed: () => ({ has: () => false }) }));
+const { alerts } = await import("../../api/alerts");
+const { backups } = await import("../../api/backups");
+const { clusterFailures } = await import("../../api/clusterFailures");
+const { deliveryTroubles } = await import("../../api/deliveries");
+const { muteWindows } = await import("../../api/mutes");
+const { heldRuns, nodeStates, objects, peers, running, runsSince, settings, triggerStates } = await import(
+  "../../api/queries"
+);
+const { scaling } = await import("../../api/scaling");
+const { steadiness } = await import("../../api/steadiness");
+const { CONCERN_MS } = await import("../../lib/triggers/concerns");
+const { Concerns } = await import("./Concerns");
+
+type Answers = NonNullable<Parameters<typeof rendered>[1]>;
+
+const NO_ITEMS = { items: [], next: null };
+const CALM: Answers = [
+  [triggerStates, []],
+  [alerts({}, 300), NO_ITEMS],
+  [nodeStates, []],
+  [runsSince({ state: "failed" }, -CONCERN_MS), []],
+  [running, NO_ITEMS],
+  [heldRuns, NO_ITEMS],
+  [objects("trigger"), [{ name: "busy" }]],
+  [objects("counter"), []],
+  [objects("node"), [{ name: "web1", cluster: "web" }]],
+  [objects("schedule"), []],
+  [objects("scaling-policy"), [{ cluster: "web" }]],
+  [scaling("web"), { cluster: "web", desired: 1, actual: 1, coming: 0, rules: [] }],
+  [peers, []],
+  [steadiness, {}],
+  [backups, { plans: [] }],
+  [deliveryTroubles, []],
+  [clusterFailures, []],
+  [muteWindows, []],
+  [settings, { notify: ["chat"] }],
+];
+
+const home = (answers: Answers) => rendered(<Concerns clusters={1} nodes={1} />, answers).text;
+
+it("says that all is quiet only after it has read every source of trouble", () => {
+  expect(home(CALM)).toContain("All is quiet.");
+  const notAwaited = CALM.filter((answer) => home(CALM.filter((other) => other !== answer)).includes("All is quiet."));
+  expect(notAwaited.map(([{ queryKey }]) => queryKey)).toEqual([]);
+});
+
+it("names a mute even if nothing fires", () => {
+  const mute = { name: "work", cluster: "web", from: "1960-01-01T00:00:00Z", to: "2999-01-01T00:00:00Z" };
+  expect(home([...CALM, [muteWindows, [mute]]])).toContain("Muted: cluster web");
+});
