@@ -67,7 +67,7 @@ test("a profile and its secret are made from the form of a host, and 1,000 is no
   await profile.getByRole("button", { name: "Create SSH profile" }).click();
   await expect(field(page, "/ssh_profile")).toHaveValue("in-place");
   await expect(field(page, "/name")).toHaveValue("unsaved");
-  await expect(page.getByText("This is needed."), "the host's form was not sent").toHaveCount(0);
+  await expect(page.getByText("This field is required."), "the host's form was not sent").toHaveCount(0);
   expect(await stored("ssh-profiles/in-place")).toMatchObject({ port: 1000, password: { secret: "in-place" } });
 });
 

@@ -54,7 +54,9 @@ export function AlertTable({ list: { items, next }, by }: Props) {
           ...(items.some(mayMute) ? [{ title: "Mute", minor: true, tight: true, cell: mute }] : []),
         ]}
       />
-      {next && <p className="quiet small">There are more than these {countText(items.length)}, none of them worse.</p>}
+      {next && (
+        <p className="quiet small">Only the first {countText(items.length)} alerts are shown, the firing ones first.</p>
+      )}
     </>
   );
 }

@@ -33,7 +33,7 @@ export function ActionFields({ fields, state, isNew }: { fields: Field[]; state:
       />
       {isLed && isRolling && (
         <p className="notice" role="status">
-          {NEED_EACH}, so “How fab runs” is now set to that.
+          {NEED_EACH}, so “How fab runs” was changed accordingly.
         </p>
       )}
     </>

@@ -137,7 +137,7 @@ export function Notify(part: Part) {
         {...button}
         data={useReceivers()}
         value={names}
-        placeholder={isNobody ? "nobody" : names.length > 0 ? "Add…" : "as in the settings"}
+        placeholder={isNobody ? "nobody" : names.length > 0 ? "Add…" : "the default receivers"}
         onChange={(next) => set(next.length === 0 ? undefined : next)}
       />
       {dialog}

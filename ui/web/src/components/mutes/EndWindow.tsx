@@ -35,13 +35,13 @@ export async function consequences(window: Window): Promise<string[]> {
   if (released.length > NAMED_MAX) {
     return [
       ...released.slice(0, NAMED_MAX),
-      `So will the steps of ${plural(released.length - NAMED_MAX, "more trigger")}.`,
+      `The steps of ${plural(released.length - NAMED_MAX, "more trigger")} will also run now.`,
     ];
   }
   const actions = listText(heldActions([window], triggers, hosts));
   const usual = actions
-    ? `${actions} can run again, at once if a condition holds.`
-    : "What it holds back fires at once.";
+    ? `${actions} can run again. If a condition holds now, the steps run at once.`
+    : "Alerts that the mute holds back fire at once.";
   return released.length > 0 ? released : [usual];
 }
 
@@ -66,8 +66,8 @@ export function EndWindow({ window, scope, text, label }: Props) {
         text={[
           ...(look.data ?? []),
           `The mute would last until ${momentText(Date.parse(to), zone)}.${reason ? ` Its reason: ${reason}` : ""}`,
-          ...(window.cron ? ["It recurs. This deletes it, so it will not open again."] : []),
-          ...(scope && name === muteName(scope) ? [] : ["Somebody else may rely on it."]),
+          ...(window.cron ? ["This mute recurs. Unmuting deletes it, so it will not recur."] : []),
+          ...(scope && name === muteName(scope) ? [] : ["Somebody else may rely on this mute."]),
         ]}
         verb="Unmute"
         onYes={() => end().catch(sayProblem)}

@@ -16,7 +16,7 @@ export function MuteAlert({ labels, label }: { labels: Record<string, string>; l
         <MuteForm scopes={value ? [{ field: "alert_labels", value }] : []} onDone={() => setSelector(null)}>
           <Textarea
             label="With these labels"
-            description="Delete some to mute more alerts."
+            description="Delete some labels to mute more alerts."
             autosize
             spellCheck={false}
             value={selector ?? ""}

@@ -92,8 +92,8 @@ export function MuteForm({ scopes, onDone, children }: { scopes: Scope[]; onDone
       </Radio.Group>
       {actions && only !== "messages" && (
         <p className="notice" role="status">
-          <strong>{actions} will not run</strong> during this mute. If the condition holds at its end, the steps run
-          then.
+          <strong>{actions} will not run</strong> during this mute. If the condition still holds when the mute ends, the
+          steps run then.
         </p>
       )}
       {present.length > 0 && (mute.isIdle || mute.isError) && (

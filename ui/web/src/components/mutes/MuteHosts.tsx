@@ -19,7 +19,7 @@ export function MuteHosts({ hosts }: { hosts: string[] }) {
         {hosts.length > HOSTS_MAX ? (
           <p>
             You can mute up to {HOSTS_MAX} single hosts at once. For more, filter the list by a label such as zone=b and
-            mute that, or mute their cluster under Mutes.
+            mute the label, or mute their cluster under Mutes.
           </p>
         ) : (
           <MuteForm scopes={hosts.map((value) => ({ field: "node", value }))} onDone={() => setOpen(false)}>

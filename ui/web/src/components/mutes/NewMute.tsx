@@ -47,7 +47,7 @@ function Form({ onDone }: { onDone: () => void }) {
         placeholder="A cluster, a trigger or a host"
         description={
           <Link className="link" to="/admin/maintenance-windows/+new">
-            Plan one for later or recurring, or mute by labels
+            Plan a later or recurring mute, or mute by labels
           </Link>
         }
         searchable

@@ -61,7 +61,7 @@ export function ReceiverDialog({ opened, receiver, onClose }: Props) {
           </div>
         </form>
       ) : (
-        <Empty title="You cannot change receivers.">That takes the role of an admin for all clusters.</Empty>
+        <Empty title="You cannot change receivers.">You need the role admin for all clusters.</Empty>
       )}
     </Modal>
   );
@@ -120,7 +120,7 @@ function OneInput({ input, form }: { input: Input; form: Form }) {
   return isSealed ? (
     <Masked
       {...common}
-      description={`${hint} What you enter is sealed: nobody can read it back.`}
+      description={`${hint} The value is stored as a secret: nobody can read it back.`}
       placeholder={isHidden(form.draft, input) ? "Stored. Paste another to replace it." : undefined}
       onKeyDown={(event) => {
         // A line break would become an unseen part of a password.

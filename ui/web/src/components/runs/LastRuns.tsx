@@ -32,11 +32,11 @@ export function LastRuns({ of, name }: { of: Owner; name: string }) {
             )}
           </>
         ) : next ? (
-          <Empty title="It has no recent runs.">
+          <Empty title="There are no recent runs.">
             <Link to={all}>Search older runs</Link>
           </Empty>
         ) : (
-          <Empty title={isPlace ? "Nothing has been run on it yet." : "It has not run yet."} />
+          <Empty title={isPlace ? "Nothing has run here yet." : "There are no runs yet."} />
         )
       }
     </Loaded>

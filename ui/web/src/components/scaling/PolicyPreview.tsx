@@ -46,7 +46,7 @@ export function PolicyPreview({ preview, otherwise }: { preview: ReturnType<type
             <tr>
               <th scope="col">{pastTitle(past)}</th>
               <th scope="col">With this policy</th>
-              <th scope="col">As it was</th>
+              <th scope="col">Actual</th>
             </tr>
           </thead>
           <tbody>

@@ -38,7 +38,7 @@ it("says what each type of rule does", () => {
     "Remove 50% of the hosts while avg of memory{swap} > 80 %",
   );
   expect(text({ type: "schedule", cron: "0 7 * * 1-5", time_zone: "Europe/Madrid", min: 3, desired: 0 })).toBe(
-    "From `0 7 * * 1-5` (Europe/Madrid) on: at least 3, 0 hosts at first",
+    "At `0 7 * * 1-5` (Europe/Madrid), set: at least 3, 0 hosts at first",
   );
 });
 
@@ -66,7 +66,7 @@ it("counts the machines that a renewal has still to replace", () => {
   const now = { renewal } as Scaling;
   expect(renewalText(now)).toBe("All machines are being renewed, 2 at a time: 1 old machine left.");
   expect(renewalText({ ...now, renewal: { ...renewal, paused: true } })).toMatch(/is paused: 1 old machine left/);
-  expect(renewalText({ ...now, renewal: { ...renewal, left: 0 } })).toMatch(/the last old one is leaving/);
+  expect(renewalText({ ...now, renewal: { ...renewal, left: 0 } })).toMatch(/the last old machine is being removed/);
   expect(renewalText({ ...now, renewal: { ...renewal, waits_for: "web-2" } })).toMatch(/waits until web-2 has/);
   expect(renewalText({ ...now, renewal: null })).toBeNull();
 });
@@ -85,7 +85,7 @@ it("tells the advice of a forecast from what rules want", () => {
 
 it("warns that the rules will undo a change by hand", () => {
   const rules = [{ rule: "", nodes: 4, no_data: false }];
-  expect(shrinkWarnings(rules, 2)[1]).toMatch(/want 4 hosts, so it will grow again/);
+  expect(shrinkWarnings(rules, 2)[1]).toMatch(/want 4 hosts, so the cluster will grow again/);
   expect(shrinkWarnings(rules, 4)).toHaveLength(1);
 });
 

@@ -91,7 +91,7 @@ export function replacedText({ replaced_because: reason }: Machine): string | nu
     unreachable: "replaced, because no peer reaches it",
     impaired: "replaced, because its provider reports a fault",
     renewed: "replaced, because all machines are renewed",
-    surplus: "leaves again, because the machine that it was to replace stays",
+    surplus: "removed, because the machine that it should replace stays",
     unhealthy: "replaced, because it is unhealthy or about to be retired",
     interrupted: "replaced, because EC2 takes the spot instance back",
     requested: "replaced, because somebody asked for it",
@@ -125,7 +125,7 @@ export function ruleText(rule: Rule, units: Record<string, string> = {}): string
       typeof max === "number" && `at most ${max}`,
       typeof desired === "number" && `${plural(desired, "host")} at first`,
     ];
-    return `From \`${cron}\` (${zone}) on: ${set.filter(Boolean).join(", ")}`;
+    return `At \`${cron}\` (${zone}), set: ${set.filter(Boolean).join(", ")}`;
   }
   if (rule.type === "forecast") {
     const ahead = spanText(parseSpan(rule.ahead ?? "15m") ?? 0);
@@ -180,7 +180,7 @@ export function resizeText(from: number, to: number): string {
   return to === from ? "Change" : `${to > from ? "Add" : "Remove"} ${plural(Math.abs(to - from), "host")}`;
 }
 
-export const DELETED = "The machines that leave are deleted with their disks, or go back to their pool.";
+export const DELETED = "Removed machines are deleted with their disks, or go back to their pool.";
 
 /** How many hosts the rules want, if that is more than the policy allows. */
 export function wantedAboveMax({ rules = [], max }: Scaling): number | null {
@@ -225,7 +225,7 @@ export function machinesText({ pool }: Pick<Schemas["MachineProfile"], "pool">):
 /** What a person should know before a cluster shrinks by hand to `to` hosts. */
 export function shrinkWarnings(rules: Scaling["rules"], to: number): string[] {
   const wanted = Math.max(...rules.map(({ nodes }) => nodes ?? 0));
-  const regrows = `The rules want ${plural(wanted, "host")}, so it will grow again. To prevent that, lower the policy's Max.`;
+  const regrows = `The rules want ${plural(wanted, "host")}, so the cluster will grow again. To prevent that, lower the policy's Max.`;
   return [DELETED, ...(wanted > to ? [regrows] : [])];
 }
 
@@ -234,8 +234,11 @@ export function renewalText({ renewal }: Scaling): string | null {
   if (!renewal) {
     return null;
   }
-  const left = renewal.left === 0 ? "the last old one is leaving" : `${plural(renewal.left, "old machine")} left`;
-  const rest = renewal.waits_for ? `${left}. It waits until ${renewal.waits_for} has warmed up and works` : left;
+  const left =
+    renewal.left === 0 ? "the last old machine is being removed" : `${plural(renewal.left, "old machine")} left`;
+  const rest = renewal.waits_for
+    ? `${left}. The renewal waits until ${renewal.waits_for} has warmed up and works`
+    : left;
   if (renewal.undoing) {
     return `The renewal is being undone${renewal.paused ? ", and paused" : ""}: ${rest}.`;
   }

@@ -36,7 +36,7 @@ export function missingIn(fields: readonly Field[], value: Value, path: Path = [
         found.set(pointer, text);
       }
     } else if (field.required && !isGiven(value[`${field.name}_base64`])) {
-      found.set(toPointer(here), "This is needed.");
+      found.set(toPointer(here), "This field is required.");
     }
   }
   return found;

@@ -17,7 +17,7 @@ function machineSteps(type: string): Hints {
     ...stepsAt(`${type}:steps`, ["action", "target", "with"]),
     [`${type}:steps.target`]: {
       ...TARGET,
-      hint: "If empty, the host itself. Elsewhere, scripts find it in $RSCALER_MACHINE.",
+      hint: "If empty, the host that is added or removed. On other hosts, scripts get its name in $RSCALER_MACHINE.",
       without: ["firing-node", "other-nodes"],
       isRare: true,
     },
@@ -41,7 +41,8 @@ export const action: Hints = withRare(RARE, {
       fabric: "Runs tasks of a Fabric script on the hosts.",
       puppet: "Applies a Puppet manifest to each host. Its default timeout is 5m.",
       ansible: "Runs an Ansible playbook for all hosts together. Its default timeout is 5m.",
-      "add-node": "Adds a machine that your own script has created to the cluster. Its default timeout is 5m.",
+      "add-node":
+        "Adds a host to the cluster, after your own script has created its machine. Its default timeout is 5m.",
       "deploy-node":
         "Launches a machine, sets it up and puts it into service. A scaling policy needs this to grow. Its default timeout is 15m.",
       "remove-node": "Takes a host out of service and deletes its machine. Its default timeout is 15m.",
@@ -50,64 +51,64 @@ export const action: Hints = withRare(RARE, {
       "sync-project": "Fetches the git repository of a project, for example on a schedule. Its default timeout is 5m.",
     },
   },
-  timeout: "Each attempt is stopped after this time, at most 24h. If empty, 60s, unless its type says otherwise.",
+  timeout: "Each attempt is stopped after this time, at most 24h. If empty, 60s, or the default of the type above.",
   batch: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Batch size",
-    hint: "For a rolling change: each group of this many hosts waits for the one before. If empty, there are no groups.",
+    hint: "For a rolling change: each group of this many hosts waits for the previous group. If empty, there are no groups.",
   },
   batch_pause: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Pause between groups",
-    hint: "Such as 1m. It also follows the canaries.",
+    hint: "Such as 1m. The same pause follows the canaries.",
   },
   canary: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Canaries",
-    hint: "This many hosts go first. If it fails on one of them, it starts on no other.",
+    hint: "This many hosts go first. If the action fails on a canary, it starts on no other host.",
   },
   order: {
     label: "Order of hosts",
-    hint: "A label to sort them by, such as rank; -rank reverses it. If empty, by name.",
+    hint: "A label to sort the hosts by, such as rank. Write -rank for the reverse order. If empty, by name.",
   },
   health: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Health check",
     hint: "A script that runs on each host afterwards, without sudo, until it succeeds. If the timeout comes first, no further group begins.",
   },
-  parameters: "Values that it asks for when it is run. Scripts get them as environment variables.",
+  parameters: "Values that the action asks for when it is run. Scripts get them as environment variables.",
   ...PARAMETERS,
   parallelism: { label: "Hosts at a time", hint: "If empty, as many as the peers can handle." },
   max_failures: {
     ...NOT_FOR_PLAYBOOKS,
     label: "Failures allowed",
-    hint: "If more than this share of the hosts fails, such as 25%, it starts on no others.",
+    hint: "If more than this share of the hosts fails, such as 25%, the action starts on no further host.",
   },
   on_executor_loss: {
     label: "If its peer fails",
-    hint: "Run it again only if running twice does no harm. If empty, it is not run again.",
+    hint: "Run the action again only if running twice does no harm. If empty, it is not run again.",
     options: { retry: "run it again on another peer", fail: "give up" },
   },
-  peer_labels: "If only some peers may run it, enter their labels, such as zone=eu-1.",
+  peer_labels: "If only some peers may run this action, enter their labels, such as zone=eu-1.",
   result: {
     label: "Pass output on as",
-    hint: "Later steps get what it printed in a variable of this name.",
+    hint: "Later steps get the output of this action in a variable of this name.",
   },
-  retry: "If empty, it is tried once. A notification is tried ten times.",
-  "retry.attempts": "Including the first one.",
-  "retry.backoff": { label: "First pause", hint: "It doubles after each attempt, up to 1h." },
+  retry: "If empty, the action is tried once. A notification is tried ten times.",
+  "retry.attempts": "Including the first attempt.",
+  "retry.backoff": { label: "First pause", hint: "The pause doubles after each attempt, up to 1h." },
   "retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },
   ssh_profile: "How to log in to the new host.",
   jvms: "To read Java applications on the new host, choose a JVM profile for each.",
-  project: "If the script is part of a project. Then leave the field above empty.",
-  directory: { label: "Start in", hint: "A directory of the project. If empty, its root." },
+  project: "Only if the script is part of a project. In that case, leave the field above empty.",
+  directory: { label: "Start in", hint: "A directory of the project. If empty, the root of the project." },
   requirements: {
     label: "Python packages",
-    hint: "The path of a requirements file in the project, or none. If empty, its requirements.txt.",
+    hint: "The path of a requirements file in the project, or the word none. If empty, requirements.txt.",
   },
 
   "command:script":
-    "It runs in sh, unless its first line says otherwise, such as #!/bin/bash. Every viewer can read it.",
+    "The script runs in sh, unless it begins with a line such as #!/bin/bash. Every viewer can read it.",
   "command:args": {
     label: "Arguments",
     hint: "The script gets them as $1, $2 and so on. Other users of the host may see them, so pass no passwords here.",
@@ -125,7 +126,7 @@ export const action: Hints = withRare(RARE, {
 
   "pause:for": { label: "Wait for", hint: "Such as 30s or 5m, at most 12h." },
 
-  "jmx-invoke:jvm": "Needed only if a host has several.",
+  "jmx-invoke:jvm": "Needed only if a host has several JVMs.",
   "jmx-invoke:mbean": "",
   "jmx-invoke:operation": "",
   "jmx-invoke:signature": {
@@ -145,21 +146,21 @@ export const action: Hints = withRare(RARE, {
   "fabric:tasks": "With their arguments, as you would type them after fab.",
   "fabric:fab": {
     label: "How fab runs",
-    hint: "If empty, rscaler guesses it from the script.",
+    hint: "If empty, rscaler chooses by reading the script.",
     options: { one: "one fab for all hosts", each: "a fab for each host" },
     about: {
-      one: "As in your checkout: one host after the other, and the first failure ends the script.",
+      one: "Like fab on your own machine: one host after the other, and the first failure ends the script.",
       each: "Each host has its own output and result. Canaries, batches and health checks need this.",
     },
   },
   "fabric:files": "Stored files that the script imports or uploads.",
   "fabric:network": {
     label: "Allow network access",
-    hint: "Only if the script itself calls other services, such as with curl. It always reaches the hosts.",
+    hint: "Only if the script itself calls other services, such as with curl. The script can always reach the hosts.",
   },
 
   "puppet:manifest": "",
-  "puppet:path": { label: "Path in the project", hint: "A manifest, or a directory of them." },
+  "puppet:path": { label: "Path in the project", hint: "A manifest, or a directory of manifests." },
   "puppet:noop": { label: "Only show what would change" },
   "puppet:modules": "Stored archives of the modules that the manifest uses.",
   "puppet:hiera": { label: "Hiera data", hint: "A stored YAML file, or an archive that has a hiera.yaml." },
@@ -169,18 +170,18 @@ export const action: Hints = withRare(RARE, {
 
   "ansible:playbook": "",
   "ansible:path": { label: "Path in the project" },
-  "ansible:inventory": "Paths in the project. If empty, what ansible.cfg says.",
+  "ansible:inventory": "Paths in the project. If empty, the inventory that ansible.cfg names.",
   "ansible:files": "Stored files that the playbook needs. Archives of roles or collections (.tar.gz) are unpacked.",
   "ansible:variables": {
     label: "Extra variables",
-    hint: "They override those of the playbook. Take passwords from a secret.",
+    hint: "They override the variables of the playbook. Take passwords from a secret.",
   },
   "ansible:extra_vars": {
     label: "Extra variables with types",
     hint: "As YAML or JSON. Numbers, lists, true and false keep their types. Every viewer can read them.",
   },
   "ansible:vault_password":
-    "Only for encrypted files and variables. Take it from a secret; without it, a person is asked.",
+    "Only for encrypted files and variables. Take the password from a secret. If empty, a person is asked for it.",
   "ansible:check": { label: "Only show what would change" },
   "ansible:diff": { label: "Show the differences in changed files" },
   "ansible:tags": "Runs only tasks with one of these tags. If empty, all tasks.",
@@ -194,7 +195,7 @@ export const action: Hints = withRare(RARE, {
 
   "add-node:hostname_from": {
     label: "Address from",
-    hint: "An earlier step must print the address. Enter the name under which it passes its output on.",
+    hint: "An earlier step must print the address. Enter the name from the field “Pass output on as” of that step.",
   },
   "add-node:node_labels": { label: "Labels of the new host" },
 
@@ -212,7 +213,7 @@ export const action: Hints = withRare(RARE, {
     hint: "They run on the new host before it gets requests. A step may run twice if a peer fails.",
   },
   ...machineSteps("deploy-node"),
-  "deploy-node:node_labels": { label: "Labels of the new host", hint: "With protected=true, it is never removed." },
+  "deploy-node:node_labels": { label: "Labels of the new host", hint: "A host with protected=true is never removed." },
 
   "remove-node:choose": {
     label: "Which host goes first",
@@ -226,13 +227,13 @@ export const action: Hints = withRare(RARE, {
   "remove-node:choose.lowest": { label: "Counter" },
   "remove-node:steps": {
     label: "Last steps",
-    hint: "They run on the host before it is deleted, such as to save its logs. It is deleted even if they fail.",
+    hint: "They run on the host before its machine is deleted, for example to save logs. The machine is deleted even if they fail.",
   },
   ...machineSteps("remove-node"),
 
   "webhook:preset": {
     label: "Service",
-    hint: "If empty, it posts rscaler's own JSON.",
+    hint: "If empty, the webhook gets rscaler's own JSON.",
     options: {
       slack: "Slack",
       mattermost: "Mattermost",
@@ -244,11 +245,11 @@ export const action: Hints = withRare(RARE, {
     },
   },
   "webhook:url": {
-    hint: "Slack, Mattermost and Teams need it in a secret. PagerDuty, Opsgenie and Telegram need it only for another region.",
+    hint: "For Slack, Mattermost and Teams, take the URL from a secret. PagerDuty, Opsgenie and Telegram need a URL only for another region.",
     options: SECRET_ONLY.options,
   },
   "webhook:token": {
-    hint: "The key for PagerDuty or Opsgenie, or the token of a Telegram bot. Others get it as a bearer token.",
+    hint: "The key for PagerDuty or Opsgenie, or the token of a Telegram bot. Other services get it as a bearer token.",
     isFor: unlessService("slack", "mattermost", "teams"),
     ...SECRET_ONLY,
   },
@@ -257,13 +258,13 @@ export const action: Hints = withRare(RARE, {
   "webhook:headers": "Take passwords from a secret.",
   "webhook:body": {
     isFor: unlessService("telegram", "pagerduty"),
-    hint: "A Jinja template for the JSON. Values such as {{ title }} bring their own quotes. If empty, the usual message.",
+    hint: "A Jinja template for the JSON. Write no quotes around values such as {{ title }}: they are added. If empty, the usual message.",
   },
 
   "email:host": { label: "SMTP server" },
   "email:port": "If empty, 587 for STARTTLS, 465 for TLS, and 25 without encryption.",
   "email:security": { label: "Encryption", hint: "If empty, STARTTLS.", options: { starttls: "STARTTLS", tls: "TLS" } },
-  "email:username": { label: "Log in as", hint: "If empty, it does not log in." },
+  "email:username": { label: "Log in as", hint: "If empty, mail is sent without a log-in." },
   "email:password": SECRET_ONLY,
   "email:from": "The address of the sender.",
   "email:to": "Up to 50 addresses.",

@@ -18,21 +18,25 @@ const RARE = [
 export const ec2Profile: Hints = withRare(RARE, {
   region: "",
   image_id: { label: "Image (AMI)", hint: "Leave empty if the launch template has one." },
-  launch_template: "Its name or ID, if you have one. What you enter in this form overrides it.",
-  launch_template_version: "If empty, its default version.",
+  launch_template:
+    "The name or ID of a launch template, if you have one. The other fields of this form override the template.",
+  launch_template_version: "If empty, the default version of the template.",
   instance_type: {
     label: "Instance types",
     hint: "Such as t3.small. If the first has no capacity, the next is tried.",
   },
-  subnets: "Their IDs. Enter several to spread the instances over availability zones.",
-  security_groups: "Their IDs. They must let the peers connect over SSH.",
-  key_name: { label: "Key pair", hint: "Its name in EC2. The SSH profile of the hosts needs its private key." },
+  subnets: "Subnet IDs. Enter several to spread the instances over availability zones.",
+  security_groups: "Security group IDs. The groups must let the peers connect over SSH.",
+  key_name: {
+    label: "Key pair",
+    hint: "The name of a key pair in EC2. The SSH profile of the hosts needs the matching private key.",
+  },
   instance_profile: {
     label: "IAM instance profile",
-    hint: "Its name or ARN. Only if the instances need rights in AWS.",
+    hint: "A name or an ARN. Needed only if the instances need rights in AWS.",
   },
   address: {
-    hint: "Choose a public one if the peers are outside the instances' network.",
+    hint: "Choose a public address if the peers are outside the instances' network.",
     options: {
       "private-ip": "private IP address",
       "public-ip": "public IP address",
@@ -40,13 +44,16 @@ export const ec2Profile: Hints = withRare(RARE, {
       "public-dns": "public DNS name",
     },
   },
-  load_balancers: { label: "Classic load balancers", hint: "Their names. New hosts are registered with them." },
-  target_groups: "Their ARNs. New hosts are registered with them.",
+  load_balancers: {
+    label: "Classic load balancers",
+    hint: "The names of the load balancers with which new hosts are registered.",
+  },
+  target_groups: "The ARNs of the target groups with which new hosts are registered.",
   endpoint_url: "Only for other clouds with the API of EC2.",
   spot: { label: "Spot instances", hint: "They are cheaper, but AWS can take them away at any time." },
   on_demand_base: {
     label: "On-demand base",
-    hint: "With spot instances: so many hosts of each cluster are on demand all the same.",
+    hint: "With spot instances: this many hosts of each cluster are still on-demand instances.",
   },
   on_demand_fallback: {
     label: "Fall back to on-demand",
@@ -61,7 +68,7 @@ export const ec2Profile: Hints = withRare(RARE, {
     hint: "By default, yes if the address above is a public one. Otherwise the launch template or the subnet decides.",
     options: { true: "yes", false: "no" },
   },
-  role_arn: { label: "IAM role to assume", hint: "Its ARN, for example in another account." },
+  role_arn: { label: "IAM role to assume", hint: "The ARN of a role, for example in another account." },
   external_id: { label: "External ID", hint: "Only if the trust policy of the role asks for one." },
   metadata_tokens: {
     label: "Require IMDSv2",
@@ -69,7 +76,7 @@ export const ec2Profile: Hints = withRare(RARE, {
   },
   tags: "For the instances and their disks, such as team=shop.",
   credentials:
-    "Best left empty, so that the peers use their own, such as the role of their instance. Otherwise JSON with access_key_id and secret_access_key.",
+    "Best left empty, so that the peers use their own credentials, such as the role of their instance. Otherwise JSON with access_key_id and secret_access_key.",
   user_data:
     "A script or cloud-init configuration for the first start. {{node}} and {{cluster}} stand for the names of the host and its cluster.",
   disks: "Only if the disks of the image are not enough.",

@@ -29,7 +29,7 @@ export type Hints = Record<string, Hint>;
 export const COMMON: Hints = {
   name: "Lower-case letters, digits, hyphens, underscores and dots. You cannot change it later.",
   description: "",
-  labels: "To find it in lists, such as team=shop.",
+  labels: "To find this object in lists, such as team=shop.",
 };
 
 /** For credentials that the API takes only from a secret. */
@@ -53,10 +53,10 @@ export function withRare(rare: string[], hints: Hints): Hints {
 /** The parameters of actions and jobs. */
 export const PARAMETERS: Hints = {
   "parameters.name": "Letters, digits and underscores.",
-  "parameters.description": "Shown to the person who enters it.",
+  "parameters.description": "Shown to the person who enters the value.",
   "parameters.default": "The value if none is given.",
   "parameters.choices": "If empty, any value.",
   "parameters.pattern": "A regular expression for the whole value.",
   "parameters.required": "",
-  "parameters.secret": "It is masked in the output, and erased when the run ends.",
+  "parameters.secret": "The value is masked in the output, and erased when the run ends.",
 };

@@ -3,33 +3,44 @@ import { type Hints, PARAMETERS } from "./hint";
 import { STEPS, WHEN_FIRING } from "./steps";
 
 export const job: Hints = {
-  cluster: "For steps that run on all hosts of the cluster. If empty, each start names it.",
-  parameters: "Values that each start gives. Each reaches the steps whose action has a parameter of that name.",
+  cluster:
+    "For steps that run on all hosts of the cluster. If empty, the cluster is chosen each time the job is started.",
+  parameters:
+    "Values that are given when the job is started. A step gets a value if its action has a parameter of the same name.",
   ...PARAMETERS,
-  steps: "What runs, one after the other.",
+  steps: "These steps run one after the other.",
   ...STEPS,
   "steps.when": WHEN_FIRING,
   release: {
     label: "It is a release",
-    hint: "The cluster remembers its last successful run, and new hosts get the same before they serve.",
+    hint: "New hosts of the cluster repeat the last successful run of this job before they go into service.",
   },
-  overlap: { label: "If an earlier run has not ended", hint: "If empty, the new one waits.", options: JOB_OVERLAP },
+  overlap: { label: "If an earlier run has not ended", hint: "If empty, the new run waits.", options: JOB_OVERLAP },
   refs: {
     label: "Refs that a start may choose",
-    hint: "Of projects from git, such as main or v*. If empty, any ref, and so any code.",
+    hint: "Branches or tags of git projects, such as main or v*. If empty, any ref can be chosen, and so any code can run.",
   },
-  notify: { label: "Notify", hint: "Receivers that hear of approvals, and of failed runs of the webhook." },
+  notify: {
+    label: "Notify",
+    hint: "These receivers are notified of approvals, and of failed runs that the webhook has started.",
+  },
   webhook: "",
-  "webhook.secret": { hint: "The sender needs it in place of a token.", options: { secret: "from a secret" } },
+  "webhook.secret": {
+    hint: "The sender uses this secret instead of an API token.",
+    options: { secret: "from a secret" },
+  },
   "webhook.secret.secret": { label: "Name of the secret" },
-  "webhook.events": "Of GitHub or GitLab, such as push. If empty, all.",
+  "webhook.events": "GitHub or GitLab events, such as push. If empty, all events.",
   "webhook.match": {
     label: "Only if the request has",
-    hint: "A field of its body and a value, such as ref=refs/tags/v*.",
+    hint: "A field of the request body and a value, such as ref=refs/tags/v*.",
   },
   "webhook.with": {
     label: "Values for parameters",
     hint: "A parameter and the field that has its value, such as version=ref_name.",
   },
-  "webhook.ref": { label: "Field with the ref", hint: "For projects from git, such as after." },
+  "webhook.ref": {
+    label: "Field with the ref",
+    hint: "For git projects: the field that holds the commit or ref, such as GitHub's field after.",
+  },
 };

@@ -16,7 +16,7 @@ export const jvmProfile: Hints = withRare(RARE, {
     options: { rmi: "plain JMX (RMI)", "rmi-over-ssh": "JMX through SSH", jolokia: "Jolokia" },
   },
   trust_store:
-    "For TLS: the certificates to trust, as PEM, PKCS #12 or JKS. Without it, those that Java or the system trusts.",
+    "For TLS: the certificates to trust, as PEM, PKCS #12 or JKS. If empty, the certificates that Java or the system trusts.",
   trust_store_password: "Only for PKCS #12 or JKS.",
-  url: "Instead of the port, if that is not enough, such as http://{host}:8778/jolokia/. {host} stands for the host's address.",
+  url: "A full URL instead of the port, such as http://{host}:8778/jolokia/. {host} stands for the host's address.",
 });

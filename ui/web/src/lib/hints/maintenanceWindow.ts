@@ -7,12 +7,12 @@ export const maintenanceWindow: Hints = {
   node_labels: { label: "Hosts with labels", hint: "Mutes all hosts that have these labels." },
   alert_labels: {
     label: "Alerts with labels",
-    hint: "Mutes the alerts that have these labels. Those of their hosts count too.",
+    hint: "Mutes the alerts that have these labels. The labels of an alert's host count too.",
   },
-  from: "If it recurs, it never opens before this time.",
-  to: { label: "Until", hint: "If it recurs, this may stay empty." },
-  cron: { label: "Recurs at", hint: "The five fields of a crontab. If empty, it opens once." },
-  for: { label: "Stays open for", hint: "Each time that it recurs, such as 2h.", isFor: ({ cron }) => Boolean(cron) },
+  from: "A recurring mute never begins before this time.",
+  to: { label: "Until", hint: "For a recurring mute, this may stay empty." },
+  cron: { label: "Recurs at", hint: "The five fields of a crontab. If empty, the mute does not recur." },
+  for: { label: "Lasts for", hint: "The length of each recurrence, such as 2h.", isFor: ({ cron }) => Boolean(cron) },
   time_zone: { hint: "If empty, UTC.", isFor: ({ cron }) => Boolean(cron) },
   reason: "",
   only: {

@@ -3,7 +3,7 @@ import type { Hints } from "./hint";
 export const project: Hints = {
   repository: {
     label: "Git repository",
-    hint: "Its URL, on HTTPS or SSH. Leave it empty to upload a directory with rscaler projects push.",
+    hint: "An HTTPS or SSH URL. Leave this empty to upload a directory with rscaler projects push.",
   },
   ref: { label: "Branch, tag or commit", hint: "If empty, the default branch." },
   secret: { label: "Key or token", hint: "A secret with the private key for SSH, or the token for HTTPS." },
@@ -13,12 +13,12 @@ export const project: Hints = {
     options: {
       "on-request": "on request, or on a schedule",
       "each-run": "for each run; if that fails, use the last version",
-      "each-run-or-fail": "for each run, which fails if that does",
+      "each-run-or-fail": "for each run; if that fails, the run fails",
     },
   },
   known_hosts: {
     label: "Keys of the SSH server",
-    hint: "As ssh-keyscan prints them. If empty, the first key that is seen has to stay.",
+    hint: "As ssh-keyscan prints them. If empty, the first key is recorded, and any other key is refused.",
   },
   ca: { label: "Trusted certificates", hint: "The name of a stored file. Needed only for a private certificate." },
 };

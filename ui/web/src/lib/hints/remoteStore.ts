@@ -3,11 +3,11 @@ import { type Hints, SECRET_ONLY, withRare } from "./hint";
 const RARE = ["tenant", "username", "password", "token", "ca", "labels"];
 
 export const remoteStore: Hints = withRare(RARE, {
-  url: "Where it takes Prometheus's remote write.",
-  counters: "It gets all series of these. They are of the types linux, scrape or remote-write.",
+  url: "The URL at which the store accepts Prometheus's remote write.",
+  counters: "The store gets all series of these counters. Their type must be linux, scrape or remote-write.",
   keep: {
     label: "Metrics that the peers keep too",
-    hint: "Regular expressions for whole names. If empty, all. Dashboards and Explore show only these, and those that query counters read.",
+    hint: "Regular expressions for whole names. If empty, all metrics. Dashboards and Explore show only these metrics, and the metrics that query counters read.",
   },
   tenant: "Only for Mimir or Thanos.",
   username: { label: "Log in as", hint: "Only for basic authentication, with a password." },

@@ -6,17 +6,17 @@ const YES_OR_NO = { true: "yes", false: "no" };
 export const RIGHTS: Hints = {
   role: {
     label: "Role everywhere",
-    hint: "A viewer reads. An operator also runs commands. An admin also changes the configuration. It may be empty.",
+    hint: "A viewer reads. An operator also runs commands. An admin also changes the configuration. This field may stay empty.",
   },
   terminals: { hint: "Open terminals and replay them. By default, operators and admins may.", options: YES_OR_NO },
   secrets: { hint: "Set secrets and give them to scripts. By default, only admins may.", options: YES_OR_NO },
   grants: {
     label: "Roles for some clusters, labels or jobs",
-    hint: "They add to the role above. If one has several of these, all must fit.",
+    hint: "These roles add to the role above. If an entry names clusters, labels and jobs, the role holds only where all of them match.",
   },
   "grants.role": "",
-  "grants.clusters": "With their hosts, triggers and runs.",
-  "grants.labels": "Of a host or of its cluster.",
+  "grants.clusters": "Includes the hosts, triggers and runs of these clusters.",
+  "grants.labels": "Labels of a host or of its cluster.",
   "grants.jobs": "Only these jobs. An operator can start and cancel them, but approve no step and run nothing else.",
   "grants.terminals": { options: YES_OR_NO, isRare: true },
   "grants.secrets": { options: YES_OR_NO, isRare: true },

@@ -3,18 +3,18 @@ import type { Hints } from "./hint";
 import { JOB_CALL, STEPS, TARGET } from "./steps";
 
 export const schedule: Hints = {
-  cluster: "Needed if a step runs on all hosts of the cluster, or on the newest.",
+  cluster: "Needed if a step runs on all hosts of the cluster, or on its newest host.",
   cron: { label: "Times (cron)", hint: "Minute, hour, day, month, day of the week. Every day at 03:00: 0 3 * * *" },
-  time_zone: "Of these times, such as Europe/Madrid. If empty, UTC.",
+  time_zone: "The time zone of the cron times, such as Europe/Madrid. If empty, UTC.",
   every: { label: "Or every", hint: "An interval instead of times. 1h runs on each full hour." },
-  steps: "What runs at each time, one after the other.",
+  steps: "These steps run one after the other.",
   ...STEPS,
   ...JOB_CALL,
   "steps.target": { ...TARGET, without: ["node", "firing-node", "other-nodes"] },
   notify: { label: "Notify", hint: "Mail or webhook actions that send a message if a run fails." },
   missed: {
     label: "Missed times",
-    hint: "Times at which the control plane was down. If empty, one run for all.",
+    hint: "Times at which the control plane was down. If empty, one run makes up for all of them.",
     options: MISSED,
   },
   overlap: { label: "If the last run has not ended", hint: "If empty, that time is skipped.", options: OVERLAP },

@@ -14,13 +14,13 @@ export const sshProfile: Hints = withRare(RARE, {
     label: "Hosts to trust",
     hint: "Trusting the first key is easiest; known keys are safer. A host whose key has changed is refused, unless an authority has certified it.",
     options: {
-      strict: "only those whose key is recorded",
+      strict: "only hosts whose key is recorded",
       "accept-new": "record the first key of a new host",
-      pinned: "only those with these keys…",
+      pinned: "only hosts with these keys…",
     },
   },
   "host_key.pinned": { label: "Host keys" },
   host_authorities: "The public keys of authorities that sign host certificates, one on each line.",
-  legacy_algorithms: { label: "Old algorithms", hint: "Only for old servers that have no better ones." },
+  legacy_algorithms: { label: "Old algorithms", hint: "Only for old servers that support no modern algorithms." },
   jump: { label: "Jump host", hint: "Only if the peers cannot reach the hosts directly." },
 });

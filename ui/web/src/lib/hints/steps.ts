@@ -15,7 +15,7 @@ export const TARGET = {
 
 export const WHEN = {
   label: "Runs if",
-  hint: "If empty, only if the run has not stopped.",
+  hint: "If empty, the step runs unless an earlier step has stopped the run.",
   options: {
     succeeded: "the run has not stopped",
     failed: "an earlier step failed",
@@ -54,18 +54,22 @@ export const STEPS: Hints = {
   "steps.target.selector.nodes": { label: "With names", hint: "Such as web*. If empty, any name." },
   "steps.with": { label: "Values for parameters", hint: "Take passwords from a secret.", isRare: true },
   "steps.when": WHEN,
-  "steps.approve": { label: "Wait for approval", hint: "A person must approve it first.", isRare: true },
+  "steps.approve": { label: "Wait for approval", hint: "A person must approve the step first.", isRare: true },
   "steps.approve_role": {
     label: "Approved by",
     hint: "If empty, an operator or an admin.",
     without: ["viewer"],
     isRare: true,
   },
-  "steps.approve_within": { label: "Approve within", hint: "After that it fails. If empty, 24h.", isRare: true },
-  "steps.timeout": { hint: "If empty, that of the action.", isRare: true },
-  "steps.retry": { hint: "If empty, as the action says.", isRare: true },
-  "steps.retry.attempts": "Including the first one.",
-  "steps.retry.backoff": { label: "First pause", hint: "It doubles after each attempt, up to 1h." },
+  "steps.approve_within": {
+    label: "Approve within",
+    hint: "Without an approval in this time, the step fails. If empty, 24h.",
+    isRare: true,
+  },
+  "steps.timeout": { hint: "If empty, the timeout of the action.", isRare: true },
+  "steps.retry": { hint: "If empty, the retry settings of the action.", isRare: true },
+  "steps.retry.attempts": "Including the first attempt.",
+  "steps.retry.backoff": { label: "First pause", hint: "The pause doubles after each attempt, up to 1h." },
   "steps.retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },
 };
 

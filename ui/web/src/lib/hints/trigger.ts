@@ -6,12 +6,13 @@ export const trigger: Hints = {
   clusters: "",
   annotations: "",
   interval: { label: "Evaluate every", hint: "If empty, 15s." },
-  keep_firing_for: "An alert goes on for this long after its result has gone. If empty, it ends at once.",
+  keep_firing_for:
+    "An alert keeps firing for this long after its condition has stopped holding. If empty, the alert ends at once.",
   group:
     "The triggers and recording rules of a group are evaluated one after the other, if they have the same interval.",
-  position: "Its place in the order of its group.",
-  query_offset: "How far in the past it is evaluated, for samples that arrive late.",
-  limit: { label: "Most results", hint: "With more, the expression fails. If empty, 20000." },
+  position: "The place of this trigger in the order of its group.",
+  query_offset: "Evaluates the expression this far in the past, for samples that arrive late.",
+  limit: { label: "Maximum number of results", hint: "With more results, the expression fails. If empty, 20000." },
   at_once: { label: "Runs at a time" },
   give_up: "",
   "give_up.after": "",
@@ -22,10 +23,11 @@ export const trigger: Hints = {
   "when.counter": "",
   "when.op": { label: "Comparison", options: COMPARISONS },
   "when.threshold": "In the unit of the counter.",
-  "when.instance": "If a host has several values, such as one for each disk: the one to watch. If empty, all of them.",
+  "when.instance":
+    "If a host has several values, such as one for each disk, name the instance to watch. If empty, all instances.",
   "when.recover": {
     label: "Recovers at",
-    hint: "Fire above 4 and recover at 3, and a value near 4 does not fire again and again. If empty, the threshold.",
+    hint: "If the trigger fires above 4 and recovers at 3, a value near 4 does not make it flap. If empty, the threshold.",
   },
   match: {
     label: "With several conditions",
@@ -33,13 +35,13 @@ export const trigger: Hints = {
     options: { any: "one is enough", all: "all must hold at once" },
   },
   for: { label: "Pending for", hint: "Enter a time such as 5m to ignore short peaks. If empty, it fires at once." },
-  steps: "What runs when it fires, one after the other.",
+  steps: "When the trigger fires, these steps run one after the other.",
   ...STEPS,
   "steps.when": WHEN_FIRING,
   ...JOB_CALL,
   per: {
     label: "Runs its steps",
-    hint: "If empty, for each alert of an expression. With counters, for each host if a step runs on the host that fired, otherwise once.",
+    hint: "If empty, a trigger with an expression runs its steps for each alert. A trigger on counters runs them for each host if a step runs on the host that fired, and otherwise once.",
     options: { trigger: "once for all alerts", node: "for each host", series: "for each alert" },
   },
   aggregate: {
@@ -54,30 +56,30 @@ export const trigger: Hints = {
       count: "the number of values",
     },
   },
-  cooldown: "After its steps have run, they do not run again for this long. Give them time to have an effect.",
+  cooldown: "After the steps have run, they do not run again for this long, so that they have time to take effect.",
   no_data: {
     label: "If values are missing",
-    hint: "Let it fire to notice hosts that have stopped answering.",
+    hint: "Let the trigger fire to notice hosts that have stopped answering.",
     options: { ignore: "do nothing", fire_after: "fire after a time…" },
   },
   "no_data.fire_after": "",
   notify: {
     label: "Notify",
-    hint: "Receivers that get a message when it fires or recovers, and if a run fails.",
+    hint: "Receivers that get a message when the trigger fires or recovers, and if a run fails.",
   },
   group_wait: {
     label: "Group for",
-    hint: "Hosts that fire within this time share one message. At most 1h. If empty, 30s with an expression; with counters, 1m if it fires for each host or depends on others.",
+    hint: "Hosts that fire within this time share one message. At most 1h. If empty, 30s for an expression. For counters, 1m if the trigger fires for each host or depends on other triggers.",
   },
-  repeat: { label: "Remind every", hint: "While it fires and nobody has acknowledged it. If empty, never." },
+  repeat: { label: "Remind every", hint: "While the trigger fires and nobody has acknowledged it. If empty, never." },
   escalate: "Optional. Notifies more people if nobody acknowledges in time.",
   "escalate.after": "Counted from the first message, such as 30m.",
   "escalate.to": "Receivers.",
   depends_on:
-    "While one of these triggers fires for a host, this one sends no message about that host. Its steps still run.",
+    "While one of these triggers fires for a host, this trigger sends no message about that host. Its steps still run.",
   flapping: {
     label: "Flapping limit",
-    hint: "After this many firings and recoveries in an hour, it sends nothing more until it has been calm for 15 minutes. If empty, 6; with 0 there is no limit.",
+    hint: "After this many firings and recoveries in an hour, an alert sends no further changes until it has been stable for 15 minutes. If empty, 6; with 0 there is no limit.",
   },
   enabled: "Turn this off to stop the trigger without deleting it.",
 };

@@ -42,7 +42,7 @@ export function mistakesInCall(
   }
   for (const { name, required } of job ? parametersOfJob(job, actions) : []) {
     if (required && !Object.hasOwn(draft.with ?? {}, name)) {
-      found.set(toPointer(["with", name]), "This is needed.");
+      found.set(toPointer(["with", name]), "This field is required.");
     }
   }
   return found;

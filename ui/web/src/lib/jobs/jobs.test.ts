@@ -110,10 +110,7 @@ it("lets a grant for a job do nothing else", () => {
 it("says what a run was started with, and which hosts it left out", () => {
   expect(choicesOf({ with: { key: { set: true } }, ref: "v2", tags: [] })).toEqual(["key=(secret)", "ref v2"]);
   const hosts = ["a", "b"].map((node) => ({ node, step: 1, reason: "being removed" }));
-  expect(leftOutTexts(hosts, 3, true)).toEqual([
-    "Left out of step 2: a, b (being removed)",
-    "Left out besides: 3 more",
-  ]);
+  expect(leftOutTexts(hosts, 3, true)).toEqual(["Left out of step 2: a, b (being removed)", "Left out: 3 more hosts"]);
 });
 
 it("can cancel a run again while it cleans up", () => {

@@ -1,7 +1,7 @@
 /** Jobs and their runs in words. */
 
 import type { Schemas } from "../../api/client";
-import { listText } from "../graphs/value";
+import { listText, plural } from "../graphs/value";
 import { inPageWords } from "../plane/wording";
 import { valuesOf } from "../runs/steps";
 
@@ -11,9 +11,9 @@ export type Job = Schemas["Job"];
 export type Work = Pick<Schemas["Schedule"], "steps" | "job" | "with">;
 
 export const JOB_OVERLAP = {
-  queue: "the new one waits for its turn",
+  queue: "the new run waits for its turn",
   skip: "the start is refused",
-  allow: "the new one begins at once",
+  allow: "the new run begins at once",
 };
 
 /** The names of what is run: of the job, or of the actions. */
@@ -50,5 +50,5 @@ export function leftOutTexts(
   const texts = [...groups.values()].map(
     ({ head, reason, names }) => `${head}: ${listText([...names], 12)} (${inPageWords(reason)})`,
   );
-  return more ? [...texts, `Left out besides: ${more} more`] : texts;
+  return more ? [...texts, `Left out: ${plural(more, "more host")}`] : texts;
 }

@@ -20,7 +20,7 @@ it("says that nothing moves while nobody leads, and how old everything is", () =
 it("tells to drain a peer before it is removed, and what its disk gives away", () => {
   const busy = removalTexts(peer("voter", true, { tasks: 1, nodes: 3 }));
   expect(busy[0]).toBe(
-    "Drain it first, and wait until it has nothing to do. It still runs 1 task and reads 3 hosts. Its running tasks would be lost.",
+    "Drain the peer first, and wait until it has nothing to do. It still runs 1 task and reads 3 hosts. Its running tasks would be lost.",
   );
   const gone = removalTexts(peer("voter", false, { tasks: 1, nodes: 3 }));
   expect(gone.join(" ")).not.toContain("Drain");

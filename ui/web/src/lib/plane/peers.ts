@@ -38,8 +38,8 @@ export function removalTexts(peer: Peer): string[] {
   ].filter(Boolean);
   const still = has.length > 0 ? ` It still ${has.join(" and ")}. Its running tasks would be lost.` : "";
   return [
-    ...(peer.alive ? [`Drain it first, and wait until it has nothing to do.${still}`] : []),
-    "It is removed for good: a machine that comes back joins with a new token. The control plane's keys are replaced, so take a new copy of the keyring for your backups.",
+    ...(peer.alive ? [`Drain the peer first, and wait until it has nothing to do.${still}`] : []),
+    "The peer is removed permanently. To come back, its machine must join with a new token. The control plane's keys are replaced, so take a new copy of the keyring for your backups.",
     "Destroy its disk, because all current secrets can be read from it. If you cannot, change the secrets, too.",
   ];
 }

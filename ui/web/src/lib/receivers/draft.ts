@@ -52,7 +52,7 @@ export function errorsOf(draft: Draft): Map<string, string> {
   for (const input of SERVICES[draft.service].inputs) {
     const text = textOf(draft, input).trim();
     const isNeeded = !input.isOptional && !input.options && !isHidden(draft, input);
-    const error = text ? mistakeIn(input.field, text) : isNeeded && "This is needed.";
+    const error = text ? mistakeIn(input.field, text) : isNeeded && "This field is required.";
     if (error) {
       found.set(input.field, error);
     }

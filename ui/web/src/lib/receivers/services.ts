@@ -21,7 +21,7 @@ export type Service = Schemas["Preset"] | "mail" | "webhook";
 const address = (hint: string): Input => ({ field: "url", label: "Address", hint, isSealed: true });
 const key = (label: string, hint: string): Input => ({ field: "token", label, hint, isSealed: true });
 const otherAddress = (hint: string): Input => ({ ...address(hint), isOptional: true });
-const BEARER: Input = { ...key("Token", "If the server asks for a bearer token."), isOptional: true };
+const BEARER: Input = { ...key("Token", "Only if the server asks for a bearer token."), isOptional: true };
 
 export const SERVICES: Record<Service, { title: string; inputs: Input[] }> = {
   slack: { title: "Slack", inputs: [address("The URL of an incoming webhook of your Slack app.")] },
@@ -34,7 +34,7 @@ export const SERVICES: Record<Service, { title: string; inputs: Input[] }> = {
       { field: "from", label: "From", example: "rscaler@example.com" },
       { field: "host", label: "SMTP server", example: "smtp.example.com" },
       { field: "security", label: "Encryption", options: { starttls: "STARTTLS", tls: "TLS", none: "None" } },
-      { field: "port", label: "Port", example: "587, with TLS 465, with none 25", isOptional: true },
+      { field: "port", label: "Port", example: "587 for STARTTLS, 465 for TLS, otherwise 25", isOptional: true },
       { field: "username", label: "User", isOptional: true },
       { field: "password", label: "Password", isSealed: true, isOptional: true },
     ],
@@ -42,20 +42,23 @@ export const SERVICES: Record<Service, { title: string; inputs: Input[] }> = {
   pagerduty: {
     title: "PagerDuty",
     inputs: [
-      key("Integration key", "Of an integration of the type Events API v2."),
-      otherAddress("If it is not https://events.pagerduty.com."),
+      key("Integration key", "The key of an Events API v2 integration."),
+      otherAddress("Only if the address is not https://events.pagerduty.com."),
     ],
   },
   opsgenie: {
     title: "Opsgenie",
-    inputs: [key("API key", "Of an API integration."), otherAddress("If it is not https://api.opsgenie.com.")],
+    inputs: [
+      key("API key", "The key of an API integration."),
+      otherAddress("Only if the address is not https://api.opsgenie.com."),
+    ],
   },
   telegram: {
     title: "Telegram",
     inputs: [
-      key("Bot token", "BotFather gives it to you."),
+      key("Bot token", "You get the token from BotFather."),
       { field: "chat", label: "Chat id", example: "-1001234567890" },
-      otherAddress("If it is not https://api.telegram.org."),
+      otherAddress("Only if the address is not https://api.telegram.org."),
     ],
   },
   alertmanager: { title: "Alertmanager", inputs: [address("Such as http://alertmanager.example.com:9093."), BEARER] },

@@ -48,7 +48,8 @@ export function failedPartTexts({ steps }: Run): string[] {
           : `: ${failed} where it failed and ${notBegun} where it had not begun`;
     return `${doneText(step)} runs on ${plural(failed + notBegun, "host")}${parts}.`;
   });
-  const others = "Steps that were not reached, that clean up or that pass on a result run on all their hosts.";
+  const others =
+    "Three kinds of steps run on all their hosts: steps that were not reached, clean-up steps, and steps that pass on a result.";
   return steps.length > 1 ? [...texts, others] : texts;
 }
 

@@ -92,7 +92,7 @@ function subjectOf(action: Action): Option[] {
 function commonOptionsOf(details: Action): Option[] {
   const attempts = details.retry?.attempts ?? 1;
   return [
-    details.timeout && `at most ${spanText(parseSpan(details.timeout) ?? 0)} each`,
+    details.timeout && `timeout ${spanText(parseSpan(details.timeout) ?? 0)}`,
     "ssh_profile" in details &&
       !["add-node", "deploy-node"].includes(details.type) &&
       details.ssh_profile &&
@@ -103,7 +103,9 @@ function commonOptionsOf(details: Action): Option[] {
     details.batch && `in groups of ${details.batch}`,
     details.batch_pause && `${spanText(parseSpan(details.batch_pause) ?? 0)} between groups`,
     details.health && `health check: ${textOf(details.health)}`,
-    details.max_failures && details.max_failures !== "100%" && `no more once over ${details.max_failures} failed`,
+    details.max_failures &&
+      details.max_failures !== "100%" &&
+      `stops if more than ${details.max_failures} of the hosts fail`,
     attempts > 1 && `up to ${attempts} attempts`,
   ];
 }
@@ -112,7 +114,7 @@ function commonOptionsOf(details: Action): Option[] {
 const FIRST_GONE = {
   oldest: "the oldest host first",
   newest: "the newest host first",
-  "billing-hour": "the host first whose hour is nearly over",
+  "billing-hour": "the host nearest to the end of a paid hour first",
 };
 
 /** The script and the options that only actions of this type have. */

@@ -26,12 +26,12 @@ const step = (summary: string, details: object, more: object = {}) =>
 
 it("says which command was run, with its options", () => {
   const program = step("sudo uptime -p", { script: 'exec "$@"', args: ["uptime", "-p"], sudo: true });
-  expect(detailsOf(program)).toEqual({ script: null, options: ["as root, through sudo", "at most 1 min each"] });
+  expect(detailsOf(program)).toEqual({ script: null, options: ["as root, through sudo", "timeout 1 min"] });
   const script = "set -e\nsystemctl stop app\ntar x\n";
   const long = step("systemctl stop app …", { script, env: { KEY: { secret: "k" } }, batch: 2 }, { stdin_bytes: 9 });
   expect(detailsOf(long)).toEqual({
     script,
-    options: ["KEY={secret: k}", "9 bytes on standard input", "at most 1 min each", "in groups of 2"],
+    options: ["KEY={secret: k}", "9 bytes on standard input", "timeout 1 min", "in groups of 2"],
   });
 });
 
@@ -47,12 +47,12 @@ it("says which tasks of which Fabric script were run", () => {
   const stored = step("fab deploy:version=2.5 check", { ...details, files: ["shop.war"] }, { action: "deploy" });
   expect(detailsOf(stored)).toEqual({
     script: "fab deploy:version=2.5 check",
-    options: ["fabfile: {file: shop.py}", "files: shop.war", "at most 1 min each"],
+    options: ["fabfile: {file: shop.py}", "files: shop.war", "timeout 1 min"],
   });
   const fabfile = "from fabric import task\n@task\ndef check(c): …\n";
   expect(detailsOf(step("fab check", { ...details, fabfile, tasks: ["check"], network: true }))).toEqual({
     script: fabfile,
-    options: ["tasks: check", "may open TCP connections", "at most 1 min each"],
+    options: ["tasks: check", "may open TCP connections", "timeout 1 min"],
   });
 });
 
@@ -71,12 +71,12 @@ it("says what a playbook and a manifest are given", () => {
   expect(detailsOf(step("site.yml", playbook)).options).toEqual([
     "version=2.5",
     "only shows what would change",
-    "at most 1 min each",
+    "timeout 1 min",
   ]);
   const manifest = { type: "puppet", manifest: "notify { 'a': }", modules: ["tomcat.tar.gz"] };
   expect(detailsOf(step("notify …", manifest))).toMatchObject({
     script: "notify { 'a': }",
-    options: ["modules: tomcat.tar.gz", "at most 1 min each"],
+    options: ["modules: tomcat.tar.gz", "timeout 1 min"],
   });
 });
 

@@ -6,8 +6,8 @@ import { parseSpan, spanText } from "../time";
 
 export type Schedule = Schemas["Schedule"];
 
-export const MISSED = { once: "one run for all of them", skip: "no run", all: "a run for each" };
-export const OVERLAP = { skip: "skip that time", queue: "wait for it", allow: "run at the same time" };
+export const MISSED = { once: "one run for all missed times", skip: "no run", all: "one run for each missed time" };
+export const OVERLAP = { skip: "skip that time", queue: "wait for the running one", allow: "run at the same time" };
 
 /** When a schedule runs. A cron expression that has no simple wording is shown as it is. */
 export function timesText({ cron, every, time_zone: zone }: Pick<Schedule, "cron" | "every" | "time_zone">): string {

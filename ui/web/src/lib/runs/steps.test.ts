@@ -5,7 +5,7 @@ it("says which hosts a selector chooses", () => {
   expect(targetText({ labels: "role=db" }, "web")).toBe("hosts with role=db");
   expect(targetText({ cluster: "db", nodes: ["a*", "b"] }, "web")).toBe("hosts of db named a* or b");
   expect(targetText({}, "web")).toBe("all hosts");
-  expect(targetText("other-nodes", "web")).toBe("all hosts of web but the one that fired");
+  expect(targetText("other-nodes", "web")).toBe("all hosts of web except the host that fired");
 });
 
 it("names the options of a step, and none that it does not have", () => {

@@ -15,7 +15,7 @@ export function targetText(target: Schemas["Target"], cluster: string | null | u
       node: "the host that it is executed for",
       "last-node": "the newest host",
       "firing-node": "the host that fired",
-      "other-nodes": `all hosts of ${where} but the one that fired`,
+      "other-nodes": `all hosts of ${where} except the host that fired`,
     };
     return words[target];
   }
@@ -68,7 +68,7 @@ export function optionsOf(step: Schemas["Step"]): string[] {
     ...valuesOf(step.with),
     whenText(step.when),
     step.approve && `needs the approval of an ${step.approve_role ?? "operator"}`,
-    step.timeout && `at most ${spanText(parseSpan(step.timeout) ?? 0)} each`,
+    step.timeout && `timeout ${spanText(parseSpan(step.timeout) ?? 0)}`,
     attempts > 1 && `up to ${attempts} attempts`,
     step.on_failure === "continue" && "may fail",
   ];

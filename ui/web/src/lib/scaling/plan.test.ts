@@ -76,7 +76,7 @@ it("refuses a share that is meant as a percentage, and limits that cross", () =>
   expect(sizeErrors(form({ target: 0.6 })).target).toMatch(/such as 60/);
   expect(sizeErrors(form({ measure: "load", target: 0.6 }))).toEqual({});
   expect(sizeErrors(form({ min: 5, max: 4, target: undefined }))).toEqual({
-    target: "This is needed.",
+    target: "This field is required.",
     max: "It must be at least 5.",
   });
   expect(poolWarning(form({ max: 9 }), EXISTING)).toBe("The pool has 2 hosts, so web can't grow beyond 4.");

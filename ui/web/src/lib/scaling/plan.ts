@@ -138,7 +138,8 @@ export const COUNT = { integer: true, min: 0 };
 /** What is wrong with the target and the limits. */
 export function sizeErrors({ measure, target, min, max }: ScalingForm): FormErrors {
   const isShare = MEASURES[measure].unit === "%";
-  const wrong = (value: Typed, bounds = {}) => (value === undefined ? "This is needed." : numberError(value, bounds));
+  const wrong = (value: Typed, bounds = {}) =>
+    value === undefined ? "This field is required." : numberError(value, bounds);
   const isFit = isShare ? Number(target) > 1 && Number(target) < 100 : Number(target) > 0;
   const unfit = isShare ? "Write a percentage above 1 and below 100, such as 60." : "It must be above 0.";
   const errors = {

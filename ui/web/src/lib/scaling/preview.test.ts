@@ -39,7 +39,7 @@ it("names the rule that wants the most", () => {
 it("does not promise calm while a rule has no data", () => {
   const blind = { ...PREVIEW, desired: 3, rules: [{ rule: "", no_data: true }] };
   expect(nowText(blind, POLICY)).toBe("CPU is not known yet. For now, this launches nothing.");
-  expect(blindText(blind, POLICY)).toBe("Once there are values, it may launch up to 6 more hosts.");
+  expect(blindText(blind, POLICY)).toBe("Once there are values, the policy may launch up to 6 more hosts.");
   expect(blindText(PREVIEW, POLICY)).toBeNull();
 });
 

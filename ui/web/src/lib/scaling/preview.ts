@@ -66,7 +66,7 @@ export function blindText(preview: Preview, policy: Draft): string | null {
   const isBlind = measured(preview, policy).some(({ want }) => want?.no_data);
   const more = policy.max - preview.desired;
   return isBlind && more > 0 && !policy.dry_run
-    ? `Once there are values, it may launch up to ${plural(more, "more host")}.`
+    ? `Once there are values, the policy may launch up to ${plural(more, "more host")}.`
     : null;
 }
 

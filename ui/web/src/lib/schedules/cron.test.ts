@@ -38,7 +38,7 @@ it("offers one run in place of sixty", () => {
 
 it("warns of uneven steps and of two kinds of days", () => {
   expect(pitfallsOf("*/45 * * * *", 48)[0]?.text).toContain("each hour");
-  expect(pitfallsOf("0 3 1-7 * mon", 1)[0]?.text).toContain("need not fit both");
+  expect(pitfallsOf("0 3 1-7 * mon", 1)[0]?.text).toContain("need not match both");
 });
 
 it.each(PRESETS)("has words and no warning for $label", ({ cron }) => {

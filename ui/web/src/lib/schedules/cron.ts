@@ -57,13 +57,15 @@ export function pitfallsOf(cron: string, mostADay: number): Pitfall[] {
   }
   if (!day.startsWith("*") && !weekday.startsWith("*")) {
     found.push({
-      text: "It runs on these days of the month, and also on these days of the week. A day need not fit both.",
+      text: "The schedule runs on each day that matches the day of the month or the day of the week. A day need not match both.",
     });
   }
   for (const [at, round] of ["hour", "day", "month", "year", "week"].entries()) {
     const field = fields[at] ?? "";
     if (/^\*\/\d+$/.test(field) && field !== "*/1" && !hasEvenSteps(field, at)) {
-      found.push({ text: `\`${field}\` counts anew each ${round}, so the gaps differ. An interval has equal gaps.` });
+      found.push({
+        text: `\`${field}\` starts again each ${round}, so the gaps differ. For equal gaps, use an interval.`,
+      });
     }
   }
   return found;

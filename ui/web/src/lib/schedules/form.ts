@@ -105,7 +105,7 @@ export function mistakesInSteps(
       if (required && typeof fallback !== "string" && !Object.hasOwn(given ?? {}, name) && !passed?.includes(name)) {
         found.set(
           toPointer(["steps", at, "with", name]),
-          passed ? "Enter a value, or let the job ask for it." : "This is needed.",
+          passed ? "Enter a value, or let the job ask for it." : "This field is required.",
         );
       }
     }

@@ -57,7 +57,7 @@ it("lists a receiver from its first refusal on", () => {
 
 it("lists a counter that fails for a whole cluster", () => {
   const failures = [{ counter: "cpu", cluster: "web", reason: "too slow" }];
-  expect(texts({ failures })).toEqual(["cpu failing: has trouble on cluster web: too slow"]);
+  expect(texts({ failures })).toEqual(["cpu failing: fails on cluster web: too slow"]);
 });
 
 it("lists plugins that report a problem, the critical ones first", () => {

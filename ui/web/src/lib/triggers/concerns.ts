@@ -429,7 +429,7 @@ function ofFailure({ counter, cluster, reason }: Schemas["ClusterFailure"]): Con
     what: counter,
     to: `/admin/counters/${encodeURIComponent(counter)}`,
     state: "failing",
-    cause: `has trouble on cluster ${cluster}: ${reason}`,
+    cause: `fails on cluster ${cluster}: ${reason}`,
     since: null,
     act: "Open",
   };

@@ -283,15 +283,15 @@ export function failureText(code: string): string {
     exit: "the script failed",
     parse: "the output is not what the counter expects",
     "too-much-output": "the output is too long",
-    incomplete: "a part of it fails",
+    incomplete: "a part of the reading fails",
     http: "the URL gives no answer, or an error",
-    configuration: "the counter, or how its host is reached, is not configured right",
+    configuration: "the counter or the connection to its host is misconfigured",
     "jvm-unreachable": "the JVM cannot be reached",
     "jvm-authentication": "the JVM refuses the log-in",
-    "no-java": "no peer that could read it has Java",
+    "no-java": "no peer that can reach the host has Java",
     missing: "the JVM has no such MBean, attribute or key",
     threw: "the JVM threw an exception",
-    "too-many-series": "it has more series than its quota allows",
+    "too-many-series": "the counter has more series than its quota allows",
   };
   return words[code] ?? code;
 }

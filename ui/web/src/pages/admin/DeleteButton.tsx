@@ -67,7 +67,7 @@ export function DeleteButton({
         title={`Delete ${name}?`}
         text={
           look.data ??
-          `The ${one} is deleted for everybody. If something still uses it, nothing is deleted, and you are told what uses it.`
+          `The ${one} is deleted for everybody. If other objects still use it, nothing is deleted, and the error names those objects.`
         }
         verb="Delete"
         onClose={() => setAsking(false)}

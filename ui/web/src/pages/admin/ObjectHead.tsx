@@ -32,7 +32,7 @@ export function NotShown({ kind }: { kind: Kind }) {
   return (
     <>
       <Head title={KINDS[kind].title} crumbs={[{ to: "/admin", text: "All configuration" }]} />
-      <Empty title="You cannot see who has access.">That takes a role that holds for all clusters.</Empty>
+      <Empty title="You cannot see who has access.">You need a role for all clusters.</Empty>
     </>
   );
 }

@@ -74,7 +74,7 @@ export function ObjectLoader({
       <>
         <ObjectHead kind={kind} name={name} />
         <Empty title="You can see the configuration, but not change it.">
-          That takes {right === "secrets" ? "the right to set secrets" : `the role of an ${right}`}
+          You need {right === "secrets" ? "the right to set secrets" : `the role ${right}`}
           {where === "everywhere" && may(right, "somewhere") && " for all clusters"}.
         </Empty>
       </>

@@ -57,7 +57,7 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
   "scaling-policy": [
     { title: "Cluster", cell: ({ cluster }) => <Link to={scalingPath(String(cluster))}>{String(cluster)}</Link> },
     { title: "Hosts", cell: (one) => `${one["min"]} to ${one["max"]}` },
-    { title: "Only records", cell: (one) => (one["dry_run"] ? "yes" : "no") },
+    { title: "Dry run", cell: (one) => (one["dry_run"] ? "yes" : "no") },
   ],
   "ec2-profile": [
     { title: "Region", cell: (one) => String(one["region"]) },
@@ -108,7 +108,7 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
   token: [
     ROLES,
     GROUPS,
-    { title: "Ends", cell: (one) => (one["expires"] ? <When at={one["expires"] as string} /> : "never") },
+    { title: "Expires", cell: (one) => (one["expires"] ? <When at={one["expires"] as string} /> : "never") },
   ],
 };
 

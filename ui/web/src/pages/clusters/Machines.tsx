@@ -67,7 +67,7 @@ function Waiting({ machine }: { machine: Machine }) {
 }
 
 function givenUpText(machine: Machine): string {
-  return wasNeverMade(machine) ? "not launched" : "never in service; its machine is given back";
+  return wasNeverMade(machine) ? "not launched" : "never in service; its machine is being released";
 }
 
 function Stage({ machine }: { machine: Machine }) {

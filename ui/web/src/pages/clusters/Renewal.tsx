@@ -74,7 +74,7 @@ function Undo({ onYes }: { onYes: () => Promise<unknown> }) {
       <Confirm
         open={isAsking}
         title="Undo the renewal?"
-        text="The machines that it has made are replaced and deleted. Restore the profile of the machines first: otherwise the next ones are the same."
+        text="The machines that the renewal has made are replaced and deleted. First restore the earlier machine profile, or the replacements will be the same again."
         verb="Undo the renewal"
         onClose={() => setAsking(false)}
         onYes={onYes}

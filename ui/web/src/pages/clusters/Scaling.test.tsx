@@ -52,9 +52,9 @@ it("says what a cluster does, how far its new machines are, and until when it wa
   expect(growing).toContain("It should have 3 hosts: 1 being added.");
   expect(growing).toMatch(/Desired 3 In service 2 Being added 1 Limits 1 to 4/);
   expect(growing).toMatch(/web-3 requested \(done\) booted \(done\) SSH configured in service t3.small/);
-  expect(growing).not.toContain("That is at");
+  expect(growing).not.toContain("The wait ends at");
   expect(await textOf({ ...SIZE, cooldown_until: new Date(Date.now() + 60_000).toISOString() })).toContain(
-    "That is at",
+    "The wait ends at",
   );
 });
 

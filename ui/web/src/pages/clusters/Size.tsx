@@ -44,7 +44,7 @@ export function Size({ scaling }: { scaling: Scaling }) {
         <Words text={inPageWords(explanation)} />{" "}
         {isHeldBack && (
           <span className="quiet">
-            That is at <When at={until} as="clock" />.
+            The wait ends at <When at={until} as="clock" />.
           </span>
         )}{" "}
         {typeof failed === "number" && (
@@ -55,7 +55,7 @@ export function Size({ scaling }: { scaling: Scaling }) {
       </p>
       {peak && (
         <p className="quiet">
-          Going by earlier weeks, it needs up to {plural(peak.nodes, "host")} in the next 24 hours, at{" "}
+          Based on earlier weeks, the cluster needs up to {plural(peak.nodes, "host")} in the next 24 hours, at{" "}
           <When at={peak.at} as="clock" />.
         </p>
       )}

@@ -64,8 +64,8 @@ export function Runs() {
         <RunSearch people={[...people].sort()} />
         {isPlain(filter) && (
           <p className="quiet small prose">
-            Without <Link to="?cause=scaling">scaling</Link> and <Link to="?cause=notification">messages</Link>.{" "}
-            <Link to="?cause=all">Show all runs</Link>
+            This list leaves out <Link to="?cause=scaling">scaling</Link> and{" "}
+            <Link to="?cause=notification">messages</Link>. <Link to="?cause=all">Show all runs</Link>
           </p>
         )}
       </div>

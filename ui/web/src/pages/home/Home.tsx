@@ -69,7 +69,7 @@ function Overview() {
         <Loaded query={feed} lines={8}>
           {({ items }) =>
             items.some(isNews) && notable(items).length === 0 ? (
-              <p className="quiet">Only routine lately: runs that went well.</p>
+              <p className="quiet">Recent events were only routine, such as runs that succeeded.</p>
             ) : (
               <Feed items={withoutRepeats(notable(items).filter((one) => !terminals.has(one.run ?? 0))).slice(0, 14)} />
             )

@@ -86,7 +86,7 @@ function One({ node }: { node: Schemas["Node"] }) {
       {!isUntrusted && <HostCauses cluster={node.cluster} node={node.name} />}
       {(isUntrusted || tests > 0) && <Tested key={tests} node={node.name} />}
       <Tabs
-        label="What is shown of it"
+        label="Views of the host"
         tabs={Object.entries(VIEWS).map(([key, { title }]) => ({ key, text: title }))}
         shown={shown}
         onShow={(key) => set("view", key === "graphs" ? null : key)}

@@ -64,7 +64,7 @@ function JobForm({ edited, form }: FormProps) {
             <Webhook fields={only("webhook").flatMap(partsOf)} state={state} />
           </div>
         </Section>
-        <Section title="If it needs approval, or a run of its webhook fails">
+        <Section title="If a step needs approval, or a run started by the webhook fails">
           <div className="card pad">
             <NotifyInput
               value={notify ? [notify].flat().map(String) : undefined}
@@ -110,7 +110,7 @@ function Webhook({ fields, state }: { fields: Field[]; state: FormState }) {
     <>
       <Switch
         label="Let a webhook start it"
-        description="For GitHub, GitLab, Alertmanager and other programs. The page of the job has the address."
+        description="For GitHub, GitLab, Alertmanager and other programs. After saving, the page of the job shows the URL."
         checked={Boolean(webhook)}
         error={errorAt(state, ["webhook"])}
         onChange={toggle}

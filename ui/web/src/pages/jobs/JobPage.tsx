@@ -110,7 +110,7 @@ function Facts({ job: { steps, cluster, overlap, refs, notify, description } }: 
 function Parameters({ job }: { job: Job }) {
   const parameters = parametersOfJob(job, useQuery(objects("action")).data ?? []);
   return parameters.length === 0 ? (
-    <p className="card pad quiet">It asks for no values.</p>
+    <p className="card pad quiet">This job has no parameters.</p>
   ) : (
     <dl className="facts card pad">
       {parameters.map((one) => (

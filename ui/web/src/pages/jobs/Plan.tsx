@@ -25,7 +25,7 @@ export function Plan({ job, plan: { steps, open_runs: open } }: { job: Job; plan
           <li key={index}>
             {steps.length > 1 && <span className="quiet num">{index + 1}. </span>}
             {step.action ?? step.summary}
-            <span className="quiet">{step.skipped ? " · skipped, because it is no playbook" : textOf(step)}</span>
+            <span className="quiet">{step.skipped ? " · skipped, because it is not a playbook" : textOf(step)}</span>
             {!step.skipped && <LeftOut hosts={step.left_out} />}
             {!step.skipped && step.problem && (
               <p className="field-error">

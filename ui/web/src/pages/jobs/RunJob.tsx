@@ -185,7 +185,7 @@ function Choices({ job, asked, start, set, errors }: ChoicesProps) {
             <TextInput
               label="Branch, tag or commit"
               description={job.refs && `Allowed: ${job.refs.join(", ")}`}
-              placeholder="that of the project"
+              placeholder="the project's default"
               value={start.ref}
               error={wrong("ref")}
               onChange={(event) => set({ ref: event.currentTarget.value })}
@@ -212,7 +212,7 @@ function Choices({ job, asked, start, set, errors }: ChoicesProps) {
       {asked.check && (
         <Switch
           label="Only show what would change"
-          description="Steps that are no playbooks are skipped."
+          description="Steps that are not playbooks are skipped."
           checked={start.check}
           onChange={(event) => set({ check: event.currentTarget.checked })}
         />

@@ -45,7 +45,7 @@ export function Change({ action, onEdit }: { action: Document; onEdit: () => voi
             Its messages
           </Menu.Item>
           <Menu.Item component={Link} to={`/admin/actions/${name}`}>
-            Own text and all other options
+            Templates and all other options
           </Menu.Item>
           <Menu.Item onClick={() => setOpen("delete")}>Delete</Menu.Item>
         </Menu.Dropdown>
@@ -54,7 +54,7 @@ export function Change({ action, onEdit }: { action: Document; onEdit: () => voi
       <Confirm
         open={open === "delete"}
         title={`Delete ${name}?`}
-        text="The receiver is deleted, with the secrets that were made for it here. If something still uses it, nothing is deleted."
+        text="The receiver is deleted, with the secrets that this page created for it. If something still uses it, nothing is deleted."
         verb="Delete"
         onYes={() => remove(action).catch(sayProblem)}
         onClose={() => setOpen(null)}

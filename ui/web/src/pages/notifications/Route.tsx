@@ -37,7 +37,7 @@ export function Route({ name }: { name: string }) {
           <TextInput
             data-autofocus
             label="Only alerts with these labels"
-            description="If empty, it gets all alerts of the triggers that notify it."
+            description="If empty, the receiver gets all alerts of the triggers that name it."
             placeholder="severity=critical"
             value={typed ?? ""}
             error={save.error && ([...fieldErrors(save.error).values()][0] ?? save.error.message)}

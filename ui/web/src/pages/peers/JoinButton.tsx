@@ -27,7 +27,10 @@ export function JoinButton({ leader }: { leader: string | undefined }) {
       </Menu>
       <Modal opened={token !== null} onClose={() => setToken(null)} title="On the machine of the new peer" size="lg">
         <div className="stack">
-          <p>Run this there, with that machine's own addresses. It asks for the token:</p>
+          <p>
+            Replace HOST with the address of the new machine, and run this command on it. The command asks for the token
+            below.
+          </p>
           <pre
             className="block"
             tabIndex={0}
@@ -36,7 +39,7 @@ export function JoinButton({ leader }: { leader: string | undefined }) {
             {token?.token}
           </pre>
           <p className="quiet small">
-            The token works once, and ends <When at={token?.expires} />.
+            The token works once, and expires <When at={token?.expires} />.
           </p>
         </div>
       </Modal>

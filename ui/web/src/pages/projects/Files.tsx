@@ -88,7 +88,7 @@ function Text({ name, version, file: { path, bytes } }: Version & { file: Schema
       {({ text }) =>
         text === null ? (
           <a className="link" href={contentUrl(name, version, path)} download={path.replace(/^.*\//, "")}>
-            It is no text, or too long to show: download it
+            This file is not text, or too long to show. Download it
           </a>
         ) : (
           <pre className="block" tabIndex={0}>

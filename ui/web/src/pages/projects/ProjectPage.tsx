@@ -87,7 +87,7 @@ function Content({ state, project }: { state: Schemas["ProjectState"]; project: 
         </p>
       )}
       {newest === undefined ? (
-        <Empty title="It has no files yet.">
+        <Empty title="This project has no files yet.">
           <code>{project?.repository ? `rscaler projects sync ${name}` : `rscaler projects push ${name} DIR`}</code>
         </Empty>
       ) : (

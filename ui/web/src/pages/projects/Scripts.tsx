@@ -33,7 +33,7 @@ export function Scripts({ name, version }: { name: string; version: number }) {
         <>
           {scripts.length === 0 && (
             <Empty title="No fabfile, playbook or manifest was found.">
-              An action can still name any of its files.
+              An action can still name any file of the project.
             </Empty>
           )}
           {read.map((script) => (
@@ -112,7 +112,7 @@ function Actions({ project, script, task }: { project: string; script: Script; t
       const action = actionFor(project, script, task, actions?.map(({ name }) => name) ?? []);
       await send("POST", "/api/v1/actions", action);
       await client.invalidateQueries({ queryKey: ["action"] });
-      say(`The action ${action.name} is made.`);
+      say(`The action ${action.name} is created.`);
     },
     onError: sayProblem,
   });

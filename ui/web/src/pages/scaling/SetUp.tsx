@@ -55,7 +55,7 @@ export function SetUp() {
       <Head title="Set up scaling" crumbs={[{ to: SCALING, text: "Scaling" }]} />
       {!may ? (
         <Empty title="Only admins of everything can add machines and the actions that set them up.">
-          {mayWriteOne && <Link to="/admin/scaling-policies/+new">Create a policy with an action that exists</Link>}
+          {mayWriteOne && <Link to="/admin/scaling-policies/+new">Create a policy with an existing action</Link>}
         </Empty>
       ) : unread ? (
         <Loaded query={unread}>{() => null}</Loaded>
@@ -99,7 +99,7 @@ function Guide({ existing: live }: { existing: Existing }) {
       // The button has named a number, and more must not be launched.
       const fresh = sentWith ? undefined : (await preview.query.refetch()).data;
       if (policy && fresh && changeOf(fresh, policy) > Math.max(change, 0)) {
-        throw new Error("Not saved, because it would now launch more hosts. See the preview, and save again.");
+        throw new Error("Not saved, because the policy would now launch more hosts. See the preview, and save again.");
       }
       if (!isCollected) {
         await acceptSuggestions(form.cluster, ["linux"]);
@@ -191,7 +191,7 @@ function Guide({ existing: live }: { existing: Existing }) {
         {check.verdict === "running" && (
           <p className="quiet small">You can save when the check has ended, or is cancelled.</p>
         )}
-        {!wrong.machines.cluster && <p className="quiet small">It creates: {created.join(", ")}.</p>}
+        {!wrong.machines.cluster && <p className="quiet small">Saving creates: {created.join(", ")}.</p>}
         <p className="quiet small">
           Failed scaling notifies <Notified notify={undefined} />
         </p>

@@ -93,7 +93,7 @@ export function MachineFields({ form, errors, existing, onChange, hidden }: Prop
       {form.source === NEW_POOL && (
         <Textarea
           label="Standby hosts"
-          description="One address on each line. They run already, and join the cluster only while it needs them."
+          description="One address on each line. These machines are running already. They join the cluster only while it needs them."
           placeholder={"10.0.0.21\n10.0.0.22:2222"}
           value={form.pool}
           onChange={(event) => onChange({ pool: event.currentTarget.value })}
@@ -127,8 +127,9 @@ function Strict({ profile: name }: { profile: string }) {
   return (
     <div className="notice stack">
       <p>
-        {name} trusts only host keys that are recorded, and new machines usually have none. It can record the first key
-        instead, for all hosts that use it. A key that changes is still refused.
+        {name} trusts only host keys that are recorded, and new machines usually have none. The profile can record the
+        first key of each new host instead. That applies to all hosts that use the profile. A key that changes is still
+        refused.
       </p>
       <div>
         <Button loading={accept.isPending} onClick={() => accept.mutate()}>
@@ -147,7 +148,7 @@ export function SetUpFields({ form, errors, existing, onChange }: Props) {
       {actions.length > 0 && (
         <MultiSelect
           label="Actions"
-          description="They run in this order, and then the script."
+          description="The actions run in this order, before the script."
           placeholder={form.actions.length === 0 ? "None" : ""}
           searchable
           hidePickedOptions
@@ -159,7 +160,7 @@ export function SetUpFields({ form, errors, existing, onChange }: Props) {
       )}
       <Textarea
         label="Script"
-        description="Optional. It runs before the host is in service, and must do no harm if it runs twice."
+        description="Optional. The script runs before the host is in service, and must do no harm if it runs twice."
         placeholder="apt-get install -y nginx"
         value={form.script}
         onChange={(event) => onChange({ script: event.currentTarget.value })}
@@ -203,21 +204,21 @@ export function SizeFields({ form, errors, existing, onChange, isCollected }: Pr
           error={errors.target}
         />
         <NumberField
-          label="Fewest hosts"
+          label="Min hosts"
           {...COUNT}
           value={form.min}
           onChange={(min) => onChange({ min })}
           error={errors.min}
         />
         <NumberField
-          label="Most hosts"
+          label="Max hosts"
           {...COUNT}
           value={form.max}
           onChange={(max) => onChange({ max })}
           error={errors.max}
         />
       </div>
-      <p className="hint">Hosts that you have added yourself count, and are never removed.</p>
+      <p className="hint">Hosts that you have added yourself count towards these limits, and are never removed.</p>
       {warning && <p className="notice">{warning}</p>}
       {!isCollected && freeClusters(existing).includes(form.cluster) && (
         <div className="notice stack">

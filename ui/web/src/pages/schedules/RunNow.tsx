@@ -44,7 +44,9 @@ function Question({ schedule, onCancel }: { schedule: Schedule; onCancel: () => 
       <div>
         <WorkList work={schedule} cluster={cluster} />
       </div>
-      <p className="quiet">{enabled === false ? "The schedule stays disabled." : "Its next times stay as they are."}</p>
+      <p className="quiet">
+        {enabled === false ? "The schedule stays disabled." : "This does not change the next scheduled times."}
+      </p>
       {still && <p>Nothing can be started without a leader: {still.answering}.</p>}
       {start.isError && <Trouble error={start.error} />}
       <div className="row">

@@ -95,7 +95,7 @@ function Skipping({ schedule }: { schedule: Schedule }) {
         <Link className="link" to={`/runs/${run.id}`}>
           Run {run.id}
         </Link>{" "}
-        began <When at={run.created} /> and has not ended. Until it ends, every time of this schedule is skipped.
+        began <When at={run.created} /> and has not ended. Until that run ends, this schedule starts no further run.
       </p>
     )
   );
@@ -137,8 +137,8 @@ function NextTimes({ schedule: { name, enabled, time_zone } }: { schedule: Sched
       <Loaded query={query} lines={5}>
         {() => (
           <div className="card pad stack">
-            {enabled === false && <p>It is disabled, so nothing runs at these times.</p>}
-            {waiting > 0 && <p>{plural(waiting, "earlier time waits", "earlier times wait")} for a run.</p>}
+            {enabled === false && <p>The schedule is disabled, so nothing runs at these times.</p>}
+            {waiting > 0 && <p>{plural(waiting, "run is", "runs are")} overdue, and waiting to start.</p>}
             <TimeList times={times} zone={zone} />
           </div>
         )}

@@ -6,7 +6,7 @@ import { timeIn } from "../../lib/schedules/zones";
 export function TimeList({ times, zone }: { times: string[]; zone: string }) {
   const own = usePrefs().zone === "utc" ? "UTC" : undefined;
   if (times.length === 0) {
-    return <p className="quiet">It has no further time.</p>;
+    return <p className="quiet">The schedule will not run again.</p>;
   }
   return (
     <ul aria-label="Next times" className="num">

@@ -22,35 +22,35 @@ const WORDS: Record<string, { label: string; hint: string }> = {
   },
   keep_five_minutes: {
     label: "Rollups of 5 minutes are kept for",
-    hint: "Averages and extremes of each 5 minutes, once the raw samples are gone. At least as long as those.",
+    hint: "Averages and extremes of each 5 minutes, once the raw samples are gone. At least as long as the raw samples.",
   },
   keep_hours: {
     label: "Rollups of an hour are kept for",
     hint: "Averages and extremes of each hour, for graphs of months and years. At least as long as the rollups of 5 minutes.",
   },
   keep_bytes: {
-    label: "Samples may take on each peer's disk",
-    hint: "Such as 10GB or 500MiB. Above it, the oldest samples are deleted before their time. If empty, there is no limit.",
+    label: "Disk space for samples on each peer",
+    hint: "Such as 10GB or 500MiB. Above this limit, the oldest samples are deleted early. If empty, there is no limit.",
   },
   series_max: {
-    label: "Series in all",
-    hint: "A million take up to 4 GB of memory on each peer. If empty, 1572864.",
+    label: "Maximum number of series",
+    hint: "A million series take up to 4 GB of memory on each peer. If empty, 1572864.",
   },
   series_per_node: {
-    label: "Series of one counter or client on a host",
+    label: "Maximum number of series of one counter or client on a host",
     hint: "Series that have ended do not count. If empty, 100000.",
   },
   keep_audit: {
     label: "The audit trail is kept for",
-    hint: "What people and their programs did. From 1 day to 10 years. If its space runs out, old events are deleted earlier.",
+    hint: "The audit trail records what people and their programs did. From 1 day to 10 years. If its space runs out, old events are deleted earlier.",
   },
   stall_grace: {
     label: "A silent peer keeps its tasks for",
-    hint: "Then other peers take them over. From 10 s to 10 min; if empty, 40 s.",
+    hint: "After this time, other peers take over its tasks. From 10 s to 10 min; if empty, 40 s.",
   },
   public_url: {
     label: "Address of this page",
-    hint: "Messages link to it, such as https://rscaler.example.com. If empty, they have no links.",
+    hint: "Such as https://rscaler.example.com. Messages link to this address. If empty, messages have no links.",
   },
 };
 
@@ -99,7 +99,7 @@ export function SettingsPage() {
             ))}
             <TagsInput
               label="Counters without rollups"
-              description="Their samples end with the raw ones, and take less disk."
+              description="These counters keep only raw samples, and so take less disk space."
               disabled={!mayChange}
               value={[value["raw_only"] ?? raw_only].flat()}
               error={errors.get("/raw_only")}
@@ -153,8 +153,8 @@ function ComingDeletions({ version }: { version: number | undefined }) {
 function useTaken(): string | undefined {
   const usage = useQuery(sampleUsage).data;
   const { zone } = usePrefs();
-  const cut = usage?.cut_before && `; those before ${momentText(Date.parse(usage.cut_before), zone)} were deleted`;
-  return usage && `They take ${bytesText(usage.bytes)} now${cut ?? ""}.`;
+  const cut = usage?.cut_before && `. Samples before ${momentText(Date.parse(usage.cut_before), zone)} were deleted`;
+  return usage && `The samples take ${bytesText(usage.bytes)} now${cut ?? ""}.`;
 }
 
 /** The settings that were changed here and are not saved yet. */

@@ -30,7 +30,7 @@ export function Acknowledge({ name }: { name: string }) {
             acknowledge.mutate();
           }}
         >
-          <p>It sends no reminders and does not escalate, until it fires for another host.</p>
+          <p>The trigger stops its reminders and does not escalate, until a further alert fires.</p>
           <TextInput
             data-autofocus
             label="Note (optional)"

@@ -15,7 +15,9 @@ export function Receivers({ trigger }: { trigger: Trigger }) {
     <>
       <Notified notify={notify} />
       <span className="quiet">
-        {wait > 0 && Boolean((notify ?? usual)?.length) && ` · after ${spanText(wait)}, to group what fires together`}
+        {wait > 0 &&
+          Boolean((notify ?? usual)?.length) &&
+          ` · after ${spanText(wait)}, to group alerts that fire together`}
         {repeat && ` · again every ${spanText(parseSpan(repeat) ?? 0)}`}
         {escalate && (
           <>
@@ -27,7 +29,7 @@ export function Receivers({ trigger }: { trigger: Trigger }) {
         {depends_on.length > 0 && (
           <>
             {" "}
-            · not about hosts that fire <Links to="/triggers" names={depends_on} />
+            · not about hosts with an alert of <Links to="/triggers" names={depends_on} />
           </>
         )}
       </span>

@@ -23,7 +23,7 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
       <dd>
         <span className="mono anywhere">{conditionText(trigger, units)}</span> on {clustersText(trigger)}
         {trigger.per === "node" ? ", each host by itself" : ""}
-        {kept > 0 && `, and goes on for ${spanText(kept)} after that`}
+        {kept > 0 && `, and keeps firing for ${spanText(kept)} afterwards`}
         {counters.map(
           (counter) =>
             counter.type === "query" &&

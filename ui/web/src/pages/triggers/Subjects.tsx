@@ -21,7 +21,9 @@ export function Subjects({ trigger, state }: { trigger: Trigger; state: Schemas[
   const more = state.more + Math.max(0, state.subjects.length - SHOWN_MAX);
   if (state.subjects.length === 0) {
     return (
-      <Empty title={state.enabled ? "There are no samples to judge yet." : "It is disabled, and keeps no state."} />
+      <Empty
+        title={state.enabled ? "There are no samples to evaluate yet." : "The trigger is disabled, so it has no state."}
+      />
     );
   }
   return (
@@ -43,7 +45,7 @@ export function Subjects({ trigger, state }: { trigger: Trigger; state: Schemas[
           { title: "Sample", minor: true, tight: true, cell: (one) => <When at={one.at} /> },
         ]}
       />
-      {more > 0 && <p className="quiet small">and {countText(more)} more, none of them worse</p>}
+      {more > 0 && <p className="quiet small">and {countText(more)} more, in the same or a better state</p>}
     </>
   );
 }
@@ -71,7 +73,7 @@ function Held({ trigger, subject }: { trigger: Trigger; subject: Subject }) {
     <Meter
       part={heldPart(trigger, subject)}
       tone={state === "firing" || state === "recovering" ? state : "pending"}
-      label={`It has held for ${held}`}
+      label={`The condition has held for ${held}`}
     />
   );
 }

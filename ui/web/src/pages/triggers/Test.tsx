@@ -64,8 +64,8 @@ export function Test({ trigger }: { trigger: Trigger }) {
         </div>
         {left.length > 0 && (
           <p className="small">
-            The trigger recovers at a value at which {left.join(" and ")} still holds. In this test it recovers at the
-            threshold itself.
+            The recovery value of this trigger would still satisfy {left.join(" and ")}. So this test uses the threshold
+            as the recovery value.
           </p>
         )}
         {test.isError && isCurrent && <Trouble error={test.error} />}

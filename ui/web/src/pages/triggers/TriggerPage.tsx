@@ -80,7 +80,7 @@ function Content({ trigger }: { trigger: Trigger }) {
       <Rule trigger={trigger} windows={active} />
       {state?.problem && (
         <p className="problem anywhere" role="alert">
-          It can find no new alerts: <Words text={state.problem} />
+          No new alert can fire: <Words text={state.problem} />
         </p>
       )}
       {state?.acknowledged && <Acknowledged by={state.acknowledged} />}

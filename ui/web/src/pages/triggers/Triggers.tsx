@@ -43,7 +43,7 @@ export function Triggers() {
       <Loaded query={query}>
         {(all) =>
           all.length === 0 && unseen ? (
-            <Empty title={unseen}>That takes a role for the whole cluster, not only for some of its hosts.</Empty>
+            <Empty title={unseen}>You need a role for the whole cluster, not only for some of its hosts.</Empty>
           ) : all.length === 0 ? (
             <Empty title="There are no triggers yet.">
               A trigger waits until a value has been beyond a threshold for a time, and then runs its steps or sends a

@@ -104,7 +104,7 @@ function Latest({ row: { trigger, state }, units }: { row: Row; units: Units }) 
       {(worst.node || !trigger.expr) && <span className="quiet">on {worst.node ?? "the cluster"}</span>}
       {worst.state === "pending" && (
         <span style={{ display: "block", maxWidth: 140 }}>
-          <Meter part={heldPart(trigger, worst)} tone="pending" label="How much of its time has passed" />
+          <Meter part={heldPart(trigger, worst)} tone="pending" label="How much of the pending time has passed" />
         </span>
       )}
     </span>

@@ -34,13 +34,13 @@ function counterError(counter: Counter | undefined, cluster: unknown): string | 
   if (!counter || !isPlain(counter)) {
     return "Choose a counter, or use PromQL.";
   }
-  return !cluster || isReadOn(counter, String(cluster)) ? null : `It is not collected on ${cluster}.`;
+  return !cluster || isReadOn(counter, String(cluster)) ? null : `This counter is not collected on ${cluster}.`;
 }
 
 function recoverError({ op, threshold, recover }: Condition): string | null {
   const differs = typeof recover === "number" && typeof threshold === "number" && recover !== threshold;
   return differs && op && HOLDS[op]?.(recover, threshold)
-    ? `At ${recover} it still fires. Choose a value on the other side of ${threshold}.`
+    ? `At ${recover} the trigger still fires. Choose a value on the other side of ${threshold}.`
     : numberError(recover);
 }
 
@@ -78,6 +78,11 @@ export function conditionErrors(value: Value, counters: readonly Counter[]): Map
     note(pointer, spanError(valueAt(value, fromPointer(pointer)), days));
   }
   const isCombined = (value["aggregate"] ?? "each") !== "each";
-  note("/per", isCombined && value["per"] === "node" && "One value of all hosts can only fire once for the cluster.");
+  note(
+    "/per",
+    isCombined &&
+      value["per"] === "node" &&
+      "A value that combines all hosts fires for the cluster, not for each host.",
+  );
   return found;
 }

@@ -21,7 +21,11 @@ export function verdictOf(
 ): Verdict {
   if (samples === 0 && firings.length === 0) {
     return waitsForResult
-      ? { state: "ok", text: `It had no result in the last ${past}, so it would not have fired.`, hosts: [] }
+      ? {
+          state: "ok",
+          text: `The expression had no result in the last ${past}, so the trigger would not have fired.`,
+          hosts: [],
+        }
       : { state: "unknown", text: `There are no values from the last ${past} to test it with.`, hosts: [] };
   }
   const least = truncated ? "at least " : "";
@@ -34,7 +38,11 @@ export function verdictOf(
   const hosts = [...new Set(open.flatMap(({ node }) => node ?? []))].sort();
   const then = firings.length === 0 ? `Would not have fired in the last ${past}` : `Would have fired ${times}`;
   if (isPending) {
-    return { state: "pending", text: `${then}, but its condition holds now. It fires if that lasts.`, hosts };
+    return {
+      state: "pending",
+      text: `${then}, but its condition holds now. It fires if the condition keeps holding.`,
+      hosts,
+    };
   }
   const where =
     hosts.length > 0 ? ` on ${least}${plural(hosts.length, "host")}` : waitsForResult ? "" : " for the cluster";

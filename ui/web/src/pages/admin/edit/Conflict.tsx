@@ -19,8 +19,8 @@ export function Conflict({
   return (
     <div className="problem stack" role="alert">
       <p>
-        <strong>Somebody else has changed it since you opened it.</strong> If you keep your changes, theirs stay in all
-        fields that you have not changed.
+        <strong>Somebody else has changed this object since you opened it.</strong> If you keep your changes, their
+        changes stay in the fields that you have not edited.
       </p>
       {clashes.length > 0 && (
         <Table

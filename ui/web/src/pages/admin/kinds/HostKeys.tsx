@@ -40,7 +40,7 @@ export function HostKeys({ name }: { name: string }) {
           <Confirm
             open={asking}
             title={`Forget the host keys of ${name}?`}
-            text="The next key that the host shows is trusted if its SSH profile accepts new keys. Do this only after the host was reinstalled."
+            text="The next key that the host shows is trusted if the SSH profile accepts new keys. Do this only after the host was reinstalled."
             verb="Forget"
             onClose={() => setAsking(false)}
             onYes={async () => {

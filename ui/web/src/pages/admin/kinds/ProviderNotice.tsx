@@ -5,7 +5,10 @@ import { CALLBACK } from "../../../lib/plane/callback";
 export function ProviderNotice({ isNew }: { isNew: boolean }) {
   return (
     <div className="card pad stack">
-      <p>Register this redirect address at the provider, and the same for each other address of this page:</p>
+      <p>
+        Register this redirect address at the provider. If this page has other addresses, register the same path for
+        each of them.
+      </p>
       <pre className="block" tabIndex={0}>
         {location.origin + BASE_PATH + CALLBACK}
       </pre>

@@ -35,7 +35,7 @@ export function NewRun() {
   return (
     <>
       <Head title="Run a command" />
-      <Empty title="You can see runs, but not start them.">That takes the role of an operator.</Empty>
+      <Empty title="You can see runs, but not start them.">You need the role operator.</Empty>
     </>
   );
 }

@@ -27,7 +27,7 @@ export function Approval({ run }: { run: Run }) {
         {until && (
           <>
             {" "}
-            If nobody decides by <When at={until} as="moment" />, it fails.
+            If nobody decides by <When at={until} as="moment" />, the step fails.
           </>
         )}
       </p>
@@ -50,7 +50,7 @@ function Decide({ run: { id, steps, cluster, node, job }, step }: { run: Run; st
   if (!may) {
     return (
       <p>
-        To approve or reject it, you need the role of an {role}
+        To approve or reject this step, you need the role of an {role}
         {job && " for its hosts"}.
       </p>
     );

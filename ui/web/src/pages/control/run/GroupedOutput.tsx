@@ -39,8 +39,8 @@ export function GroupedOutput({
             ))}
           </div>
           <p className="quiet small">
-            Standard error follows standard output here, so that equal outputs are found. Side by side shows both in the
-            order in which they arrived.
+            This view shows standard error after standard output, so that equal outputs can be grouped. The view “Side
+            by side” shows the lines in the order in which they arrived.
           </p>
           {more > 0 && (
             <p className="quiet">Not shown: {plural(more, "other output")}. Search to find what you need.</p>
@@ -74,7 +74,7 @@ function Output({ run, group, tasks, search }: { run: Run; group: Group; tasks: 
       </div>
       {group.is_cut && (
         <footer>
-          This is only a part.{" "}
+          This is only a part of the output.{" "}
           <Link className="link" to={`/tasks/${task}`}>
             See all of it
           </Link>

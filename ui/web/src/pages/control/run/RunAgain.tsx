@@ -16,7 +16,8 @@ import type { Run } from "../Runs";
 
 const ALL = "Run it again";
 const FAILED = "Again on the failed hosts";
-const AS_IT_WAS = "It repeats each action as it was when this run was created. To use later changes, start a new run.";
+const AS_IT_WAS =
+  "The new run repeats each action as it was when this run was created. To use later changes, start the action or job afresh.";
 
 /** Does the same as a run that has ended in a new run: everywhere, or only where it has not succeeded. */
 export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | undefined }) {

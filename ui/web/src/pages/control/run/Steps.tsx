@@ -54,7 +54,7 @@ export function Steps({ run }: { run: Run }) {
         { title: "Tasks", number: true, cell: ({ step }) => `${step.ended}/${step.tasks.length}` },
         { title: "Failed or lost", number: true, cell: ({ step }) => step.failed || "" },
         { title: "Not begun", number: true, cell: ({ step }) => step.not_begun || "" },
-        { title: "When it fails", cell: ({ step }) => <span className="quiet">{step.on_failure}</span> },
+        { title: "On failure", cell: ({ step }) => <span className="quiet">{step.on_failure}</span> },
       ]}
     />
   );

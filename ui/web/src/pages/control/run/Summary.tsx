@@ -67,8 +67,9 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
           <Link className="link" to={projectPath(project)}>
             {project}
           </Link>
-          , {version === 0 ? "at the ref of its start" : `version ${version}`}
-          {commit && `, commit ${commit.slice(0, 12)}`}.{failure && ` It could not be fetched for this run: ${failure}`}
+          , {version === 0 ? "at the ref that was chosen for this run" : `version ${version}`}
+          {commit && `, commit ${commit.slice(0, 12)}`}.
+          {failure && ` The project could not be fetched for this run: ${failure}`}
         </p>
       ))}
       {cause.type === "trigger" && cause.reason && <p className="quiet small anywhere">The alert: {cause.reason}</p>}

@@ -14,7 +14,7 @@ export function CancelRun({ run }: { run: Run }) {
   const [isAsking, setAsking] = useState(false);
   const cancel = async () => {
     await must(api.POST("/api/v1/runs/{id}/cancel", { params: { path: { id } } }));
-    say("It is being cancelled.");
+    say("The run is being cancelled.");
   };
   return (
     <>
@@ -28,7 +28,7 @@ export function CancelRun({ run }: { run: Run }) {
       <Confirm
         open={isAsking}
         title="Cancel the clean-up?"
-        text="The run is cancelled already. This also ends its steps that clean up, so their work may stay undone."
+        text="The run is cancelled already. This also cancels its clean-up steps, so their work may stay undone."
         verb="Cancel it"
         stay="Let it finish"
         onYes={() => cancel().catch(sayProblem)}
@@ -42,7 +42,8 @@ export function CancelRun({ run }: { run: Run }) {
 export function PauseRun({ run: { id, paused, cancel_requested: isCancelled } }: { run: Run }) {
   const change = useMutation({
     mutationFn: () => must(api.POST(`/api/v1/runs/{id}/${paused ? "resume" : "pause"}`, { params: { path: { id } } })),
-    onSuccess: (run) => say(run.paused ? "It is paused. Tasks that have begun will finish." : "It continues."),
+    onSuccess: (run) =>
+      say(run.paused ? "The run is paused. Tasks that have begun will finish." : "The run continues."),
     onError: sayProblem,
   });
   return (

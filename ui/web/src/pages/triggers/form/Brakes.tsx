@@ -41,8 +41,8 @@ export function Brakes({ form: { value, set, errorAt } }: { form: TriggerFormSta
       </div>
       {give_up && (
         <Checkbox
-          label="Count the runs of each host by themselves"
-          description="When it gives up, it tells the receivers."
+          label="Count the runs for each host separately"
+          description="When the trigger gives up, it notifies its receivers."
           checked={Boolean(give_up.per_node)}
           onChange={(event) => set(["give_up", "per_node"], event.currentTarget.checked)}
         />

@@ -140,8 +140,8 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
       youngest &&
       youngest.at > Date.parse(result.from) &&
       `${youngest.name} was created only ${agoText(youngest.at, Date.now())}.`,
-    isOff && "It is disabled, so it will do nothing.",
-    result?.rolled_up_before && "Older values are kept only as summaries, so some firings may be missing.",
+    isOff && "The trigger is disabled, so it will do nothing.",
+    result?.rolled_up_before && "Older values are kept only as rollups, so some firings may be missing.",
   ];
   return (
     <div className={`trigger-verdict tone-${toneOf(verdict?.state ?? "")}`} role="status">

@@ -65,7 +65,7 @@ export function TriggerForm({ form }: Props) {
         {form.parts && (
           <Textarea
             label="Summary (optional)"
-            description="One line for each alert, in lists and messages. If empty, its value and labels."
+            description="One line for each alert, in lists and messages. If empty, the line shows the alert's value and labels."
             placeholder="{{ $labels.mountpoint }} is at {{ $value | humanize }}"
             autosize
             spellCheck={false}
@@ -162,7 +162,7 @@ function Conditions({ form }: Props) {
       <div className="trigger-inputs">
         <SpanField
           label="Pending for"
-          title="It fires only if the condition holds for this long."
+          title="The trigger fires only if the condition holds for this long."
           placeholder="fires at once"
           value={String(value["for"] ?? "")}
           error={form.errorAt("/for")}
