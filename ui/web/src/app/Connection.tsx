@@ -80,7 +80,7 @@ export function Trouble() {
       <span className="row">
         {live.ready.map((peer) => (
           <a key={peer.id} className="link" href={elsewhere(peer)}>
-            {isHeld ? `Switch to ${peer.name} and lose it` : `Switch to ${peer.name}`}
+            {isHeld ? `Switch to ${peer.name} and lose the text` : `Switch to ${peer.name}`}
           </a>
         ))}
       </span>

@@ -108,7 +108,7 @@ const PASSWORD = { label: "Password", autoComplete: "current-password" };
 
 const TOKEN = {
   label: "Token",
-  description: "The first one is in the file admin.token, in the data directory of the first peer.",
+  description: "The first token is in the file admin.token, in the data directory of the first peer.",
   autoComplete: "off",
   autoFocus: true,
 };

@@ -28,11 +28,11 @@ export function TrustKey({ offered, node, onTrusted }: Props) {
   return (
     <div className="stack" style={{ gap: 8, overflowWrap: "anywhere" }}>
       <p>
-        <strong>{offered.changed ? "This host shows another key than before." : "This host is new."}</strong> Its
-        fingerprint is <code>{offered.fingerprint}</code>
+        <strong>{offered.changed ? "The key of this host has changed." : "This host is new."}</strong> Its fingerprint
+        is <code>{offered.fingerprint}</code>
       </p>
       <p className="quiet small">
-        {offered.changed && "Either it was reinstalled, or another machine answers in its place. "}
+        {offered.changed && "Either the host was reinstalled, or another machine answers in its place. "}
         To compare, run this on the host: <code>{fingerprintCommand(offered)}</code>
       </p>
       {!may || !node ? (
@@ -49,7 +49,7 @@ export function TrustKey({ offered, node, onTrusted }: Props) {
           <Confirm
             open={isAsking}
             title={`Replace the host key of ${node}?`}
-            text="Commands and their secrets then go to the machine with the new key. Do this only if you know why it has changed."
+            text="Commands and their secrets then go to the machine with the new key. Do this only if you know why the key has changed."
             verb="Replace"
             onClose={() => setAsking(false)}
             onYes={async () => record.mutate(node)}

@@ -14,9 +14,13 @@ it("says what a node lacks to be read, not that it has yet to be", () => {
   expect(why("jmx", [bare, bare])).toEqual({
     text: "Each of its hosts has no JVM profile, so there is nothing to read.",
   });
-  expect(why("push", [bare])).toEqual({ text: "Its samples are pushed, and none came for this time." });
-  expect(why("query", [])).toEqual({ text: "Its query had no result for this time. If it fails, an event says why." });
-  expect(why("ssh", [bare, full])).toEqual({ text: "It has not been read yet." });
+  expect(why("push", [bare])).toEqual({
+    text: "The samples of this counter are pushed, and none arrived in this time range.",
+  });
+  expect(why("query", [])).toEqual({
+    text: "The query of this counter had no result in this time range. If the query fails, the audit log says why.",
+  });
+  expect(why("ssh", [bare, full])).toEqual({ text: "This counter has not been read yet." });
   expect(why("ssh", [full], [check("exit")])).toEqual({ failed: [check("exit")] });
   expect(why("ssh", [full], [check("unreachable")])).toEqual({
     text: "Its hosts cannot be read: the host cannot be reached.",

@@ -21,14 +21,16 @@ export function whyNot(
   isOfOneNode = false,
 ): { text: string } | { failed: Check[] } {
   if (counter.type === "push") {
-    return { text: "Its samples are pushed, and none came for this time." };
+    return { text: "The samples of this counter are pushed, and none arrived in this time range." };
   }
   if (counter.type === "query") {
     const elsewhere = isOfOneNode ? "A result without the label node is drawn only for the cluster. " : "";
-    return { text: `Its query had no result for this time. ${elsewhere}If it fails, an event says why.` };
+    return {
+      text: `The query of this counter had no result in this time range. ${elsewhere}If the query fails, the audit log says why.`,
+    };
   }
   if (nodes.length === 0) {
-    return { text: "There is no host on which it could be read." };
+    return { text: "There is no host on which this counter could be read." };
   }
   const reasons = nodes.map((node) => unread(counter.type, node));
   const [first] = nodes;
@@ -37,12 +39,12 @@ export function whyNot(
     return { text: nodes.length === 1 ? `${first.name} ${reason}.` : `Each of its hosts ${reason}.` };
   }
   if (checks.length === 0) {
-    return { text: "It has not been read yet." };
+    return { text: "This counter has not been read yet." };
   }
   const bad = checks.filter((check) => !check.ok);
   if (bad.length === 0) {
     return {
-      text: "It is read without errors now. For this time it was not read, or its samples have expired or were deleted.",
+      text: "This counter is read without errors now. In this time range it was not read, or its samples have expired or were deleted.",
     };
   }
   // Failures of whole hosts are shown once, above all graphs.

@@ -9,12 +9,12 @@ export function keyProblem(text: string): string | undefined {
     return "Paste a private key, or choose its file.";
   }
   if (/^\s*(ssh-|ecdsa-|sk-)|BEGIN [A-Z\d ]*PUBLIC KEY/.test(text)) {
-    return "This is a public key. The private one is in the file without .pub.";
+    return "This is a public key. The private key is in the file without .pub.";
   }
   const isWhole = ["BEGIN", "END"].every((word) => new RegExp(`-----${word} [A-Z ]*PRIVATE KEY-----`).test(text));
   return isWhole || text.includes("PuTTY-User-Key-File")
     ? undefined
-    : "This is no whole private key. Paste all of the file, with the lines BEGIN and END.";
+    : "This private key is incomplete. Paste the whole file, with the lines BEGIN and END.";
 }
 
 /** `openssh-key-v1` and the cipher `none`, in base64. */

@@ -36,8 +36,8 @@ export function FirstUser() {
     >
       <h2>Create the first user</h2>
       <p className="quiet">
-        It is an admin. From now on you log in with its password, and the token can stay in its file. Next, you add
-        hosts.
+        The first user is an admin. From now on you log in with this user's password, and the token can stay in its
+        file. Next, you add hosts.
       </p>
       <TextInput
         label="User"

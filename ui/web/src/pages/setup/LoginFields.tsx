@@ -68,7 +68,7 @@ function KeyFields({ form, onChange, errors }: Props) {
     <>
       <TextInput
         label="User"
-        description="Only needed for addresses that name none."
+        description="Only needed for addresses without a user."
         value={form.user}
         onChange={(event) => onChange({ user: event.currentTarget.value.trim() })}
         error={errors.user}
@@ -77,7 +77,7 @@ function KeyFields({ form, onChange, errors }: Props) {
       />
       <Masked
         label="Private key"
-        description="One that the hosts accept, such as ~/.ssh/id_ed25519. It is stored encrypted, and never shown again."
+        description="A key that the hosts accept, such as ~/.ssh/id_ed25519. It is stored encrypted, and never shown again."
         value={form.key}
         onChange={(event) => onChange({ key: event.currentTarget.value })}
         error={errors.key}

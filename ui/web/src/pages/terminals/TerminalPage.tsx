@@ -24,7 +24,7 @@ export function TerminalPage() {
         ]}
         actions={
           mayOpen && (
-            <span className="quiet small">This terminal is recorded. Operators can replay all that it shows.</span>
+            <span className="quiet small">This terminal is recorded. Operators can replay its whole output.</span>
           )
         }
       />
