@@ -14,12 +14,20 @@ interface Props {
   values?: Subject;
   /** For a page whose time range begins as another than the last hour. */
   view?: View;
+  /** The title of a folded row that is shown open. */
+  openRow?: string | undefined;
 }
 
-export default function Embedded({ name, values = {}, view: given }: Props) {
+export default function Embedded({ name, values = {}, view: given, openRow }: Props) {
   const usual = useView();
   const view = given ?? usual;
-  const dashboard = BUILT_IN[name];
+  const dashboard = useMemo(() => {
+    const { rows = [], ...rest } = BUILT_IN[name];
+    return {
+      ...rest,
+      rows: rows.map((row) => (openRow && row.title === openRow ? { ...row, collapsed: false } : row)),
+    };
+  }, [name, openRow]);
   const cluster = useClusterOf(values);
   const known = Object.entries({ ...values, cluster }).flatMap(([key, value]) =>
     value ? [[parameterOf(key), value]] : [],

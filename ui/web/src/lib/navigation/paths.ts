@@ -5,6 +5,11 @@ export function mbeansPath({ node, jvm }: { node: string; jvm: string }): string
   return `/nodes/${name(node)}/jvms/${name(jvm)}`;
 }
 
+/** The page of a JVM, with its tab Graphs. */
+export function jvmPath(place: { node: string; jvm: string }): string {
+  return `${mbeansPath(place)}?view=graphs`;
+}
+
 export function clusterPath(cluster: string): string {
   return `/clusters/${name(cluster)}`;
 }

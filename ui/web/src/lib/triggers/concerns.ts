@@ -1,7 +1,9 @@
 import type { Schemas } from "../../api/client";
 import { standText } from "../fleet/nodes";
 import type { Scaling } from "../fleet/scaling";
+import { type SilentJvm, silentJvms } from "../fleet/silentJvms";
 import { listText, plural, valueText } from "../graphs/value";
+import { jvmPath } from "../navigation/paths";
 import { clockText } from "../plane/peers";
 import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
 import { awaited, doneText, identityOf, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "../runs/runs";
@@ -87,6 +89,7 @@ export function concernsOf(known: Known): Concern[] {
   const failing = checks.filter((check) => check.failure && !unreachable.has(check.node));
   const unread = new Set(failing.map(({ node, counter }) => `${counter} on ${node}`));
   const isTold = ({ node, counter }: Subject) => unreachable.has(node ?? "") || unread.has(`${counter} on ${node}`);
+  const jvms = silentJvms(failing);
   const all = [
     ...(known.backups?.paused ? ofBackups(known.backups) : []),
     // Many triggers that fire must not hide that nobody hears of them.
@@ -96,11 +99,12 @@ export function concernsOf(known: Known): Concern[] {
     ...ofQuestions(known.asking),
     ...known.held.map(ofHeld),
     ...ofHosts(away),
+    ...ofJvms(jvms.silent, known.alerts?.items ?? []),
     ...peers.flatMap(ofPeer),
     ...ofSteadiness(known.steadiness),
     ...(known.backups?.paused ? [] : ofBackups(known.backups)),
     ...ofPlugins(checks),
-    ...ofChecks(failing),
+    ...ofChecks(jvms.others),
     ...(known.failures ?? []).map(ofFailure),
     ...known.scalings.filter((one) => !hasScalingAlert(known, one)).flatMap(ofSize),
     ...unmended(
@@ -282,6 +286,26 @@ function ofHost(host: NodeState): Concern {
     since: host.last_contact ?? null,
     act: isUntrusted(host) ? "See its key" : "Open",
   };
+}
+
+/** JVMs that can't be read, each profile with all its hosts. Those that the suggested trigger names are listed there. */
+function ofJvms(silent: readonly SilentJvm[], alerts: readonly Alert[]): Concern[] {
+  const told = alerts
+    .filter(({ labels }) => labels["suggestion"] === "jvm-down")
+    .map(({ labels }) => labels["instance"]);
+  const groups = new Map<string, [SilentJvm, ...SilentJvm[]]>();
+  for (const one of silent.filter(({ node, jvm }) => !told.includes(`${node}/${jvm}`))) {
+    const id = JSON.stringify(["jvm", one.jvm, one.verdict]);
+    groups.set(id, [...(groups.get(id) ?? []), one] as [SilentJvm, ...SilentJvm[]]);
+  }
+  return [...groups].map(([id, same]) => {
+    const [first] = same;
+    const reason = same.every((one) => one.reason === first.reason) ? `: ${first.reason}` : "";
+    const cause = `${first.verdict} on ${listText(same.map(({ node }) => node))}${reason}`;
+    const link =
+      same.length > 1 ? { to: "/outputs?failing=true", act: "See readings" } : { to: jvmPath(first), act: "Open" };
+    return { id, what: first.jvm, state: "unreachable", cause, since: null, ...link };
+  });
 }
 
 /** Nagios plugins that report a problem, the worst first, each with all hosts on which its state is the same. */

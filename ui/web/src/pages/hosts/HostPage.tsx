@@ -9,7 +9,9 @@ import { useMay } from "../../api/rights";
 import { ALERTS_SHOWN, AlertTable } from "../../components/alerts/AlertTable";
 import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
+import { AddJvmButton } from "../../components/hosts/AddJvmButton";
 import { HostCauses } from "../../components/hosts/HostCauses";
+import { SilentJvms } from "../../components/hosts/SilentJvms";
 import { Tested } from "../../components/hosts/Tested";
 import { Icon } from "../../components/Icon";
 import { ActiveWindows } from "../../components/mutes/ActiveWindows";
@@ -84,6 +86,7 @@ function One({ node }: { node: Schemas["Node"] }) {
       )}
       <ActiveWindows windows={windows} scope={{ field: "node", value: node.name }} />
       {!isUntrusted && <HostCauses cluster={node.cluster} node={node.name} />}
+      {stand?.state !== "unreachable" && <SilentJvms node={node.name} />}
       {(isUntrusted || tests > 0) && <Tested key={tests} node={node.name} />}
       <Tabs
         label="Views of the host"
@@ -98,7 +101,13 @@ function One({ node }: { node: Schemas["Node"] }) {
   );
 }
 
-function Actions({ node: { name, ssh_profile: profile }, onTest }: { node: Schemas["Node"]; onTest: () => void }) {
+function Actions({
+  node: { name, ssh_profile: profile, jvms = [] },
+  onTest,
+}: {
+  node: Schemas["Node"];
+  onTest: () => void;
+}) {
   const mayOpen = useMay("terminals", { node: name });
   const mayRun = useMay("operator", { node: name });
   const mayConfigure = useMay("admin", { node: name });
@@ -119,7 +128,8 @@ function Actions({ node: { name, ssh_profile: profile }, onTest }: { node: Schem
         </Button>
       )}
       {mayRun && <Mute scope={{ field: "node", value: name }} />}
-      {mayRun && profile && <Button onClick={onTest}>Test connection</Button>}
+      {mayRun && (profile || jvms.length > 0) && <Button onClick={onTest}>Test connection</Button>}
+      <AddJvmButton node={name} />
       <HistoryButton kind="node" name={name} />
       {mayConfigure && (
         <Button component={Link} to={`/admin/nodes/${encodeURIComponent(name)}`}>

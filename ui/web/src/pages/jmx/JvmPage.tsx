@@ -1,16 +1,18 @@
 import { Button, Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "react-router";
-import { checks, objects } from "../../api/queries";
+import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
-import { BuiltIn } from "../../components/dashboard/BuiltIn";
-import { RangeBar } from "../../components/graph/RangeBar";
+import { suggestions } from "../../api/suggestions";
 import { useView } from "../../components/graph/view";
+import { AddJvmButton } from "../../components/hosts/AddJvmButton";
 import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
 import { jvmGraphsPath, mbeansPath } from "../../lib/navigation/paths";
+import { watchJvmPath } from "../../lib/setup/paths";
 import { Browser } from "./Browser";
+import { JvmGraphs } from "./JvmGraphs";
 import "./JvmPage.css";
 
 const TABS = [
@@ -18,15 +20,19 @@ const TABS = [
   { key: "graphs", text: "Graphs" },
 ];
 
-/** Why the graphs of a JVM are empty or have ended. */
-function Troubles({ node, jvm }: { node: string; jvm: string }) {
-  const failing = useQuery(checks({ node, failing: "true" })).data ?? [];
-  const told = failing.map((one) => one.failure?.detail ?? one.warning ?? "");
-  const first = told.find((text) => text.includes(`jvm \`${jvm}\``));
-  return first === undefined ? null : (
-    <p className="notice" role="status">
-      The last reading had trouble: {first}
-    </p>
+/** Says so if no message would be sent when the JVM dies. */
+function Unwatched({ node, cluster, jvm }: { node: string; cluster: string; jvm: string }) {
+  const may = useMay("admin", { cluster });
+  const offers = useQuery({ ...suggestions(cluster), enabled: may }).data;
+  return (
+    offers?.some(({ id, present }) => id === "jvm-down" && !present) && (
+      <p className="quiet">
+        The trigger “JVM down” does not watch this JVM.{" "}
+        <Link className="link" to={watchJvmPath({ node, jvm })}>
+          See suggested triggers
+        </Link>
+      </p>
+    )
   );
 }
 
@@ -35,7 +41,7 @@ export function JvmPage() {
   const { node = "", jvm = "" } = useParams();
   const may = useMay("operator", { node });
   const nodes = useQuery(objects("node"));
-  const { params, range, refresh, change } = useView();
+  const { params, change } = useView();
   const isGraphs = params.get("view") === "graphs";
   const navigate = useNavigate();
   const here = nodes.data?.find((one) => one.name === node);
@@ -72,9 +78,8 @@ export function JvmPage() {
   );
   const graphs = (
     <div className="stack">
-      <Troubles node={node} jvm={jvm} />
-      <RangeBar range={range} refresh={refresh} change={change} />
-      <BuiltIn name="jvm" values={{ node, jvm }} />
+      {here && <Unwatched node={node} cluster={here.cluster} jvm={jvm} />}
+      <JvmGraphs node={node} jvm={jvm} />
     </div>
   );
   if (!may) {
@@ -93,7 +98,7 @@ export function JvmPage() {
       <>
         {head}
         <Empty title={here ? `There is no JVM ${jvm} on ${node}.` : `There is no host ${node}.`}>
-          The JVMs of a host are named in its field “JVMs”, each by its profile.
+          {here && <AddJvmButton node={node} />}
         </Empty>
       </>
     );
