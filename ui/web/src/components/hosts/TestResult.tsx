@@ -12,7 +12,7 @@ interface Props {
   onTrusted?: () => void;
 }
 
-/** The steps of a connection test, up to the one that failed. */
+/** The steps of a connection test, up to the one that failed, and the JVMs of the host. */
 export function TestResult({ result, node, onTrusted }: Props) {
   const peer = peerName(useQuery(peers).data ?? [], result.peer);
   const offered = offeredKey(result);
@@ -34,6 +34,17 @@ export function TestResult({ result, node, onTrusted }: Props) {
               </span>
             </li>
           ))}
+        {result.jvms?.map(({ jvm, ok, detail, warning }) => (
+          <li key={jvm}>
+            <span className={`dot tone-${ok ? (warning ? "pending" : "ok") : "firing"}`} />{" "}
+            <strong>
+              JVM {jvm} {ok ? "answers" : "can't be read"}
+            </strong>{" "}
+            <span className="quiet">
+              <Words text={warning ? `${detail}; ${warning}` : detail} />
+            </span>
+          </li>
+        ))}
       </ul>
       {offered && <TrustKey offered={offered} node={node} onTrusted={onTrusted} />}
       <p className="quiet small">Tested from {peer}.</p>

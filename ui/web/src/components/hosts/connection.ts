@@ -32,6 +32,11 @@ export function testDocument(node: object, signal?: AbortSignal): Promise<Connec
   return send("POST", "/api/v1/nodes/test-connection", node, {}, signal);
 }
 
+/** Reads a JVM once on a saved host. The profile need not be saved. */
+export function testJvm(node: string, profile: object, signal?: AbortSignal): Promise<Schemas["JvmTest"]> {
+  return send("POST", `/api/v1/nodes/${encodeURIComponent(node)}/test-jvm`, profile, {}, signal);
+}
+
 /** Makes this the only trusted key of a host. */
 export function trust(node: string, { key }: OfferedKey): Promise<unknown> {
   return send("PUT", `/api/v1/nodes/${encodeURIComponent(node)}/host-keys`, { keys: [key] });

@@ -1,6 +1,6 @@
 import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { LABELLED } from "../fleet/fleet";
-import { ADD_HOSTS } from "../setup/paths";
+import { ADD_HOSTS, addJvmPath } from "../setup/paths";
 import { projectPath, SET_UP_SCALING, scalingPath } from "./paths";
 
 export interface NextStep {
@@ -33,7 +33,7 @@ function ownSteps(kind: Kind, object: Document): NextStep[] {
     case "ssh-profile":
       return [create("node", "Add a host with it", { ssh_profile: name })];
     case "jvm-profile":
-      return [{ text: "Choose a host for it", to: "/hosts" }];
+      return [{ text: "Choose hosts for it", to: addJvmPath({ profile: name }) }];
     case "ec2-profile":
     case "machine-profile":
       return [

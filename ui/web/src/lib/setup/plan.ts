@@ -34,7 +34,7 @@ export interface Planned {
   exists: boolean;
 }
 
-const NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
+export const NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 
 /** All that is wrong with the form. */
 export function errorsOf(form: HostsForm, hosts: readonly Listed[], profiles: Existing["profiles"]): FormErrors {

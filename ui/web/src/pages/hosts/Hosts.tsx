@@ -7,6 +7,7 @@ import { useMay } from "../../api/rights";
 import { useNames } from "../../components/hooks/useNames";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
+import { AddJvmButton } from "../../components/hosts/AddJvmButton";
 import { useHosts } from "../../components/hosts/useHosts";
 import { Icon } from "../../components/Icon";
 import { Mute } from "../../components/mutes/Mute";
@@ -42,7 +43,15 @@ export function Hosts() {
   );
   return (
     <>
-      <Head title="Hosts" actions={mayConfigure && <AddHosts to={addPath} />} />
+      <Head
+        title="Hosts"
+        actions={
+          <>
+            {all.length > 0 && <AddJvmButton cluster={filter["cluster"]} />}
+            {mayConfigure && <AddHosts to={addPath} />}
+          </>
+        }
+      />
       <div className="bar">
         <TextInput
           size="xs"
@@ -63,8 +72,12 @@ export function Hosts() {
         {selector && mayMute && <Mute scope={{ field: "node_labels", value: selector }} />}
         <span className="quiet small push">{query.data && plural(shown.length, "host")}</span>
       </div>
-      {lacksStates && <p className="quiet">The states of triggers cannot be read now. Any of them may fire.</p>}
-      {unseen && <p className="quiet">{unseen} A host can be listed as ok while one fires.</p>}
+      {lacksStates && (
+        <p className="quiet">
+          The states of triggers cannot be read now. A host can be listed as ok while a trigger fires.
+        </p>
+      )}
+      {unseen && <p className="quiet">{unseen} A host can be listed as ok while a trigger fires.</p>}
       <Loaded query={query} lines={8}>
         {() =>
           all.length > 0 ? (

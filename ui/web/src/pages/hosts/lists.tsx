@@ -7,11 +7,12 @@ import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
+import { AddJvmButton } from "../../components/hosts/AddJvmButton";
 import { CheckList } from "../../components/hosts/CheckList";
 import { Empty, Loaded } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { SessionTable } from "../../components/runs/SessionTable";
-import { mbeansPath } from "../../lib/navigation/paths";
+import { jvmPath } from "../../lib/navigation/paths";
 
 type Node = Schemas["Node"];
 
@@ -27,7 +28,7 @@ export function Graphs({ node: { name, cluster } }: { node: Node }) {
     <>
       <RangeBar range={range} refresh={refresh} change={change} />
       <BuiltIn name="host" values={{ node: name, cluster }} />
-      <PlaceGraphs bare cluster={cluster} node={name} />
+      <PlaceGraphs cluster={cluster} node={name} />
     </>
   );
 }
@@ -46,16 +47,24 @@ export function LastReadings({ node }: { node: Node }) {
 /** Links to the JVMs of a host. */
 export function Jvms({ node }: { node: Node }) {
   const mayLook = useMay("operator", { node: node.name });
+  const mayAdd = useMay("admin");
   const jvms = node.jvms ?? [];
   if (jvms.length === 0) {
-    return <Empty title="No JVMs are set up for this host.">Create a JVM profile, and add its name to the host.</Empty>;
+    return (
+      <Empty title="No JVM of this host is watched.">
+        <p>rscaler reads memory, threads and Tomcat's requests over JMX. {!mayAdd && "An admin can add a JVM."}</p>
+        <p>
+          <AddJvmButton node={node.name} isMain />
+        </p>
+      </Empty>
+    );
   }
   return (
     <div className="card">
       {jvms.map((jvm) => (
-        <Link key={jvm} className="kind" to={mbeansPath({ node: node.name, jvm })}>
+        <Link key={jvm} className="kind" to={jvmPath({ node: node.name, jvm })}>
           <span>{jvm}</span>
-          <span className="quiet small push">{mayLook ? "MBeans" : "graphs"}</span>
+          <span className="quiet small push">{mayLook ? "graphs and MBeans" : "graphs"}</span>
         </Link>
       ))}
     </div>

@@ -12,7 +12,7 @@ import type { Trigger } from "../../lib/triggers/triggers";
 import "./setup.css";
 
 /** Offers the suggested triggers that a cluster lacks, and a receiver for them. */
-export function Suggested({ cluster }: { cluster: string }) {
+export function Suggested({ cluster, onlyJvms = false }: { cluster: string; onlyJvms?: boolean }) {
   const query = useQuery(suggestions(cluster));
   const [unwanted, setUnwanted] = useState<string[]>([]);
   const [explains, setExplains] = useState(false);
@@ -34,9 +34,9 @@ export function Suggested({ cluster }: { cluster: string }) {
     );
   }
   const lacking = query.data?.filter(({ present }) => !present) ?? [];
-  const offered = lacking.filter(({ documents }) =>
-    (documents as { kind?: string }[]).some(({ kind }) => kind === "trigger"),
-  );
+  const offered = lacking
+    .filter(({ documents }) => (documents as { kind?: string }[]).some(({ kind }) => kind === "trigger"))
+    .filter(({ id }) => !onlyJvms || id.startsWith("jvm-"));
   const wanted = offered.map(({ id }) => id).filter((id) => !unwanted.includes(id));
   const collected = lacking
     .filter(({ id }) => countersFor(wanted).some((counter) => counter === id))
@@ -48,7 +48,10 @@ export function Suggested({ cluster }: { cluster: string }) {
   return (
     <section className="card pad columns" aria-label="Suggested triggers">
       <div className="stack">
-        <strong>Get a message if a host of {isForAll ? "any cluster" : `cluster ${cluster}`} is in trouble</strong>
+        <strong>
+          Get a message if a {onlyJvms ? "JVM" : "host"} of {isForAll ? "any cluster" : `cluster ${cluster}`} is in
+          trouble
+        </strong>
         <div className="suggested">
           {offered.map(({ id, title, description }) => (
             <Checkbox

@@ -84,7 +84,9 @@ export function ObjectEditor({ edited, onDelete, Form = ObjectForm }: EditorProp
       ) : (
         editor
       )}
-      {view === "form" && kind === "ssh-profile" && saved && !isDirty && <ProfileTest profile={name} />}
+      {view === "form" && (kind === "ssh-profile" || kind === "jvm-profile") && saved && !isDirty && (
+        <ProfileTest kind={kind} profile={name} />
+      )}
       {view === "versions" && <Versions name={name} />}
       {view === "tasks" && <FabricTasks name={name} version={saved?.version} />}
       {view === "keys" && <HostKeys name={name} />}

@@ -20,7 +20,8 @@ export function useObjectForm(edited: Edited, task: Task = {}) {
   // The test could lead to any host, so a role for some clusters is not enough.
   const mayTest = useMay("admin");
   const test = useConnectionTest();
-  const canTest = kind === "node" && mayTest && Boolean(value["ssh_profile"]);
+  const canTest =
+    kind === "node" && mayTest && Boolean(value["ssh_profile"] || (value["jvms"] as unknown[] | undefined)?.length);
   const save = useSave(edited, edit, (stored) => canTest && test.mutate(stored), task);
   const sizeCheck = useSizeCheck(edited, save.mutate);
   const [missing, setMissing] = useState({ value: start, errors: new Map<string, string>() });

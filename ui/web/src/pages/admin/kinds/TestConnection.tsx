@@ -12,9 +12,11 @@ export function useConnectionTest() {
   return useMutation({ mutationFn: (node: Record<string, unknown>) => testDocument(node) });
 }
 
-/** Tests a saved SSH profile with one of the nodes that use it. */
-export function ProfileTest({ profile }: { profile: string }) {
-  const nodes = (useQuery(objects("node")).data ?? []).filter((node) => node.ssh_profile === profile);
+/** Tests a saved SSH or JVM profile with one of the hosts that use it. */
+export function ProfileTest({ kind, profile }: { kind: "ssh-profile" | "jvm-profile"; profile: string }) {
+  const nodes = (useQuery(objects("node")).data ?? []).filter((node) =>
+    kind === "ssh-profile" ? node.ssh_profile === profile : node.jvms?.includes(profile),
+  );
   const [chosen, setChosen] = useState<string | null>(null);
   const [tests, setTests] = useState(0);
   const node = chosen ?? nodes[0]?.name;

@@ -1,0 +1,83 @@
+import { useEffect, useRef } from "react";
+import { Link } from "react-router";
+import { Badge, Meter, Words } from "../../../components/parts";
+import { plural } from "../../../lib/graphs/value";
+import { jvmPath } from "../../../lib/navigation/paths";
+import type { Row } from "./useJvmTest";
+
+/** For each stage: the state whose colour it has, and its words. */
+const STAGES: Record<Row["stage"], [state: string, text: string]> = {
+  found: ["ok", "answers"],
+  testing: ["running", "testing"],
+  exists: ["skipped", "added before"],
+  failed: ["failed", "failed"],
+};
+
+const WAYS = { "rmi-over-ssh": "through SSH", rmi: "directly", jolokia: "by Jolokia" };
+
+/** What the test has found on each host. */
+export function Results({ rows }: { rows: Row[] }) {
+  const count = (wanted: Row["stage"]) => rows.filter(({ stage }) => stage === wanted).length;
+  const testing = count("testing");
+  const summary = useRef<HTMLElement>(null);
+  // On a narrow screen, the result lies below the form.
+  useEffect(() => {
+    summary.current?.scrollIntoView({ block: "center" });
+  }, []);
+  const order = Object.keys(STAGES);
+  return (
+    <div className="card pad stack">
+      <strong role="status" ref={summary}>
+        {testing > 0
+          ? `Testing on ${plural(testing, "host")}…`
+          : count("found") > 0
+            ? `The JVM answers on ${rows.length > 1 ? `${count("found")} of ${rows.length} hosts` : rows[0]?.node.name}.`
+            : count("failed") > 0
+              ? "No new JVM could be read."
+              : "This JVM is added already."}
+      </strong>
+      {testing > 0 && rows.length > 1 && <Meter label="Hosts that were tried" part={1 - testing / rows.length} />}
+      <ul tabIndex={0} aria-label="Tested hosts">
+        {[...rows]
+          .sort((a, b) => order.indexOf(a.stage) - order.indexOf(b.stage))
+          .map((row) => (
+            <li key={row.node.name}>
+              <p className="row">
+                {row.node.name}
+                <span className="push">
+                  <Badge state={STAGES[row.stage][0]} text={STAGES[row.stage][1]} />
+                </span>
+              </p>
+              <Outcome row={row} />
+            </li>
+          ))}
+      </ul>
+    </div>
+  );
+}
+
+function Outcome({ row }: { row: Row }) {
+  switch (row.stage) {
+    case "testing":
+      return null;
+    case "exists":
+      return (
+        <Link className="link small" to={jvmPath({ node: row.node.name, jvm: row.jvm })}>
+          {row.jvm}
+        </Link>
+      );
+    case "found":
+      return (
+        <p className="quiet small">
+          {row.test.detail}, {WAYS[row.profile.transport ?? "rmi"]}.{" "}
+          {row.test.warning && <Words text={`Some metrics will be missing: ${row.test.warning}`} />}
+        </p>
+      );
+    case "failed":
+      return row.tries.map(({ profile: { transport = "rmi" }, test }) => (
+        <p key={transport} className="quiet small">
+          Tried {WAYS[transport]}: <Words text={test.detail} />
+        </p>
+      ));
+  }
+}
