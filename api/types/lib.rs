@@ -107,6 +107,7 @@ pub use plane::login::{
 };
 pub use plane::mark::{Mark, MarkType};
 pub use plane::peer::*;
+pub use plane::reference::Reference;
 pub use plane::rights::{GivenRights, Grant, Role};
 pub use plane::settings::{AllSettings, Settings};
 pub use plane::steadiness::{LikelyCause, Steadiness};

@@ -36,6 +36,17 @@ struct ReadOnlyKeys {
     refused: Mutex<Option<(HostPath, OfferedHostKey)>>,
 }
 
+impl ReadOnlyKeys {
+    fn new(record: Arc<dyn HostKeys>) -> Arc<ReadOnlyKeys> {
+        Arc::new(ReadOnlyKeys { record, accepted: Mutex::default(), refused: Mutex::default() })
+    }
+}
+
+/// A pool for one test, which records no host key.
+pub(super) fn test_pool(record: Arc<dyn HostKeys>) -> Pool {
+    Pool::new(options(), ReadOnlyKeys::new(record))
+}
+
 #[async_trait]
 impl HostKeys for ReadOnlyKeys {
     async fn recorded(&self, host: &HostPath) -> Result<Vec<String>, HostKeysUnavailable> {
@@ -108,7 +119,7 @@ pub async fn run(
         }
     };
     trial.secrets = endpoint.secrets().into_iter().chain(&sudo).collect();
-    let host_keys = Arc::new(ReadOnlyKeys { record, accepted: Mutex::default(), refused: Mutex::default() });
+    let host_keys = ReadOnlyKeys::new(record);
     let pool = Pool::new(options(), Arc::clone(&host_keys) as Arc<dyn HostKeys>);
     let limit = Duration::from_millis(u64::from(question.limit_ms)).min(Duration::from_secs(60));
     let tried = timeout(limit, trial.go(&pool, &host_keys, &endpoint, sudo)).await;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
 use rscaler_model::{
-    Capabilities, Credential, JvmProfile, JvmTransport, Kind, Name, Needs, ServiceUrl, Spec, Value,
+    Capabilities, Credential, JvmProfile, JvmTransport, Kind, Name, Needs, Node, ServiceUrl, Spec, Value,
 };
 use rscaler_state::State;
 
 use super::values::{self, Found, ValueError};
 use super::{TargetError, Targets};
-use rscaler_jvm::{Address, Agent, Route, TrustStores};
+use rscaler_jvm::{Address, Agent, Fault, FaultKind, Route, TrustStores};
 use rscaler_ssh::{Endpoint, Secret};
 
 /// The maximum number of cached addresses. If there are more, the cache is emptied.
@@ -70,6 +70,32 @@ struct Parts {
     trust_store_password: Option<Found>,
 }
 
+impl Parts {
+    fn find(
+        state: &State,
+        origin: Origin,
+        hostname: &str,
+        jvm: &Name,
+        profile: &JvmProfile,
+    ) -> Result<Parts, JvmError> {
+        let wrong = |error| JvmError::Value { profile: jvm.clone(), error };
+        let find = |field: &str, credential: &Option<Credential>| {
+            let path = Spec::credential_path(Kind::JvmProfile, jvm, field);
+            let found = credential.as_ref().map(|given| values::find_credential(state, path, given));
+            found.transpose().map_err(wrong)
+        };
+        let trust_store = profile.trust_store.as_ref().map(|value| values::find(state, value));
+        Ok(Parts {
+            origin,
+            hostname: hostname.to_string(),
+            profile: profile.clone(),
+            password: find("password", &profile.password)?,
+            trust_store: trust_store.transpose().map_err(wrong)?,
+            trust_store_password: find("trust_store_password", &profile.trust_store_password)?,
+        })
+    }
+}
+
 impl JvmTargets {
     /// Reads the state of `handle`. `targets` has the endpoints of nodes, for JVMs that are reached over SSH.
     pub fn new(handle: Handle, targets: Arc<Targets>) -> JvmTargets {
@@ -81,10 +107,14 @@ impl JvmTargets {
         self.handle.read(|state| state.node(node).map(|node| node.jvms.clone()).unwrap_or_default())
     }
 
-    /// Whether any live peer has a Java runtime.
-    pub fn somebody_has_java(&self) -> bool {
-        let java = Needs::from([Capabilities::JMX.to_string()]);
-        self.handle.read(|state| state.is_offered(&java))
+    /// Why a JVM can't be read, for people.
+    pub fn reason(&self, fault: &Fault) -> String {
+        let java = || Needs::from([Capabilities::JMX.to_string()]);
+        if fault.kind == FaultKind::NoJava && !self.handle.read(|state| state.is_offered(&java())) {
+            return "no peer has a Java runtime: install one at a peer (Debian: default-jre-headless), or use transport jolokia"
+                .to_string();
+        }
+        fault.text.clone()
     }
 
     /// The current address of a JVM.
@@ -101,21 +131,7 @@ impl JvmTargets {
                 {
                     return Ok(Err((profile.transport, Arc::clone(&made.address))));
                 }
-                let wrong = |error| JvmError::Value { profile: jvm.clone(), error };
-                let find = |field: &str, credential: &Option<Credential>| {
-                    let path = Spec::credential_path(Kind::JvmProfile, jvm, field);
-                    let found = credential.as_ref().map(|given| values::find_credential(state, path, given));
-                    found.transpose().map_err(wrong)
-                };
-                let trust_store = profile.trust_store.as_ref().map(|value| values::find(state, value));
-                Ok(Ok(Parts {
-                    origin,
-                    hostname: hostname.to_string(),
-                    profile: profile.clone(),
-                    password: find("password", &profile.password)?,
-                    trust_store: trust_store.transpose().map_err(wrong)?,
-                    trust_store_password: find("trust_store_password", &profile.trust_store_password)?,
-                }))
+                Ok(Ok(Parts::find(state, origin, hostname, jvm, profile)?))
             })?;
         let transport = match &parts {
             Ok(parts) => parts.profile.transport,
@@ -148,6 +164,23 @@ impl JvmTargets {
         }
         made.insert(key, Made { origin, endpoint, address: Arc::clone(&address) });
         Ok(address)
+    }
+
+    /// The address that a JVM would have with this `document` of its host and this `profile`.
+    pub(super) fn draft(
+        &self,
+        node: &Name,
+        document: &Node,
+        jvm: &Name,
+        profile: &JvmProfile,
+    ) -> Result<Address, JvmError> {
+        let parts =
+            self.handle.read(|state| Parts::find(state, Origin::new(), &document.hostname, jvm, profile))?;
+        let endpoint = match profile.transport {
+            JvmTransport::RmiOverSsh => Some(self.targets.draft(node, document)?.0),
+            JvmTransport::Rmi | JvmTransport::Jolokia => None,
+        };
+        self.make(node, jvm, parts, endpoint)
     }
 
     fn make(

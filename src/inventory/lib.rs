@@ -5,6 +5,7 @@
 
 pub mod connection_check;
 mod host_keys;
+pub mod jvm_check;
 mod jvms;
 mod reach;
 mod targets;

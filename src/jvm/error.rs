@@ -29,6 +29,24 @@ pub enum FaultKind {
     Unavailable,
 }
 
+impl FaultKind {
+    /// Its name in the answers of the API.
+    pub fn code(self) -> &'static str {
+        match self {
+            FaultKind::Unreachable => "unreachable",
+            FaultKind::Authentication => "authentication",
+            FaultKind::Missing => "missing",
+            FaultKind::Threw => "threw",
+            FaultKind::NotANumber => "not-a-number",
+            FaultKind::TooLarge => "too-large",
+            FaultKind::TimedOut => "timed-out",
+            FaultKind::Invalid => "invalid",
+            FaultKind::NoJava => "no-java",
+            FaultKind::Unavailable => "unavailable",
+        }
+    }
+}
+
 /// An error for users: one line of limited length, without secrets.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, Serialize, Deserialize)]
 #[error("{text}")]

@@ -11,8 +11,8 @@
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -49,6 +49,8 @@ const PAUSE_FIRST: Duration = Duration::from_millis(250);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// After this time without requests the child is stopped, and targets are forgotten.
 const IDLE: Duration = Duration::from_secs(15 * 60);
+/// The shortest time between two searches for unused targets.
+const SWEEP_EVERY: Duration = Duration::from_secs(1);
 const LAST_WORDS_BYTES_MAX: usize = 300;
 
 /// How to start Java.
@@ -150,12 +152,30 @@ struct Child {
     /// Whether the child answered a probe since the first of these requests became overdue.
     answers_others: bool,
     /// The targets that the child knows, and when each was last used.
-    defined: HashMap<u64, Instant>,
+    defined: HashMap<u64, (Weak<Target>, Instant)>,
+    /// When unused targets were last looked for.
+    swept: Instant,
     began: Instant,
     asked: Instant,
     is_ready: bool,
     /// The tasks that read and write its pipes.
     _pipes: JoinSet<()>,
+}
+
+impl Child {
+    /// Closes the connections of targets that are idle or were dropped, such as those of tests.
+    fn forget_unused(&mut self, now: Instant) {
+        if now.duration_since(self.swept) < SWEEP_EVERY {
+            return;
+        }
+        self.swept = now;
+        self.defined.retain(|id, (target, asked)| {
+            let is_used = target.strong_count() > 0 && now.duration_since(*asked) < IDLE;
+            // Requests need room in the queue, too. The other targets wait for the next sweep.
+            let has_room = self.frames.capacity() > FRAMES_MAX / 2;
+            is_used || !has_room || self.frames.try_send(Frame::Forget { target: *id }.encode()).is_err()
+        });
+    }
 }
 
 struct QueuedCall {
@@ -231,11 +251,12 @@ impl Supervisor {
         }
         let Some(child) = &mut self.child else { return };
         child.asked = now;
+        child.forget_unused(now);
         self.next_id += 1;
         let id = self.next_id;
         let limit_ms = u32::try_from(ask.limit.as_millis()).unwrap_or(u32::MAX);
         let mut frames = Vec::new();
-        if child.defined.insert(ask.target.id, now).is_none() {
+        if child.defined.insert(ask.target.id, (Arc::downgrade(&ask.target), now)).is_none() {
             frames.push(Frame::Define { target: ask.target.id, spec: ask.target.spec.clone() });
         }
         frames.push(Frame::Ask { id, target: ask.target.id, limit_ms, question: ask.question });
@@ -289,6 +310,7 @@ impl Supervisor {
             overdue: HashMap::new(),
             answers_others: false,
             defined: HashMap::new(),
+            swept: now,
             began: now,
             asked: now,
             is_ready: false,
@@ -345,16 +367,7 @@ impl Supervisor {
         if stuck || (!child.is_ready && now >= child.began + START_TIMEOUT) {
             return self.kill("it no longer answers");
         }
-        let old: Vec<u64> = child
-            .defined
-            .iter()
-            .filter(|(_, asked)| now.duration_since(**asked) >= IDLE)
-            .map(|(target, _)| *target)
-            .collect();
-        for target in old {
-            child.defined.remove(&target);
-            let _ = child.frames.try_send(Frame::Forget { target }.encode());
-        }
+        child.forget_unused(now);
         if child.waiting.is_empty() && now.duration_since(child.asked) >= IDLE {
             info!("Java stopped, because it was not used");
             self.end("it was not used");

@@ -111,6 +111,11 @@ impl Jvms {
         Jvms { java, tunnels: Tunnels::new(pool), known: Mutex::default(), browsing }
     }
 
+    /// Shares only Java with `self`, so that a test neither uses nor disturbs the connections of counters.
+    pub fn apart(&self, pool: Pool) -> Jvms {
+        Jvms::new(self.java.clone(), pool)
+    }
+
     /// Whether this peer has Java.
     pub fn has_java(&self) -> bool {
         self.java.has_java()

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
-use rscaler_types::{Check, ConnectionTest, HostKeys, Kind, Mbean, Name, NodeState, Suggestion};
+use rscaler_types::{Check, ConnectionTest, HostKeys, HostTest, Kind, Mbean, Name, NodeState, Suggestion};
 
 /// Which readings are searched for.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
@@ -36,6 +36,12 @@ impl Client {
 
     /// Lets a peer connect to a node, step by step.
     pub async fn test_connection(&self, node: &str) -> Result<ConnectionTest, Error> {
+        self.fetch(Call::post(node_path(node, "test-connection"))).await
+    }
+
+    /// The same as [`Client::test_connection`], with the result for each JVM of the host.
+    #[doc(hidden)]
+    pub async fn test_host(&self, node: &str) -> Result<HostTest, Error> {
         self.fetch(Call::post(node_path(node, "test-connection"))).await
     }
 

@@ -44,6 +44,7 @@ fn contacts_others(about: &Subject) -> bool {
         Subject::Mbeans(_)
         | Subject::Connection(_)
         | Subject::CounterTrial(_)
+        | Subject::JvmTest(_)
         | Subject::Ec2Check(_)
         | Subject::Ec2Instances { .. } => true,
         Subject::FabricTasks(_)

@@ -5,11 +5,12 @@ use utoipa::ToSchema;
 /// The result of a connection test.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ConnectionTest {
-    /// Whether all steps succeeded.
+    /// Whether all steps succeeded, and all JVMs of the host were read.
     pub ok: bool,
     /// The peer that ran the test.
     pub peer: u64,
-    /// The steps in the order in which they were tried. The test ends at the first step that fails.
+    /// The steps in the order in which they were tried. The test ends at the first step that fails. Empty for a host that
+    /// has JVMs and no SSH profile.
     pub steps: Vec<ConnectionStep>,
     /// The peers that were asked to log in anew and did not confirm it. They may still use an older login.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -47,7 +47,7 @@ pub enum Subject {
     Input(TaskInput),
     /// Which tasks does this Fabric script have? Answered with a [`ListedTasks`].
     FabricTasks(Name),
-    /// Can you connect to this node? Answered with a list of [`crate::ConnectionStep`].
+    /// Can you connect to this host? Answered with a list of [`crate::ConnectionStep`].
     Connection(ConnectionQuestion),
     /// Is this EC2 profile in order? Answered with an [`crate::Ec2Checked`].
     Ec2Check(Name),
@@ -62,7 +62,7 @@ pub enum Subject {
     },
     /// Is your machine in order? Answered with a [`crate::Diagnosis`].
     Diagnosis,
-    /// Log in to this node anew when you next need it. Answered with `null`.
+    /// Log in to this host anew when you next need it. Answered with `null`.
     Reconnect(Name),
     /// What has disturbed you in the last hour? Answered with a record that only peers read.
     Incidents,
@@ -79,4 +79,6 @@ pub enum Subject {
     Ec2Policy(Name),
     /// What does this counter yield? Answered with a [`crate::CounterTrial`].
     CounterTrial(CounterQuestion),
+    /// Can you read these JVMs? Answered with a list of [`crate::JvmTest`].
+    JvmTest(crate::JvmTestQuestion),
 }

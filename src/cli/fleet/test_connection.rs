@@ -2,7 +2,8 @@
 
 use clap::Args;
 use rscaler_client::Client;
-use rscaler_types::{ConnectionStep, Kind, Name};
+use rscaler_types::{HostTest, Kind, Name};
+use serde::Serialize;
 
 use crate::complete;
 use crate::failure::{Done, Failure};
@@ -17,30 +18,52 @@ pub struct TestConnectionArgs {
     node: Name,
 }
 
-const COLUMNS: &[Column<ConnectionStep>] = &[
-    ("step", |step| cell(&step.step)),
-    ("result", |step| if step.ok { coloured("ok", 32) } else { coloured("failed", 31) }),
-    ("detail", |step| cell(&step.detail)),
+/// A step over SSH, or a JVM.
+#[derive(Serialize)]
+struct Row {
+    step: String,
+    ok: bool,
+    detail: String,
+}
+
+const COLUMNS: &[Column<Row>] = &[
+    ("step", |row| cell(&row.step)),
+    ("result", |row| if row.ok { coloured("ok", 32) } else { coloured("failed", 31) }),
+    ("detail", |row| cell(&row.detail)),
 ];
 
+fn rows(tested: &HostTest) -> Vec<Row> {
+    let steps = tested.connection.steps.iter();
+    let steps = steps.map(|step| Row { step: cell(&step.step), ok: step.ok, detail: step.detail.clone() });
+    let jvms = tested.jvms.iter().map(|jvm| {
+        let warning = jvm.warning.as_ref().map(|why| format!("; {why}")).unwrap_or_default();
+        Row { step: format!("jvm {}", jvm.jvm), ok: jvm.ok, detail: jvm.detail.clone() + &warning }
+    });
+    steps.chain(jvms).collect()
+}
+
 pub(crate) async fn test(client: &Client, format: Format, args: TestConnectionArgs) -> Done {
-    let tested = client.test_connection(args.node.as_str()).await?;
+    let tested = client.test_host(args.node.as_str()).await?;
     if format == Format::Table {
-        output::items(format, &tested.steps, COLUMNS)?;
+        output::items(format, &rows(&tested), COLUMNS)?;
     } else {
         output::object(format, &tested)?;
     }
-    for peer in &tested.not_reconnected {
+    let connection = &tested.connection;
+    for peer in &connection.not_reconnected {
         eprintln!(
             "warning: peer {} may still use an older login: it does not answer, or has to be upgraded",
             cell(peer)
         );
     }
-    if tested.ok {
+    if connection.ok {
         return Ok(());
     }
+    if let Some(failed) = tested.jvms.iter().find(|jvm| !jvm.ok) {
+        return Err(Failure::Failed(format!("JVM `{}` of host `{}` can't be read", failed.jvm, args.node)));
+    }
     let peers = client.peers().await?;
-    let peer = peers.iter().find(|peer| peer.id == tested.peer);
-    let peer = peer.map_or_else(|| tested.peer.to_string(), |peer| cell(&peer.name));
-    Err(Failure::Failed(format!("peer {peer} does not reach node `{}`", args.node)))
+    let peer = peers.iter().find(|peer| peer.id == connection.peer);
+    let peer = peer.map_or_else(|| connection.peer.to_string(), |peer| cell(&peer.name));
+    Err(Failure::Failed(format!("peer {peer} does not reach host `{}`", args.node)))
 }

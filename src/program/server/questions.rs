@@ -18,7 +18,7 @@ use crate::diagnosis::{Machine, MemoryDemand};
 use crate::steadiness::Observer;
 use rscaler_collectors::Trials;
 use rscaler_executors::{Answer, Prompts, fabric};
-use rscaler_inventory::{JvmTargets, ReplicatedHostKeys, Targets, connection_check};
+use rscaler_inventory::{JvmTargets, ReplicatedHostKeys, Targets, connection_check, jvm_check};
 use rscaler_jvm::{Fault, FaultKind, Jvms, MbeanList};
 use rscaler_providers::Providers;
 use rscaler_sandbox::python::Python;
@@ -179,7 +179,7 @@ impl Inner {
         let answer = match about {
             Subject::Mbeans(question) => serde_json::to_vec(&match self.mbeans(question).await {
                 Ok(mbeans) => JvmAnswer::Mbeans(mbeans),
-                Err(fault) => JvmAnswer::Fault { kind: word(fault.kind).to_string(), text: fault.text },
+                Err(fault) => JvmAnswer::Fault { kind: fault.kind.code().to_string(), text: fault.text },
             }),
             Subject::FabricTasks(file) => {
                 // The file may have just been saved through another peer.
@@ -194,6 +194,11 @@ impl Inner {
                 serde_json::to_vec(&self.project_tasks(&project, &path).await)
             }
             Subject::Connection(question) => serde_json::to_vec(&self.connection(&question).await?),
+            Subject::JvmTest(question) => {
+                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                let record = Arc::new(ReplicatedHostKeys::new(self.handle.clone()));
+                serde_json::to_vec(&jvm_check::run(&self.jvm_targets, &self.jvms, record, &question).await)
+            }
             Subject::CounterTrial(question) => {
                 self.handle.linearize().await.map_err(|error| error.to_string())?;
                 serde_json::to_vec(&self.trials.run(question).await?)
@@ -232,20 +237,5 @@ impl Answerer for PeerAnswerer {
         let inner = Arc::clone(&self.0);
         let answered = self.0.runtime.spawn(async move { inner.answer(question.about).await });
         answered.await.map_err(|error| error.to_string())?
-    }
-}
-
-fn word(kind: FaultKind) -> &'static str {
-    match kind {
-        FaultKind::Unreachable => "unreachable",
-        FaultKind::Authentication => "authentication",
-        FaultKind::Missing => "missing",
-        FaultKind::Threw => "threw",
-        FaultKind::NotANumber => "not-a-number",
-        FaultKind::TooLarge => "too-large",
-        FaultKind::TimedOut => "timed-out",
-        FaultKind::Invalid => "invalid",
-        FaultKind::NoJava => "no-java",
-        FaultKind::Unavailable => "unavailable",
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use rscaler_command::{Change, Expect};
 use rscaler_model::{Counter, File, Kind, Name, Object, Spec};
 use serde_json::Value;
 
@@ -11,7 +12,7 @@ use super::documents::Wanted;
 use super::kinds::DocumentType;
 use super::{mbean_names, overlap, secret, token, user};
 use crate::context::Context;
-use crate::request::Seed;
+use crate::request::{Request, Seed};
 use rscaler_types::Problem;
 use rscaler_types::{Draft, FieldError, Fields};
 
@@ -60,6 +61,7 @@ pub(super) async fn prepare(
 ) -> Result<Prepared, Problem> {
     match fields {
         Fields::Ready(spec) => {
+            check_dashboard_level(ctx, &spec)?;
             let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
             let warnings = mbean_names::warning(&spec).into_iter().chain(overlap).collect();
             Ok(Prepared { spec, keeps: false, token: None, warnings })
@@ -75,6 +77,33 @@ pub(super) async fn prepare(
         Fields::User(user) => user::prepare(ctx, name, user, existing).await,
         Fields::Token(token) => token::prepare(ctx, name, &token, existing, seed),
     }
+}
+
+/// Reads and checks a document as if it were saved, for a test. It may keep the credentials of the stored object of its name.
+pub(crate) async fn unsaved(request: &mut Request, kind: Kind) -> Result<(Name, Spec), Problem> {
+    let body = request.document(request.ctx.limits().body_bytes_max, None).await?;
+    let draft = read(kind, body.to_document_of(kind)).map_err(Problem::invalid)?;
+    let name = draft.name.ok_or_else(|| Problem::field("/name", "this field is needed"))?;
+    let existing = super::write::present(request, kind, &name)?;
+    let spec = prepare(&request.ctx, kind, &name, draft.spec, existing.as_deref(), None, &[]).await?.spec;
+    let change = Change::Put {
+        name: name.clone(),
+        spec: spec.clone(),
+        labels: Default::default(),
+        description: String::new(),
+        expect: Expect::Any,
+    };
+    request.ctx.handle().read(|state| state.preview(&[change]))?;
+    Ok((name, spec))
+}
+
+/// A dashboard is stored as JSON, so its later fields have no tags that would give the command its level.
+fn check_dashboard_level(ctx: &Context, spec: &Spec) -> Result<(), Problem> {
+    let Spec::Dashboard(dashboard) = spec else { return Ok(()) };
+    if serde_json::from_str::<crate::types::Dashboard>(&dashboard.layout).is_ok() {
+        return Ok(());
+    }
+    Ok(ctx.handle().read(|state| state.check_level(rscaler_model::level::TAGS))?)
 }
 
 /// Compares a counter with the others, as they will be once `documents` are applied.

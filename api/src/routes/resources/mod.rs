@@ -12,6 +12,7 @@ mod history;
 mod kinds;
 mod mbean_names;
 mod overlap;
+mod references;
 mod secret;
 mod ssh_keys;
 mod token;
@@ -27,6 +28,7 @@ use utoipa::openapi::Required;
 use warp::http::StatusCode;
 use warp::reply::Reply as _;
 
+pub(crate) use convert::unsaved;
 use convert::{Detail, render};
 pub(crate) use difference::revised_fields;
 #[cfg(any(test, feature = "fuzz"))]
@@ -56,6 +58,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     apply::endpoints()
         .into_iter()
         .chain(history::endpoints())
+        .chain(references::endpoints())
         .chain(grafana::endpoints())
         .chain(of_kinds)
         .collect()
@@ -174,7 +177,8 @@ pub(crate) fn cursor<T: FromStr>(query: &mut Query) -> Result<Option<T>, Problem
     query
         .text("cursor")
         .map(|text| {
-            text.parse().map_err(|_| Problem::malformed("parameter `cursor` is the `next` of the last page"))
+            text.parse()
+                .map_err(|_| Problem::malformed("parameter `cursor` must be the `next` of the previous page"))
         })
         .transpose()
 }

@@ -3,6 +3,7 @@
 mod agreeing;
 mod browsing;
 mod classes;
+mod connection_test;
 mod exhausting;
 mod failing;
 mod hostile;

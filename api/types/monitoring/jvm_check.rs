@@ -1,0 +1,101 @@
+use std::borrow::Cow;
+
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::openapi::{ArrayBuilder, Ref, RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+
+use crate::ConnectionTest;
+
+/// The result of reading a JVM once.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct JvmTest {
+    /// The name of the JVM's profile.
+    #[schema(value_type = String)]
+    pub jvm: Name,
+    /// Whether the JVM was read.
+    pub ok: bool,
+    /// The version of Java, or why the JVM can't be read.
+    pub detail: String,
+    /// If the test failed, the reason for programs: `unreachable`, `authentication`, `timed-out`, `no-java`, `invalid` for a
+    /// profile that can't be used, or `unavailable` if no peer could run the test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<String>,
+    /// Why some metrics are missing, although the JVM was read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+    /// Whether a Tomcat runs in the JVM.
+    pub tomcat: bool,
+}
+
+impl JvmTest {
+    /// A JVM that was read.
+    pub fn passed(jvm: Name, detail: String, tomcat: bool, warning: Option<String>) -> JvmTest {
+        JvmTest { jvm, ok: true, detail, code: None, warning, tomcat }
+    }
+
+    /// A JVM that could not be read.
+    pub fn failed(jvm: Name, code: &str, detail: String) -> JvmTest {
+        JvmTest { jvm, ok: false, detail, code: Some(code.to_string()), warning: None, tomcat: false }
+    }
+}
+
+/// The whole result of a connection test. Programs build [`ConnectionTest`] field by field, so it can't get another field.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct HostTest {
+    /// The steps over SSH. Its `ok` also covers the JVMs.
+    #[serde(flatten)]
+    pub connection: ConnectionTest,
+    /// The JVMs of the host.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub jvms: Vec<JvmTest>,
+}
+
+impl HostTest {
+    /// The test fails if one of the JVMs has failed.
+    pub fn new(mut connection: ConnectionTest, jvms: Vec<JvmTest>) -> HostTest {
+        connection.ok &= jvms.iter().all(|jvm| jvm.ok);
+        HostTest { connection, jvms }
+    }
+}
+
+// Written by hand, because a derived schema would show the flat object as `allOf`.
+impl PartialSchema for HostTest {
+    fn schema() -> RefOr<Schema> {
+        let mut schema = ConnectionTest::schema();
+        if let RefOr::T(Schema::Object(object)) = &mut schema {
+            let jvms = ArrayBuilder::new()
+                .items(Ref::from_schema_name(JvmTest::name()))
+                .description(Some("The JVMs of the host. They are read only if no step has failed."));
+            object.properties.insert("jvms".to_string(), RefOr::T(Schema::Array(jvms.build())));
+        }
+        schema
+    }
+}
+
+impl ToSchema for HostTest {
+    fn name() -> Cow<'static, str> {
+        ConnectionTest::name()
+    }
+
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        ConnectionTest::schemas(schemas);
+        schemas.push((JvmTest::name().into_owned(), JvmTest::schema()));
+    }
+}
+
+/// A request from one peer to another to test JVMs. Sent as JSON; fields may be added, never removed or changed.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct JvmTestQuestion {
+    /// The name of the host, which need not exist.
+    pub node: Name,
+    /// The host's settings, which need not be stored.
+    pub document: crate::Node,
+    /// The profiles of the JVMs, which need not be stored. Their passwords are sealed.
+    pub profiles: Vec<(Name, rscaler_model::JvmProfile)>,
+    /// How long the whole test may take, in ms.
+    pub limit_ms: u32,
+}

@@ -1,0 +1,56 @@
+//! Reads a JVM once, as a counter of type `jvm` would, and tells what runs in it.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rscaler_mbeans::builtin::{self, Builtin};
+
+use super::{Address, Fault, FaultKind, Jvms};
+
+/// What a JVM has told of itself.
+#[derive(Debug)]
+pub struct Identity {
+    /// The version of Java, if the JVM tells it.
+    pub version: Option<String>,
+    /// Whether it has the MBeans of a Tomcat.
+    pub is_tomcat: bool,
+    /// Why some metrics are missing.
+    pub warning: Option<String>,
+}
+
+impl Jvms {
+    /// Takes at most `limit`.
+    ///
+    /// # Errors
+    /// [`Fault`], if the JVM has yielded no metric.
+    pub async fn identify(
+        &self,
+        jvm: (&str, &str),
+        address: &Arc<Address>,
+        limit: Duration,
+    ) -> Result<Identity, Fault> {
+        let began = Instant::now();
+        let builtin = Builtin::new(|_| true);
+        let metrics = builtin.metrics(&self.scrape(jvm, address, builtin.request(), limit).await?);
+        if metrics.samples.is_empty() {
+            return Err(Fault::no_metrics(metrics.trouble));
+        }
+        let is_tomcat =
+            metrics.samples.iter().any(|(labels, _)| labels.name().starts_with("tomcat_threadpool_"));
+        let left = limit.saturating_sub(began.elapsed());
+        let runtime = self.scrape(jvm, address, &builtin::runtime_request(), left).await.ok();
+        let version = runtime.map(|answer| format!("{:.80}", builtin::runtime_info(&answer).get("version")));
+        let version = version.filter(|version| version != "unknown");
+        Ok(Identity { version, is_tomcat, warning: metrics.trouble })
+    }
+}
+
+impl Fault {
+    /// The fault of an agent that answers, but with none of the usual metrics. `trouble` is the reason that it gave.
+    pub fn no_metrics(trouble: Option<String>) -> Fault {
+        Fault::new(
+            FaultKind::Unreachable,
+            trouble.as_deref().unwrap_or("it shows none of the MBeans of a JVM"),
+        )
+    }
+}
