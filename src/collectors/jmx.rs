@@ -133,6 +133,7 @@ impl JmxReader {
             let (readings, started) = match result {
                 Ok(read) => read,
                 Err(fault) => {
+                    is_incomplete |= is_of_whole_jvm(fault.kind);
                     failed.push((jvm, fault));
                     continue;
                 }
@@ -178,17 +179,20 @@ impl JmxReader {
         }
     }
 
+    /// The web page finds a dead JVM by these words, and so tells of it once for all its counters.
     pub(super) fn failure(&self, jvm: &Name, fault: &Fault) -> Failure {
-        Failure::new(failure_kind(fault.kind), format!("jvm `{jvm}`: {}", self.reason(fault)))
+        let silence = if fault.kind == FaultKind::Unreachable { " does not answer" } else { "" };
+        Failure::new(
+            failure_kind(fault.kind),
+            format!("jvm `{jvm}`{silence}: {}", self.targets.reason(fault)),
+        )
     }
+}
 
-    fn reason(&self, fault: &Fault) -> String {
-        if fault.kind == FaultKind::NoJava && !self.targets.somebody_has_java() {
-            return "no peer has a Java runtime: install one at a peer (Debian: default-jre-headless), or use transport jolokia"
-                .to_string();
-        }
-        fault.text.clone()
-    }
+/// Whether a fault concerns the whole JVM. The JVMs of a host differ, so it is normal that one lacks an MBean.
+fn is_of_whole_jvm(kind: FaultKind) -> bool {
+    use FaultKind::{Authentication, NoJava, TimedOut, Unreachable};
+    matches!(kind, Unreachable | Authentication | TimedOut | NoJava)
 }
 
 fn failure_kind(kind: FaultKind) -> FailureKind {
@@ -214,44 +218,66 @@ mod tests {
     use super::*;
     use rscaler_inventory::testing::{World, name};
     use rscaler_test_support::jolokia::jolokia;
+    use rscaler_test_support::jvms::free_port;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn the_first_reading_of_a_rate_is_a_sample() {
-        let world = World::start().await;
-        let mut count = 0;
-        let port = jolokia(move || {
-            count += 10;
-            json!([{"status": 200, "value": {"Count": count}}, {"status": 200, "value": {"StartTime": 1}}])
-        });
-        let profile = JvmProfile {
-            port: Some(port.await),
-            url: None,
-            user: None,
-            password: None,
-            tls: false,
-            trust_store: None,
-            trust_store_password: None,
-            tls_server_name: None,
-            transport: JvmTransport::Jolokia,
-        };
-        world.put("app", Spec::JvmProfile(Box::new(profile))).await;
+    const LIMIT: Duration = Duration::from_secs(10);
+
+    /// The reader of a host `web01` with Jolokia agents at these ports.
+    async fn reader(world: &World, jvms: &[(&str, u16)]) -> JmxReader {
+        for (jvm, port) in jvms {
+            let profile = JvmProfile {
+                port: Some(*port),
+                url: None,
+                user: None,
+                password: None,
+                tls: false,
+                trust_store: None,
+                trust_store_password: None,
+                tls_server_name: None,
+                transport: JvmTransport::Jolokia,
+            };
+            world.put(jvm, Spec::JvmProfile(Box::new(profile))).await;
+        }
         let node = Node {
             cluster: name("web"),
             hostname: "127.0.0.1".to_string(),
             port: None,
             ssh_profile: None,
-            jvms: vec![name("app")],
+            jvms: jvms.iter().map(|(jvm, _)| name(jvm)).collect(),
             peer_labels: Default::default(),
         };
         world.put("web01", Spec::Node(node)).await;
         let (targets, jvms) = world.jvms();
-        let reader = JmxReader { targets, jvms };
-        let counter =
-            JmxCounter { mbean: "a:b=c".to_string(), attribute: "Count".to_string(), key: None, rate: true };
-        let limit = Duration::from_secs(10);
-        let outcome = reader.read(&name("web01"), &counter, &Rates::default(), limit).await;
+        JmxReader { targets, jvms }
+    }
+
+    fn count(rate: bool) -> JmxCounter {
+        JmxCounter { mbean: "a:b=c".to_string(), attribute: "Count".to_string(), key: None, rate }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_first_reading_of_a_rate_is_a_sample() {
+        let world = World::start().await;
+        let mut total = 0;
+        let port = jolokia(move || {
+            total += 10;
+            json!([{"status": 200, "value": {"Count": total}}, {"status": 200, "value": {"StartTime": 1}}])
+        });
+        let reader = reader(&world, &[("app", port.await)]).await;
+        let outcome = reader.read(&name("web01"), &count(true), &Rates::default(), LIMIT).await;
         let measured = outcome.result.unwrap();
         assert!(measured.len() == 1 && measured[0].value > 0.0, "{measured:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_dead_jvm_beside_a_live_one_makes_the_reading_incomplete() {
+        let world = World::start().await;
+        let alive = jolokia(|| json!([{"status": 200, "value": {"Count": 7}}])).await;
+        let reader = reader(&world, &[("app", alive), ("gone", free_port())]).await;
+        let outcome = reader.read(&name("web01"), &count(false), &Rates::default(), LIMIT).await;
+        assert!(outcome.is_incomplete);
+        assert!(outcome.warning.unwrap().starts_with("jvm `gone` does not answer: "));
+        assert_eq!(outcome.result.unwrap().len(), 1);
     }
 
     #[test]

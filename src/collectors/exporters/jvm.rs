@@ -10,7 +10,7 @@ use rscaler_jvm::{Fault, FaultKind};
 use rscaler_labels::Labels;
 use rscaler_mbeans::builtin::{self, Builtin, RUNTIME_INFO, START_TIME};
 use rscaler_mbeans::{Answer, Metrics, Request, Rules};
-use rscaler_model::{JvmCounter, Name};
+use rscaler_model::{FailureKind, JvmCounter, Name};
 use rscaler_ssh::mask::Secrets;
 use tokio::sync::OnceCell;
 use tokio::task::spawn_blocking;
@@ -75,7 +75,7 @@ impl Jvm {
         let read = jvms.iter().map(|jvm| async move {
             let session = Session { reader, node, jvm, deadline: began + job.timeout };
             let read = self.metrics(&session, job, runtimes).await.map(|metrics| self.exposed(jvm, metrics));
-            let read = read.map_err(|fault| reader.failure(jvm, &fault));
+            let read = read.map_err(|fault| failure(reader, jvm, fault));
             result(&job.counter, &format!("{node}/{jvm}"), began, read, &mut Secrets::default())
         });
         join(join_all(read).await)
@@ -84,8 +84,7 @@ impl Jvm {
     async fn metrics(&self, session: &Session<'_>, job: &Job, runtimes: &Runtimes) -> Result<Metrics, Fault> {
         let mut metrics = self.builtin.metrics(&session.ask(self.builtin.request()).await?);
         if metrics.samples.is_empty() {
-            let why = metrics.trouble.unwrap_or_else(|| "it shows none of the MBeans of a JVM".to_string());
-            return Err(Fault::new(FaultKind::Unreachable, why));
+            return Err(Fault::no_metrics(metrics.trouble));
         }
         let started = metrics.samples.iter().find(|(labels, _)| labels.name() == START_TIME).map(|it| it.1);
         if let Some(started) = started.filter(|_| self.counter.filter.accepts(RUNTIME_INFO)) {
@@ -150,6 +149,15 @@ impl Runtimes {
         self.0.lock().insert(session.jvm.clone(), (started, labels.clone()));
         Some(labels)
     }
+}
+
+/// A single attribute that hangs only cuts a reading short. So a reading that times out has had no answer at all.
+fn failure(reader: &JmxReader, jvm: &Name, fault: Fault) -> Failure {
+    if fault.kind != FaultKind::TimedOut {
+        return reader.failure(jvm, &fault);
+    }
+    let silent = reader.failure(jvm, &Fault { kind: FaultKind::Unreachable, ..fault });
+    Failure { kind: FailureKind::TimedOut, ..silent }
 }
 
 /// One reading of those of all JVMs. It has failed only if they all have.

@@ -221,7 +221,7 @@ pub(super) const OF_JVMS: [Offer; 5] = [
         description: "A JVM has not answered over JMX for 2 minutes, although its host does.",
         severity: "critical",
         expr: r#"up{job=~"$jvm"} == 0 unless on (node) up{job=~"$linux"} == 0"#,
-        summary: r#"JVM {{ $labels.instance }} does not answer{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}: {{ . | first | label "reason" }}{{ end }}"#,
+        summary: r#"JVM {{ $labels.instance }} does not answer{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}: {{ . | first | label "reason" | reReplaceAll "^jvm `[^`]*` does not answer: ([^`]*)$" "$1" }}{{ end }}"#,
         hold: "2m",
         interval: "15s",
         ..USUAL
