@@ -6,6 +6,7 @@ import type { Query } from "../../lib/promql/address";
 import { queryLines, remarksOf, type SeriesStyle } from "../../lib/promql/lines";
 import { isFlattening, windowsText } from "../../lib/promql/timing";
 import { Trouble, Wait, Words } from "../parts";
+import { useSharedByBoard } from "./boardContext";
 import { Graph } from "./Graph";
 import { type GraphProps, HEIGHT } from "./props";
 
@@ -39,16 +40,17 @@ export function useQueryLines({ queries, range, refresh, ago, styles, enabled = 
     () => queryLines(queries, data ?? { present: [], past: [], ago: 0, step: 0 }, styles),
     [data, JSON.stringify([queries, styles])],
   );
-  return { query, lines, ...(data ? remarksOf(data, styles) : { errors: [], notes: [] }) };
+  return { query, lines, ...(data ? remarksOf(data, styles) : { errors: [], notes: [], retention: [] }) };
 }
 
 /** For a page that needs the lines for more than the graph. */
 export function QueryPlot({
-  read: { query, lines, errors, notes },
+  read: { query, lines, errors, notes, retention },
   unit,
   ...look
 }: Look & { read: ReturnType<typeof useQueryLines> }) {
   const { data, error } = query;
+  const board = useSharedByBoard(retention);
   if (!data) {
     return (
       <div className="plot-wait" style={{ height: look.fill ? "100%" : (look.height ?? HEIGHT) + 28 }}>
@@ -56,6 +58,7 @@ export function QueryPlot({
       </div>
     );
   }
+  const remarks = [...(error ? [`Not up to date: ${error.message}`] : []), ...notes, ...(board ? [] : retention)];
   // In a panel, only a window that flattens the graph is worth a line.
   const windows = data.windows.filter((one) => !look.fill || isFlattening(one, data.step));
   return (
@@ -69,12 +72,13 @@ export function QueryPlot({
           ))}
         </div>
       )}
-      {[...(error ? [`Not up to date: ${error.message}`] : []), ...notes].map((text) => (
+      {remarks.map((text) => (
         <p key={text} className={look.fill ? "plot-note cut" : "plot-note"} title={text}>
-          {text}
+          <Words text={text} />
         </p>
       ))}
       <Graph
+        marks={board?.marks}
         {...look}
         {...lines}
         {...(errors.length > 0 ? { nothing: "" } : {})}

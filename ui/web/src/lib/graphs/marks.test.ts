@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../api/client";
-import { groupMarks, type Mark, marksOf } from "./marks";
+import { groupMarks, type Mark, markFrom, marksOf } from "./marks";
 
 it("marks runs on a node by how they went there", () => {
   const run = (id: number, more: object) =>
@@ -18,16 +18,33 @@ it("marks runs on a node by how they went there", () => {
     { run: 1, state: "failed" },
   ] as Schemas["Task"][];
   const marks = marksOf(runs, "web01", tasks);
-  expect(marks.map(({ run, tone }) => [run, tone])).toEqual([
-    [1, "firing"],
-    [3, "ok"],
+  expect(marks.map(({ to, tone }) => [to, tone])).toEqual([
+    ["/runs/1", "firing"],
+    ["/runs/3", "ok"],
   ]);
   expect(marks[1]?.title).toContain("failed; succeeded on web01");
   expect(marksOf(runs, null, undefined)).toHaveLength(3);
 });
 
+it("leads from a mark to its trigger, run or cluster, and does not show a failed release as a good one", () => {
+  const base = { id: 1, at: "1970-01-01T00:00:01Z", name: "web", message: "release of `ship`" };
+  const marks = [
+    markFrom({ ...base, type: "firing" }),
+    markFrom({ ...base, type: "release", run: 7, state: "succeeded" }),
+    markFrom({ ...base, type: "release", run: 8, state: "failed" }),
+    markFrom({ ...base, type: "scaling" }),
+  ];
+  expect(marks.map(({ to, tone }) => [to, tone])).toEqual([
+    ["/triggers/web", "firing"],
+    ["/runs/7", "ok"],
+    ["/runs/8", "pending"],
+    ["/clusters/web?view=scaling", "busy"],
+  ]);
+  expect(marks[2]?.title).toBe("Release of ship: failed");
+});
+
 it("makes one of marks that are close together, and leaves out those beyond the graph", () => {
-  const marks = [900, 100, 110, 5000].map((at) => ({ at, run: at }) as Mark);
+  const marks = [900, 100, 110, 5000].map((at) => ({ at, id: at }) as Mark);
   const groups = groupMarks(marks, 0, 1000, 1000);
   expect(groups.map((group) => [group.left, group.marks.length])).toEqual([
     [100, 2],

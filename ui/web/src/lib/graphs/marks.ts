@@ -1,11 +1,15 @@
 import type { Schemas } from "../../api/client";
+import { scalingPath } from "../navigation/paths";
+import { tidied } from "../plane/problem";
 import { causeText, isAbout, placeText, stateOn, stepText } from "../runs/runs";
 import { type Tone, toneOf } from "../tone";
 
-/** A run, marked above a graph at the time when it was created. */
+/** A run, a firing or a change of a cluster's size, marked above a graph at its time. */
 export interface Mark {
+  id: number;
   at: number;
-  run: number;
+  /** The page that tells more. */
+  to: string;
   title: string;
   tone: Tone;
 }
@@ -22,12 +26,38 @@ export function marksOf(
       const state = node ? stateOn(run, tasks) : run.state;
       const there = state === run.state ? "" : `; ${state} on ${node}`;
       return {
+        id: run.id,
         at: Date.parse(run.created),
-        run: run.id,
+        to: `/runs/${run.id}`,
         title: `Run ${run.id}: ${stepText(run)} on ${placeText(run)}, ${causeText(run.cause)}, ${run.state}${there}`,
         tone: toneOf(state),
       };
     });
+}
+
+export type MarkType = Schemas["MarkType"];
+
+/** What a dashboard marks. */
+export const MARK_TYPES: Record<MarkType, { text: string; tone: Tone }> = {
+  firing: { text: "Firings", tone: "firing" },
+  release: { text: "Releases", tone: "ok" },
+  scaling: { text: "Scaling", tone: "busy" },
+};
+
+export function markFrom({ id, at, type, name, message, run, state }: Schemas["Mark"]): Mark {
+  const sentence = tidied(message).replaceAll("`", "");
+  const pages = {
+    firing: `/triggers/${encodeURIComponent(name)}`,
+    release: `/runs/${run}`,
+    scaling: scalingPath(name),
+  };
+  return {
+    id,
+    at: Date.parse(at),
+    to: pages[type],
+    title: sentence.charAt(0).toUpperCase() + sentence.slice(1) + (state ? `: ${state}` : ""),
+    tone: state === "failed" || state === "cancelled" ? "pending" : MARK_TYPES[type].tone,
+  };
 }
 
 /** Marks that are closer than this become one, in px. */

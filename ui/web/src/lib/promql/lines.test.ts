@@ -60,9 +60,16 @@ it("applies all styles that match", () => {
 it("says which query was cut or refused", () => {
   const cut = result([host("a")], ["1"], 0, ["results truncated due to limit"]);
   expect(remarksOf({ ...now, present: [cut, { ...result([]), error: "wrong" }] })).toEqual({
+    retention: [],
     errors: ["B: wrong"],
     notes: [expect.stringContaining("A: Only the first 1 series")],
   });
+});
+
+it("says once that old samples are gone, however many queries have met that", () => {
+  const gone = (second: number) => `samples before 2026-12-15T10:00:0${second}.5Z are gone: see \`keep_raw\``;
+  const present = [1, 1, 2, 2].map((second) => result([host("a")], ["1"], 0, [gone(second)]));
+  expect(remarksOf({ ...now, present })).toEqual({ errors: [], notes: [], retention: [gone(2)] });
 });
 
 it("adds the newest point, and new series up to the limit", () => {

@@ -112,6 +112,16 @@ export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles
   };
 }
 
+/** Whether a warning is about how long samples are kept. All queries over the same range get it. */
+function isOfRetention(warning: string): boolean {
+  return /`keep_\w+`$/.test(warning);
+}
+
+/** Keeps one of the warnings that differ only in their figures: the oldest kept time moves on between two queries. */
+export function onceEach(warnings: readonly string[]): string[] {
+  return [...new Map(warnings.map((text) => [text.replace(/[\d.]+/g, ""), text])).values()];
+}
+
 /** What is missing from a graph, and why. */
 export function remarksOf({ present, past, ago }: Outcomes, styles: readonly SeriesStyle[] = []) {
   const each = (texts: (one: Outcome) => (string | false | undefined)[]) =>
@@ -124,12 +134,13 @@ export function remarksOf({ present, past, ago }: Outcomes, styles: readonly Ser
   const notes = [
     ...each(({ isCut, series, warnings }) => [
       isCut && `Only the first ${series.length} series are drawn. Choose fewer hosts, a sum, or the top five.`,
-      ...warnings,
+      ...warnings.filter((one) => !isOfRetention(one)),
     ]),
     ...(ago && hasSeries(present) && !hasSeries(past) ? [`There are no samples from ${spanText(ago)} ago.`] : []),
     ...styles.flatMap(({ pattern }) =>
       pattern && !regexOf(pattern) ? [`The browser can't read the pattern ${pattern}.`] : [],
     ),
   ];
-  return { errors: [...new Set(each((one) => [one.error]))], notes: [...new Set(notes)] };
+  const retention = onceEach([...present, ...past].flatMap((one) => one.warnings.filter(isOfRetention)));
+  return { retention, errors: [...new Set(each((one) => [one.error]))], notes: [...new Set(notes)] };
 }
