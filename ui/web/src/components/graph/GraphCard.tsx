@@ -2,9 +2,9 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { SERIES_MAX } from "../../api/promql";
 import { marksOf } from "../../lib/graphs/marks";
-import { resolve } from "../../lib/graphs/range";
+import { type Range, resolve } from "../../lib/graphs/range";
 import { countText } from "../../lib/graphs/value";
-import { counterQuery } from "../../lib/promql/ofCounter";
+import { type CounterPlace, counterQuery } from "../../lib/promql/ofCounter";
 import { spanText } from "../../lib/time";
 import { InSight } from "../InSight";
 import { Trouble, Wait } from "../parts";
@@ -81,7 +81,7 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
 }
 
 /** What the menu and the buttons of a counter's graph act on. */
-export function actionsOf(counter: Schemas["Counter"], context: Context, unit: string) {
+export function actionsOf(counter: Schemas["Counter"], context: CounterPlace & { range: Range }, unit: string) {
   const { cluster, node, range, agg } = context;
   const queries = [{ expr: counterQuery(counter, context) }];
   // A trigger on the counter itself would compare totals instead of their rate, and watch all hosts of the cluster.

@@ -27,7 +27,7 @@ it.each([
   // Its former hosts may have had JVMs.
   ["empty", null, "load heap"],
 ])("draws the counters for all JVMs only if there is one: %s, %s", (cluster, node, drawn) => {
-  const { text } = rendered(<PlaceGraphs bare cluster={cluster} node={node} />, [
+  const { text } = rendered(<PlaceGraphs cluster={cluster} node={node} />, [
     [objects("counter"), COUNTERS],
     [objects("node"), NODES],
     [oneNode(node ?? ""), NODES.find(({ name }) => name === node)],

@@ -120,9 +120,9 @@ export function useGraphContext(view: ReturnType<typeof useView>, place: Place):
     tasks,
     toCounter: (name) => {
       const search = new URLSearchParams(params);
-      search.delete("view");
-      search.delete("only");
-      search.delete("hide");
+      for (const key of ["view", "only", "hide", "q", "legend", "compare", "stack", "unit"]) {
+        search.delete(key);
+      }
       search.delete("agg", "rate");
       for (const [key, value] of Object.entries({ ...place, counter: name })) {
         if (value) {

@@ -10,9 +10,11 @@ import {
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { labelNames, labelValues, metricMetadata } from "../../api/promql";
+import { objects } from "../../api/queries";
+import { isPlain } from "../../lib/fleet/fleet";
 import type { Range } from "../../lib/graphs/range";
 import { countText } from "../../lib/graphs/value";
-import { BLANK, type Built, builtFrom, type Filter, queryOf, RATE_WINDOW, selectorOf } from "../../lib/promql/builder";
+import { BLANK, type Built, builtFrom, type Filter, queryOf, selectorOf, WINDOW } from "../../lib/promql/builder";
 import { selector } from "../../lib/promql/quote";
 import { Icon } from "../Icon";
 import { Trouble } from "../parts";
@@ -47,7 +49,7 @@ function including(names: readonly string[] | undefined, ...chosen: string[]): s
   return [...new Set([...(names ?? []), ...chosen.filter(Boolean)])];
 }
 
-const RATES = { "": "Value", [RATE_WINDOW]: "Rate per second" };
+const SHOWN = { "": "Value", rate: "Rate per second", min_over_time: "Lowest value", max_over_time: "Highest value" };
 const COMBINED = { "": "Each series", sum: "Sum", avg: "Average", min: "Min", max: "Max", count: "Count" };
 const KEPT = { "": "All", topk: "Top five", bottomk: "Bottom five" };
 
@@ -56,18 +58,20 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
   // The expression can't hold a filter that has no values yet.
   const [own, setOwn] = useState(BLANK);
   const built = queryOf(own) === expr ? own : (builtFrom(expr) ?? BLANK);
-  const { metric, hosts, filters, rate, combine, by, keep } = built;
+  const { metric, hosts, filters, show, combine, by, keep } = built;
   const set = (changes: Partial<Built>) => {
     setOwn({ ...built, ...changes });
     onChange(queryOf({ ...built, ...changes }));
   };
   const metrics = useQuery(labelValues("__name__", { range }));
+  // A counter without samples is offered too, because its page tells why it has none.
+  const counters = useQuery(objects("counter")).data?.filter(isPlain) ?? [];
   const described = useQuery(metricMetadata).data;
   const names = useQuery({ ...labelNames({ match: selector(metric), range }), enabled: metric !== "" }).data;
   const labels = names?.filter((name) => name !== "__name__") ?? [];
   // A total only ever grows, so its rate is what people want to see.
-  const rateFor = (name: string) =>
-    described?.[name]?.[0]?.type === "counter" || name.endsWith("_total") ? rate || RATE_WINDOW : "";
+  const showFor = (name: string) =>
+    described?.[name]?.[0]?.type === "counter" || name.endsWith("_total") ? "rate" : "";
   return (
     <div className="builder">
       {metrics.error && <Trouble error={metrics.error} again={() => void metrics.refetch()} />}
@@ -75,13 +79,17 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
         <Select
           {...SEARCHED}
           className="metric"
-          label="Metric"
+          label="Counter or metric"
           placeholder="Search, such as cpu or memory"
-          data={including(metrics.data, metric)}
+          data={including(
+            counters.map(({ name }) => name),
+            ...(metrics.data ?? []),
+            metric,
+          )}
           value={metric || null}
           nothingFoundMessage={metrics.isPending ? "Loading…" : "No such metric in this range"}
           onFocus={(event) => event.currentTarget.select()}
-          onChange={(name) => name && name !== metric && set({ metric: name, rate: rateFor(name) })}
+          onChange={(name) => name && name !== metric && set({ metric: name, show: showFor(name) })}
         />
         <Values
           of="node"
@@ -92,12 +100,7 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
           value={hosts}
           onChange={(next) => set({ hosts: next })}
         />
-        <Choice
-          label="Show"
-          texts={rate in RATES ? RATES : { ...RATES, [rate]: `Rate over ${rate}` }}
-          value={rate}
-          onChange={(next) => set({ rate: next })}
-        />
+        <Choice label="Show" texts={SHOWN} value={show} onChange={(next) => set({ show: next, window: WINDOW })} />
         <Choice label="Combine" texts={COMBINED} value={combine} onChange={(next) => set({ combine: next })} />
         {combine && (
           <MultiSelect

@@ -4,11 +4,12 @@ import { BLANK, type Built, builtFrom, likelyUnit, queryOf } from "./builder";
 it.each<[Partial<Built>, string]>([
   [{}, ""],
   [{ metric: "rate" }, "rate"],
+  [{ metric: "x", show: "max_over_time" }, "max_over_time(x[$__rate_interval])"],
   [{ metric: "inf" }, '{"inf"}'],
   [{ metric: "jvm.heap-used", hosts: ["a.b", "c|d"] }, String.raw`{"jvm.heap-used", node=~"a\\.b|c\\|d"}`],
   [{ metric: "up", filters: [{ label: "a.b", op: "!=", values: ['"} or x'] }] }, String.raw`up{"a.b"!="\"} or x"}`],
   [
-    { metric: "x", rate: "5m", combine: "sum", by: ["node"], keep: "topk" },
+    { metric: "x", show: "rate", window: "5m", combine: "sum", by: ["node"], keep: "topk" },
     "sum by (node) (rate(x[5m])) and topk(5, sum by (node) (rate(x[5m] @ end())))",
   ],
 ])("writes %j and reads it back", (choices, expr) => {

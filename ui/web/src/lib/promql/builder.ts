@@ -12,8 +12,10 @@ export interface Built {
   metric: string;
   hosts: string[];
   filters: Filter[];
-  /** The window of a rate; empty for the values themselves. */
-  rate: string;
+  /** A function over time, such as `rate`; empty for the values themselves. */
+  show: string;
+  /** The window of that function. */
+  window: string;
   /** An aggregation such as `sum`; empty for each series by itself. */
   combine: string;
   by: string[];
@@ -21,8 +23,17 @@ export interface Built {
   keep: string;
 }
 
-export const BLANK: Built = { metric: "", hosts: [], filters: [], rate: "", combine: "", by: [], keep: "" };
-export const RATE_WINDOW = "$__rate_interval";
+export const WINDOW = "$__rate_interval";
+export const BLANK: Built = {
+  metric: "",
+  hosts: [],
+  filters: [],
+  show: "",
+  window: WINDOW,
+  combine: "",
+  by: [],
+  keep: "",
+};
 
 /** Filters without values are not finished, and left out. */
 export function selectorOf({ metric, hosts, filters }: Built): string {
@@ -34,12 +45,12 @@ export function selectorOf({ metric, hosts, filters }: Built): string {
 }
 
 export function queryOf(built: Built): string {
-  const { metric, rate, combine, by, keep } = built;
+  const { metric, show, window, combine, by, keep } = built;
   if (!metric) {
     return "";
   }
   const valuesAt = (time: string) => {
-    const each = rate ? `rate(${selectorOf(built)}[${rate}]${time})` : selectorOf(built) + time;
+    const each = show ? `${show}(${selectorOf(built)}[${window}]${time})` : selectorOf(built) + time;
     const groups = by.length > 0 ? ` by (${by.map(labelName).join(", ")}) ` : "";
     return combine ? `${combine}${groups}(${each})` : each;
   };
@@ -82,17 +93,19 @@ function guess(tokens: string[]): Built {
   const combine = take("sum", "avg", "min", "max", "count");
   const by = take("by") && take("(") ? listUntil(")", word) : [];
   take("(");
-  const isRate = tokens[1] === "(" && take("rate") && take("(");
+  const show = tokens[1] === "(" ? take("rate", "min_over_time", "max_over_time") : "";
+  take("(");
   const isQuoted = take("{");
   const metric = word();
   const filters = isQuoted || take("{") ? listUntil("}", filter) : [];
   const hosts = filters[0]?.label === "node" && filters[0].op === "=" ? (filters.shift()?.values ?? []) : [];
-  const rate = isRate && take("[") ? word() : "";
+  const window = show && take("[") ? word() : WINDOW;
   return {
     metric,
     hosts,
     filters,
-    rate,
+    show,
+    window,
     combine,
     by,
     keep: tokens.find((one) => one === "topk" || one === "bottomk") ?? "",
@@ -104,11 +117,11 @@ export function likelyUnit(exprs: readonly string[], counterUnits: Record<string
   const units = exprs
     .filter((expr) => expr.trim())
     .map((expr) => {
-      const { metric, rate, combine } = builtFrom(expr) ?? BLANK;
+      const { metric, show, combine } = builtFrom(expr) ?? BLANK;
       const named = ENDINGS.find(([ending]) => ending.test(metric))?.[1] ?? "";
       const unit = (Object.hasOwn(counterUnits, metric) && counterUnits[metric]) || named;
       // Seconds per second are a share of the time.
-      return combine === "count" ? "" : !rate ? unit : unit === "s" ? "ratio" : `${unit}/s`;
+      return combine === "count" ? "" : show !== "rate" ? unit : unit === "s" ? "ratio" : `${unit}/s`;
     });
   return new Set(units).size === 1 ? (units[0] ?? "") : "";
 }

@@ -2,7 +2,6 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { labelValues } from "../../api/promql";
-import { Empty } from "../../components/parts";
 import { cpuUsed, diskUsed, memoryUsed, NETWORK_DEVICES } from "../../lib/dashboards/builtIn/linux";
 import type { Range } from "../../lib/graphs/range";
 import { explorePath } from "../../lib/promql/address";
@@ -20,27 +19,20 @@ const EXAMPLES = [
   { text: "Five highest loads", expr: "node_load1 and topk(5, node_load1 @ end())" },
 ];
 
-/** Takes the place of the graph until there is a query. It offers only examples whose metrics exist. */
+/** Queries to begin with. Only those whose metrics exist are offered. */
 export function Examples({ range }: { range: Range }) {
   const metrics = useQuery(labelValues("__name__", { range })).data;
   const offered = EXAMPLES.filter(({ expr }) => expr.match(/node_\w+/g)?.every((name) => metrics?.includes(name)));
-  if (metrics?.length === 0) {
-    return (
-      <Empty title="There are no metrics in this range.">
-        Counters collect them from your <Link to="/hosts">hosts</Link>.
-      </Empty>
-    );
-  }
   return (
-    <div className="empty">
-      <strong>Choose a metric{offered.length > 0 && ", or begin with an example"}.</strong>
-      <div className="row" style={{ marginTop: 10 }}>
+    offered.length > 0 && (
+      <div className="row">
+        <span className="quiet small">Examples</span>
         {offered.map(({ text, expr, unit }) => (
           <Button key={text} component={Link} to={explorePath({ queries: [{ expr }], unit, range })}>
             {text}
           </Button>
         ))}
       </div>
-    </div>
+    )
   );
 }

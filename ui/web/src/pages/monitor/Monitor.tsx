@@ -1,24 +1,209 @@
+import { Button, Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { useSearchParams } from "react-router";
 import { objects } from "../../api/queries";
+import { actionsOf, GraphCard } from "../../components/graph/GraphCard";
+import { GraphButtons } from "../../components/graph/GraphMenu";
+import { QueryPlot, useQueryLines } from "../../components/graph/QueryGraph";
+import { RangeBar } from "../../components/graph/RangeBar";
+import { useGraph } from "../../components/graph/useGraph";
+import { useHiddenInAddress } from "../../components/graph/useHiddenInAddress";
+import { movesOf, useGraphContext, useView } from "../../components/graph/view";
+import { useQueryString } from "../../components/hooks/useQueryString";
+import { HostCauses } from "../../components/hosts/HostCauses";
+import { Icon } from "../../components/Icon";
 import { Head, Trouble, Wait } from "../../components/parts";
-import { isPlain } from "../../lib/fleet/fleet";
-import { Counters } from "./Counters";
-import { Queries } from "./Queries";
+import { unitsOf } from "../../lib/fleet/fleet";
+import type { Stack } from "../../lib/graphs/stack";
+import { UNITS } from "../../lib/graphs/value";
+import type { Query } from "../../lib/promql/address";
+import { likelyTitle, likelyUnit } from "../../lib/promql/builder";
+import { exploredIn } from "../../lib/promql/explored";
+import { counterQuery, type Fleet, type Focus } from "../../lib/promql/ofCounter";
+import { parseSpan, spanText } from "../../lib/time";
+import { Overview } from "./Overview";
+import { PlaceButtons } from "./Pickers";
+import { QueryRows } from "./QueryRows";
+import { CounterSummary, PointsSummary } from "./Summary";
+import { Tables } from "./Tables";
 
-/** Explore, by query or by counter. If the address asks for neither, it begins with a query if there are metrics with labels. */
+const COMPARED = {
+  "": "No comparison",
+  "1h": "Beside an hour ago",
+  "1d": "Beside a day ago",
+  "7d": "Beside a week ago",
+};
+const STACKS = { "": "Lines", normal: "Stacked", percent: "Stacked to 100 %" };
+const NO_UNIT = "none";
+const UNIT_TEXTS = {
+  [NO_UNIT]: "No unit",
+  ...Object.fromEntries(UNITS.map((one) => [one, one])),
+  ratio: "0 to 1 as %",
+};
+
+/** Explore: queries above their graph and its numbers. Until there is a query, it shows the counters of a cluster. */
 export function Monitor() {
-  const [params] = useSearchParams();
-  const { data: counters, error, refetch } = useQuery(objects("counter"));
-  if (!counters) {
-    return (
-      <>
-        <Head title="Explore" />
-        {error ? <Trouble error={error} again={() => void refetch()} /> : <Wait lines={1} chart />}
-      </>
-    );
-  }
-  const isOfPlace = ["cluster", "node", "jvm", "counter", "filter"].some((key) => params.has(key));
-  const usual = params.has("q") || (!isOfPlace && !counters.every(isPlain)) ? "query" : "counters";
-  return (params.get("tab") ?? usual) === "query" ? <Queries /> : <Counters counters={counters} />;
+  const view = useView();
+  const lists = {
+    counters: useQuery(objects("counter")),
+    clusters: useQuery(objects("cluster")),
+    nodes: useQuery(objects("node")),
+  };
+  const counters = lists.counters.data;
+  const clusters = lists.clusters.data;
+  const nodes = lists.nodes.data;
+  const fleet = counters && clusters && nodes && { counters, clusters, nodes };
+  const failed = Object.values(lists).find((one) => one.error);
+  return (
+    <>
+      <Head title="Explore" actions={<RangeBar range={view.range} refresh={view.refresh} change={view.change} />} />
+      {fleet ? (
+        <Explored fleet={fleet} view={view} />
+      ) : failed ? (
+        <Trouble error={failed.error} again={() => void failed.refetch()} />
+      ) : (
+        <Wait lines={1} chart />
+      )}
+    </>
+  );
+}
+
+type View = ReturnType<typeof useView>;
+
+function Explored({ fleet, view }: { fleet: Fleet; view: View }) {
+  const { params, range } = view;
+  const { queries, focus, place } = exploredIn(params, fleet);
+  const exprs = queries.map((one) => one.expr).filter((expr) => expr.trim());
+  const likely = likelyUnit(exprs, unitsOf(fleet.counters));
+  const unit = params.get("unit") === NO_UNIT ? "" : params.get("unit") || likely;
+  const stack = (["normal", "percent"] as const).find((one) => one === params.get("stack"));
+  const ago = parseSpan(params.get("compare") ?? "") ?? 0;
+  const drawn = focus ? [{ expr: counterQuery(focus.counter, focus) }] : queries;
+  const graph = { title: likelyTitle(exprs), queries: drawn, unit, stack };
+  const needsPromql = ago > 0 || stack !== undefined || unit !== likely;
+  return (
+    <div className="stack">
+      <QueryRows queries={queries} range={range}>
+        {exprs.length > 0 && (
+          <>
+            <Setting
+              name="compare"
+              label="Compare"
+              texts={COMPARED}
+              other={ago ? `Beside ${spanText(ago)} ago` : COMPARED[""]}
+            />
+            <Setting name="stack" label="Stacking" texts={STACKS} other={STACKS[""]} />
+            <Setting name="unit" label="Unit" texts={{ "": "Automatic unit", ...UNIT_TEXTS }} other={unit} />
+            <div className="row push">
+              <GraphButtons
+                {...graph}
+                range={range}
+                {...(focus && actionsOf(focus.counter, { ...focus, range }, unit))}
+              />
+            </div>
+          </>
+        )}
+      </QueryRows>
+      {exprs.length === 0 ? (
+        <Overview fleet={fleet} place={place} view={view} />
+      ) : focus && !needsPromql ? (
+        <OfCounter focus={focus} queries={drawn} view={view} />
+      ) : (
+        <OfQueries {...graph} ago={ago} focus={focus} view={view} />
+      )}
+    </div>
+  );
+}
+
+/** One counter by itself. Its stored samples are more exact than the steps of PromQL, and its triggers can be drawn. */
+function OfCounter({ focus, queries, view }: { focus: Focus; queries: Query[]; view: View }) {
+  const { counter, agg, ...place } = focus;
+  const context = { ...useGraphContext(view, place), agg };
+  const graph = useGraph(counter, context, true);
+  const showAll = () => view.change({ ...place, q: null, legend: null, counter: null, agg: null, only: null });
+  const name = `${counter.name}${agg === "rate" ? "-per-second" : ""}`;
+  return (
+    <>
+      <div className="row">
+        <Button onClick={showAll} leftSection={<Icon name="left" size={14} />}>
+          All counters of {place.node ?? place.cluster}
+        </Button>
+        <PlaceButtons {...place} />
+      </div>
+      <HostCauses {...place} />
+      <GraphCard counter={counter} context={context} big />
+      <Tables {...movesOf(view)} {...graph.shown} name={name} queries={queries} unit={graph.unit} focus={focus}>
+        <CounterSummary counter={counter} context={context} graph={graph} />
+      </Tables>
+    </>
+  );
+}
+
+interface Drawing {
+  title: string;
+  queries: Query[];
+  unit: string;
+  stack: Stack | undefined;
+  ago: number;
+}
+
+function OfQueries({ queries, ago, focus, view, ...look }: Drawing & { focus: Focus | null; view: View }) {
+  const moves = movesOf(view);
+  const read = useQueryLines({ ...moves, queries, ago });
+  const { labels, data: aligned } = read.lines;
+  const hiding = useHiddenInAddress(labels);
+  return (
+    <>
+      <div className="card graph">
+        <QueryPlot
+          {...moves}
+          {...hiding}
+          {...look}
+          read={read}
+          height={340}
+          legend="tall"
+          nothing="No series match in this range."
+        />
+      </div>
+      <Tables
+        {...moves}
+        name="query"
+        queries={queries}
+        unit={look.unit}
+        focus={focus}
+        labels={labels}
+        aligned={aligned}
+      >
+        <PointsSummary lines={read.lines} unit={look.unit} range={view.range} />
+      </Tables>
+    </>
+  );
+}
+
+/** Chooses a parameter of the address. `other` is the text for a value that the list lacks. */
+function Setting({
+  name,
+  label,
+  texts,
+  other,
+}: {
+  name: string;
+  label: string;
+  texts: Record<string, string>;
+  other: string;
+}) {
+  const { params, change } = useQueryString();
+  const value = params.get(name) ?? "";
+  const data = Object.entries(Object.hasOwn(texts, value) ? texts : { ...texts, [value]: other }).map(
+    ([key, text]) => ({ value: key, label: text }),
+  );
+  return (
+    <Select
+      size="xs"
+      w={156}
+      aria-label={label}
+      data={data}
+      value={value}
+      onChange={(next) => change({ [name]: next })}
+    />
+  );
 }

@@ -1,20 +1,17 @@
 import { Button, SegmentedControl, Select, TextInput } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import type { Context } from "../../components/graph/view";
-import { useNames } from "../../components/hooks/useNames";
 import { useQueryString } from "../../components/hooks/useQueryString";
 import { Icon } from "../../components/Icon";
 import { mbeansPath } from "../../lib/navigation/paths";
+import type { Fleet } from "../../lib/promql/ofCounter";
 
 /** Chooses which graphs are shown: of which cluster, node and JVM, and of which counters. */
-export function Pickers({ context, isFocused }: { context: Context; isFocused: boolean }) {
+export function Pickers({ context, fleet }: { context: Context; fleet: Fleet }) {
   const { cluster, node, jvm, agg } = context;
-  const { change } = context;
-  const clusters = useNames("cluster");
-  const nodes = useQuery(objects("node")).data?.filter((one) => one.cluster === cluster) ?? [];
+  const { params, change } = useQueryString();
+  const nodes = fleet.nodes.filter((one) => one.cluster === cluster);
   const jvms = nodes.filter((one) => !node || one.name === node).flatMap((one) => one.jvms ?? []);
   return (
     <div className="bar">
@@ -23,7 +20,7 @@ export function Pickers({ context, isFocused }: { context: Context; isFocused: b
         w={150}
         aria-label="Cluster"
         searchable
-        data={clusters}
+        data={fleet.clusters.map((one) => one.name)}
         value={cluster}
         onChange={(value) => change({ cluster: value, node: null, jvm: null })}
       />
@@ -52,14 +49,14 @@ export function Pickers({ context, isFocused }: { context: Context; isFocused: b
           onChange={(value) => change({ jvm: value })}
         />
       )}
-      {node && jvm && jvms.includes(jvm) && <MbeansButton place={{ node, jvm }} />}
-      {isFocused ? (
-        <Button onClick={() => change({ counter: null })} leftSection={<Icon name="left" size={14} />}>
-          All counters
-        </Button>
-      ) : (
-        <CounterFilter />
-      )}
+      <TextInput
+        size="xs"
+        w={170}
+        aria-label="Counters"
+        placeholder="Filter counters"
+        value={params.get("filter") ?? ""}
+        onChange={(event) => change({ filter: event.currentTarget.value, counter: null }, true)}
+      />
       <SegmentedControl
         size="xs"
         aria-label="How samples become one point"
@@ -67,54 +64,34 @@ export function Pickers({ context, isFocused }: { context: Context; isFocused: b
           { value: "avg", label: "Average" },
           { value: "min", label: "Min" },
           { value: "max", label: "Max" },
-          ...(isFocused ? [{ value: "rate", label: "Rate" }] : []),
         ]}
         value={agg}
         onChange={(value) => change({ agg: value === "avg" ? null : value })}
       />
-      <RunHere cluster={cluster} node={node} />
+      <PlaceButtons cluster={cluster} node={node} jvm={jvm && jvms.includes(jvm) ? jvm : null} />
     </div>
   );
 }
 
-function CounterFilter() {
-  const { params, change } = useQueryString();
+/** What an operator can do in the place whose graphs are shown. */
+export function PlaceButtons({ cluster, node, jvm }: Pick<Context, "cluster" | "node" | "jvm">) {
+  const mayOperate = useMay("operator", { cluster, node });
   return (
-    <TextInput
-      size="xs"
-      w={170}
-      aria-label="Counters"
-      placeholder="Filter"
-      value={params.get("filter") ?? ""}
-      onChange={(event) => change({ filter: event.currentTarget.value }, true)}
-    />
-  );
-}
-
-function MbeansButton({ place }: { place: { node: string; jvm: string } }) {
-  const mayLook = useMay("operator", { node: place.node });
-  return (
-    mayLook && (
-      <Button component={Link} to={mbeansPath(place)} leftSection={<Icon name="jvm" size={14} />}>
-        MBeans
-      </Button>
-    )
-  );
-}
-
-function RunHere({ cluster, node }: { cluster: string; node: string | null }) {
-  const mayRun = useMay("operator", { cluster, node });
-  return (
-    mayRun &&
-    cluster && (
-      <Button
-        component={Link}
-        className="push"
-        to={node ? `/run?node=${encodeURIComponent(node)}` : `/run?cluster=${encodeURIComponent(cluster)}`}
-        leftSection={<Icon name="run" size={14} />}
-      >
-        Run on {node ?? cluster}
-      </Button>
+    mayOperate && (
+      <div className="row push">
+        {node && jvm && (
+          <Button component={Link} to={mbeansPath({ node, jvm })} leftSection={<Icon name="jvm" size={14} />}>
+            MBeans
+          </Button>
+        )}
+        <Button
+          component={Link}
+          to={`/run?${new URLSearchParams(node ? { node } : { cluster })}`}
+          leftSection={<Icon name="run" size={14} />}
+        >
+          Run on {node ?? cluster}
+        </Button>
+      </div>
     )
   );
 }

@@ -5,6 +5,7 @@ import { Builder } from "../../components/promql/Builder";
 import { PromqlInput } from "../../components/promql/PromqlInput";
 import type { Range } from "../../lib/graphs/range";
 import { builtFrom } from "../../lib/promql/builder";
+import "./QueryRow.css";
 import type { Draft } from "./useDrafts";
 
 interface Props {

@@ -5,12 +5,13 @@ import type { useGraph } from "../../components/graph/useGraph";
 import type { Context } from "../../components/graph/view";
 import { WhyNot } from "../../components/graph/WhyNot";
 import { When } from "../../components/parts";
-import { isRelative } from "../../lib/graphs/range";
-import { lastSample } from "../../lib/graphs/samples";
+import { isRelative, type Range } from "../../lib/graphs/range";
+import { lastSample, summaryOf } from "../../lib/graphs/samples";
+import type { queryLines } from "../../lib/promql/lines";
 import { SeriesTable } from "./SeriesTable";
 
 /** Minimum, maximum, average and last value of each series. They come from all samples, while the graph may show averages. */
-export function Summary({
+export function CounterSummary({
   counter,
   context,
   graph: { shown, data, wanted },
@@ -25,7 +26,7 @@ export function Summary({
     return data && <WhyNot counter={counter} context={context} />;
   }
   if (context.agg === "rate") {
-    return <p className="quiet">Rates have no summary. Choose Average for that of the values.</p>;
+    return <p className="quiet">Rates have no summary. For a summary of the values, set Show to Value.</p>;
   }
   const to = isRelative(context.range) ? Number.POSITIVE_INFINITY : (data?.to ?? 0);
   const rows = shown.lines.map(({ key, label, points, host, isFormer }) => {
@@ -45,4 +46,21 @@ export function Summary({
       ]}
     />
   );
+}
+
+/** The same figures for the lines of queries. They come from the points that are drawn. */
+export function PointsSummary({
+  lines,
+  ...view
+}: {
+  lines: ReturnType<typeof queryLines>;
+  unit: string;
+  range: Range;
+}) {
+  const rows = lines.labels.map((label, row) => {
+    const values = lines.data.values[row]?.filter((value) => typeof value === "number") ?? [];
+    const figures = values.length > 0 ? summaryOf([values, values, values, [values.length], values]) : {};
+    return { label, host: lines.hosts[row], ...figures };
+  });
+  return rows.length > 0 && <SeriesTable label="Summary of the points" rows={rows} {...view} />;
 }

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from "react";
 import { useSearchParams } from "react-router";
 import { QUERIES_MAX, type Query, queriesIn, withQueries } from "../../lib/promql/address";
+import { COUNTER_KEYS } from "../../lib/promql/explored";
 
 export type Draft = Query & { id: number };
 
@@ -13,9 +14,8 @@ function keyOf(queries: readonly Query[]): string {
 }
 
 /** The queries as they stand in the inputs. `run` puts them into the address, and only then are they drawn. */
-export function useDrafts() {
+export function useDrafts(queries: readonly Query[]) {
   const [params, setParams] = useSearchParams();
-  const queries = queriesIn(params).slice(0, QUERIES_MAX);
   const [drafts, setDrafts] = useState(() => numbered(queries));
   const key = keyOf(queries);
   // The address follows a moment later. It must not undo what was typed since.
@@ -32,9 +32,11 @@ export function useDrafts() {
     const isNew = keyOf(next) !== written.current;
     if (isNew) {
       written.current = keyOf(next);
-      // A series that was shown alone would hide those of a new query.
       const address = withQueries(params, next);
-      address.delete("only");
+      // With `only`, a series that was shown alone would hide those of a new query.
+      for (const key of ["only", ...COUNTER_KEYS]) {
+        address.delete(key);
+      }
       setParams(address);
     }
     return isNew;

@@ -1,0 +1,123 @@
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { instantQuery } from "../../api/promql";
+import { checks } from "../../api/queries";
+import { useQueryString } from "../../components/hooks/useQueryString";
+import { CheckList } from "../../components/hosts/CheckList";
+import { Icon } from "../../components/Icon";
+import { download, Loaded, Section } from "../../components/parts";
+import { Tabs } from "../../components/Tabs";
+import type { Range } from "../../lib/graphs/range";
+import { type Aligned, csv } from "../../lib/graphs/series";
+import { countText } from "../../lib/graphs/value";
+import type { Query } from "../../lib/promql/address";
+import { fullName, letterOf } from "../../lib/promql/names";
+import type { Focus } from "../../lib/promql/ofCounter";
+import { SampleTable } from "./SampleTable";
+import { SeriesTable } from "./SeriesTable";
+
+const TABS = [
+  { key: "summary", text: "Summary" },
+  { key: "samples", text: "Samples" },
+  { key: "series", text: "All series" },
+  { key: "outputs", text: "Last readings" },
+];
+
+interface View {
+  unit: string;
+  range: Range;
+  refresh: number | false;
+}
+
+interface Points {
+  labels: string[];
+  aligned: Aligned;
+}
+
+interface Props extends View, Points {
+  name: string;
+  queries: Query[];
+  focus: Focus | null;
+  /** All points, if the graph has left out some series. They may be many, so they are made only for the CSV. */
+  whole?: () => Points;
+  /** The summary. */
+  children: ReactNode;
+}
+
+/** The numbers behind the graph. */
+export function Tables({ name, queries, focus, labels, aligned, whole, children, unit, range, refresh }: Props) {
+  const { params, change } = useQueryString();
+  const tabs = TABS.filter(({ key }) => key !== "outputs" || (focus && focus.counter.type !== "query"));
+  const tab = tabs.find(({ key }) => key === params.get("show"))?.key ?? "summary";
+  const view = { unit, range, refresh };
+  return (
+    <div>
+      <div className="row nowrap">
+        <Tabs
+          label="Numbers of the graph"
+          tabs={tabs}
+          shown={tab}
+          onShow={(key) => change({ show: key === "summary" ? null : key }, true)}
+        />
+        <Button
+          flex="none"
+          leftSection={<Icon name="download" size={14} />}
+          disabled={labels.length === 0}
+          onClick={() => downloadCsv(name, whole?.() ?? { labels, aligned })}
+        >
+          CSV
+        </Button>
+      </div>
+      {tab === "summary" && children}
+      {tab === "samples" && labels.length > 0 && (
+        <SampleTable name={name} unit={unit} labels={labels} aligned={aligned} />
+      )}
+      {tab === "series" &&
+        queries.map(
+          ({ expr }, at) => expr.trim() && <AllSeries key={letterOf(at)} letter={letterOf(at)} expr={expr} {...view} />,
+        )}
+      {tab === "outputs" && focus && <LastReadings {...focus} />}
+    </div>
+  );
+}
+
+function downloadCsv(name: string, { labels, aligned }: Points): void {
+  const rows = aligned.times.map((time, index) => [
+    new Date(time * 1000).toISOString(),
+    ...aligned.values.map((row) => row[index]),
+  ]);
+  download(`${name}.csv`, csv(["time", ...labels], rows), "text/csv");
+}
+
+/** How the last reading of a counter went on each host, and what its script printed. */
+export function LastReadings({ counter, cluster, node }: Pick<Focus, "counter" | "cluster" | "node">) {
+  const query = useQuery(checks({ counter: counter.name, ...(node ? { node } : { cluster }) }));
+  return <Loaded query={query}>{(items) => <CheckList items={items} />}</Loaded>;
+}
+
+/** Each series of a query with all its labels, also those that the graph has no room for. */
+function AllSeries({ letter, expr, ...view }: View & { letter: string; expr: string }) {
+  return (
+    <Loaded query={useQuery(instantQuery(expr, view))}>
+      {({ series, isCut }) => (
+        <Section
+          title={`${letter}: ${isCut ? "the first " : ""}${countText(series.length)} series at the end of the range`}
+        >
+          {series.length > 0 && (
+            <SeriesTable
+              label={`Series of query ${letter}`}
+              figures={["last"]}
+              {...view}
+              rows={series.map(({ labels, points }) => ({
+                label: fullName(labels),
+                host: labels["node"],
+                last: points.at(-1)?.[1],
+              }))}
+            />
+          )}
+        </Section>
+      )}
+    </Loaded>
+  );
+}
