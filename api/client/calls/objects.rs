@@ -10,8 +10,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::segment;
-use crate::{Call, Client, Error};
-use rscaler_types::{ApplyAnswer, ApplyOptions, FabricTasks, FileVersion, Kind, List};
+use crate::{Call, Client, Error, ITEMS_MAX};
+use rscaler_types::{ApplyAnswer, ApplyOptions, FabricTasks, FileVersion, Kind, List, Name, Reference};
 
 impl Client {
     /// Objects of a kind in the order of their names, at most `most`. If there is a `selector`, only objects with
@@ -23,6 +23,26 @@ impl Client {
         most: usize,
     ) -> Result<Vec<T>, Error> {
         self.read_list(Call::get(kind_path(kind)).filter(&json!({"selector": selector}))?, most).await
+    }
+
+    /// Like [`Client::list`], for the objects of one cluster. The error has status 400 if the kind has no such filter.
+    #[doc(hidden)]
+    pub async fn list_of_cluster<T: DeserializeOwned>(
+        &self,
+        kind: Kind,
+        selector: Option<&str>,
+        cluster: &Name,
+        most: usize,
+    ) -> Result<Vec<T>, Error> {
+        let filter = json!({"selector": selector, "cluster": cluster});
+        self.read_list(Call::get(kind_path(kind)).filter(&filter)?, most).await
+    }
+
+    /// The objects that use this object. The error has status 404 if the peer is too old to know.
+    #[doc(hidden)]
+    pub async fn references(&self, kind: Kind, name: &Name) -> Result<Vec<Reference>, Error> {
+        let filter = json!({"kind": kind.as_str(), "name": name});
+        self.read_list(Call::get("/api/v1/references").filter(&filter)?, ITEMS_MAX).await
     }
 
     /// An object. The error has status 404 if there is none of this name.

@@ -92,6 +92,12 @@ impl Client {
         self.read_list(Call::get("/api/v1/peers"), ITEMS_MAX).await
     }
 
+    /// Like [`Client::peers`], with all fields.
+    #[doc(hidden)]
+    pub async fn peer_documents(&self) -> Result<Vec<rscaler_types::PeerDocument>, Error> {
+        self.read_list(Call::get("/api/v1/peers"), ITEMS_MAX).await
+    }
+
     /// What has disturbed the control plane in the last hour. The error has status 404 if the peer is too old to know.
     pub async fn steadiness(&self) -> Result<Steadiness, Error> {
         self.fetch(Call::get("/api/v1/steadiness")).await

@@ -6,6 +6,7 @@ pub(super) mod history;
 pub(super) mod login;
 pub(super) mod mark;
 pub(super) mod peer;
+pub(super) mod reference;
 pub(super) mod rights;
 pub(super) mod settings;
 pub(super) mod steadiness;

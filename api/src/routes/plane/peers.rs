@@ -19,7 +19,8 @@ use crate::routes::resources::derive_secret;
 use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{
-    Diagnosis, IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Steadiness, Subject, Time,
+    Diagnosis, IssuedToken, JoinToken, List, NewLeader, Peer, PeerDocument, PeerRole, Span, Steadiness,
+    Subject, Time,
 };
 
 /// The longest time for which a join token can be valid.
@@ -41,7 +42,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/api/v1/peers", Access::VIEWER.somewhere(), "Lists the peers of the control plane", list)
             .describe("The log positions come from the leader, if it answers within half a second.")
             .pages()
-            .answers::<List<Peer>>(200, "Sorted by number."),
+            .answers::<List<PeerDocument>>(200, "Sorted by number."),
         Endpoint::get("/api/v1/steadiness", Access::VIEWER.somewhere(), "Tells what has disturbed the control plane", steadiness)
             .describe(
                 "Unplanned elections, expired leases and lost sessions of the last hour, with their likely causes. All peers are \
@@ -106,7 +107,7 @@ async fn list(request: Request) -> Answer {
         handle.members().await.into_iter().map(|member| (member.peer, member)).collect();
     let leaders_last = leadership.leader.and_then(|leader| members.get(&leader)).and_then(|m| m.last_log);
     let own_applied = handle.applied();
-    let items: Vec<Peer> = handle.read(|state| {
+    let items: Vec<PeerDocument> = handle.read(|state| {
         let mut nodes: BTreeMap<PeerId, u64> = BTreeMap::new();
         for (_, assignment) in state.assignments() {
             *nodes.entry(assignment.peer).or_default() += 1;
@@ -131,7 +132,7 @@ async fn list(request: Request) -> Answer {
                 _ => PeerRole::Learner,
             };
             let last_log = member.and_then(|member| member.last_log);
-            Peer {
+            let base = Peer {
                 id: id.0,
                 name: peer.name.clone(),
                 api: peer.api_url.clone(),
@@ -161,7 +162,8 @@ async fn list(request: Request) -> Answer {
                 has_keys: peer.newest_key >= state.keys().wanted,
                 joined: peer.joined.into(),
                 as_of: (id == leadership.local).then(|| state.clock().wall.into()),
-            }
+            };
+            PeerDocument::new(base, session.map(|it| (&it.capabilities).into()).unwrap_or_default())
         };
         state.peers().map(show).collect()
     });

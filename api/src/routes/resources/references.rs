@@ -1,0 +1,56 @@
+//! Which objects use an object.
+
+use rscaler_access::Access;
+use rscaler_model::{Kind, Name, Spec};
+use rscaler_types::{List, Problem, Reference, ResourceRef};
+
+use crate::request::{Request, missing};
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+
+pub(super) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get(
+            "/api/v1/references",
+            Access::VIEWER.somewhere(),
+            "Lists the objects that use an object",
+            list,
+        )
+        .describe("The list has only the objects that the caller may see.")
+        .pages()
+        .query("kind", "The kind of the object, such as `secret`. Required.")
+        .query("name", "The name of the object. Required.")
+        .answers::<List<Reference>>(200, "Grouped by kind, and sorted by name."),
+    ]
+}
+
+async fn list(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let kind = query.text("kind").as_deref().and_then(Kind::meant_by);
+    let name = query.value::<Name>("name")?;
+    let needed = || Problem::malformed("give `kind` and `name` of an object, such as `secret` and `ops-key`");
+    let used = kind.zip(name).ok_or_else(needed)?;
+    let caller = request.caller()?;
+    let users = request.ctx.handle().read(|state| {
+        caller.need_to_see(state, &ResourceRef::Object(used.0, used.1.clone()))?;
+        state.object(used.0, &used.1).ok_or_else(|| missing(used.0, &used.1))?;
+        let mut users = Vec::new();
+        for kind in Kind::ALL.into_iter().filter(|kind| kind.info().refers) {
+            for (name, _) in state.objects_of(kind).filter(|(_, object)| uses(&object.spec, &used)) {
+                if caller.sees(state, &ResourceRef::Object(kind, name.clone())) {
+                    users.push(Reference::new(kind, name.clone()));
+                }
+            }
+        }
+        Ok::<_, Problem>(users)
+    })?;
+    reply::paged(query, users)
+}
+
+fn uses(spec: &Spec, used: &(Kind, Name)) -> bool {
+    match spec {
+        // The references of a host do not include its JVMs.
+        Spec::Node(node) if used.0 == Kind::JvmProfile => node.jvms.contains(&used.1),
+        _ => spec.references().iter().any(|(referred, _)| referred == used),
+    }
+}
