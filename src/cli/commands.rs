@@ -1,4 +1,4 @@
-//! The commands of this crate. They come in two groups, because `--help` lists commands of the program between them.
+//! The commands of this crate. `grammar` has their other spellings, and their groups in `--help`.
 
 use clap::Subcommand;
 use futures::future::LocalBoxFuture;
@@ -12,96 +12,114 @@ use crate::{access, connection, fleet, monitoring, objects, plane, runs};
 // Commands that configure, watch and operate the fleet.
 #[derive(Subcommand, Debug)]
 pub enum FleetCommand {
-    /// Create or change objects from YAML or JSON documents, all of them or none
+    /// Create or change objects from YAML or JSON, all or none
     Apply(objects::ApplyArgs),
-    /// Show one object, all of a kind, or all of every kind
-    Get(objects::GetArgs),
-    /// Delete objects
-    Delete(objects::DeleteArgs),
+    /// Show what `apply` would change; exit with 1 for changes
+    Diff(objects::DiffArgs),
+    /// List objects, or print their documents
+    Get(objects::get::GetArgs),
+    /// Show an object, its state, what uses it, and its events
+    Describe(objects::describe::DescribeArgs),
+    /// Create objects that do not exist yet
+    Create(objects::change::CreateArgs),
     /// Change an object in $EDITOR
     Edit(objects::edit::EditArgs),
+    /// Change some fields of an object
+    Patch(objects::change::PatchArgs),
+    /// Set or remove labels
+    Label(objects::change::LabelArgs),
+    /// Turn triggers or schedules on
+    Enable(objects::change::SwitchArgs),
+    /// Turn triggers or schedules off, without deleting them
+    Disable(objects::change::SwitchArgs),
+    /// Delete objects
+    Delete(objects::delete::DeleteArgs),
     /// Show the changes of objects, and their earlier versions
     History(objects::history::HistoryArgs),
-    /// Undo your last change or another one, or bring back an earlier version of an object
+    /// Undo a change, or bring back an earlier version
     Undo(objects::history::UndoArgs),
-    /// Run a command or an action on nodes or a whole cluster
+    /// Run a command or an action on hosts or a whole cluster
     Run(runs::run::RunArgs),
-    /// Show, follow, approve, pause, cancel and retry runs
+    /// Print the output of a run or a task
+    Logs(runs::logs::LogsArgs),
+    /// List, follow, approve, pause, cancel and retry runs
     #[command(subcommand)]
     Runs(runs::RunsCommand),
-    /// Show, follow and cancel tasks: the work of one step on one node
+    /// List, follow and cancel tasks: one step on one host
     #[command(subcommand)]
     Tasks(runs::TasksCommand),
-    /// List and replay what people did in terminals on nodes
+    /// List and replay what people did in terminals
     #[command(subcommand)]
     Sessions(fleet::sessions::SessionsCommand),
-    /// Upload and fetch projects: directories and git repositories that Fabric, Ansible and Puppet run in
-    #[command(subcommand, alias = "project")]
+    /// Upload and fetch the code of Fabric, Ansible and Puppet
+    #[command(subcommand)]
     Projects(objects::projects::ProjectsCommand),
-    /// Upload files, and show what they contain, such as the tasks of a Fabric script
+    /// Upload files, and list the tasks of Fabric scripts
     #[command(subcommand)]
     Files(objects::files::FilesCommand),
     /// Show the last reading of each counter, and why it failed
     Checks(monitoring::checks::ChecksArgs),
-    /// Try counters before you save them. To list counters, use `get counters`
-    #[command(subcommand, alias = "counter")]
+    /// List counters, and try them before you save them
+    #[command(subcommand)]
     Counters(monitoring::counters::CountersCommand),
-    /// Try to log in to a node, and show which step fails. If it works, all peers reconnect
+    /// Try to log in to a host, and show which step fails
+    ///
+    /// If the login works, all peers reconnect to the host.
     TestConnection(fleet::test_connection::TestConnectionArgs),
-    /// Open a terminal on a node, or run a command there, with OpenSSH but without a key of your own
+    /// Open a terminal on a host, without a key of your own
     Ssh(fleet::ssh::SshArgs),
-    /// Copy files to and from nodes
+    /// Copy files to and from hosts
     Cp(fleet::ssh::CpArgs),
-    /// Print settings for ~/.ssh/config, so that OpenSSH and programs that use it find web01 as web01.rscaler
+    /// Print settings that let OpenSSH reach web01.rscaler
     SshConfig,
-    /// Evaluate a PromQL expression, or show samples of a counter
+    /// Evaluate a PromQL expression, or show a counter's samples
     Query(monitoring::query::QueryArgs),
-    /// Show the disk usage of samples, and delete them
+    /// Show the disk usage of samples, and delete samples
     #[command(subcommand)]
     Samples(monitoring::samples::SamplesCommand),
-    /// Show triggers, run them by hand, and test them against past data
+    /// List, run, acknowledge and test triggers
     #[command(subcommand)]
-    Trigger(monitoring::triggers::TriggerCommand),
+    Triggers(monitoring::triggers::TriggerCommand),
     /// List the alerts that fire or are pending
     Alerts(monitoring::alerts::AlertsArgs),
-    /// Keep a trigger from firing for some time, or the alerts of some nodes or with some labels
+    /// Silence a trigger, a host, a cluster or labels for a time
     Mute(monitoring::notifications::MuteArgs),
     /// End a mute early
     Unmute(monitoring::notifications::Muted),
-    /// Test actions that send messages. To list actions, use `get actions`
-    #[command(subcommand, alias = "action")]
-    Actions(monitoring::notifications::ActionsCommand),
-    /// Run a job, such as a release, or list the jobs with their last runs
-    #[command(subcommand, alias = "job")]
-    Jobs(runs::jobs::JobsCommand),
-    /// Show when schedules run next and how their last runs went, or run one now
-    #[command(subcommand, alias = "schedule")]
-    Schedules(runs::schedules::SchedulesCommand),
-    /// Change how many nodes a cluster should have, and show why it grows or shrinks
-    Scale(fleet::scale::ScaleArgs),
-    /// Add hosts or existing EC2 instances as nodes. To list nodes, use `get nodes`
+    /// List, run and test actions
     #[command(subcommand)]
-    Nodes(fleet::nodes::NodesCommand),
+    Actions(monitoring::notifications::ActionsCommand),
+    /// List and run jobs, such as a release
+    #[command(subcommand)]
+    Jobs(runs::jobs::JobsCommand),
+    /// List schedules with their next times, or run one now
+    #[command(subcommand)]
+    Schedules(runs::schedules::SchedulesCommand),
+    /// Resize a cluster, and show why it grows or shrinks
+    Scale(fleet::scale::ScaleArgs),
+    /// Add hosts or running EC2 instances, and list hosts
+    #[command(subcommand)]
+    Hosts(fleet::nodes::NodesCommand),
     /// Check machine profiles
     #[command(subcommand)]
     Machines(fleet::machines::MachinesCommand),
-    /// Check EC2 profiles
+    /// Check EC2 profiles, and print their IAM policy
     #[command(subcommand)]
     Ec2(fleet::ec2::Ec2Command),
     /// Browse the MBeans of JVMs, and create counters for them
     #[command(subcommand)]
     Jmx(fleet::jmx::JmxCommand),
-    /// Turn the configuration of other tools into documents for `apply`
+    /// Turn the files of other tools into documents for `apply`
     #[command(subcommand)]
     Import(fleet::import::ImportCommand),
-    /// Show, add, drain and remove peers of the control plane
+    /// List, add, drain and remove peers
     #[command(subcommand)]
     Peers(plane::peers::PeersCommand),
-    /// Show who did what, and what fired or failed; export and verify the audit trail
+    /// Show who did what, and what fired or failed
     Events(monitoring::events::EventsArgs),
     /// Show the health of the control plane
     Status,
-    /// Join stdin and stdout with an SSH server that leads to a node. Started by OpenSSH
+    /// Join stdin and stdout with an SSH server that leads to a host. Started by OpenSSH
     #[command(name = fleet::ssh::TUNNEL, hide = true)]
     Tunnel(fleet::ssh::TunnelArgs),
 }
@@ -114,9 +132,25 @@ impl FleetCommand {
             match self {
                 FleetCommand::Apply(args) => objects::apply(&connect()?, format, args).await,
                 FleetCommand::Get(args) => {
-                    shown(&connect()?, async |to| objects::get(to, format, args).await).await
+                    shown(&connect()?, async |to| objects::get::get(to, format, args).await).await
                 }
-                FleetCommand::Delete(args) => objects::delete(&connect()?, args).await,
+                FleetCommand::Describe(args) => {
+                    shown(&connect()?, async |to| objects::describe::describe(to, format, args).await).await
+                }
+                FleetCommand::Diff(args) => objects::diff(&connect()?, format, args).await,
+                FleetCommand::Create(args) => objects::change::create(&connect()?, format, args).await,
+                FleetCommand::Patch(args) => objects::change::patch(&connect()?, format, args).await,
+                FleetCommand::Label(args) => objects::change::label(&connect()?, format, args).await,
+                FleetCommand::Enable(args) => {
+                    objects::change::set_enabled(&connect()?, format, args, true).await
+                }
+                FleetCommand::Disable(args) => {
+                    objects::change::set_enabled(&connect()?, format, args, false).await
+                }
+                FleetCommand::Logs(args) => {
+                    shown(&connect()?, async |to| runs::logs::logs(to, format, args).await).await
+                }
+                FleetCommand::Delete(args) => objects::delete::delete(&connect()?, format, args).await,
                 FleetCommand::Edit(args) => objects::edit::edit(&connect()?, args).await,
                 FleetCommand::History(args) => {
                     shown(&connect()?, async |to| objects::history::history(to, format, args).await).await
@@ -145,7 +179,7 @@ impl FleetCommand {
                 FleetCommand::Counters(command) => {
                     monitoring::counters::run(&connect()?, format, command).await
                 }
-                FleetCommand::Nodes(command) => fleet::nodes::nodes(&connect()?, format, command).await,
+                FleetCommand::Hosts(command) => fleet::nodes::nodes(&connect()?, format, command).await,
                 FleetCommand::Machines(command) => {
                     fleet::machines::machines(&connect()?, format, command).await
                 }
@@ -163,12 +197,12 @@ impl FleetCommand {
                 FleetCommand::Alerts(args) => {
                     shown(&connect()?, async |to| monitoring::alerts::run(to, format, args).await).await
                 }
-                FleetCommand::Trigger(monitoring::triggers::TriggerCommand::Test {
+                FleetCommand::Triggers(monitoring::triggers::TriggerCommand::Test {
                     name: None,
                     files,
                     ..
                 }) => monitoring::rules::test(format, &files),
-                FleetCommand::Trigger(command) => {
+                FleetCommand::Triggers(command) => {
                     shown(&connect()?, async |to| monitoring::triggers::run(to, format, command).await).await
                 }
                 FleetCommand::Mute(args) => monitoring::notifications::mute(&connect()?, format, args).await,
@@ -203,28 +237,28 @@ impl FleetCommand {
 pub enum AdminCommand {
     /// Manage users, who log in with a password
     #[command(subcommand)]
-    User(access::credentials::UserCommand),
+    Users(access::credentials::UserCommand),
     /// Manage tokens, for programs
     #[command(subcommand)]
-    Token(access::credentials::TokenCommand),
+    Tokens(access::credentials::TokenCommand),
     /// Manage secrets; their values are never shown again
     #[command(subcommand)]
-    Secret(access::credentials::SecretCommand),
-    /// Manage the SSH host keys that are recorded for nodes
+    Secrets(access::credentials::SecretCommand),
+    /// Manage the recorded SSH keys of hosts
     #[command(subcommand)]
     HostKeys(plane::settings::HostKeysCommand),
     /// Show and change the settings of the control plane
     #[command(subcommand)]
     Settings(plane::settings::SettingsCommand),
-    /// Log in with a user's password, and save the token in a context
+    /// Log in with a password, and save the token in a context
     Login(access::login::LoginArgs),
     /// Log out: the token of the login stops working
     Logout,
     /// Show who you are logged in as
     Whoami,
-    /// Manage contexts: saved addresses and tokens of control planes
+    /// Manage the saved addresses and tokens of control planes
     #[command(subcommand)]
-    Context(context::ContextCommand),
+    Contexts(context::ContextCommand),
 }
 
 impl AdminCommand {
@@ -236,12 +270,14 @@ impl AdminCommand {
                 AdminCommand::Login(args) => access::login::login(&at, args).await,
                 AdminCommand::Logout => access::login::logout(&at).await,
                 AdminCommand::Whoami => access::login::whoami(&connect()?, format).await,
-                AdminCommand::Context(command) => context::run(&at, &command),
-                AdminCommand::User(command) => access::credentials::users(&connect()?, format, command).await,
-                AdminCommand::Token(command) => {
+                AdminCommand::Contexts(command) => context::run(&at, format, &command),
+                AdminCommand::Users(command) => {
+                    access::credentials::users(&connect()?, format, command).await
+                }
+                AdminCommand::Tokens(command) => {
                     access::credentials::tokens(&connect()?, format, command).await
                 }
-                AdminCommand::Secret(command) => {
+                AdminCommand::Secrets(command) => {
                     access::credentials::secrets(&connect()?, format, command).await
                 }
                 AdminCommand::HostKeys(command) => {

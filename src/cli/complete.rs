@@ -1,12 +1,11 @@
 //! Completion in shells. At each Tab the shell runs this program and asks how the line could continue, so that names of
 //! objects can be offered, too.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::path::Path;
-use std::sync::OnceLock;
 use std::time::Duration;
 
-use clap::{Command, FromArgMatches};
+use clap::{Args, Command, FromArgMatches};
 use clap_complete::Shell;
 use clap_complete::engine::{
     ArgValueCandidates, ArgValueCompleter, CompletionCandidate, PathCompleter, ValueCompleter,
@@ -19,8 +18,9 @@ use serde_json::Value;
 use super::connection;
 use super::context::{self, Where};
 use super::failure::Failure;
-use super::objects::kind;
+use super::grammar::{self, Noun};
 use super::output::{cell, field};
+use super::runs::logs;
 
 /// How long a peer may take to answer while somebody waits after pressing Tab.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
@@ -29,13 +29,9 @@ const NAMES_MAX: usize = 2000;
 /// The most runs and tasks that are offered: the newest ones.
 const NUMBERS_MAX: usize = 20;
 
-/// Makes the tree of all commands. Completers need it, but clap gives them no argument.
-static COMMANDS: OnceLock<fn() -> Command> = OnceLock::new();
-
 /// If a shell asks how a line of these commands could continue, answers it and ends the process.
 pub fn answer_shell(commands: fn() -> Command) {
-    COMMANDS.get_or_init(|| commands);
-    CompleteEnv::with_factory(|| offered(&commands())).complete();
+    CompleteEnv::with_factory(|| grammar::for_completion(offered(&commands()), &typed_words())).complete();
 }
 
 /// All commands but the hidden ones, which clap would offer if no other command begins with the typed text.
@@ -65,7 +61,7 @@ pub(crate) fn names(kind: Kind) -> ArgValueCandidates {
     ArgValueCandidates::new(move || names_of(kind))
 }
 
-/// Offers files, and nodes with a colon.
+/// Offers files, and hosts with a colon.
 pub(crate) fn files_and_nodes() -> ArgValueCompleter {
     ArgValueCompleter::new(|typed: &OsStr| {
         let mut offered = PathCompleter::any().complete(typed);
@@ -80,12 +76,53 @@ pub(crate) fn files_and_nodes() -> ArgValueCompleter {
     })
 }
 
-/// Offers the names of objects of the kind that is named earlier in the line.
-pub(crate) fn names_of_kind() -> ArgValueCandidates {
-    ArgValueCandidates::new(|| {
-        let kind = words().iter().find_map(|word| kind::of(word.to_str()?));
-        kind.map_or_else(Vec::new, names_of)
-    })
+/// Offers the kinds.
+pub(crate) fn kinds() -> ArgValueCompleter {
+    ArgValueCompleter::new(|typed: &OsStr| beginning_with(typed, names_of_nouns(Kind::ALL.map(Noun::Kind))))
+}
+
+/// Offers the kinds, or the names of objects if the line names a kind already.
+pub(crate) fn objects() -> ArgValueCompleter {
+    ArgValueCompleter::new(|typed: &OsStr| nouns_or_names(typed, &Kind::ALL.map(Noun::Kind)))
+}
+
+/// The same for what `logs` takes.
+pub(crate) fn sources_of_output() -> ArgValueCompleter {
+    ArgValueCompleter::new(|typed: &OsStr| nouns_or_names(typed, &logs::SOURCES))
+}
+
+fn nouns_or_names(typed: &OsStr, nouns: &[Noun]) -> Vec<CompletionCandidate> {
+    let noun_of = |word: &str| Noun::of(word).filter(|noun| nouns.contains(noun));
+    let names = |noun| match noun {
+        Noun::Kind(kind) => names_of(kind),
+        Noun::Record("tasks") => task_numbers(),
+        Noun::Record(_) => run_numbers(),
+    };
+    let mut earlier = typed_words();
+    earlier.pop();
+    let offered =
+        match (typed.to_string_lossy().split_once('/'), earlier.iter().find_map(|word| noun_of(word))) {
+            (Some((word, _)), _) => {
+                let names = noun_of(word).map(names).unwrap_or_default();
+                names.into_iter().map(|name| name.add_prefix(format!("{word}/"))).collect()
+            }
+            (None, Some(noun)) => names(noun),
+            (None, None) => names_of_nouns(nouns.iter().copied()),
+        };
+    beginning_with(typed, offered)
+}
+
+/// The plural of each noun. Its other names are offered only if no plural fits.
+fn names_of_nouns(nouns: impl IntoIterator<Item = Noun>) -> Vec<CompletionCandidate> {
+    let names = |noun: Noun| {
+        noun.names().into_iter().map(move |name| CompletionCandidate::new(name).hide(name != noun.plural()))
+    };
+    nouns.into_iter().flat_map(names).collect()
+}
+
+fn beginning_with(typed: &OsStr, mut offered: Vec<CompletionCandidate>) -> Vec<CompletionCandidate> {
+    offered.retain(|it| it.get_value().as_encoded_bytes().starts_with(typed.as_encoded_bytes()));
+    offered
 }
 
 fn names_of(kind: Kind) -> Vec<CompletionCandidate> {
@@ -107,18 +144,22 @@ pub(crate) fn peers() -> ArgValueCandidates {
 
 /// Offers the numbers of the newest runs.
 pub(crate) fn runs() -> ArgValueCandidates {
-    ArgValueCandidates::new(|| {
-        let runs = ask(async |client| client.runs(&RunFilter::default(), NUMBERS_MAX).await);
-        runs.iter().map(|run| candidate(run.id.to_string(), cell(&run.state))).collect()
-    })
+    ArgValueCandidates::new(run_numbers)
+}
+
+fn run_numbers() -> Vec<CompletionCandidate> {
+    let runs = ask(async |client| client.runs(&RunFilter::default(), NUMBERS_MAX).await);
+    runs.iter().map(|run| candidate(run.id.to_string(), cell(&run.state))).collect()
 }
 
 /// Offers the numbers of the newest tasks.
 pub(crate) fn tasks() -> ArgValueCandidates {
-    ArgValueCandidates::new(|| {
-        let tasks = ask(async |client| client.tasks(&TaskFilter::default(), NUMBERS_MAX).await);
-        tasks.iter().map(|task| candidate(task.id.to_string(), cell(&task.state))).collect()
-    })
+    ArgValueCandidates::new(task_numbers)
+}
+
+fn task_numbers() -> Vec<CompletionCandidate> {
+    let tasks = ask(async |client| client.tasks(&TaskFilter::default(), NUMBERS_MAX).await);
+    tasks.iter().map(|task| candidate(task.id.to_string(), cell(&task.state))).collect()
 }
 
 /// Offers the contexts of the context file.
@@ -133,8 +174,16 @@ fn candidate(text: String, help: String) -> CompletionCandidate {
 /// Asks the control plane for a list. It is empty if no peer answers soon.
 fn ask<T>(question: impl AsyncFnOnce(&Client) -> Result<Vec<T>, Error>) -> Vec<T> {
     let answer = || {
-        // The line is not complete, so it is read with errors. It may have `--api` or `--context`.
-        let line = COMMANDS.get()?().ignore_errors(true).try_get_matches_from(words()).ok()?;
+        // The line is not complete, so only the options that say where the peers are, such as `--api`, are read.
+        let place = Where::augment_args(Command::new("rscaler")).no_binary_name(true);
+        let words = typed_words();
+        let options = place.get_arguments().filter_map(|option| {
+            let long = format!("--{}", option.get_long()?);
+            let apart = words.windows(2).find(|pair| pair[0] == long).map(|pair| pair.join("="));
+            apart.or_else(|| words.iter().find(|word| word.starts_with(&format!("{long}="))).cloned())
+        });
+        let options: Vec<String> = options.collect();
+        let line = place.try_get_matches_from(options).ok()?;
         let client = connection::open(&Where::from_arg_matches(&line).ok()?).ok()?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
         runtime.block_on(async { tokio::time::timeout(ANSWER_MAX, question(&client)).await.ok()?.ok() })
@@ -142,7 +191,12 @@ fn ask<T>(question: impl AsyncFnOnce(&Client) -> Result<Vec<T>, Error>) -> Vec<T
     answer().unwrap_or_default()
 }
 
-/// The words of the line that is completed. Shells pass them after `--`.
-fn words() -> Vec<OsString> {
-    std::env::args_os().skip_while(|word| word != "--").skip(1).collect()
+/// The words of the line after the program, up to the one that is completed. Shells pass them after `--`.
+fn typed_words() -> Vec<String> {
+    // Some shells also pass the words after the cursor.
+    let count = std::env::var("_CLAP_COMPLETE_INDEX").ok().and_then(|index| index.parse().ok());
+    let words = std::env::args_os().skip_while(|word| word != "--").skip(2);
+    let mut words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
+    words.resize(count.unwrap_or(words.len()).min(words.len() + 1), String::new());
+    words
 }

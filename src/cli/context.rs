@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::complete;
 use super::failure::{Done, Failure};
-use super::output;
+use super::output::{self, Format};
 
 /// The heading above these options in help texts.
 const HEADING: &str = "Connection";
@@ -68,6 +68,8 @@ struct ContextFile {
 pub enum ContextCommand {
     /// List contexts
     List,
+    /// Print the name of the current context
+    Current,
     /// Switch to a context
     Use {
         /// The name of the context
@@ -151,6 +153,11 @@ impl Where {
         Ok((name, Context { token: None, ca: place.ca.map(absolute), user: Some(user.to_string()), ..place }))
     }
 
+    /// Whether a flag, a variable or a context says where peers are.
+    pub(crate) fn names_peers(&self) -> bool {
+        self.api().is_some() || self.context().is_some() || read().is_ok_and(|file| file.current.is_some())
+    }
+
     /// The token from flag or environment, which is used instead of that of a context.
     pub(crate) fn token(&self) -> Option<String> {
         given(&self.token, "RSCALER_TOKEN")
@@ -174,7 +181,7 @@ impl Where {
     fn over(&self, named: Context) -> Result<Context, Failure> {
         let api = self.api().or((!named.api.is_empty()).then_some(named.api)).ok_or_else(|| {
             Failure::Usage(
-                "where to? give --api, set RSCALER_API (such as http://127.0.0.1:7700), or use a context"
+                "no peer is known: give --api, set RSCALER_API (such as http://127.0.0.1:7700), or use a context"
                     .to_string(),
             )
         })?;
@@ -212,7 +219,7 @@ impl ContextFile {
                 None => Ok(Some(name)),
                 Some(other) => Err(Failure::Usage(format!(
                     "context `{name}` is for {}, not for {api}: choose another name with --context, or forget it with \
-                     `rscaler context remove {name}`",
+                     `rscaler contexts remove {name}`",
                     other.api
                 ))),
             };
@@ -251,7 +258,7 @@ fn have_common_peer(one: &str, other: &str) -> bool {
 }
 
 fn no_context(name: &str) -> Failure {
-    Failure::Usage(format!("there is no context `{name}`: `rscaler context list` shows them"))
+    Failure::Usage(format!("there is no context `{name}`: `rscaler contexts list` shows them"))
 }
 
 /// Makes paths absolute, so that they are right in every working directory.
@@ -282,9 +289,21 @@ pub(crate) fn forget_token(token: &str) -> Done {
     Ok(write(&file)?)
 }
 
-pub(crate) fn run(at: &Where, command: &ContextCommand) -> Done {
+pub(crate) fn run(at: &Where, format: Format, command: &ContextCommand) -> Done {
     let mut file = read()?;
     match command {
+        ContextCommand::List if format != Format::Table => {
+            let listed = file.contexts.iter().map(|(name, context)| {
+                let is_current = file.current.as_ref() == Some(name);
+                serde_json::json!({"name": name, "api": context.api, "user": context.user, "current": is_current})
+            });
+            return output::items(format, &listed.collect::<Vec<_>>(), &[]);
+        }
+        ContextCommand::Current => {
+            let none =
+                || Failure::Failed("there is no current context: `rscaler login` makes one".to_string());
+            return output::say(&file.current.ok_or_else(none)?);
+        }
         ContextCommand::List => {
             for (name, context) in &file.contexts {
                 let mark = if file.current.as_ref() == Some(name) { "*" } else { " " };

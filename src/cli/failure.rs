@@ -31,6 +31,11 @@ impl Failure {
         }
     }
 
+    /// Whether no peer answered, or the control plane could not work. A task's own exit status 3 is not meant.
+    pub fn is_unavailable(&self) -> bool {
+        self.exit_status() == 3 && !matches!(self, Failure::Status(_))
+    }
+
     /// The message for standard error, if there is anything left to say.
     pub fn message(&self) -> Option<String> {
         match self {

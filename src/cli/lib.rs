@@ -1,6 +1,6 @@
 //! The commands that work through the public API, and what all commands share: contexts, output, failures and completion.
 //!
-//! Start reading at [`FleetCommand`].
+//! Start reading at [`FleetCommand`]. [`grammar`] has the other spellings of the commands.
 #![allow(missing_docs, reason = "clap would show the documentation of commands as their help")]
 
 mod access;
@@ -10,16 +10,21 @@ pub mod connection;
 pub mod context;
 pub mod failure;
 mod fleet;
+pub mod grammar;
+pub mod list;
 mod monitoring;
 mod objects;
 pub mod output;
 pub mod plane;
 pub mod prompt;
 mod runs;
+mod suggest;
 mod values;
 
 pub use commands::{AdminCommand, FleetCommand};
 use failure::{Done, Failure};
+pub use objects::explain::{ExplainArgs, explain};
+pub use suggest::with_similar_names;
 
 /// Fails if a confirmation is needed and nobody can give it. Long work calls this before it begins.
 pub fn check_can_ask(yes: bool, what: &str) -> Done {

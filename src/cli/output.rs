@@ -14,11 +14,14 @@ use super::failure::{Done, Failure};
 pub enum Format {
     /// For people.
     #[default]
+    #[value(alias = "wide")]
     Table,
     /// For programs.
     Json,
     /// As documents that can be applied.
     Yaml,
+    /// Only KIND/NAME of each item. The parser allows it only for commands that print names.
+    Name,
 }
 
 /// A column of a table: its title, and the text of its cell for an item.
@@ -27,11 +30,11 @@ pub(crate) type Column<T> = (&'static str, fn(&T) -> String);
 /// Prints a list: as a table of `columns`, or with all fields.
 pub(crate) fn items<T: Serialize>(format: Format, items: &[T], columns: &[Column<T>]) -> Done {
     match format {
-        Format::Table if items.is_empty() => {
+        Format::Table | Format::Name if items.is_empty() => {
             eprintln!("none");
             Ok(())
         }
-        Format::Table => say(&table(items, columns, width())),
+        Format::Table | Format::Name => say(&table(items, columns, width())),
         Format::Json => json(&value(items)?),
         Format::Yaml => documents(&items.iter().map(value).collect::<Result<Vec<_>, _>>()?),
     }
@@ -60,7 +63,7 @@ pub fn object(format: Format, object: &impl Serialize) -> Done {
     match format {
         Format::Json => json(&object),
         Format::Yaml => say(yaml(&object)?.trim_end()),
-        Format::Table => {
+        Format::Table | Format::Name => {
             let mut table = plain();
             for (field, value) in object.as_object().into_iter().flatten() {
                 if !value.is_null() {
@@ -96,6 +99,13 @@ fn plain() -> Table {
 fn table<T>(items: &[T], columns: &[Column<T>], width: Option<u16>) -> String {
     let rows = items.iter().map(|item| columns.iter().map(|(_, of)| of(item)).collect());
     grid(columns.iter().map(|(title, _)| title.to_uppercase()).collect(), rows, width)
+}
+
+/// The header of a table, and exactly one line for each item.
+pub(crate) fn lines<T>(items: &[T], columns: &[Column<T>]) -> Vec<String> {
+    let rows = items.iter().map(|item| columns.iter().map(|(_, of)| of(item).replace('\n', " ")).collect());
+    let text = grid(columns.iter().map(|(title, _)| title.to_uppercase()).collect(), rows, None);
+    text.split('\n').map(str::to_string).collect()
 }
 
 /// Prints a table whose columns depend on the data.

@@ -4,7 +4,9 @@ use std::str::FromStr;
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use rscaler_types::{Expiry, Name, Percent, Span, Stream};
+use rscaler_types::{Expiry, Kind, Name, Percent, Span, Stream};
+
+use crate::objects::kind;
 
 fn read<T: FromStr>(text: &str, right: &str) -> Result<T, String> {
     text.parse().map_err(|_| format!("it takes {right}"))
@@ -13,6 +15,30 @@ fn read<T: FromStr>(text: &str, right: &str) -> Result<T, String> {
 /// The name of an object.
 pub(crate) fn name(text: &str) -> Result<Name, String> {
     read(text, "a name: lower-case letters, digits, `-`, `_` and `.`, such as web-01")
+}
+
+/// The name of an object of this kind, as NAME or KIND/NAME.
+pub(crate) fn name_of(kind: Kind) -> impl Fn(&str) -> Result<Name, String> + Clone + Send + Sync + 'static {
+    move |text| name(without_kind(kind, text)?)
+}
+
+/// The name of a host or a pattern of names, with or without `host/`.
+pub(crate) fn host_pattern(text: &str) -> Result<String, String> {
+    without_kind(Kind::Node, text).map(str::to_string)
+}
+
+fn without_kind(kind: Kind, text: &str) -> Result<&str, String> {
+    match text.split_once('/') {
+        None => Ok(text),
+        Some((word, name)) if kind::of(word) == Some(kind) => Ok(name),
+        Some(_) => Err(format!("it takes NAME or {}/NAME", kind::singular(kind))),
+    }
+}
+
+/// The text after `run/` or `runs/`, if `noun` is `run` and the text begins so.
+pub(crate) fn without_noun<'a>(noun: &str, text: &'a str) -> &'a str {
+    let after = text.split_once('/').filter(|(word, _)| word.trim_end_matches('s') == noun);
+    after.map_or(text, |(_, rest)| rest)
 }
 
 /// The actor of an event.
@@ -53,14 +79,18 @@ pub(crate) fn count(text: &str) -> Result<u32, String> {
     })
 }
 
-/// A number of nodes, where 0 stands for all.
+/// A number of hosts, where 0 stands for all.
 pub(crate) fn limit(text: &str) -> Result<u32, String> {
-    read(text, "a number of nodes, or 0 for no limit")
+    read(text, "a number of hosts, or 0 for no limit")
 }
 
-/// The number of a run or of a task.
-pub(crate) fn number(text: &str) -> Result<u64, String> {
-    read(text, "its number, as `rscaler runs list` and `rscaler tasks list` show it")
+/// The number of a run, a task or a session, as `7` or `run/7`.
+pub(crate) fn number_of(
+    noun: &'static str,
+) -> impl Fn(&str) -> Result<u64, String> + Clone + Send + Sync + 'static {
+    move |text| {
+        read(without_noun(noun, text), &format!("the number of a {noun}, as `rscaler {noun}s list` shows it"))
+    }
 }
 
 /// A stream of a task's output.
@@ -106,7 +136,8 @@ mod tests {
             (expiry("soon").err(), "such as 90d, or a time"),
             (count("0").err(), "from 1 on"),
             (count("many").err(), "from 1 on"),
-            (number("last").err(), "runs list"),
+            (number_of("run")("task/7").err(), "runs list"),
+            (name_of(Kind::Node)("job/web01").err(), "host/NAME"),
             (percentage("150%").err(), "at most 100%"),
             (percentage("some").err(), "such as 25%"),
         ] {

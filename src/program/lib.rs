@@ -38,7 +38,12 @@ pub mod for_tests {
     pub mod cli {
         /// The tree of all commands and their options.
         pub fn command() -> clap::Command {
-            <crate::commands::Cli as clap::CommandFactory>::command()
+            crate::commands::tree()
+        }
+
+        /// Reads a command line in any spelling of the grammar, without running it.
+        pub fn parse(line: &[String]) -> Result<(), clap::Error> {
+            crate::commands::parse(line.iter().map(Into::into).collect()).map(|_| ())
         }
     }
     pub mod config {

@@ -59,7 +59,7 @@ async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
 
     let script = r#"[ $RSCALER_NODE != db07 ] || [ -e "$RSCALER_DIR/mended" ] || { echo Disk full >&2; exit 3; }; echo fine"#;
     let unasked = failure(&plane, &["run", "--node", "db*", "--", script]);
-    assert!(unasked.contains("11 nodes") && unasked.contains("--yes"), "{unasked}");
+    assert!(unasked.contains("11 hosts") && unasked.contains("--yes"), "{unasked}");
     // A script that names a whole cluster needs no `--yes`.
     failure(&plane, &["run", "--cluster", "db", "--", script]);
     let failed = "== step 1, failed, exit code 3: db07\n   Disk full\n";

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use crate::complete;
 use crate::confirm;
 use crate::failure::{Done, Failure};
+use crate::objects::selection::KindListArgs;
 use crate::output;
 use crate::output::{Column, Format, ago, cell, field, moment};
 use crate::prompt;
@@ -48,10 +49,10 @@ pub struct RightsArgs {
     #[arg(long, value_name = "ROLE:WHERE", value_parser = grant)]
     grant: Vec<Grant>,
     /// A job that may be started and followed, without any other right
-    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = values::name, add = complete::names(Kind::Job))]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = values::name_of(Kind::Job), add = complete::names(Kind::Job))]
     job: Vec<Name>,
     /// A group whose rights are added
-    #[arg(long, value_name = "NAME", value_parser = values::name, add = complete::names(Kind::Group))]
+    #[arg(long, value_name = "NAME", value_parser = values::name_of(Kind::Group), add = complete::names(Kind::Group))]
     group: Vec<Name>,
     /// Give or withhold terminals, in --role and each --grant. Default: operators and admins have them
     #[arg(long, value_name = "true|false", hide_possible_values = true)]
@@ -104,7 +105,7 @@ pub(crate) fn rights(document: &Value) -> String {
 #[derive(Subcommand, Debug)]
 pub enum UserCommand {
     /// List users
-    List,
+    List(KindListArgs),
     /// Create a user; asks for the password, or reads it from standard input
     Create {
         /// Name to log in with
@@ -113,17 +114,17 @@ pub enum UserCommand {
         #[command(flatten)]
         rights: RightsArgs,
     },
-    /// Change your password, or as an admin set that of any user; asks for it, or reads it from standard input
+    /// Change your password, or as an admin any user's; asks for the password, or reads it from standard input
     Password {
-        /// Name of the user. Without it your own is changed, and standard input has two lines: the present and the new one
-        #[arg(value_parser = values::name, add = complete::names(Kind::User))]
+        /// The user. Default: yourself; then standard input has two lines, the present password and the new password
+        #[arg(value_parser = values::name_of(Kind::User), add = complete::names(Kind::User))]
         name: Option<Name>,
     },
-    /// Delete a user
+    /// Delete users
     Delete {
-        /// The user
-        #[arg(value_parser = values::name, add = complete::names(Kind::User))]
-        name: Name,
+        /// The users
+        #[arg(required = true, value_parser = values::name_of(Kind::User), add = complete::names(Kind::User))]
+        names: Vec<Name>,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -134,7 +135,7 @@ pub enum UserCommand {
 #[derive(Subcommand, Debug)]
 pub enum TokenCommand {
     /// List tokens
-    List,
+    List(KindListArgs),
     /// Create a token and print it; it is not shown again
     Create {
         /// The name of the token
@@ -146,11 +147,11 @@ pub enum TokenCommand {
         #[arg(long, value_name = "DURATION", value_parser = values::expiry)]
         expires: Option<Expiry>,
     },
-    /// Delete a token; it stops working at once
+    /// Delete tokens; they stop working at once
     Delete {
-        /// Name of the token
-        #[arg(value_parser = values::name, add = complete::names(Kind::Token))]
-        name: Name,
+        /// The tokens
+        #[arg(required = true, value_parser = values::name_of(Kind::Token), add = complete::names(Kind::Token))]
+        names: Vec<Name>,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -161,25 +162,48 @@ pub enum TokenCommand {
 #[derive(Subcommand, Debug)]
 pub enum SecretCommand {
     /// List secrets; values are never shown
-    List,
+    List(KindListArgs),
+    /// Create a secret with the value from standard input
+    Create(SecretArgs),
     /// Create or replace a secret with the value from standard input
-    Set {
-        /// The name of the secret
-        #[arg(value_parser = values::name, add = complete::names(Kind::Secret))]
-        name: Name,
-        /// Give it to this cluster, whose admins may then use and change it
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
-        cluster: Option<Name>,
-    },
-    /// Delete a secret
+    Set(SecretArgs),
+    /// Delete secrets
     Delete {
-        /// The name of the secret
-        #[arg(value_parser = values::name, add = complete::names(Kind::Secret))]
-        name: Name,
+        /// The secrets
+        #[arg(required = true, value_parser = values::name_of(Kind::Secret), add = complete::names(Kind::Secret))]
+        names: Vec<Name>,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
     },
+}
+
+#[derive(Args, Debug)]
+pub struct SecretArgs {
+    /// The name of the secret
+    #[arg(value_parser = values::name_of(Kind::Secret), add = complete::names(Kind::Secret))]
+    name: Name,
+    /// Give the secret to this cluster, whose admins may then use and change it
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
+    cluster: Option<Name>,
+}
+
+impl SecretArgs {
+    /// The document of the secret, with the value from standard input.
+    fn read(&self) -> Result<Value, Failure> {
+        let value = read_secret("value")?;
+        if value.is_empty() {
+            let name = &self.name;
+            return Err(Failure::Usage(format!(
+                "standard input is empty: give the value with `rscaler secret set {name} < FILE`"
+            )));
+        }
+        let mut secret = json!({"value": value});
+        if let Some(cluster) = &self.cluster {
+            secret["labels"] = json!({"cluster": cluster});
+        }
+        Ok(secret)
+    }
 }
 
 const WITH_ROLE: &[Column<Value>] = &[
@@ -214,20 +238,24 @@ pub(crate) fn read_password(what: &str) -> Result<String, Failure> {
     Ok(password)
 }
 
-async fn list(client: &Client, kind: Kind, format: Format, columns: &[Column<Value>]) -> Done {
-    output::items(format, &client.list(kind, None, ITEMS_MAX).await?, columns)
+async fn list(client: &Client, format: Format, table: (Kind, &[Column<Value>]), args: KindListArgs) -> Done {
+    let read = async || client.list::<Value>(table.0, None, ITEMS_MAX).await;
+    args.print(client, format, table, |item| field(item, "name"), read).await.map(|_| ())
 }
 
-async fn delete(client: &Client, kind: Kind, name: &Name, yes: bool) -> Done {
-    confirm(yes, &format!("delete {kind} `{name}`"))?;
-    client.delete(kind, name.as_str()).await?;
-    eprintln!("{kind} `{name}` deleted");
+async fn delete(client: &Client, kind: Kind, names: &[Name], yes: bool) -> Done {
+    let names: Vec<&str> = names.iter().map(Name::as_str).collect();
+    confirm(yes, &format!("delete {kind} `{}`", names.join("`, `")))?;
+    for name in names {
+        client.delete(kind, name).await?;
+        eprintln!("{kind} `{name}` deleted");
+    }
     Ok(())
 }
 
 pub(crate) async fn users(client: &Client, format: Format, command: UserCommand) -> Done {
     match command {
-        UserCommand::List => list(client, Kind::User, format, WITH_ROLE).await,
+        UserCommand::List(args) => list(client, format, (Kind::User, WITH_ROLE), args).await,
         UserCommand::Create { name, rights } => {
             let user = User::new(rights.into(), Some(read_password("password")?));
             client.create(Kind::User, &Resource::draft(name.clone(), user)).await?;
@@ -235,47 +263,46 @@ pub(crate) async fn users(client: &Client, format: Format, command: UserCommand)
             Ok(())
         }
         UserCommand::Password { name } => super::password::change(client, name).await,
-        UserCommand::Delete { name, yes } => delete(client, Kind::User, &name, yes).await,
+        UserCommand::Delete { names, yes } => delete(client, Kind::User, &names, yes).await,
     }
 }
 
 pub(crate) async fn tokens(client: &Client, format: Format, command: TokenCommand) -> Done {
     match command {
-        TokenCommand::List => list(client, Kind::Token, format, WITH_ROLE).await,
+        TokenCommand::List(args) => list(client, format, (Kind::Token, WITH_ROLE), args).await,
         TokenCommand::Create { name, rights, expires } => {
             let token = Token::new(rights.into(), expires);
             let made = client.create(Kind::Token, &Resource::draft(name, token)).await?;
             if format != Format::Table {
                 return output::object(format, &made);
             }
-            eprintln!("keep it: it is not shown again");
+            eprintln!("keep this token: it is not shown again");
             output::say(&cell(&made.spec.token))
         }
-        TokenCommand::Delete { name, yes } => delete(client, Kind::Token, &name, yes).await,
+        TokenCommand::Delete { names, yes } => delete(client, Kind::Token, &names, yes).await,
     }
 }
 
 pub(crate) async fn secrets(client: &Client, format: Format, command: SecretCommand) -> Done {
     match command {
-        SecretCommand::List => {
+        SecretCommand::List(args) => {
             let columns: &[Column<Value>] = &[
                 ("name", |i| field(i, "name")),
                 ("version", |i| field(i, "version")),
                 ("changed", |i| ago(&i["updated"])),
             ];
-            list(client, Kind::Secret, format, columns).await
+            list(client, format, (Kind::Secret, columns), args).await
         }
-        SecretCommand::Set { name, cluster } => {
-            let value = read_secret("value")?;
-            if value.is_empty() {
-                return Err(Failure::Usage(format!(
-                    "standard input is empty, and a secret is not: `rscaler secret set {name} < FILE`"
-                )));
-            }
-            let mut secret = json!({"value": value});
-            if let Some(cluster) = cluster {
-                secret["labels"] = json!({"cluster": cluster});
-            }
+        SecretCommand::Create(args) => {
+            let mut secret = args.read()?;
+            secret["name"] = json!(args.name);
+            client.create(Kind::Secret, &secret).await?;
+            eprintln!("secret `{}` created", args.name);
+            Ok(())
+        }
+        SecretCommand::Set(args) => {
+            let secret = args.read()?;
+            let name = args.name;
             // A patch keeps the labels, which say whose secret it is.
             match client.patch(Kind::Secret, name.as_str(), &secret).await {
                 Err(error) if error.status() == Some(404) => {
@@ -286,6 +313,6 @@ pub(crate) async fn secrets(client: &Client, format: Format, command: SecretComm
             eprintln!("secret `{name}` is set");
             Ok(())
         }
-        SecretCommand::Delete { name, yes } => delete(client, Kind::Secret, &name, yes).await,
+        SecretCommand::Delete { names, yes } => delete(client, Kind::Secret, &names, yes).await,
     }
 }

@@ -33,13 +33,13 @@ pub(crate) async fn login(at: &Where, args: LoginArgs) -> Done {
     let given = given.map_err(|error| explain(error.into(), &args.user))?;
     context::keep(&name, context::Context { token: Some(given.token), ..place })?;
     eprintln!(
-        "logged in as {} ({}) until {}; kept in context `{name}`, which is in use now",
+        "logged in as {} ({}) until {}; kept in context `{name}`, which is now the current context",
         args.user,
         given.grants.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "),
         moment(&given.expires)
     );
     if at.token().is_some() {
-        eprintln!("another token is given, by RSCALER_TOKEN most likely, and goes before this one: unset it");
+        eprintln!("RSCALER_TOKEN or --token takes precedence over this login: unset it to use the login");
     }
     Ok(())
 }

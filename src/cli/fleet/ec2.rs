@@ -16,13 +16,13 @@ pub enum Ec2Command {
     /// Check an EC2 profile and the permissions of its credentials on each peer, without launching anything
     Check {
         /// The EC2 profile
-        #[arg(value_parser = values::name, add = complete::names(Kind::Ec2Profile))]
+        #[arg(value_parser = values::name_of(Kind::Ec2Profile), add = complete::names(Kind::Ec2Profile))]
         profile: Name,
     },
     /// Print the least-privilege IAM policy for an EC2 profile
     Policy {
         /// The EC2 profile
-        #[arg(value_parser = values::name, add = complete::names(Kind::Ec2Profile))]
+        #[arg(value_parser = values::name_of(Kind::Ec2Profile), add = complete::names(Kind::Ec2Profile))]
         profile: Name,
     },
 }

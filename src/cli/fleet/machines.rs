@@ -15,13 +15,13 @@ pub enum MachinesCommand {
     /// Check a machine profile: make one machine, log in to it, and delete it
     Check {
         /// The machine profile
-        #[arg(value_parser = values::name, add = complete::names(Kind::MachineProfile))]
+        #[arg(value_parser = values::name_of(Kind::MachineProfile), add = complete::names(Kind::MachineProfile))]
         profile: Name,
         /// The cluster in which the machine is a host for a moment, without serving. Default: the only one
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+        #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
         cluster: Option<Name>,
         /// The SSH profile for the login. Default: the only one
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::SshProfile))]
+        #[arg(long, value_parser = values::name_of(Kind::SshProfile), add = complete::names(Kind::SshProfile))]
         ssh_profile: Option<Name>,
     },
 }

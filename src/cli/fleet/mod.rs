@@ -1,4 +1,4 @@
-//! Commands that take in, reach and scale nodes.
+//! Commands that take in, reach and scale hosts.
 
 mod add_nodes;
 pub(super) mod ec2;

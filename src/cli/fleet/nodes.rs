@@ -18,19 +18,19 @@ use crate::{complete, values};
 pub enum NodesCommand {
     /// Add hosts: show their fingerprints, try the login, and collect their CPU, memory, disks and network
     Add(add_nodes::AddArgs),
-    /// Create a node for each running instance that has none yet. rscaler never changes or deletes these instances
+    /// Add each running EC2 instance as a host, unless it is one already. rscaler never changes or deletes these instances
     Import {
         /// The instances with this tag, such as tag:role=web
         #[arg(long, value_name = "tag:KEY=VALUE", value_parser = tag)]
         ec2: (String, String),
         /// The EC2 profile, whose region, credentials and kind of address are used. Default: the only one
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::Ec2Profile))]
+        #[arg(long, value_parser = values::name_of(Kind::Ec2Profile), add = complete::names(Kind::Ec2Profile))]
         ec2_profile: Option<Name>,
-        /// The cluster of the nodes; it is created if it is missing. Default: the value of the tag
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+        /// The cluster of the hosts; it is created if it is missing. Default: the value of the tag
+        #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
         cluster: Option<Name>,
-        /// The SSH profile of the nodes. Default: the only one
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::SshProfile))]
+        /// The SSH profile of the hosts. Default: the only one
+        #[arg(long, value_parser = values::name_of(Kind::SshProfile), add = complete::names(Kind::SshProfile))]
         ssh_profile: Option<Name>,
         /// Show what would be created, without creating it. With `-o yaml`, these are documents for `apply`
         #[arg(long)]
@@ -110,7 +110,7 @@ pub(super) async fn given_or_only(
     }
 }
 
-/// Documents for the instances that are none of the `known` nodes.
+/// Documents for the instances that are none of the `known` hosts.
 fn new_nodes(instances: &[Ec2Instance], known: &[Value], cluster: &str, ssh_profile: &str) -> Vec<Value> {
     let mut taken: BTreeSet<String> = known.iter().map(|node| field(node, "name")).collect();
     let marks = known.iter().flat_map(|node| [&node["hostname"], &node["labels"][FollowedTag::INSTANCE]]);

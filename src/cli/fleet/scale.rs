@@ -1,10 +1,10 @@
-//! `scale`: how many nodes a cluster has and should have.
+//! `scale`: how many hosts a cluster has and should have.
 
 use clap::{Args, Subcommand};
 use rscaler_client::Client;
 use rscaler_types::{
-    Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant, ScalingDecision, ScalingDocument,
-    ScalingNotes, Span, TestDocument, TestScaling, TestedSize,
+    ClusterScaling, Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant, ScalingDecision,
+    ScalingDocument, Span, TestDocument, TestScaling, TestedSize,
 };
 
 use crate::complete;
@@ -17,46 +17,49 @@ use crate::values;
 /// The most columns of a graph.
 const GRAPH_WIDTH: usize = 60;
 
-/// The cluster with the number of nodes, or a command.
+/// The cluster with the number of hosts, or a command.
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct ScaleArgs {
     /// The cluster
-    #[arg(value_parser = values::name, add = complete::names(Kind::Cluster))]
+    #[arg(value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// How many nodes it should have. Its scaling policy may change that again
-    #[arg(value_parser = node_count)]
+    /// How many hosts the cluster should have. Its scaling policy may change the number again
+    #[arg(value_name = "COUNT", value_parser = node_count)]
     nodes: Option<u32>,
+    /// The same number as an option
+    #[arg(long, value_name = "COUNT", value_parser = node_count, conflicts_with = "nodes")]
+    replicas: Option<u32>,
     #[command(subcommand)]
     command: Option<ScaleCommand>,
 }
 
 #[derive(Subcommand, Debug)]
 enum ScaleCommand {
-    /// Show how many nodes a cluster has and should have, why, and what was decided
+    /// Show how many hosts a cluster has and should have, why, and what was decided
     Explain {
         /// The cluster
-        #[arg(value_parser = values::name, add = complete::names(Kind::Cluster))]
+        #[arg(value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
         cluster: Name,
     },
     /// Show what a scaling policy would have done with past load, and what load is to be expected
     Test {
         /// The scaling policy. Store it with `dry_run: true` to test it before it acts
-        #[arg(value_parser = values::name, add = complete::names(Kind::ScalingPolicy))]
+        #[arg(value_parser = values::name_of(Kind::ScalingPolicy), add = complete::names(Kind::ScalingPolicy))]
         policy: Name,
         /// How far back to look, such as 7d
         #[arg(long, default_value = "1d", value_name = "DURATION", value_parser = values::duration)]
         since: Span,
     },
-    /// Replace one machine of a cluster, or all, some at a time. Each is removed only when another one is in service
+    /// Replace one machine of a cluster, or all, some at a time. An old machine is removed only when its successor is in service
     Replace {
         /// The cluster
-        #[arg(value_parser = values::name, add = complete::names(Kind::Cluster))]
+        #[arg(value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
         cluster: Name,
         /// Replace only the machine of this host
-        #[arg(long, group = "change", conflicts_with = "batch", value_parser = values::name, add = complete::names(Kind::Node))]
+        #[arg(long, group = "change", conflicts_with = "batch", value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
         node: Option<Name>,
-        /// How many at once
+        /// How many machines to replace at once
         #[arg(long, default_value_t = 1)]
         batch: u32,
         /// Pause: remove no more old machines
@@ -65,10 +68,10 @@ enum ScaleCommand {
         /// Continue after a pause
         #[arg(long, group = "change")]
         resume: bool,
-        /// End it; machines that are not replaced yet stay
+        /// End the replacement; machines that are not replaced yet stay
         #[arg(long, group = "change")]
         cancel: bool,
-        /// End it, and replace the machines that it has made. Restore their profile first
+        /// End the replacement, and replace its new machines again. Restore their profile first
         #[arg(long, group = "change")]
         undo: bool,
     },
@@ -76,7 +79,7 @@ enum ScaleCommand {
 
 const DECISIONS: &[Column<ScalingDecision>] = &[
     ("when", |decision| moment(&decision.at)),
-    ("nodes", |decision| format!("{} to {}", decision.from, decision.to)),
+    ("hosts", |decision| format!("{} to {}", decision.from, decision.to)),
     ("why", |decision| cell(&decision.reason)),
     ("only recorded", |decision| if decision.dry_run { "yes".to_string() } else { String::new() }),
 ];
@@ -92,7 +95,7 @@ const RULES: &[Column<RuleWant>] = &[
 ];
 
 const MACHINES: &[Column<Machine>] = &[
-    ("node", |machine| cell(&machine.node)),
+    ("host", |machine| cell(&machine.node)),
     ("stage", |machine| cell(&machine.stage)),
     ("for", |machine| ago(&machine.since)),
     ("instance", |machine| cell(&machine.instance)),
@@ -102,7 +105,7 @@ const MACHINES: &[Column<Machine>] = &[
 ];
 
 pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> Done {
-    let shown = match (args.command, args.cluster, args.nodes) {
+    let shown = match (args.command, args.cluster, args.nodes.or(args.replicas)) {
         (Some(ScaleCommand::Explain { cluster }), ..) | (None, Some(cluster), None) => {
             client.scaling_document(cluster.as_str()).await?
         }
@@ -129,25 +132,26 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
                 .into_iter()
                 .find(|(is_asked, _)| *is_asked)
                 .map_or(RenewalStep::Start, |(_, step)| step);
-            ScalingDocument::new(
-                client.renew(cluster.as_str(), &RenewalRequest { change, batch }).await?,
-                ScalingNotes::default(),
-            )
+            with_notes(client, client.renew(cluster.as_str(), &RenewalRequest { change, batch }).await?).await
         }
         (None, Some(cluster), Some(nodes)) => {
-            ScalingDocument::new(client.scale(cluster.as_str(), nodes).await?, ScalingNotes::default())
+            with_notes(client, client.scale(cluster.as_str(), nodes).await?).await
         }
         (None, None, _) => {
-            return Err(Failure::Usage("name the cluster, and how many nodes it should have".to_string()));
+            return Err(Failure::Usage("name the cluster, and how many hosts it should have".to_string()));
         }
     };
     show(format, &shown)
 }
 
-fn show(format: Format, document: &ScalingDocument) -> Done {
-    if format != Format::Table {
-        return output::object(format, document);
-    }
+/// Adds the warnings and releases to the answer of a change. The change is made, so the command does not fail without them.
+async fn with_notes(client: &Client, changed: ClusterScaling) -> ScalingDocument {
+    let read = client.scaling_document(changed.cluster.as_str()).await;
+    ScalingDocument::new(changed, read.map(|document| document.later).unwrap_or_default())
+}
+
+/// The size of a cluster, the reason for it, and what is in progress.
+pub(crate) fn summary(document: &ScalingDocument) -> String {
     let scaling = &document.base;
     let mut text = format!("{}: {} in service", scaling.cluster, nodes(scaling.actual));
     if let (Some(desired), Some(min), Some(max)) = (scaling.desired, scaling.min, scaling.max) {
@@ -155,7 +159,7 @@ fn show(format: Format, document: &ScalingDocument) -> Done {
     }
     text += &format!("\n{}", scaling.explanation);
     if let Some(until) = &scaling.cooldown_until {
-        text += &format!(" That is at {}.", moment(until));
+        text += &format!(" The cooldown ends at {}.", moment(until));
     }
     if scaling.dry_run {
         text += " The policy only records what it would do.";
@@ -185,7 +189,15 @@ fn show(format: Format, document: &ScalingDocument) -> Done {
             text += &format!("\n{} waits (for {}): {}", machine.node, ago(&waiting.since), waiting.reason);
         }
     }
-    output::say(&output::printable(&text))?;
+    output::printable(&text)
+}
+
+fn show(format: Format, document: &ScalingDocument) -> Done {
+    if format != Format::Table {
+        return output::object(format, document);
+    }
+    let scaling = &document.base;
+    output::say(&summary(document))?;
     show_forecast(&scaling.forecast)?;
     if !scaling.rules.is_empty() {
         output::say("")?;
@@ -214,14 +226,14 @@ fn show_test(format: Format, document: &TestDocument) -> Done {
     output::say(&format!("with the policy  {}", draw(&tested.sizes, |size| size.nodes)))?;
     output::say(&format!("as it was        {}", draw(&tested.sizes, |size| size.real_nodes)))?;
     output::say(&format!(
-        "\nSince {}, its nodes would have run for {} hours altogether. The real ones ran for {}.",
+        "\nSince {}, the hosts would have run for {} hours altogether. The real hosts ran for {} hours.",
         moment(&tested.from),
         tested.node_hours,
         tested.real_node_hours
     ))?;
     if let (Some(minutes), Some(real)) = (shortage.minutes_above_target, shortage.real_minutes_above_target) {
         output::say(&format!(
-            "They would have been above the target for {minutes} minutes. The real ones were for {real}."
+            "The load would have been above the target for {minutes} minutes. The real load was above it for {real} minutes."
         ))?;
     }
     show_forecast(&tested.forecast)
@@ -241,7 +253,7 @@ fn show_forecast(forecast: &[Forecast]) -> Done {
     if let Some(most) = forecast.iter().rev().max_by_key(|hour| hour.nodes) {
         let (at, needed) = (moment(&most.at), nodes(most.nodes));
         output::say(&format!(
-            "Going by earlier weeks, it will need up to {needed} in the next 24 hours, at {at}."
+            "Judging by earlier weeks, the cluster will need up to {needed} in the next 24 hours, at {at}."
         ))?;
     }
     Ok(())
@@ -251,11 +263,11 @@ fn node_count(text: &str) -> Result<u32, String> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let number = text.parse().ok().filter(|_| is_number);
     number.ok_or_else(|| {
-        "give the whole number of nodes that it should have, such as 6, or begin with one of the commands explain, test and replace"
+        "give the whole number of hosts that the cluster should have, such as 6, or begin with one of the commands explain, test and replace"
             .to_string()
     })
 }
 
 fn nodes(count: u32) -> String {
-    if count == 1 { "1 node".to_string() } else { format!("{count} nodes") }
+    if count == 1 { "1 host".to_string() } else { format!("{count} hosts") }
 }

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use crate::complete;
 use crate::failure::{Done, Failure};
-use crate::output;
+use crate::list::{List, ListOptions};
 use crate::output::{Column, Format, cell, moment};
 use crate::values;
 
@@ -22,17 +22,19 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 pub enum SessionsCommand {
     /// List sessions, newest first
     List {
-        /// Only those on this node
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
+        /// Only sessions on this host
+        #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
         node: Option<Name>,
         /// The maximum number to show
         #[arg(long, default_value_t = 20)]
         limit: usize,
+        #[command(flatten)]
+        options: ListOptions,
     },
     /// Replay the recording of a session in this terminal
     Play {
         /// The session's number
-        #[arg(value_parser = values::number)]
+        #[arg(value_parser = values::number_of("session"))]
         id: u64,
         /// How many times faster than it was
         #[arg(long, default_value_t = 1.0, value_parser = speed)]
@@ -41,20 +43,20 @@ pub enum SessionsCommand {
     /// Print the recording of a session as a file for asciinema
     Export {
         /// The session's number
-        #[arg(value_parser = values::number)]
+        #[arg(value_parser = values::number_of("session"))]
         id: u64,
     },
     /// Close a terminal that somebody has open
     Close {
         /// The session's number
-        #[arg(value_parser = values::number)]
+        #[arg(value_parser = values::number_of("session"))]
         id: u64,
     },
 }
 
 const COLUMNS: &[Column<TerminalSession>] = &[
     ("session", |session| cell(&session.id)),
-    ("node", |session| cell(&session.node)),
+    ("host", |session| cell(&session.node)),
     ("by", |session| cell(&session.by)),
     ("from", |session| cell(&session.from)),
     ("command", |session| cell(&session.command)),
@@ -70,8 +72,10 @@ fn speed(text: &str) -> Result<f64, String> {
 
 pub(crate) async fn sessions(client: &Client, format: Format, command: SessionsCommand) -> Done {
     match command {
-        SessionsCommand::List { node, limit } => {
-            output::items(format, &client.terminal_sessions(node.as_ref(), limit).await?, COLUMNS)
+        SessionsCommand::List { node, limit, options } => {
+            let read = async || Ok(client.terminal_sessions(node.as_ref(), limit).await?);
+            let list = List::new(COLUMNS, |session| format!("session/{}", session.id)).of_newest(limit);
+            list.print(format, &options, read).await.map(|_| ())
         }
         SessionsCommand::Play { id, speed } => play(&recording(client, id).await?, speed).await,
         SessionsCommand::Export { id } => {

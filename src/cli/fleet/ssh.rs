@@ -1,7 +1,7 @@
-//! `ssh`, `cp` and `ssh-config`: terminals and files of nodes, with the person's own OpenSSH.
+//! `ssh`, `cp` and `ssh-config`: terminals and files of hosts, with the person's own OpenSSH.
 //!
 //! OpenSSH starts `rscaler tunnel` (hidden) as its `ProxyCommand`. That joins its stdin and stdout with an SSH server in a peer, which
-//! leads to the node. So everything works as with any host, but the person needs no key of the node.
+//! leads to the host. So everything works as with any host, but the person needs no key of the host.
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -21,7 +21,7 @@ use rscaler_gateway::{ANY_USER, refuse_ssh};
 
 /// The name of the hidden command.
 pub(crate) const TUNNEL: &str = "tunnel";
-/// What the names of nodes end with in OpenSSH's configuration, so that they differ from the names of other hosts.
+/// What the names of hosts end with in OpenSSH's configuration, so that they differ from the names of other hosts.
 const SUFFIX: &str = ".rscaler";
 /// How many bytes are passed on at once.
 const PIECE_BYTES: usize = 64 << 10;
@@ -39,18 +39,21 @@ const OPTIONS: [(&str, &str); 7] = [
 
 #[derive(Args, Debug)]
 pub struct SshArgs {
-    /// The node
-    #[arg(value_parser = values::name, add = complete::names(Kind::Node))]
+    /// The host
+    #[arg(value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node), value_name = "HOST")]
     node: Name,
-    /// Forward a local port to a port on the node's loopback interface, such as 8080:localhost:80
+    /// Forward a local port to a port on the host's loopback interface, such as 8080:localhost:80
     #[arg(short = 'L', long, value_name = "PORT:HOST:PORT")]
     forward: Vec<String>,
-    /// Only forward ports; run nothing on the node
+    /// Only forward ports; run nothing on the host
     #[arg(short = 'N', long, requires = "forward", conflicts_with = "command")]
     no_command: bool,
     /// Give the command a terminal
     #[arg(short = 't', long, requires = "command")]
     terminal: bool,
+    // For `exec -it`, as with kubectl. Standard input is always passed on.
+    #[arg(short = 'i', hide = true)]
+    _interactive: bool,
     /// A command to run instead of the login shell, after `--`
     #[arg(last = true)]
     command: Vec<String>,
@@ -61,10 +64,10 @@ pub struct CpArgs {
     /// Copy directories, too
     #[arg(short = 'r', long)]
     recursive: bool,
-    /// Files on this machine, or on a node as NODE:PATH
+    /// Files on this machine, or on a host as HOST:PATH
     #[arg(required = true, value_name = "FROM", add = complete::files_and_nodes())]
     from: Vec<String>,
-    /// Where to: a path on this machine, or NODE:PATH
+    /// Where to: a path on this machine, or HOST:PATH
     #[arg(value_name = "TO", add = complete::files_and_nodes())]
     to: String,
 }
@@ -75,7 +78,7 @@ pub struct TunnelArgs {
     /// The name with which the SSH client logs in
     #[arg(long)]
     user: Option<String>,
-    /// The name of the node, with or without `.rscaler`
+    /// The name of the host, with or without `.rscaler`
     node: String,
 }
 
@@ -109,7 +112,7 @@ pub(crate) fn cp(at: &Where, args: CpArgs) -> Done {
         scp.arg(place.as_ref().unwrap_or(path));
     }
     if !names_node {
-        return Err(Failure::Usage("say which node, as in `rscaler cp app.log web01:/tmp`".to_string()));
+        return Err(Failure::Usage("say which host, as in `rscaler cp app.log web01:/tmp`".to_string()));
     }
     replace_by(scp)
 }
@@ -119,7 +122,9 @@ fn place(path: &str) -> Result<Option<String>, Failure> {
     match path.split_once(':') {
         Some((node, path)) if !node.contains('/') => {
             let node = values::name(node).map_err(|why| {
-                Failure::Usage(format!("`{node}` is no node: {why}. Write ./ before a file with a colon"))
+                Failure::Usage(format!(
+                    "`{node}` is not the name of a host: {why}. Write ./ before a file with a colon"
+                ))
             })?;
             Ok(Some(format!("{node}{SUFFIX}:{path}")))
         }

@@ -1,4 +1,4 @@
-//! `test-connection`: lets a peer connect to a node, and shows how far it gets.
+//! `test-connection`: lets a peer connect to a host, and shows how far it gets.
 
 use clap::Args;
 use rscaler_client::Client;
@@ -13,8 +13,8 @@ use crate::values;
 
 #[derive(Args, Debug)]
 pub struct TestConnectionArgs {
-    /// The node
-    #[arg(value_parser = values::name, add = complete::names(Kind::Node))]
+    /// The host
+    #[arg(value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node), value_name = "HOST")]
     node: Name,
 }
 

@@ -5,7 +5,8 @@ use rscaler_client::Client;
 use rscaler_types::{Alert, Kind, Name};
 
 use super::triggers::standing;
-use crate::failure::Done;
+use crate::failure::{Done, Failure};
+use crate::list::{List, ListOptions};
 use crate::output::{self, Column, Format, ago, cell, printable, shortened};
 use crate::{complete, values};
 
@@ -14,19 +15,27 @@ const SUMMARY_SHOWN_MAX: usize = 120;
 #[derive(Args, Debug)]
 pub struct AlertsArgs {
     /// Only the alerts of this trigger
-    #[arg(value_parser = values::name, add = complete::names(Kind::Trigger))]
+    #[arg(value_parser = values::name_of(Kind::Trigger), add = complete::names(Kind::Trigger))]
     trigger: Option<Name>,
     /// Only alerts with these labels, such as node=web01 or severity!=info
-    #[arg(short = 'l', long)]
+    #[arg(short = 'l', long, value_name = "LABELS")]
     selector: Option<String>,
+    /// Only alerts of this cluster
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
+    cluster: Option<Name>,
+    /// Only alerts of this host
+    #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
+    node: Option<Name>,
+    #[command(flatten)]
+    options: ListOptions,
 }
 
-const COLUMNS: &[Column<Alert>] = &[
+pub(crate) const COLUMNS: &[Column<Alert>] = &[
     ("state", |alert| standing(alert.state) + if alert.muted_by.is_some() { ", muted" } else { "" }),
     ("since", |alert| ago(&alert.fired.unwrap_or(alert.since))),
     ("trigger", |alert| cell(&alert.trigger)),
     ("severity", |alert| cell(&alert.labels.get("severity"))),
-    ("node", |alert| cell(&alert.node)),
+    ("host", |alert| cell(&alert.node)),
     ("labels", |alert| shortened(&printable(&own_labels(alert)), SUMMARY_SHOWN_MAX)),
     ("value", |alert| alert.value.map_or("-".to_string(), rscaler_model::rounded)),
     ("summary", |alert| {
@@ -45,7 +54,21 @@ pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Do
         // A mistyped name must not read as "all is well".
         client.trigger_status(trigger.as_str()).await?;
     }
-    print(format, &client.alerts(args.trigger.as_ref().map(Name::as_str), args.selector.as_deref()).await?)
+    let mut selectors = Vec::from_iter(args.selector);
+    for (kind, name) in [(Kind::Cluster, args.cluster), (Kind::Node, args.node)] {
+        let Some(name) = name else { continue };
+        client.get::<serde_json::Value>(kind, name.as_str()).await?;
+        selectors.push(format!("{kind}={name}"));
+    }
+    let selector = (!selectors.is_empty()).then(|| selectors.join(","));
+    let read = async || {
+        Ok::<_, Failure>(client.alerts(args.trigger.as_ref().map(Name::as_str), selector.as_deref()).await?)
+    };
+    if format == Format::Table && args.options.is_empty() {
+        return print(format, &read().await?);
+    }
+    let name = |alert: &Alert| format!("{}{}", alert.trigger, cell(&alert.labels));
+    List::new(COLUMNS, name).print(format, &args.options, read).await.map(|_| ())
 }
 
 pub(super) fn print(format: Format, alerts: &[Alert]) -> Done {

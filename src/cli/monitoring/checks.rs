@@ -1,11 +1,12 @@
-//! `checks`: the results of the last reading of each counter on each node.
+//! `checks`: the results of the last reading of each counter on each host.
 
 use clap::Args;
 use rscaler_client::{CheckFilter, Client};
 use rscaler_types::{Check, ClusterFailure, Kind, Name};
 
 use crate::complete;
-use crate::failure::Done;
+use crate::failure::{Done, Failure};
+use crate::list::{List, ListOptions};
 use crate::output;
 use crate::output::{Column, Format, ago, cell, coloured};
 use crate::values;
@@ -15,14 +16,14 @@ const SHOWN_MAX: usize = 10_000;
 
 #[derive(Args, Debug)]
 pub struct ChecksArgs {
-    /// Only readings on this node
-    #[arg(long, conflicts_with = "cluster", value_parser = values::name, add = complete::names(Kind::Node))]
+    /// Only readings on this host
+    #[arg(long, conflicts_with = "cluster", value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
     node: Option<Name>,
-    /// Only readings on nodes of this cluster
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+    /// Only readings on hosts of this cluster
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
     /// Only readings of this counter
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Counter))]
+    #[arg(long, value_parser = values::name_of(Kind::Counter), add = complete::names(Kind::Counter))]
     counter: Option<Name>,
     /// Only readings that failed, and Nagios plugins that report a problem
     #[arg(long)]
@@ -30,14 +31,16 @@ pub struct ChecksArgs {
     /// Only readings whose output or error contains this text
     #[arg(long, value_name = "TEXT")]
     search: Option<String>,
+    #[command(flatten)]
+    options: ListOptions,
 }
 
-const COLUMNS: &[Column<Check>] = &[
-    ("node", |check| cell(&check.node)),
+pub(crate) const COLUMNS: &[Column<Check>] = &[
+    ("host", |check| cell(&check.node)),
     ("counter", |check| cell(&check.counter)),
     ("state", state),
     ("age", age),
-    ("in row", |check| cell(&check.failures_in_row)),
+    ("failures", |check| cell(&check.failures_in_row)),
     ("reason", reason),
 ];
 
@@ -77,14 +80,15 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
         search: args.search,
         failing: args.failing,
     };
-    let mut checks = match &args.node {
-        // This list also has the counters that have not been read yet.
-        Some(node) if filter == CheckFilter::default() => client.checks(node.as_str()).await?,
-        _ => client.search_checks(&filter, SHOWN_MAX).await?,
+    let read = async || {
+        let mut checks = match &args.node {
+            // This list also has the counters that have not been read yet.
+            Some(node) if filter == CheckFilter::default() => client.checks(node.as_str()).await?,
+            _ => client.search_checks(&filter, SHOWN_MAX).await?,
+        };
+        checks.retain(|check| args.node.as_ref().is_none_or(|node| check.node == *node));
+        Ok::<_, Failure>(checks)
     };
-    if let Some(node) = &args.node {
-        checks.retain(|check| check.node == *node);
-    }
     // An older peer does not know them.
     let mut failures = client.cluster_failures().await.unwrap_or_default();
     let is = |asked: &Option<Name>, name: &str| asked.as_ref().is_none_or(|asked| asked.as_str() == name);
@@ -94,13 +98,20 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
             && is(&filter.counter, &it.counter)
             && filter.search.as_ref().is_none_or(|text| it.reason.contains(text))
     });
-    if format != Format::Table || !checks.is_empty() || failures.is_empty() {
-        output::items(format, &checks, COLUMNS)?;
+    let is_for_people = format == Format::Table && args.options.is_empty();
+    if is_for_people {
+        let checks = read().await?;
+        if !checks.is_empty() || failures.is_empty() {
+            output::items(format, &checks, COLUMNS)?;
+        }
+    } else {
+        let list = List::new(COLUMNS, |check| format!("{}/{}", check.node, check.counter));
+        list.print(format, &args.options, read).await?;
     }
     for ClusterFailure { counter, cluster, reason } in failures {
         let line = format!("counter {counter} fails for cluster {cluster}: {}\n", cell(&reason));
         // Programs expect only readings on nodes.
-        if format == Format::Table { output::say(&line)? } else { eprint!("{line}") }
+        if is_for_people { output::say(&line)? } else { eprint!("{line}") }
     }
     Ok(())
 }

@@ -23,16 +23,16 @@ pub enum CountersCommand {
 #[command(group = clap::ArgGroup::new("which").required(true).args(["name", "files"]))]
 pub struct TryArgs {
     /// The name of a saved counter
-    #[arg(value_parser = values::name, add = complete::names(Kind::Counter))]
+    #[arg(value_parser = values::name_of(Kind::Counter), add = complete::names(Kind::Counter))]
     name: Option<Name>,
     /// Files with documents of counters, which are not saved; `-` is standard input
     #[arg(short, long = "file", num_args = 1.., value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Read on this node. Default: the first one on which the counter can be read
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
+    /// Read on this host. Default: the first host on which the counter can be read
+    #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
     node: Option<Name>,
-    /// Read in this cluster. Default: the first one of the counter
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+    /// Read in this cluster. Default: the counter's first cluster
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
 }
 
@@ -57,7 +57,7 @@ async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &T
     let (mut trials, mut refused) = (Vec::new(), 0);
     for (position, document) in sources.documents().into_iter().enumerate() {
         if let Some(why) = why_not(&document) {
-            eprintln!("passed over {} {}: {why}", field(&document, "kind"), field(&document, "name"));
+            eprintln!("skipped {} {}: {why}", field(&document, "kind"), field(&document, "name"));
             continue;
         }
         let place = |pointer: &str| {
@@ -97,7 +97,7 @@ async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &T
 
 fn why_not(document: &Value) -> Option<&'static str> {
     match (document["kind"].as_str(), document["type"].as_str()) {
-        (Some(kind), _) if kind != Kind::Counter.as_str() => Some("it is no counter"),
+        (Some(kind), _) if kind != Kind::Counter.as_str() => Some("it is not a counter"),
         (_, Some("push" | "remote-write")) => Some("clients send its samples"),
         _ => None,
     }
@@ -106,14 +106,15 @@ fn why_not(document: &Value) -> Option<&'static str> {
 /// The name that the user knows for a field of the request.
 fn option(pointer: &str) -> String {
     match pointer {
-        "/node" | "/cluster" => pointer.replace('/', "--"),
+        "/node" => "--host".to_string(),
+        "/cluster" => "--cluster".to_string(),
         _ => field_of(pointer),
     }
 }
 
 fn show(trial: &CounterTrial) -> Done {
     let CounterTrial { counter, cluster, duration_ms, series, .. } = trial;
-    let place = trial.node.as_ref().map_or("for".to_string(), |node| format!("on node {node} of"));
+    let place = trial.node.as_ref().map_or("for".to_string(), |node| format!("on host {node} of"));
     output::say(&format!("{counter} {place} cluster {cluster}: {series} series in {duration_ms} ms"))?;
     if !trial.samples.is_empty() {
         output::items(Format::Table, &trial.samples, COLUMNS)?;

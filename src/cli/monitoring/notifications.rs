@@ -9,6 +9,7 @@ use rscaler_types::{Expiry, Kind, Name, TestAction, Time};
 use serde_json::{Value, json};
 
 use crate::failure::{Done, Failure};
+use crate::objects::kind;
 use crate::output;
 use crate::output::{Format, moment};
 use crate::runs::{arguments, run};
@@ -16,10 +17,10 @@ use crate::{complete, values};
 
 #[derive(Subcommand, Debug)]
 pub enum ActionsCommand {
-    /// Send a test message with an action of type email or webhook, or look for mistakes in the script of another
+    /// Test an action: send a test message (email, webhook), or check its script for mistakes without running it
     Test {
         /// The action
-        #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
+        #[arg(value_parser = values::name_of(Kind::Action), add = complete::names(Kind::Action))]
         name: Name,
         /// A value for a parameter of the action
         #[arg(long, value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
@@ -37,14 +38,14 @@ pub struct MuteArgs {
     /// Why, for others to read
     #[arg(long, default_value = "")]
     reason: String,
-    /// Let triggers fire, and hold back only this
+    /// Let triggers fire, and hold back only their messages or only their steps
     #[arg(long, value_parser = ["messages", "steps"])]
     only: Option<String>,
 }
 
 #[derive(Args, Debug)]
 pub struct Muted {
-    /// A trigger, node/NAME, cluster/NAME, or labels of nodes or alerts such as zone=b or mountpoint=/var
+    /// A trigger, host/NAME, cluster/NAME, or labels of hosts or alerts such as zone=b or mountpoint=/var
     #[arg(add = complete::names(Kind::Trigger))]
     what: String,
 }
@@ -57,10 +58,12 @@ impl Muted {
                 self.what.parse::<LabelSelector>().map_err(Failure::Usage)?;
                 Ok(("node_labels", &self.what))
             }
-            Some((field @ ("trigger" | "node" | "cluster"), name)) => Ok((field, name)),
-            Some(_) => Err(Failure::Usage(
-                "name a trigger, node/NAME, cluster/NAME, or labels such as zone=b".to_string(),
-            )),
+            Some((word, name)) => match kind::of(word) {
+                Some(kind @ (Kind::Trigger | Kind::Node | Kind::Cluster)) => Ok((kind.as_str(), name)),
+                _ => Err(Failure::Usage(
+                    "name a trigger, host/NAME, cluster/NAME, or labels such as zone=b".to_string(),
+                )),
+            },
             None => Ok(("trigger", &self.what)),
         }
     }
@@ -111,7 +114,7 @@ pub(crate) async fn mute(client: &Client, format: Format, args: MuteArgs) -> Don
     let window: Value = client.put(Kind::MaintenanceWindow, &args.what.window()?, &window, None).await?;
     if field == "alert_labels" && client.alerts(None, Some(value)).await.is_ok_and(|alerts| alerts.is_empty())
     {
-        eprintln!("No node and no alert has these labels now. Alerts that come with them will be muted.");
+        eprintln!("No host and no alert has these labels now. Later alerts with these labels will be muted.");
     }
     match format {
         Format::Table => output::say(&format!("{value} is muted until {}: {held}", moment(&to))),
@@ -119,7 +122,7 @@ pub(crate) async fn mute(client: &Client, format: Format, args: MuteArgs) -> Don
     }
 }
 
-/// Whether each label that a selector asks for is one that some node has.
+/// Whether each label that a selector asks for is one that some host has.
 async fn are_of_nodes(client: &Client, selector: &str) -> Result<bool, Failure> {
     for (key, _) in selector.parse::<LabelSelector>().map_err(Failure::Usage)?.0 {
         if client.list::<Value>(Kind::Node, Some(&key), 1).await?.is_empty() {

@@ -61,7 +61,7 @@ pub(super) async fn show(
         // PromQL reads `disk-free` as a difference.
         if Name::new(expression).is_ok() && expression.contains('-') {
             eprintln!(
-                "for the counter of this name, add --cluster or --node, or ask for '{{\"{expression}\"}}'"
+                "for the counter of this name, add --cluster or --host, or ask for '{{\"{expression}\"}}'"
             );
         }
     }

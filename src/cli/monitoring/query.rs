@@ -24,14 +24,14 @@ const COLUMNS_MAX: usize = 60;
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").args(["cluster", "node"]))]
 pub struct QueryArgs {
-    /// A PromQL expression, such as 'topk(5, node_load1)'. With --cluster or --node: the name of a counter
+    /// A PromQL expression, such as 'topk(5, node_load1)'. With --cluster or --host: the name of a counter
     #[arg(value_name = "EXPR|COUNTER", add = complete::names(Kind::Counter))]
     what: String,
-    /// The counter on all nodes that this cluster has, or had in that time
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+    /// The counter on all hosts that this cluster has, or had in that time
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// The counter on this node, and on removed ones of this name
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
+    /// The counter on this host, and on removed hosts of the same name
+    #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
     node: Option<Name>,
     /// Only this instance of the counter
     #[arg(long, requires = "where")]
@@ -75,7 +75,7 @@ pub(crate) async fn query(client: &Client, format: Format, args: QueryArgs) -> D
     if range.as_ref().is_some_and(|range| range.start() >= range.end()) {
         return Err(Failure::Usage(match args.until {
             Some(Expiry::After(until)) => {
-                format!("--until {until} needs a --since that is longer ago than that")
+                format!("--until {until} needs an earlier --since")
             }
             _ => "--since must be before --until, or before now".to_string(),
         }));
@@ -168,7 +168,7 @@ async fn samples(client: &Client, args: &QueryArgs, agg: Option<Agg>) -> Result<
     Ok(match (&args.cluster, &args.node) {
         (Some(cluster), _) => client.cluster_samples(cluster.as_str(), counter, &query).await?,
         (None, Some(node)) => client.node_samples(node.as_str(), None, counter, &query).await?,
-        (None, None) => return Err(Failure::Usage("say --cluster or --node".to_string())),
+        (None, None) => return Err(Failure::Usage("say --cluster or --host".to_string())),
     })
 }
 

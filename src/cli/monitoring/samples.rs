@@ -12,12 +12,12 @@ use crate::{complete, confirm, values};
 /// What can be done with stored samples.
 #[derive(Subcommand, Debug)]
 pub enum SamplesCommand {
-    /// Delete the samples of a node, a cluster or a counter, of all times
+    /// Delete the samples of a host, a cluster or a counter, of all times
     Delete(DeleteArgs),
-    /// List the nodes that were removed or have moved, and still have samples
+    /// List the hosts that were removed or have moved, and still have samples
     Former {
-        /// Only those that have left this cluster
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+        /// Only hosts that have left this cluster
+        #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
         cluster: Option<Name>,
     },
     /// Show the disk space that samples use, and whether some were deleted to make room
@@ -27,19 +27,19 @@ pub enum SamplesCommand {
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("whose").required(true).multiple(true).args(["node", "cluster", "counter"]))]
 pub struct DeleteArgs {
-    /// Those of the node of this name, and of former nodes that had it
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
+    /// The samples of this host, and of former hosts with the same name
+    #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
     node: Option<Name>,
-    /// Those that were measured in this cluster
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+    /// The samples that were measured in this cluster
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// Those of this counter
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Counter))]
+    /// The samples of this counter
+    #[arg(long, value_parser = values::name_of(Kind::Counter), add = complete::names(Kind::Counter))]
     counter: Option<Name>,
-    /// Only those of nodes that were removed or have moved
+    /// Only the samples of hosts that were removed or have moved
     #[arg(long)]
     former: bool,
-    /// Only count them
+    /// Only count the series
     #[arg(long)]
     dry_run: bool,
     /// Do not ask for confirmation
@@ -89,9 +89,9 @@ async fn delete(client: &Client, format: Format, args: DeleteArgs) -> Done {
     output::say(&format!("{} {done}", counts(&deleted)))
 }
 
-/// `12 series of 1 node and 2 former nodes`.
+/// `12 series of 1 host and 2 former nodes`.
 fn counts(deleted: &SamplesDeleted) -> String {
-    let nodes = [(deleted.nodes, "node"), (deleted.former_nodes, "former node")];
+    let nodes = [(deleted.nodes, "host"), (deleted.former_nodes, "former host")];
     let nodes: Vec<String> =
         nodes.iter().filter(|(count, _)| *count > 0).map(|(count, what)| some(*count, what)).collect();
     let of = if nodes.is_empty() { "" } else { " of " };
@@ -109,19 +109,21 @@ pub(crate) fn usage_text(usage: &SampleUsage) -> String {
     text.extend(max.map(|max| format!(" of {max}")));
     text += &format!(" in {} series", usage.series);
     if usage.former_nodes > 0 {
-        text += &format!(", {} of them of {}", usage.former_series, some(usage.former_nodes, "former node"));
+        text += &format!(", {} of them of {}", usage.former_series, some(usage.former_nodes, "former host"));
     }
     if let Some(before) = usage.cut_before {
         text +=
             &format!("\n`keep_bytes` shortens the retention: samples before {} are deleted", moment(&before));
     }
     if max.is_some_and(|max| usage.bytes > max.0) {
-        text += "\nsamples take more than `keep_bytes`: the oldest are deleted soon, but never those of the last hours";
+        text += "\nsamples take more than `keep_bytes`: the oldest samples will be deleted soon, but never the samples of the last hours";
     }
     if let Some(at) = usage.given_way_at {
         let count = usage.given_way;
-        text +=
-            &format!("\n{count} series that had ended have made room for new ones, last {} ago", ago(&at));
+        text += &format!(
+            "\n{count} ended series were deleted to make room for new series, most recently {} ago",
+            ago(&at)
+        );
     }
     text
 }

@@ -14,35 +14,40 @@ use serde_json::Value;
 use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::objects::kind;
+use crate::objects::selection::KindListArgs;
 use crate::output;
 use crate::output::{Column, Format, ago, cell, coloured, moment, printable};
+use crate::runs::run::Waiting;
 use crate::values;
 
 /// What can be done with triggers.
 #[derive(Subcommand, Debug)]
 pub enum TriggerCommand {
     /// List triggers with their state
-    List,
+    List(KindListArgs),
     /// Show the state of a trigger for each series
     Show {
         /// The trigger
-        #[arg(value_parser = values::name, add = complete::names(Kind::Trigger))]
+        #[arg(value_parser = values::name_of(Kind::Trigger), add = complete::names(Kind::Trigger))]
         name: Name,
     },
     /// Run a trigger's steps now
+    #[command(name = "run", alias = "execute")]
     Execute {
         /// The trigger
-        #[arg(value_parser = values::name, add = complete::names(Kind::Trigger))]
+        #[arg(value_parser = values::name_of(Kind::Trigger), add = complete::names(Kind::Trigger))]
         name: Name,
-        /// The node for steps with the target `firing-node`
-        #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
+        /// The host for steps with the target `firing-node`
+        #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
         node: Option<Name>,
+        #[command(flatten)]
+        waiting: Waiting,
     },
-    /// Acknowledge an alarm, so that it neither repeats nor escalates
+    /// Acknowledge a firing, so that it neither repeats nor escalates
     #[command(alias = "ack")]
     Acknowledge {
         /// The trigger
-        #[arg(value_parser = values::name, add = complete::names(Kind::Trigger))]
+        #[arg(value_parser = values::name_of(Kind::Trigger), add = complete::names(Kind::Trigger))]
         name: Name,
         /// What others should know
         #[arg(long, default_value = "")]
@@ -51,7 +56,7 @@ pub enum TriggerCommand {
     /// Show when the trigger would have fired, according to past data, or run test files of promtool
     Test {
         /// The trigger
-        #[arg(required_unless_present = "files", value_parser = values::name, add = complete::names(Kind::Trigger))]
+        #[arg(required_unless_present = "files", value_parser = values::name_of(Kind::Trigger), add = complete::names(Kind::Trigger))]
         name: Option<Name>,
         /// Test files in the format of `promtool test rules`. They need no control plane
         #[arg(short, long = "file", value_name = "FILE", num_args = 1.., conflicts_with_all = ["name", "since"])]
@@ -63,7 +68,7 @@ pub enum TriggerCommand {
 }
 
 const SUBJECTS: &[Column<TriggerSubject>] = &[
-    ("node", |subject| cell(&subject.node)),
+    ("host", |subject| cell(&subject.node)),
     ("instance", |subject| cell(&subject.instance)),
     ("condition", |subject| cell(&subject.condition)),
     ("state", |subject| standing(subject.state)),
@@ -92,7 +97,7 @@ const LISTED: &[Column<Listed>] = &[
 
 const TEST_FIRINGS: &[Column<TestFiring>] = &[
     ("would have fired", |firing| moment(&firing.at)),
-    ("node", |firing| cell(&firing.node)),
+    ("host", |firing| cell(&firing.node)),
     ("recovered", |firing| moment(&firing.recovered)),
     ("saw", |firing| saw(&firing.evidence)),
 ];
@@ -117,7 +122,7 @@ fn last_fired(firing: &TriggerFiring) -> String {
     let held = firing.held_back.as_ref();
     if firing.fired.is_none() {
         return match held {
-            Some(why) => format!("would have fired{node}, but for {why}"),
+            Some(why) => format!("would have fired{node}, but was held back: {why}"),
             None => format!("has not fired{node} yet"),
         };
     }
@@ -138,7 +143,7 @@ fn followed(firing: &TriggerFiring) -> String {
     }
 }
 
-/// The newest of the last firings of a trigger, on any of its nodes, whose run failed.
+/// The newest of the last firings of a trigger, on any of its hosts, whose run failed.
 pub(crate) fn failed_run(state: &TriggerState) -> Option<&TriggerFiring> {
     newest(state, |firing| firing.run_state == Some(RunState::Failed))
 }
@@ -147,7 +152,7 @@ fn newest(state: &TriggerState, is_wanted: impl Fn(&&TriggerFiring) -> bool) -> 
     state.firings.iter().filter(is_wanted).max_by_key(|firing| (firing.fired, firing.run))
 }
 
-/// The result of the run that followed the last firing. If there is a firing for each node, one whose run failed comes first.
+/// The result of the run that followed the last firing. If there is a firing for each host, one whose run failed comes first.
 fn last_run(state: &TriggerState) -> String {
     match failed_run(state) {
         Some(failed) => format!("{} {}", cell(&failed.run), coloured("failed", 31)),
@@ -168,17 +173,35 @@ fn saw(evidence: &[Evidence]) -> String {
     format!("{}{} {value}", cell(&sample.counter), instance.unwrap_or_default())
 }
 
+/// The state of a trigger, and then a line for its condition, its problem and each of its last firings.
+pub(crate) fn summary(status: &TriggerStatus, trigger: &Value) -> Vec<String> {
+    let mut lines = vec![state(&status.state), format!("fires when {}", kind::condition(trigger))];
+    lines.extend(status.problem.iter().map(|problem| coloured(&printable(problem), 33)));
+    lines.extend(status.state.firings.iter().map(last_fired));
+    if let Some(one) = &status.state.acknowledged {
+        lines.push(format!("acknowledged by {} at {}: {}", one.by, moment(&one.at), printable(&one.note)));
+    }
+    lines
+}
+
 pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand) -> Done {
     match command {
-        TriggerCommand::List => {
-            let triggers: Vec<Value> = client.list(Kind::Trigger, None, ITEMS_MAX).await?;
-            let listed = |status: TriggerStatus| {
-                let name = status.state.trigger.clone();
-                let trigger = triggers.iter().find(|trigger| trigger["name"] == name.as_str());
-                Listed { name, cluster: trigger.map_or(Value::Null, |it| kind::clusters(it).into()), status }
+        TriggerCommand::List(args) => {
+            let read = async || {
+                let triggers: Vec<Value> = client.list(Kind::Trigger, None, ITEMS_MAX).await?;
+                let listed = |status: TriggerStatus| {
+                    let name = status.state.trigger.clone();
+                    let trigger = triggers.iter().find(|trigger| trigger["name"] == name.as_str());
+                    Listed {
+                        name,
+                        cluster: trigger.map_or(Value::Null, |it| kind::clusters(it).into()),
+                        status,
+                    }
+                };
+                Ok(client.trigger_statuses().await?.into_iter().map(listed).collect())
             };
-            let items: Vec<Listed> = client.trigger_statuses().await?.into_iter().map(listed).collect();
-            output::items(format, &items, LISTED)?;
+            let items =
+                args.print(client, format, (Kind::Trigger, LISTED), |it| it.name.to_string(), read).await?;
             for Listed { name, status, .. } in items.iter().filter(|_| format == Format::Table) {
                 status.problem.iter().for_each(|problem| eprintln!("{name}: {}", printable(problem)));
             }
@@ -189,24 +212,8 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
             if format != Format::Table {
                 return output::object(format, &status);
             }
-            let (shown, trigger): (_, Value) =
-                (status.state, client.get(Kind::Trigger, name.as_str()).await?);
-            output::say(&format!("{name}: {}", state(&shown)))?;
-            output::say(&format!("  fires when {}", kind::condition(&trigger)))?;
-            if let Some(problem) = &status.problem {
-                output::say(&format!("  {}", coloured(&printable(problem), 33)))?;
-            }
-            for firing in &shown.firings {
-                output::say(&format!("  {}", last_fired(firing)))?;
-            }
-            if let Some(one) = &shown.acknowledged {
-                output::say(&format!(
-                    "  acknowledged by {} at {}: {}",
-                    one.by,
-                    moment(&one.at),
-                    printable(&one.note)
-                ))?;
-            }
+            let trigger: Value = client.get(Kind::Trigger, name.as_str()).await?;
+            output::say(&format!("{name}: {}", summary(&status, &trigger).join("\n  ")))?;
             let filter = RunFilter { messages_of: Some(name.clone()), ..RunFilter::default() };
             for run in client.runs(&filter, 5).await? {
                 let (to, title) =
@@ -229,25 +236,21 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
             if trigger["expr"].is_string() {
                 return super::alerts::print(format, &client.alerts(Some(name.as_str()), None).await?);
             }
-            output::items(format, &shown.subjects, SUBJECTS)
+            output::items(format, &status.state.subjects, SUBJECTS)
         }
-        TriggerCommand::Execute { name, node } => {
+        TriggerCommand::Execute { name, node, waiting } => {
             let started = client.execute_trigger(name.as_str(), &ExecuteTrigger { node }).await;
             let started = started.map_err(|error| {
                 let failure = Failure::from(error);
                 // The error names the field of the request, not the option.
                 let said = failure.message().unwrap_or_default();
                 let targets = ["`firing-node`", "`node`"];
-                match targets.into_iter().find(|target| said.contains(&format!("{target} needs a node"))) {
-                    Some(target) => Failure::Usage(format!("{target} needs `--node`")),
+                match targets.into_iter().find(|target| said.contains(&format!("{target} needs a "))) {
+                    Some(target) => Failure::Usage(format!("{target} needs `--host`")),
                     None => failure,
                 }
             })?;
-            if format == Format::Table {
-                output::say(&format!("run {}", started.run))
-            } else {
-                output::object(format, &started)
-            }
+            waiting.finish(client, format, started).await
         }
         TriggerCommand::Acknowledge { name, note } => {
             let state = client.acknowledge(name.as_str(), &Acknowledge { note }).await?;
@@ -267,8 +270,8 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
             if test.rolled_up_before.is_some() {
                 let before = moment(&test.rolled_up_before);
                 eprintln!(
-                    "before {before} only the least and the greatest value of every 5 minutes, or hour, are kept: firings that these do not \
-                     prove are missing"
+                    "samples before {before} are kept only as the minimum and maximum of every 5 minutes or hour, so some \
+                     firings may be missing"
                 );
             }
             if test.firings.is_empty() && test.samples == 0 {
@@ -323,7 +326,7 @@ mod tests {
     fn a_trigger_that_was_held_back_and_never_fired_is_not_said_to_have_fired() {
         let held = json!([{"node": "web01", "active": false, "held_back": "maintenance now"}]);
         let mut firing = trigger(held).firings.remove(0);
-        assert_eq!(last_fired(&firing), "would have fired on web01, but for maintenance now");
+        assert_eq!(last_fired(&firing), "would have fired on web01, but was held back: maintenance now");
         firing.fired = Some("2026-01-02T03:04:05Z".parse().unwrap());
         let said = last_fired(&firing);
         assert!(

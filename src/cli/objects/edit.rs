@@ -10,36 +10,38 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use rscaler_client::Client;
-use rscaler_types::{Kind, Name};
+use rscaler_types::Kind;
 use serde_json::Value;
 
 use super::kind::{self, document};
+use super::selection::{Subject, SubjectParser};
 use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::output;
-use crate::values;
 
 #[derive(Args, Debug)]
 pub struct EditArgs {
-    /// The kind of the object
-    #[arg(value_parser = kind::parser())]
-    kind: Kind,
+    /// The kind of the object, or KIND/NAME
+    #[arg(value_parser = SubjectParser::OneKind, add = complete::objects())]
+    kind: Subject,
     /// The name of the object
-    #[arg(value_parser = values::name, add = complete::names_of_kind())]
-    name: Name,
+    #[arg(add = complete::objects())]
+    name: Option<String>,
 }
 
 /// The beginning of each comment that is added above the document.
 const NOTE: &str = "# ";
 /// What to do with the file in which an edit is kept.
-const APPLY: &str = "`rscaler apply -f` takes it once it is right";
+const APPLY: &str = "correct the file, and apply it with `rscaler apply -f`";
 const KEEP_NAME: &str =
     "give it its old name and kind again: `rscaler apply -f` would create a second object";
-const EDIT_AGAIN: &str = "edit the object again and add it to what somebody else has changed";
-const INTRODUCTION: &str = "Save and leave to change it; leave it as it is to change nothing.";
+const EDIT_AGAIN: &str = "somebody else has changed the object: edit it again, and repeat your changes";
+const INTRODUCTION: &str =
+    "Save the file and close the editor to change the object. An unchanged file changes nothing.";
 
 pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
-    let (kind, name) = (args.kind, args.name.as_str());
+    let (kind, name) = args.kind.object(args.name.as_ref())?.ok_or_else(|| args.kind.lacks_name())?;
+    let name = name.as_str();
     let (mut present, mut version) = read(client, kind, name).await?;
     let before = parsed(kind, &present)?;
     let file = Draft::new(kind, name)?;
@@ -60,9 +62,10 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
                 eprintln!("nothing was changed");
                 return Ok(());
             }
-            return Err(
-                file.kept_where(true, Failure::Failed("it was left as it was: nothing was changed".into()))
-            );
+            return Err(file.kept_where(
+                true,
+                Failure::Failed("the refused document was not corrected: nothing was changed".into()),
+            ));
         }
         text = edited;
         let put = match parsed(kind, &text) {
@@ -81,7 +84,7 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
             return Ok(());
         };
         let why = failure.message().unwrap_or_default();
-        notes = vec![INTRODUCTION.to_string(), "It could not be taken:".to_string()];
+        notes = vec![INTRODUCTION.to_string(), "The document was refused:".to_string()];
         notes.extend(why.lines().map(|line| format!("  {line}")));
         if failure.is_version_moved() {
             (present, version) = match read(client, kind, name).await {

@@ -21,7 +21,7 @@ pub enum FilesCommand {
     #[command(allow_missing_positional = true)]
     Put {
         /// The name of the file object. Default: the file's own name
-        #[arg(value_parser = values::name, add = complete::names(Kind::File))]
+        #[arg(value_parser = values::name_of(Kind::File), add = complete::names(Kind::File))]
         name: Option<Name>,
         /// The file to upload, or `-` for the standard input
         #[arg(value_hint = clap::ValueHint::FilePath)]
@@ -30,7 +30,7 @@ pub enum FilesCommand {
     /// List the tasks of a Fabric script with their arguments, without running it
     Tasks {
         /// The name of the file
-        #[arg(value_parser = values::name, add = complete::names(Kind::File))]
+        #[arg(value_parser = values::name_of(Kind::File), add = complete::names(Kind::File))]
         file: Name,
     },
 }

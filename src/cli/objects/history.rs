@@ -2,12 +2,13 @@
 
 use clap::Args;
 use rscaler_client::Client;
-use rscaler_types::{HistoryEntry, Kind, Name, Undo};
+use rscaler_types::{HistoryEntry, Undo};
 
-use super::{describe, heading, kind, print_applied, warn};
+use super::selection::{Subject, SubjectParser};
+use super::{difference_text, heading, print_applied, warn};
 use crate::failure::{Done, Failure};
 use crate::output::{self, Column, Format, cell, moment, shortened};
-use crate::{complete, confirm, values};
+use crate::{complete, confirm};
 
 /// The most characters of the changed fields in a row of the table.
 const FIELDS_SHOWN_MAX: usize = 120;
@@ -18,12 +19,12 @@ const DELETIONS_MAX: usize = 100;
 
 #[derive(Args, Debug)]
 pub struct HistoryArgs {
-    /// The kind of the objects. Default: all kinds
-    #[arg(value_parser = kind::parser())]
-    kind: Option<Kind>,
+    /// The kind of the objects, or KIND/NAME. Default: all kinds
+    #[arg(value_parser = SubjectParser::OneKind, add = complete::objects())]
+    kind: Option<Subject>,
     /// The name of one object, which may be deleted
-    #[arg(value_parser = values::name, add = complete::names_of_kind())]
-    name: Option<Name>,
+    #[arg(add = complete::objects())]
+    name: Option<String>,
     /// How many changes to show
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..))]
     limit: u16,
@@ -31,14 +32,14 @@ pub struct HistoryArgs {
 
 #[derive(Args, Debug)]
 pub struct UndoArgs {
-    /// The kind of the objects. Default: all objects of your last change
-    #[arg(value_parser = kind::parser(), requires = "names")]
-    kind: Option<Kind>,
-    /// The names of these objects
-    #[arg(value_parser = values::name, add = complete::names_of_kind(), value_name = "NAME")]
-    names: Vec<Name>,
+    /// The kind of the objects, or KIND/NAME. Default: all objects of your last change
+    #[arg(value_parser = SubjectParser::OneKind, add = complete::objects())]
+    kind: Option<Subject>,
+    /// The names of the objects
+    #[arg(add = complete::objects(), value_name = "NAME")]
+    names: Vec<String>,
     /// Bring back this version of the object. Default: undo its last change
-    #[arg(long, value_name = "VERSION", requires = "names")]
+    #[arg(long, alias = "to-revision", value_name = "VERSION", requires = "kind")]
     to: Option<u64>,
     /// Undo the change with this number in `rscaler history`, such as one `apply`. With --to: the change that made the version
     #[arg(long, value_name = "NUMBER")]
@@ -60,33 +61,39 @@ const COLUMNS: &[Column<HistoryEntry>] = &[
     ("VERSION", |entry| cell(&entry.version)),
     ("FIELDS", |entry| {
         let fields: Vec<String> =
-            entry.diff.iter().filter(|_| entry.effect == "updated").map(describe).collect();
+            entry.diff.iter().filter(|_| entry.effect == "updated").map(difference_text).collect();
         shortened(&cell(&fields.join(", ")), FIELDS_SHOWN_MAX)
     }),
 ];
 
 pub(crate) async fn history(client: &Client, format: Format, args: HistoryArgs) -> Done {
-    let name = args.name.as_ref().map(Name::as_str);
-    let entries = client.history(args.kind, name, false, usize::from(args.limit)).await?;
+    let object = args.kind.as_ref().map(|subject| subject.object(args.name.as_ref())).transpose()?.flatten();
+    let kind = object.as_ref().map(|(kind, _)| *kind).or(args.kind.as_ref().map(Subject::kind));
+    let name = object.as_ref().map(|(_, name)| name.as_str());
+    let entries = client.history(kind, name, false, usize::from(args.limit)).await?;
     output::items(format, &entries, COLUMNS)
 }
 
 pub(crate) async fn undo(client: &Client, format: Format, args: UndoArgs) -> Done {
     let mut undo = Undo::default();
-    undo.kind = args.kind.map(|kind| kind.as_str().to_string());
     undo.version = args.to;
     undo.change = args.change;
-    if undo.kind.is_none() {
+    let Some(subject) = &args.kind else {
         if undo.change.is_none() {
             undo.change = Some(last_own_change(client).await?);
         }
         return undo_one(client, format, &args, undo).await;
+    };
+    let objects = subject.objects(&args.names)?;
+    if objects.is_empty() {
+        return Err(subject.lacks_name());
     }
     if undo.change.is_some() && undo.version.is_none() {
         return Err(Failure::Usage("give either --change or an object, or both with --to".to_string()));
     }
-    for name in &args.names {
-        undo.name = Some(name.clone());
+    for (kind, name) in objects {
+        undo.kind = Some(kind.to_string());
+        undo.name = Some(name);
         undo_one(client, format, &args, undo.clone()).await?;
     }
     Ok(())
@@ -100,10 +107,9 @@ async fn undo_one(client: &Client, format: Format, args: &UndoArgs, mut undo: Un
             warn(plan.changes.iter().flat_map(|change| &change.warnings));
             for change in &plan.changes {
                 eprintln!("{}", heading(change, true));
-                change
-                    .diff
-                    .iter()
-                    .for_each(|difference| eprintln!("  {}", output::printable(&describe(difference))));
+                change.diff.iter().for_each(|difference| {
+                    eprintln!("  {}", output::printable(&difference_text(difference)))
+                });
             }
             confirm(args.yes, "make these changes")?;
             if client.undo(&undo).await? != plan {
@@ -139,7 +145,7 @@ async fn last_own_change(client: &Client) -> Result<u64, Failure> {
             names.join(" ")
         )));
     }
-    eprintln!("your last change has the number {}, and is of {}", last.change, moment(&last.at));
+    eprintln!("your last change is number {}, made at {}", last.change, moment(&last.at));
     Ok(last.change)
 }
 

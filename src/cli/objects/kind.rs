@@ -1,7 +1,5 @@
 //! Kinds of configuration objects: their names on the command line, the columns of their tables, and their documents.
 
-use clap::ValueEnum;
-use clap::builder::{EnumValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use rscaler_types::Kind;
 use serde_json::Value;
 
@@ -17,51 +15,30 @@ const SOURCE_SHOWN_MAX: usize = 60;
 /// The fields that the control plane sets.
 pub(crate) const COMPUTED: [&str; 5] = ["bytes", "sha256", "version", "created", "updated"];
 
-/// A kind as an argument: its name in the plural, in the singular, or a short form.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct KindArg(Kind);
+/// People say host, and documents say `node`.
+const HOST: [&str; 2] = ["host", "hosts"];
 
-impl ValueEnum for KindArg {
-    fn value_variants<'a>() -> &'a [Self] {
-        const ALL: [KindArg; Kind::ALL.len()] = {
-            let mut all = [KindArg(Kind::Cluster); Kind::ALL.len()];
-            let mut at = 0;
-            while at < all.len() {
-                all[at] = KindArg(Kind::ALL[at]);
-                at += 1;
-            }
-            all
-        };
-        &ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.0.plural()).aliases(self.0.info().names))
-    }
+/// The names of a kind on the command line: the singular, the plural, and then all others.
+pub(crate) fn names(kind: Kind) -> Vec<&'static str> {
+    let own: &[&str] = if kind == Kind::Node { &HOST } else { &[] };
+    [own, kind.info().names].concat()
 }
 
-/// The kind with this name, if there is one.
+pub(crate) fn singular(kind: Kind) -> &'static str {
+    names(kind)[0]
+}
+
+pub(crate) fn plural(kind: Kind) -> &'static str {
+    names(kind)[1]
+}
+
+/// The kind with this name, if there is one. Case and separators don't matter.
 pub(crate) fn of(word: &str) -> Option<Kind> {
-    KindArg::from_str(word, false).ok().map(|KindArg(kind)| kind)
-}
-
-/// Reads the argument that names a kind.
-pub(crate) fn parser() -> impl TypedValueParser<Value = Kind> {
-    EnumValueParser::<KindArg>::new().map(|KindArg(kind)| kind)
-}
-
-/// One kind, or all of them.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Kinds {
-    One(Kind),
-    All,
-}
-
-/// Reads an argument that names a kind, or is `all`.
-pub(crate) fn parser_with_all() -> impl TypedValueParser<Value = Kinds> {
-    let kinds = KindArg::value_variants().iter().filter_map(KindArg::to_possible_value);
-    PossibleValuesParser::new(kinds.chain([PossibleValue::new("all")]))
-        .map(|word| of(&word).map_or(Kinds::All, Kinds::One))
+    match word {
+        _ if word.starts_with('-') => None,
+        _ if HOST.iter().any(|host| host.eq_ignore_ascii_case(word)) => Some(Kind::Node),
+        _ => Kind::meant_by(word),
+    }
 }
 
 /// The columns of a table of objects of this kind.
@@ -188,7 +165,7 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
         Kind::MaintenanceWindow => &[
             ("name", name),
             ("cluster", |i| field(i, "cluster")),
-            ("node", |i| field(i, "node")),
+            ("host", |i| field(i, "node")),
             ("trigger", |i| field(i, "trigger")),
             ("labels", |i| {
                 field(i, if i["alert_labels"].is_null() { "node_labels" } else { "alert_labels" })
@@ -213,7 +190,15 @@ fn name(item: &Value) -> String {
     field(item, "name")
 }
 
-/// The state of a node with the reason, if it has one: `unreachable: no route to host`.
+/// The labels of an object: `app=web,zone=b`.
+pub(crate) fn labels(item: &Value) -> String {
+    let labels = item["labels"].as_object().into_iter().flatten();
+    let labels: Vec<String> =
+        labels.map(|(key, value)| format!("{}={}", printable(key), cell(value))).collect();
+    if labels.is_empty() { "-".to_string() } else { labels.join(",") }
+}
+
+/// The state of a host with the reason, if it has one: `unreachable: no route to host`.
 fn node_state(node: &Value) -> String {
     let state = field(node, "state");
     let shown = match state.as_str() {

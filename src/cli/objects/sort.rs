@@ -21,12 +21,14 @@ enum Key {
 /// Finds a column by its title. Case does not matter, and `-` or `_` may stand for a space.
 pub(crate) fn column(kind: Kind, title: &str) -> Result<Column<Value>, Failure> {
     let columns = kind::columns(kind);
-    let wanted = title.to_lowercase().replace(['-', '_'], " ");
+    // kubectl names a field by its path, such as `.metadata.name`. `node` is the other name of the column `host`.
+    let wanted = title.rsplit('.').next().unwrap_or(title).to_lowercase().replace(['-', '_'], " ");
+    let wanted = if wanted == "node" { "host" } else { &wanted };
     columns.iter().find(|(title, _)| *title == wanted).copied().ok_or_else(|| {
         let all: Vec<String> = columns.iter().map(|(title, _)| title.replace(' ', "-")).collect();
         Failure::Usage(format!(
             "--sort: {} have no column `{title}`; use one of {}",
-            kind.plural(),
+            kind::plural(kind),
             all.join(", ")
         ))
     })

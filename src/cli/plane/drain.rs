@@ -45,7 +45,7 @@ impl fmt::Display for Left {
         };
         let parts = [
             count(self.tasks, "task").map(|tasks| format!("runs {tasks}")),
-            count(self.nodes, "node").map(|nodes| format!("collects {nodes}")),
+            count(self.nodes, "host").map(|nodes| format!("monitors {nodes}")),
             self.leads.then(|| "leads".to_string()),
         ];
         let parts: Vec<String> = parts.into_iter().flatten().collect();
@@ -65,7 +65,7 @@ pub(crate) async fn wait(client: &Client, id: u64, limit: Duration) -> Result<bo
         };
         let (name, left) = (cell(&peer.name), Left::of(peer));
         if left.is_nothing() {
-            let how = if peer.alive { "has nothing to do any more" } else { "does not live" };
+            let how = if peer.alive { "has nothing to do any more" } else { "is not alive" };
             eprintln!("{name} {how}");
             return Ok(true);
         }
@@ -89,8 +89,8 @@ mod tests {
     #[test]
     fn what_is_left_is_told_in_words_and_a_dead_peer_has_nothing() {
         let peer = |alive, tasks, role| Left::of(&Peer { alive, tasks, nodes: 1, role, ..live(1) });
-        assert_eq!(peer(true, 2, PeerRole::Leader).to_string(), "runs 2 tasks, collects 1 node, leads");
-        assert_eq!(peer(true, 0, PeerRole::Voter).to_string(), "collects 1 node");
+        assert_eq!(peer(true, 2, PeerRole::Leader).to_string(), "runs 2 tasks, monitors 1 host, leads");
+        assert_eq!(peer(true, 0, PeerRole::Voter).to_string(), "monitors 1 host");
         assert!(!peer(true, 0, PeerRole::Voter).is_nothing() && peer(false, 2, PeerRole::Voter).is_nothing());
     }
 }

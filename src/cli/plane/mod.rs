@@ -4,3 +4,4 @@ mod drain;
 pub mod peers;
 pub(crate) mod settings;
 pub mod status;
+pub mod version;

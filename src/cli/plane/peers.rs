@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use rscaler_client::{Client, ITEMS_MAX};
-use rscaler_model::Token;
-use rscaler_types::{JoinToken, Kind, Peer, PeerRole, Span};
+use rscaler_model::{LabelSelector, Token};
+use rscaler_types::{JoinToken, Kind, Peer, PeerDocument, PeerRole, Span};
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -13,9 +13,10 @@ use super::drain;
 use crate::complete;
 use crate::confirm;
 use crate::failure::{Done, Failure};
+use crate::list::{List, ListOptions};
 use crate::output;
 use crate::output::{Column, Format, cell, coloured, field, moment};
-use crate::values;
+use crate::{suggest, values};
 
 /// How long to wait until every peer has the new keys.
 const KEYS_TIMEOUT: Duration = Duration::from_secs(30);
@@ -25,7 +26,19 @@ const KEYS_PAUSE: Duration = Duration::from_millis(100);
 #[derive(Subcommand, Debug)]
 pub enum PeersCommand {
     /// List peers
-    List,
+    List {
+        /// Only peers with these labels, such as zone=eu-1
+        #[arg(short, long, value_name = "LABELS")]
+        label: Option<LabelSelector>,
+        #[command(flatten)]
+        options: ListOptions,
+    },
+    /// Show all fields of one peer
+    Show {
+        /// The peer's number or name
+        #[arg(add = complete::peers())]
+        peer: String,
+    },
     /// Create a token that lets one new peer join
     #[command(alias = "add")]
     Token {
@@ -89,27 +102,42 @@ pub enum PeersCommand {
 }
 
 /// The columns of a table of peers.
-pub(crate) const COLUMNS: &[Column<Peer>] = &[
-    ("id", |peer| cell(&peer.id)),
-    ("name", |peer| cell(&peer.name)),
-    ("role", |peer| match peer.role {
+const COLUMNS: &[Column<PeerDocument>] = &[
+    ("id", |peer| cell(&peer.base.id)),
+    ("name", |peer| cell(&peer.base.name)),
+    ("role", |peer| match peer.base.role {
         PeerRole::Leader => coloured("leader", 36),
         role => cell(&role),
     }),
-    ("alive", |peer| match (peer.alive, peer.draining) {
+    ("alive", |peer| match (peer.base.alive, peer.base.draining) {
         (false, _) => coloured("no", 31),
         (true, true) => coloured("draining", 33),
         (true, false) => "yes".to_string(),
     }),
-    ("api", |peer| cell(&peer.api)),
-    ("peer", |peer| cell(&peer.peer)),
-    ("applied", |peer| cell(&peer.applied)),
-    ("lag", |peer| cell(&peer.lag)),
-    ("nodes", |peer| cell(&peer.nodes)),
-    ("tasks", |peer| cell(&peer.tasks)),
-    ("keys", |peer| if peer.has_keys { "new".to_string() } else { coloured("old", 33) }),
-    ("version", |peer| cell(&peer.version)),
+    ("api", |peer| cell(&peer.base.api)),
+    ("peer", |peer| cell(&peer.base.peer)),
+    ("applied", |peer| cell(&peer.base.applied)),
+    ("lag", |peer| cell(&peer.base.lag)),
+    ("hosts", |peer| cell(&peer.base.nodes)),
+    ("tasks", |peer| cell(&peer.base.tasks)),
+    ("keys", |peer| if peer.base.has_keys { "new".to_string() } else { coloured("old", 33) }),
+    ("version", |peer| cell(&peer.base.version)),
+    ("labels", |peer| {
+        if peer.later.labels.is_empty() { "-".to_string() } else { cell(&peer.later.labels.join(",")) }
+    }),
 ];
+
+/// Prints the table of peers without their labels.
+pub(crate) fn print_table(peers: &[Peer]) -> Done {
+    let peers: Vec<_> =
+        peers.iter().map(|peer| PeerDocument::new(peer.clone(), Default::default())).collect();
+    output::items(Format::Table, &peers, &COLUMNS[..COLUMNS.len() - 1])
+}
+
+fn has_labels(peer: &PeerDocument, selector: &LabelSelector) -> bool {
+    let labels = peer.later.labels.iter().filter_map(|label| label.split_once('='));
+    selector.matches(&labels.map(|(key, value)| (key.to_string(), value.to_string())).collect())
+}
 
 /// The names of the live peers that do not have the new keys yet.
 pub(crate) fn without_keys(peers: &[Peer]) -> Vec<String> {
@@ -122,24 +150,33 @@ pub fn upgrade_notice(peers: &[Peer]) -> Option<String> {
     let older = peers.iter().filter(|peer| peer.feature_level < newest);
     let older: Vec<String> = older.map(|peer| cell(&peer.name)).collect();
     (!older.is_empty()).then(|| {
-        format!("upgrade {}: what is new in the other peers is refused until then", older.join(", "))
+        format!("upgrade {}: features of the newer release are refused until then", older.join(", "))
+    })
+}
+
+/// The peer that has this id or name.
+async fn find_document(client: &Client, wanted: &str) -> Result<PeerDocument, Failure> {
+    let wanted = values::without_noun("peer", wanted);
+    let peers = client.peer_documents().await?;
+    let found = peers.iter().find(|peer| peer.base.id.to_string() == wanted || peer.base.name == wanted);
+    found.cloned().ok_or_else(|| {
+        let similar = suggest::did_you_mean(wanted, peers.iter().map(|peer| peer.base.name.as_str()));
+        let advice = similar.as_deref().unwrap_or("`rscaler peers list` shows them");
+        Failure::Failed(format!("there is no peer `{wanted}`: {advice}"))
     })
 }
 
 /// The id and the name of the peer that has this id or name.
 async fn find(client: &Client, wanted: &str) -> Result<(u64, String), Failure> {
-    let peers = client.peers().await?.into_iter().map(|peer| (peer.id, cell(&peer.name)));
-    let mut found = peers.filter(|(id, name)| id.to_string() == wanted || name == wanted);
-    found.next().ok_or_else(|| {
-        Failure::Failed(format!("there is no peer `{wanted}`: `rscaler peers list` shows them"))
-    })
+    let peer = find_document(client, wanted).await?.base;
+    Ok((peer.id, cell(&peer.name)))
 }
 
 /// Gives a peer no new work, and waits until it has none. Returns false if that takes longer than `within`.
 async fn drain_peer(client: &Client, id: u64, name: &str, within: Span) -> Result<bool, Failure> {
     client.drain_peer(id).await?;
     eprintln!(
-        "peer {name} gets no new work, and {within} to end what it runs; `rscaler peers resume {name}` takes that back"
+        "peer {name} gets no new work, and has {within} to finish its tasks; `rscaler peers resume {name}` ends the drain"
     );
     drain::wait(client, id, within.0).await
 }
@@ -154,9 +191,16 @@ async fn tokens_on_disk_of(client: &Client, peer: u64) -> Result<String, Failure
 
 pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) -> Done {
     match command {
-        PeersCommand::List => {
-            let peers = client.peers().await?;
-            output::items(format, &peers, COLUMNS)?;
+        PeersCommand::Show { peer } => output::object(format, &find_document(client, &peer).await?),
+        PeersCommand::List { label, options } => {
+            let read = async || {
+                let mut peers = client.peer_documents().await?;
+                peers.retain(|peer| label.as_ref().is_none_or(|label| has_labels(peer, label)));
+                Ok(peers)
+            };
+            let list = List::new(COLUMNS, |peer| format!("peer/{}", peer.base.name));
+            let peers: Vec<Peer> =
+                list.print(format, &options, read).await?.into_iter().map(|it| it.base).collect();
             if let Some(notice) = upgrade_notice(&peers) {
                 eprintln!("{notice}");
             }
@@ -172,7 +216,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
             let through =
                 peers.iter().find(|peer| peer.alive).map(|peer| cell(&peer.peer)).unwrap_or_default();
             eprintln!(
-                "on the new machine, once, before {}; it asks for the token, which is below",
+                "run this command on the new machine before {}. It asks for the token below, which works once:",
                 moment(&token.expires)
             );
             // The token is not part of the command, because everybody on that machine can see the arguments of processes.
@@ -192,7 +236,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
         PeersCommand::Demote { peer } => {
             let (id, name) = find(client, &peer).await?;
             client.demote_peer(id).await?;
-            eprintln!("peer {name} votes no more");
+            eprintln!("peer {name} no longer votes");
             Ok(())
         }
         PeersCommand::Drain { peer, within } => {
@@ -201,7 +245,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
                 return Ok(());
             }
             Err(Failure::Failed(format!(
-                "peer {name} is not done after {within}: it goes on, and gets nothing new"
+                "peer {name} is not done after {within}: its tasks continue, and it gets no new work"
             )))
         }
         PeersCommand::Resume { peer } => {
@@ -215,10 +259,10 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
             // A peer that can't be removed must not be drained for it.
             client.check_peer_removal(id).await?;
             let tokens = tokens_on_disk_of(client, id).await?;
-            confirm(yes, &format!("remove peer {name} for good{tokens}"))?;
+            confirm(yes, &format!("remove peer {name} permanently{tokens}"))?;
             if !now && !drain_peer(client, id, &name, within).await? {
                 eprintln!(
-                    "that was {within}: what it runs is lost now, or begun again by another peer where its action allows that"
+                    "{within} have passed: its running tasks are lost now, or another peer starts them again if their actions allow it"
                 );
             }
             client.remove_peer(id).await.map_err(|error| {
@@ -316,7 +360,7 @@ pub(crate) mod tests {
         let notice = upgrade_notice(&peers([1, 2, 1]));
         assert_eq!(
             notice.as_deref(),
-            Some("upgrade p1, p3: what is new in the other peers is refused until then")
+            Some("upgrade p1, p3: features of the newer release are refused until then")
         );
     }
 }

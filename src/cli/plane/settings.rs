@@ -30,22 +30,22 @@ pub enum SettingsCommand {
 /// What can be done with host keys.
 #[derive(Subcommand, Debug)]
 pub enum HostKeysCommand {
-    /// Show the keys recorded for a node
+    /// Show the keys recorded for a host
     Show {
-        /// The node
-        #[arg(value_parser = values::name, add = complete::names(Kind::Node))]
+        /// The host
+        #[arg(value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node), value_name = "HOST")]
         node: Name,
     },
     /// Forget the recorded keys, for example after a host was reinstalled
     Forget {
-        /// The node
-        #[arg(value_parser = values::name, add = complete::names(Kind::Node))]
+        /// The host
+        #[arg(value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node), value_name = "HOST")]
         node: Name,
     },
-    /// Record keys for a node, in the format of .pub files
+    /// Record keys for a host, in the format of .pub files
     Set {
-        /// The node
-        #[arg(value_parser = values::name, add = complete::names(Kind::Node))]
+        /// The host
+        #[arg(value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node), value_name = "HOST")]
         node: Name,
         /// The keys
         #[arg(required = true)]

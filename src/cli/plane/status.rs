@@ -72,7 +72,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         });
         return output::object(format, &all);
     }
-    output::items(format, peers, peers::COLUMNS)?;
+    peers::print_table(peers)?;
     for peer in peers {
         let name = cell(&peer.name);
         if !peer.alive
@@ -102,7 +102,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let names = Vec::from_iter(names.map(|name| name.as_str()).collect::<std::collections::BTreeSet<_>>());
     let firing = if names.is_empty() { "none".to_string() } else { names.join(", ") };
     output::say(&format!(
-        "\n{clusters} clusters, {nodes} nodes, {} runs going on, triggers firing: {firing}\n",
+        "\n{clusters} clusters, {nodes} hosts, {} runs in progress, triggers firing: {firing}\n",
         running.len()
     ))?;
     if !failed.is_empty() {
@@ -128,7 +128,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let kept: Vec<String> = usage.iter().map(kept).collect();
     let samples =
         samples.map(|usage| crate::monitoring::samples::usage_text(&usage) + "\n").unwrap_or_default();
-    output::say(&format!("room taken: {}\n{samples}", kept.join(", ")))?;
+    output::say(&format!("storage used: {}\n{samples}", kept.join(", ")))?;
     let columns: &[Column<Event>] =
         &[("age", |event| ago(&event.at)), ("event", |event| cell(&event.message))];
     output::items(format, &events, columns)

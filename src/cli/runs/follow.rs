@@ -33,7 +33,7 @@ fn pauses() -> impl Iterator<Item = Duration> {
     std::iter::successors(Some(LOOK_FIRST), |pause| Some((*pause * 3 / 2).min(LOOK_INTERVAL)))
 }
 
-/// Prints the output of a run as it is written, until the run ends. With `names_nodes`, each line begins with its node.
+/// Prints the output of a run as it is written, until the run ends. With `names_nodes`, each line begins with its host.
 /// Returns the run.
 pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<RunDocument, Failure> {
     let mut followed = BTreeSet::new();
@@ -94,7 +94,7 @@ async fn join(readers: &mut JoinSet<Done>, waits: bool) -> Result<Done, Failure>
     Ok(read)
 }
 
-/// How messages name a task: by its node, if it has a single one. That of a playbook has many.
+/// How messages name a task: by its host, if it has a single one. That of a playbook has many.
 pub(crate) fn subject(task: &Task) -> String {
     task.node.as_ref().map_or_else(|| format!("task {}", task.id), ToString::to_string)
 }
@@ -178,7 +178,7 @@ pub(crate) async fn with_output(client: &Client, run: &RunDocument) -> Result<Va
 fn warn_of_gaps(who: &str, bytes: TaskOutput) {
     if bytes.cut > 0 {
         eprintln!(
-            "{who}: the output is not complete: {} bytes were cut from its middle, for only 4 MiB of a task are kept",
+            "{who}: the output is not complete: {} bytes were cut from its middle, because only 4 MiB of a task are kept",
             bytes.cut
         );
     }
@@ -191,8 +191,8 @@ fn warn_of_gaps(who: &str, bytes: TaskOutput) {
 }
 
 /// Writes the output of a task to standard output. Without a prefix, the bytes are written as they are, as `ssh` does.
-/// With several nodes, each line gets its node as a prefix; then whole lines are written, and control characters that
-/// could forge the line of another node are escaped on a terminal.
+/// With several hosts, each line gets its host as a prefix; then whole lines are written, and control characters that
+/// could forge the line of another host are escaped on a terminal.
 struct Printer<'a> {
     task: u64,
     transcript: Transcript,

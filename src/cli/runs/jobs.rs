@@ -8,13 +8,14 @@ use rscaler_types::{
 
 use super::{arguments, run};
 use crate::failure::{Done, Failure};
+use crate::objects::selection::KindListArgs;
 use crate::output::{self, Column, Format, ago, cell, printable};
 use crate::{complete, values};
 
 #[derive(Subcommand, Debug)]
 pub enum JobsCommand {
-    /// List all jobs with their last run. For the history of one, use `runs list --job NAME`
-    List,
+    /// List all jobs with their last run. `runs list --job NAME` has the earlier runs
+    List(KindListArgs),
     /// Start a job, print its output, and exit with its result
     Run(Box<StartArgs>),
 }
@@ -22,16 +23,16 @@ pub enum JobsCommand {
 #[derive(Args, Debug)]
 pub struct StartArgs {
     /// The job
-    #[arg(value_parser = values::name, add = complete::names(Kind::Job))]
+    #[arg(value_parser = values::name_of(Kind::Job), add = complete::names(Kind::Job))]
     name: Name,
-    /// A value for a parameter of the job. NAME alone takes it from the environment: use that for secrets
+    /// A value for a parameter of the job. NAME alone takes the value from the environment, which is safer for secrets
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
     with: Vec<(String, String)>,
     /// The cluster, for a job that has none of its own
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
     /// The host for steps with the target `node` or `firing-node`
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
+    #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
     node: Option<Name>,
     /// The branch, tag or commit of the job's projects, for this run only
     #[arg(long = "ref", value_name = "REF")]
@@ -51,6 +52,9 @@ pub struct StartArgs {
     /// Do not wait for the run to end; print its number
     #[arg(long, conflicts_with = "dry_run")]
     detach: bool,
+    // Waiting is the default here. The flag is taken because `schedules run` has it.
+    #[arg(long = "wait", hide = true, conflicts_with = "detach")]
+    _wait: bool,
 }
 
 const COLUMNS: &[Column<JobState>] = &[
@@ -62,8 +66,15 @@ const COLUMNS: &[Column<JobState>] = &[
 ];
 
 pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) -> Done {
-    let JobsCommand::Run(args) = command else {
-        return output::items(format, &client.job_states().await?, COLUMNS);
+    let args = match command {
+        JobsCommand::Run(args) => args,
+        JobsCommand::List(args) => {
+            let read = async || client.job_states().await;
+            return args
+                .print(client, format, (Kind::Job, COLUMNS), |it| it.name.to_string(), read)
+                .await
+                .map(|_| ());
+        }
     };
     let name = args.name.as_str();
     let mut request = JobRequest::default();

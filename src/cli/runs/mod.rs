@@ -4,6 +4,7 @@ pub(super) mod arguments;
 pub(super) mod common_answers;
 pub(super) mod follow;
 pub(super) mod jobs;
+pub(super) mod logs;
 pub(super) mod questions;
 pub(super) mod run;
 pub(super) mod schedules;
@@ -14,13 +15,14 @@ use clap::{Args, Subcommand};
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
 use rscaler_model::Timestamp;
 use rscaler_types::{
-    Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunDocument, RunOutput, StepState,
-    Stream, Target, Task, TaskFile, TaskState,
+    Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunDocument, RunOutput, RunState,
+    StepState, Stream, Target, Task, TaskFile, TaskState,
 };
 use serde::Serialize;
 
 use super::complete;
 use super::failure::{Done, Failure};
+use super::list::{List, ListOptions};
 use super::monitoring::query;
 use super::output::{self, Column, Format, ago, cell, coloured, printable};
 use super::values;
@@ -33,66 +35,70 @@ pub enum RunsCommand {
     /// Show a run and its tasks
     Show {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
-    /// Follow a run's output until it ends; the exit status is that of its worst task
+    /// Follow a run's output until it ends; exit with the highest status of its tasks
+    #[command(alias = "wait")]
     Attach {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
     /// Print the output of a run
     Output {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
-        /// Print output that is the same on several nodes once, with their names
+        /// Continue until the run ends
+        #[arg(short, long, conflicts_with_all = ["group", "search"])]
+        follow: bool,
+        /// Print output that is the same on several hosts once, with their names
         #[arg(long)]
         group: bool,
         /// Print only lines that contain this text, grouped in the same way
         #[arg(long, value_name = "TEXT")]
         search: Option<String>,
     },
-    /// Cancel a run. Its steps that clean up still run; cancel it again to end these, too
+    /// Cancel a run. Its cleanup steps still run; a second `cancel` ends them, too
     Cancel {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
     /// Pause a run: its running tasks finish, and no others start
     Pause {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
     /// Continue a paused run
     Resume {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
     /// Approve the step that waits for approval, so that it starts
     Approve {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
     /// Reject the step that waits for approval, so that it fails
     Reject {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
     /// Repeat a run
     Retry {
         /// The run's number
-        #[arg(value_parser = values::number, add = complete::runs())]
+        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
-        /// Only on the nodes where it has not succeeded
+        /// Only on the hosts where the run did not succeed
         #[arg(long)]
         failed: bool,
-        /// A value for a secret parameter, because runs don't keep these. NAME alone takes it from the environment
+        /// A value for a secret parameter, because a run does not keep secrets. NAME alone takes the value from the environment
         #[arg(long, value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
         with: Vec<(String, String)>,
     },
@@ -106,13 +112,13 @@ pub enum TasksCommand {
     /// Show a task and its attempts
     Show {
         /// The task's number
-        #[arg(value_parser = values::number, add = complete::tasks())]
+        #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
         id: u64,
     },
     /// Print a task's output
     Output {
         /// The task's number
-        #[arg(value_parser = values::number, add = complete::tasks())]
+        #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
         id: u64,
         /// Continue until the task ends
         #[arg(short, long, conflicts_with = "stream")]
@@ -122,15 +128,16 @@ pub enum TasksCommand {
         stream: Option<Stream>,
     },
     /// Follow a task's output until it ends
+    #[command(alias = "wait")]
     Attach {
         /// The task's number
-        #[arg(value_parser = values::number, add = complete::tasks())]
+        #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
         id: u64,
     },
     /// Answer the question of a task, such as a prompt of a Fabric script
     Answer {
         /// The task's number
-        #[arg(value_parser = values::number, add = complete::tasks())]
+        #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
         id: u64,
         /// The answer. Without it, you are asked. Don't give passwords here: other users can see command lines
         text: Option<String>,
@@ -138,7 +145,7 @@ pub enum TasksCommand {
     /// List the files that a task has left behind, or print one of them
     Files {
         /// The task's number
-        #[arg(value_parser = values::number, add = complete::tasks())]
+        #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
         id: u64,
         /// The file to print
         name: Option<String>,
@@ -146,7 +153,7 @@ pub enum TasksCommand {
     /// Cancel a task
     Cancel {
         /// The task's number
-        #[arg(value_parser = values::number, add = complete::tasks())]
+        #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
         id: u64,
     },
 }
@@ -154,53 +161,66 @@ pub enum TasksCommand {
 /// Filters of `runs list`.
 #[derive(Args, Debug)]
 pub struct ListArgs {
-    /// Only those in this state
+    /// Only runs in this state: running, succeeded, failed or cancelled
     #[arg(long)]
     state: Option<String>,
-    /// Only those that this schedule started
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Schedule))]
+    /// Only runs that were started for this cluster
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
+    cluster: Option<Name>,
+    /// Only runs that were started for this host. `tasks list --host` has all work on a host
+    #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
+    node: Option<Name>,
+    /// Only runs that this trigger started
+    #[arg(long, value_parser = values::name_of(Kind::Trigger), add = complete::names(Kind::Trigger))]
+    trigger: Option<Name>,
+    /// Only runs that this schedule started
+    #[arg(long, value_parser = values::name_of(Kind::Schedule), add = complete::names(Kind::Schedule))]
     schedule: Option<Name>,
-    /// Only those of this job
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Job))]
+    /// Only runs of this job
+    #[arg(long, value_parser = values::name_of(Kind::Job), add = complete::names(Kind::Job))]
     job: Option<Name>,
-    /// Only those with a step of this action
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Action))]
+    /// Only runs with a step of this action
+    #[arg(long, value_parser = values::name_of(Kind::Action), add = complete::names(Kind::Action))]
     action: Option<Name>,
-    /// Only those that this user or token started
+    /// Only runs that this user or token started
     #[arg(long, value_name = "NAME")]
     by: Option<String>,
-    /// Only those with this text in a name, the reason or a script
+    /// Only runs with this text in a name, the reason or a script
     #[arg(long)]
     text: Option<String>,
-    /// Only those that began since then: how long ago, such as 2h, or a time
+    /// Only runs that began at this time or later, such as 2h (ago) or 2026-02-03
     #[arg(long, value_name = "WHEN", value_parser = values::past)]
     since: Option<Expiry>,
-    /// Only those that began before then
+    /// Only runs that began before this time
     #[arg(long, value_name = "WHEN", value_parser = values::past)]
     until: Option<Expiry>,
     /// The maximum number to show
     #[arg(long, default_value_t = 20)]
     limit: usize,
+    #[command(flatten)]
+    options: ListOptions,
 }
 
 /// Filters of `tasks list`.
 #[derive(Args, Debug)]
 pub struct ListTasksArgs {
     /// Only tasks of this run
-    #[arg(long, value_parser = values::number, add = complete::runs())]
+    #[arg(long, value_parser = values::number_of("run"), add = complete::runs())]
     run: Option<u64>,
-    /// Only tasks on this node
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
+    /// Only tasks on this host
+    #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
     node: Option<Name>,
-    /// Only those in this state
+    /// Only tasks in this state, such as running or failed
     #[arg(long)]
     state: Option<String>,
     /// The maximum number to show
     #[arg(long, default_value_t = 20)]
     limit: usize,
+    #[command(flatten)]
+    options: ListOptions,
 }
 
-const RUN_COLUMNS: &[Column<RunDocument>] = &[
+pub(crate) const RUN_COLUMNS: &[Column<RunDocument>] = &[
     ("run", |run| cell(&run.base.id)),
     ("state", |run| state(&run.base.state)),
     ("steps", |run| run.later.job.as_ref().map_or_else(|| steps(&run.base), |job| format!("job {job}"))),
@@ -210,20 +230,29 @@ const RUN_COLUMNS: &[Column<RunDocument>] = &[
     ("reason", |run| follow::why_held(&run.base).unwrap_or_else(|| cell(&run.base.reason))),
 ];
 
-/// Of tasks, each with the cell of its peer.
-const TASK_COLUMNS: &[Column<(Task, String)>] = &[
-    ("task", |(task, _)| cell(&task.id)),
-    ("run", |(task, _)| cell(&task.run)),
-    ("action", |(task, _)| summary(&task.action, &task.summary)),
-    ("node", |(task, _)| cell(&task.node)),
-    ("state", |(task, _)| state(&task.state)),
-    ("peer", |(_, peer)| peer.clone()),
-    ("attempt", |(task, _)| cell(&task.attempt)),
-    ("exit", |(task, _)| cell(&task.exit_code)),
-    ("age", |(task, _)| ago(&task.created)),
-    ("reason", |(task, _)| match &task.question {
+/// A task in a list.
+#[derive(Serialize)]
+#[serde(transparent)]
+pub(crate) struct ListedTask {
+    task: Task,
+    /// The name of its peer, or the number of a peer that is gone.
+    #[serde(skip)]
+    peer: String,
+}
+
+pub(crate) const TASK_COLUMNS: &[Column<ListedTask>] = &[
+    ("task", |it| cell(&it.task.id)),
+    ("run", |it| cell(&it.task.run)),
+    ("action", |it| summary(&it.task.action, &it.task.summary)),
+    ("host", |it| cell(&it.task.node)),
+    ("state", |it| state(&it.task.state)),
+    ("peer", |it| it.peer.clone()),
+    ("attempt", |it| cell(&it.task.attempt)),
+    ("exit", |it| cell(&it.task.exit_code)),
+    ("age", |it| ago(&it.task.created)),
+    ("reason", |it| match &it.task.question {
         Some(question) => format!("asks: {}", cell(&question.text)),
-        None => cell(&task.reason),
+        None => cell(&it.task.reason),
     }),
 ];
 
@@ -318,16 +347,43 @@ fn details(RunDocument { base: run, later, .. }: &RunDocument) -> Result<String,
     Ok(text)
 }
 
-/// Prints a table of tasks. It has the names of peers, or their numbers if they are gone.
-async fn print_tasks(client: &Client, tasks: Vec<Task>) -> Done {
+pub(crate) async fn with_peers(client: &Client, tasks: Vec<Task>) -> Vec<ListedTask> {
     let peers = client.peers().await.unwrap_or_default();
     let with_peer = |task: Task| {
         let peer = peers.iter().find(|peer| Some(peer.id) == task.peer);
         let peer = peer.map_or_else(|| cell(&task.peer), |peer| cell(&peer.name));
-        (task, peer)
+        ListedTask { task, peer }
     };
-    let tasks: Vec<_> = tasks.into_iter().map(with_peer).collect();
-    output::items(Format::Table, &tasks, TASK_COLUMNS)
+    tasks.into_iter().map(with_peer).collect()
+}
+
+/// Prints the output of a run: what its tasks have written so far, or with `follows` until the run ends.
+async fn print_output(client: &Client, format: Format, id: u64, follows: bool) -> Done {
+    if format != Format::Table {
+        let run = if follows { follow::end(client, id).await? } else { client.run_document(id).await? };
+        return output::object(format, &follow::with_output(client, &run).await?);
+    }
+    // A run that does not exist has no tasks, and would look like a run without output.
+    let run = client.run(id).await?;
+    if follows {
+        say_why_failed(&follow::run(client, id, run.node.is_none()).await?.base);
+        return Ok(());
+    }
+    let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
+    for task in tasks.iter().rev() {
+        let subject = follow::subject(task);
+        let prefix = (tasks.len() > 1).then_some(subject.as_str());
+        follow::print_task(client, task.id, prefix).await?;
+    }
+    say_why_failed(&run);
+    Ok(())
+}
+
+/// A run that could not reach its hosts has no output, and must not look like a quiet success.
+fn say_why_failed(run: &Run) {
+    if run.state == RunState::Failed {
+        eprintln!("run {0} failed: {1}; `rscaler runs show {0}` has the details", run.id, cell(&run.reason));
+    }
 }
 
 /// The secret parameters whose values a run has not kept.
@@ -368,16 +424,22 @@ fn print_groups(found: &RunOutput) -> Done {
 pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) -> Done {
     match command {
         RunsCommand::List(args) => {
-            let filter = RunFilter { state: args.state, schedule: args.schedule, ..RunFilter::default() };
+            let filter = RunFilter {
+                state: args.state,
+                cluster: args.cluster.map(|name| name.to_string()),
+                node: args.node,
+                trigger: args.trigger,
+                schedule: args.schedule,
+                ..RunFilter::default()
+            };
             let now = jiff::Timestamp::now().as_millisecond();
             let [from, to] =
                 [args.since, args.until].map(|time| Some(Timestamp(query::ms(time?, now)).into()));
             let search = RunSearch { action: args.action, by: args.by, text: args.text, from, to };
-            output::items(
-                format,
-                &client.run_documents((&filter, &search, args.job.as_ref()), args.limit).await?,
-                RUN_COLUMNS,
-            )
+            let read =
+                async || Ok(client.run_documents((&filter, &search, args.job.as_ref()), args.limit).await?);
+            let list = List::new(RUN_COLUMNS, |run| format!("run/{}", run.base.id)).of_newest(args.limit);
+            list.print(format, &args.options, read).await.map(|_| ())
         }
         RunsCommand::Show { id } => {
             let run = client.run_document(id).await?;
@@ -388,26 +450,14 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
             output::say(&details(&run)?)?;
             run::left_out(&run.later).try_for_each(|line| output::say(&line))?;
-            print_tasks(client, tasks).await
+            output::items(format, &with_peers(client, tasks).await, TASK_COLUMNS)
         }
         RunsCommand::Attach { id } => run::show(client, format, id, true).await,
-        RunsCommand::Output { id, group, search } if group || search.is_some() => {
+        RunsCommand::Output { id, group, search, .. } if group || search.is_some() => {
             let found = client.run_output(id, search.as_deref()).await?;
             if format == Format::Table { print_groups(&found) } else { output::object(format, &found) }
         }
-        RunsCommand::Output { id, .. } => {
-            if format != Format::Table {
-                let run = client.run_document(id).await?;
-                return output::object(format, &follow::with_output(client, &run).await?);
-            }
-            let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
-            for task in tasks.iter().rev() {
-                let subject = follow::subject(task);
-                let prefix = (tasks.len() > 1).then_some(subject.as_str());
-                follow::print_task(client, task.id, prefix).await?;
-            }
-            Ok(())
-        }
+        RunsCommand::Output { id, follow, .. } => print_output(client, format, id, follow).await,
         RunsCommand::Cancel { id } => {
             client.cancel_run(id).await?;
             eprintln!("cancelling run {id}");
@@ -415,7 +465,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
         }
         RunsCommand::Pause { id } => {
             client.pause_run(id).await?;
-            eprintln!("run {id} is paused; tasks that have begun go on");
+            eprintln!("run {id} is paused; its running tasks continue");
             Ok(())
         }
         RunsCommand::Resume { id } => {
@@ -457,11 +507,9 @@ pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand
         TasksCommand::List(args) => {
             let filter =
                 TaskFilter { run: args.run, node: args.node, state: args.state, ..TaskFilter::default() };
-            let tasks = client.tasks(&filter, args.limit).await?;
-            if format != Format::Table {
-                return output::items(format, &tasks, &[]);
-            }
-            print_tasks(client, tasks).await
+            let read = async || Ok(with_peers(client, client.tasks(&filter, args.limit).await?).await);
+            let list = List::new(TASK_COLUMNS, |it| format!("task/{}", it.task.id)).of_newest(args.limit);
+            list.print(format, &args.options, read).await.map(|_| ())
         }
         TasksCommand::Show { id } => output::object(format, &client.task(id).await?),
         TasksCommand::Output { id, stream: stream @ Some(_), .. } => {

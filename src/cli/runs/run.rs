@@ -1,4 +1,4 @@
-//! `run`: runs a command or an action on the nodes that are chosen by cluster, name or labels.
+//! `run`: runs a command or an action on the hosts that are chosen by cluster, name or labels.
 
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, Read};
@@ -22,70 +22,95 @@ use crate::output::{Format, cell, coloured, printable};
 use crate::values;
 use crate::values::Percentage;
 
-/// With more nodes than this, the person is asked first.
+/// With more hosts than this, the person is asked first.
 const UNASKED_MAX: usize = 10;
 
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").multiple(true).args(["cluster", "node", "labels"]))]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["action", "command"]))]
 pub struct RunArgs {
-    /// Run on all nodes of this cluster
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+    /// Run on all hosts of this cluster
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// Run on these nodes: names or patterns such as 'web*', with commas between them
-    #[arg(long, value_delimiter = ',', add = complete::names(Kind::Node))]
+    /// Run on these hosts: names or patterns such as 'web*', with commas between them
+    #[arg(long, value_delimiter = ',', value_parser = values::host_pattern, add = complete::names(Kind::Node))]
     node: Vec<String>,
-    /// Run on the nodes with these labels, such as role=db,zone!=b
-    #[arg(short, long, value_name = "SELECTOR")]
+    /// Run on the hosts with these labels, such as role=db,zone!=b
+    #[arg(short, long, value_name = "LABELS")]
     labels: Option<rscaler_model::LabelSelector>,
-    /// Run this action instead of a command. A Fabric script or a playbook that chooses its hosts needs none here
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Action))]
+    /// Run this action instead of a command. A Fabric script or a playbook that chooses its own hosts needs no --host or --cluster
+    #[arg(long, value_parser = values::name_of(Kind::Action), add = complete::names(Kind::Action))]
     action: Option<Name>,
-    /// A value for a parameter of the action. NAME alone takes it from the environment: use that for secrets
+    /// A value for a parameter of the action. NAME alone takes the value from the environment, which is safer for secrets
     #[arg(long, conflicts_with = "command", value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
     with: Vec<(String, String)>,
     /// Run as root, through sudo
     #[arg(long, conflicts_with = "action")]
     sudo: bool,
-    /// The time limit on each node, such as 30s
+    /// The time limit on each host, such as 30s
     #[arg(long, conflicts_with = "action", value_name = "DURATION", value_parser = values::duration)]
     timeout: Option<Span>,
-    /// The maximum number of nodes that run it at the same time
-    #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::limit)]
+    /// The maximum number of hosts that run it at the same time
+    #[arg(long, conflicts_with = "action", value_name = "COUNT", value_parser = values::limit)]
     parallelism: Option<u32>,
-    /// Run in groups of this many nodes, one group after the other
-    #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::limit)]
+    /// Run in groups of this many hosts, one group after the other
+    #[arg(long, conflicts_with = "action", value_name = "COUNT", value_parser = values::limit)]
     batch: Option<u32>,
-    /// Skip the remaining nodes when more than this share has failed, such as 25%
+    /// Skip the remaining hosts when more than this share has failed, such as 25%
     #[arg(long, conflicts_with = "action", value_name = "PERCENTAGE", value_parser = values::percentage)]
     max_failures: Option<Percentage>,
-    /// Run on this many nodes first, and on no other if it fails there
-    #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::count)]
+    /// Run on this many hosts first, and stop if the command fails there
+    #[arg(long, conflicts_with = "action", value_name = "COUNT", value_parser = values::count)]
     canary: Option<u32>,
     /// The time between two batches, such as 30s
     #[arg(long, conflicts_with = "action", value_name = "DURATION", value_parser = values::duration)]
     batch_pause: Option<Span>,
-    /// Sort the nodes by this label instead of their name; a `-` before it, or `-name`, reverses the order
+    /// Sort the hosts by this label instead of their name; a `-` before it, or `-name`, reverses the order
     #[arg(long, conflicts_with = "action", value_name = "LABEL", allow_hyphen_values = true)]
     order: Option<String>,
-    /// A script that has to succeed on each node afterwards; it is tried until the timeout
+    /// A script that has to succeed on each host afterwards; it is tried until the timeout
     #[arg(long, conflicts_with = "action", value_name = "SCRIPT")]
     health: Option<String>,
-    /// Do not ask if it runs on more than ten nodes
+    /// Do not ask if it runs on more than ten hosts
     #[arg(short, long)]
     yes: bool,
     /// Pass standard input to the command
     #[arg(long, conflicts_with = "action")]
     stdin: bool,
-    /// Only list the nodes that it would run on
+    /// Only list the hosts that it would run on
     #[arg(long, requires = "where")]
     dry_run: bool,
     /// Do not wait for the run to end; print its number
     #[arg(long)]
     detach: bool,
+    // Waiting is the default here. The flag is taken because `schedules run` has it.
+    #[arg(long = "wait", hide = true, conflicts_with = "detach")]
+    _wait: bool,
     /// The command and its arguments, after `--`
     #[arg(last = true, requires = "where")]
     command: Vec<String>,
+}
+
+/// The options of a command that starts a run, and by default does not wait for it.
+#[derive(Args, Debug)]
+pub struct Waiting {
+    /// Print the output of the run, and exit with its result
+    #[arg(short, long, alias = "watch", alias = "follow", short_alias = 'f')]
+    wait: bool,
+    // This is the default. The flag is taken because `jobs run` has it.
+    #[arg(long = "detach", hide = true, conflicts_with = "wait")]
+    _detach: bool,
+}
+
+impl Waiting {
+    /// Waits for the run, or prints its number.
+    pub(crate) async fn finish(&self, client: &Client, format: Format, started: RunStarted) -> Done {
+        match format {
+            _ if self.wait => attend(client, format, started.run, true).await,
+            Format::Table => output::say(&format!("run {}", started.run)),
+            _ => output::object(format, &started),
+        }
+    }
 }
 
 impl RunArgs {
@@ -97,7 +122,7 @@ impl RunArgs {
         }
     }
 
-    /// The node, if only a single one is named.
+    /// The host, if only a single one is named.
     fn single_node(&self) -> Option<Name> {
         let ([node], None, None) = (&self.node[..], &self.cluster, &self.labels) else { return None };
         Name::new(node).ok()
@@ -139,7 +164,7 @@ impl RunArgs {
             words => ("exec \"$@\"", words.iter().map(|word| Text::from(word.as_str())).collect()),
         };
         if let Some(Percentage { share, has_sign: false }) = self.max_failures {
-            eprintln!("--max-failures {0} means {0}% of the nodes", share.0);
+            eprintln!("--max-failures {0} means {0}% of the hosts", share.0);
         }
         let mut stdin = None;
         if self.stdin {
@@ -187,7 +212,7 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
         let selected = client.selected_nodes(selector).await?;
         (selected.count, selected.nodes.iter().map(Name::to_string).collect())
     };
-    let what = format!("run on {count} nodes ({}, ...)", names[..names.len().min(3)].join(", "));
+    let what = format!("run on {count} hosts ({}, ...)", names[..names.len().min(3)].join(", "));
     crate::confirm(count <= UNASKED_MAX, &what)
 }
 
@@ -238,7 +263,7 @@ pub(crate) async fn attend(client: &Client, format: Format, id: u64, names_nodes
     let shown = tokio::select! {
         shown = &mut show => shown,
         _ = interrupted() => {
-            eprintln!("cancelling run {id} (once more to leave it alone)");
+            eprintln!("cancelling run {id} (interrupt again to stop waiting)");
             client.cancel_run(id).await?;
             tokio::select! {
                 shown = &mut show => shown,
@@ -249,7 +274,7 @@ pub(crate) async fn attend(client: &Client, format: Format, id: u64, names_nodes
     shown.map_err(|failure| match failure {
         Failure::Status(_) => failure,
         other => other.and(&format!(
-            "\n  run {id} does not depend on this: `rscaler runs attach {id}` shows its output and how it ends"
+            "\n  run {id} continues without this command: `rscaler runs attach {id}` shows its output and its result"
         )),
     })
 }
@@ -311,7 +336,7 @@ async fn verdict(client: &Client, document: &RunDocument) -> Done {
     }
     let nodes: BTreeSet<&Name> = tasks.iter().filter_map(|task| task.node.as_ref()).collect();
     if nodes.len() > 1 && std::io::stderr().is_terminal() {
-        eprintln!("{} on {} nodes", coloured("succeeded", 32), nodes.len());
+        eprintln!("{} on {} hosts", coloured("succeeded", 32), nodes.len());
     }
     Ok(())
 }

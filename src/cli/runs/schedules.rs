@@ -4,7 +4,9 @@ use clap::Subcommand;
 use rscaler_client::Client;
 use rscaler_types::{Kind, Name, ScheduleState};
 
+use super::run::Waiting;
 use crate::failure::Done;
+use crate::objects::selection::KindListArgs;
 use crate::output;
 use crate::output::{Column, Format, ago, cell, moment};
 use crate::{complete, values};
@@ -12,21 +14,20 @@ use crate::{complete, values};
 #[derive(Subcommand, Debug)]
 pub enum SchedulesCommand {
     /// List all schedules with their next time and their last run
-    List,
+    List(KindListArgs),
     /// Print the next five times of a schedule
     Next {
         /// The schedule
-        #[arg(value_parser = values::name, add = complete::names(Kind::Schedule))]
+        #[arg(value_parser = values::name_of(Kind::Schedule), add = complete::names(Kind::Schedule))]
         name: Name,
     },
-    /// Run the steps of a schedule now, also if it is disabled
+    /// Run the steps of a schedule now, even if it is disabled
     Run {
         /// The schedule
-        #[arg(value_parser = values::name, add = complete::names(Kind::Schedule))]
+        #[arg(value_parser = values::name_of(Kind::Schedule), add = complete::names(Kind::Schedule))]
         name: Name,
-        /// Print the output of the run, and exit with its result
-        #[arg(long)]
-        wait: bool,
+        #[command(flatten)]
+        waiting: Waiting,
     },
 }
 
@@ -41,16 +42,14 @@ const COLUMNS: &[Column<ScheduleState>] = &[
 
 pub(crate) async fn schedules(client: &Client, format: Format, command: SchedulesCommand) -> Done {
     match command {
-        SchedulesCommand::List => output::items(format, &client.schedule_states().await?, COLUMNS),
-        SchedulesCommand::Run { name, wait } => {
-            let started = client.run_schedule(name.as_str()).await?;
-            if wait {
-                super::run::attend(client, format, started.run, true).await
-            } else if format == Format::Table {
-                output::say(&format!("run {}", started.run))
-            } else {
-                output::object(format, &started)
-            }
+        SchedulesCommand::List(args) => {
+            let read = async || client.schedule_states().await;
+            args.print(client, format, (Kind::Schedule, COLUMNS), |it| it.name.to_string(), read)
+                .await
+                .map(|_| ())
+        }
+        SchedulesCommand::Run { name, waiting } => {
+            waiting.finish(client, format, client.run_schedule(name.as_str()).await?).await
         }
         SchedulesCommand::Next { name } => {
             let state = client.schedule_state(name.as_str()).await?;

@@ -2,10 +2,9 @@
 
 use std::path::Path;
 
-use clap::{Command, CommandFactory};
+use clap::Command;
 use clap_mangen::Man;
 
-use super::Cli;
 use rscaler_cli::failure::Done;
 
 const FILES_AND_STATUS: &str = "Exit status: 0 for success, 1 for failure, 2 for wrong usage, 3 if no peer answered.
@@ -16,13 +15,21 @@ contexts in ~/.config/rscaler/contexts.yaml. The package has the manual in /usr/
 /// Writes all pages into a directory.
 pub(crate) fn write(directory: &Path) -> Done {
     std::fs::create_dir_all(directory)?;
-    let mut all = Cli::command().disable_help_subcommand(true).after_long_help(FILES_AND_STATUS);
+    let mut all = super::tree().disable_help_subcommand(true).after_long_help(FILES_AND_STATUS);
     all.build();
     write_pages(&all, directory)
 }
 
 fn write_pages(command: &Command, directory: &Path) -> Done {
-    let page = Man::new(command.clone()).source(concat!("rscaler ", env!("CARGO_PKG_VERSION")));
+    // A manual page has the examples at its end.
+    let closing = [command.get_before_help(), command.get_after_long_help().or(command.get_after_help())];
+    let closing: Vec<String> = closing.into_iter().flatten().map(ToString::to_string).collect();
+    let described = if closing.is_empty() {
+        command.clone()
+    } else {
+        command.clone().after_long_help(closing.join("\n\n"))
+    };
+    let page = Man::new(described).source(concat!("rscaler ", env!("CARGO_PKG_VERSION")));
     // An empty date would be left out, and the next field would take its place.
     let seconds = std::env::var("SOURCE_DATE_EPOCH").ok().and_then(|seconds| seconds.parse().ok());
     let date = seconds

@@ -6,22 +6,25 @@
 mod admin_token;
 mod backup;
 mod doctor;
+#[cfg(test)]
+mod grammar_test;
 mod man;
 mod recover;
 mod server;
 mod setup;
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
-use rscaler_cli::{AdminCommand, FleetCommand, complete, output};
+use rscaler_cli::{AdminCommand, FleetCommand, complete, grammar, output};
 
 use rscaler_cli::context::Where;
-use rscaler_cli::failure::Done;
+use rscaler_cli::failure::{Done, Failure};
 use rscaler_cli::output::Format;
+use rscaler_cli::plane::version;
 use rscaler_executors::messages::template;
 
 /// The control plane for your fleet: monitor, decide, act
@@ -30,7 +33,7 @@ use rscaler_executors::messages::template;
 pub(crate) struct Cli {
     #[command(flatten)]
     at: Where,
-    /// The output format: table, json or yaml
+    /// The output format: table, json, yaml, or for lists also name
     #[arg(
         short = 'o',
         long = "output",
@@ -42,34 +45,41 @@ pub(crate) struct Cli {
         help_heading = "Output"
     )]
     format: Format,
+    /// Exit with this status instead of 3 if no peer answers, to tell that from a script's own 3 [env: RSCALER_UNAVAILABLE_STATUS]
+    #[arg(long, global = true, value_name = "STATUS", value_parser = exit_status, help_heading = "Output")]
+    unavailable_status: Option<u8>,
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Make this machine the first peer of a new control plane, as a service
+    /// Install the first peer of a new control plane as a service
     Init(setup::InitArgs),
-    /// Make this machine another peer of a control plane, as a service
+    /// Install another peer of a control plane as a service
     Join(setup::JoinArgs),
     /// Run a peer
     Server(Box<server::ServerArgs>),
-    /// Start a demo in this terminal: three peers and simulated hosts
+    /// Start a demo with three peers and simulated hosts
     Demo(DemoArgs),
     #[command(flatten)]
     Fleet(Box<FleetCommand>),
-    /// Look for problems of the peers and their work, and say what to do about them
+    /// Look for problems, and say what to do about them
     Doctor(doctor::DoctorArgs),
     /// Write a backup to a file, or verify one
     Backup(backup::BackupArgs),
     /// Start a new control plane from a backup
     Restore(backup::RestoreArgs),
-    /// Let a control plane work that was restored with --paused
+    /// Start the work of a control plane restored with --paused
     Resume,
-    /// Continue with one peer after most peers are permanently lost, or with a damaged log
+    /// Continue after losing most peers, or with a damaged log
     Recover(recover::RecoverArgs),
-    /// Print a new admin token, if all tokens and passwords are lost. Needs root on a peer
+    /// Print a new admin token if all logins are lost; needs root
     AdminToken(admin_token::AdminTokenArgs),
+    /// Show the kinds of objects, and the meaning of their fields
+    Explain(rscaler_cli::ExplainArgs),
+    /// Show the versions of this program and of the peers
+    Version(version::VersionArgs),
     #[command(flatten)]
     Admin(AdminCommand),
     /// Run the child process that talks to JVMs. Started by a peer
@@ -93,7 +103,7 @@ enum Command {
         limits: rscaler_sandbox::Limits,
         /// The program and its arguments
         #[arg(last = true, required = true)]
-        command: Vec<std::ffi::OsString>,
+        command: Vec<OsString>,
     },
     /// Run the JVM that the demo monitors. Started by the demo
     #[command(name = rscaler_jvm::SHOP_COMMAND, hide = true)]
@@ -103,7 +113,7 @@ enum Command {
         /// Port of its JMX agent
         port: u16,
     },
-    /// Print a completion script for your shell, to be loaded each time that the shell starts
+    /// Print the completion script for your shell
     Completions {
         /// The shell
         shell: Shell,
@@ -123,7 +133,7 @@ struct DemoArgs {
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// The number of simulated hosts
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=200))]
+    #[arg(long = "hosts", alias = "nodes", value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=200))]
     nodes: u16,
     #[command(subcommand)]
     command: Option<DemoCommand>,
@@ -148,10 +158,20 @@ enum DemoCommand {
     },
 }
 
+/// The tree of all commands and their options.
+pub(crate) fn tree() -> clap::Command {
+    grammar::complete_tree(Cli::command())
+}
+
+/// Reads a command line, whose first word is the program.
+pub(crate) fn parse(line: Vec<OsString>) -> Result<Cli, clap::Error> {
+    Cli::from_arg_matches(&grammar::parse(tree(), line)?)
+}
+
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
-    complete::answer_shell(Cli::command);
-    let cli = Cli::try_parse().unwrap_or_else(|error| with_hint(error).exit());
+    complete::answer_shell(tree);
+    let cli = parse(std::env::args_os().collect()).unwrap_or_else(|error| error.exit());
     if let Command::Confined { confinement, level, limits, command } = &cli.command {
         return rscaler_sandbox::run(confinement, *level, *limits, command);
     }
@@ -180,7 +200,7 @@ pub fn main() -> ExitCode {
             return ExitCode::from(1);
         }
     };
-    let done = runtime.block_on(dispatch(cli));
+    let done = runtime.block_on(run(cli));
     // A thread that still reads standard input must not delay the exit.
     runtime.shutdown_background();
     exit(done)
@@ -191,34 +211,16 @@ fn exit(done: Done) -> ExitCode {
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            if let Some(message) = failure.message() {
-                eprintln!("rscaler: {}", output::printable(&message));
-            }
+            report(&failure);
             ExitCode::from(failure.exit_status())
         }
     }
 }
 
-/// Adds a hint to the error for `rscaler run --node web01 uptime` and `rscaler ssh web01 uptime`, which lack the `--` before the
-/// command.
-fn with_hint(mut error: clap::Error) -> clap::Error {
-    let word = match error.get(ContextKind::InvalidArg) {
-        Some(ContextValue::String(word)) if !word.starts_with('-') => word.clone(),
-        _ => return error,
-    };
-    let usage = match error.get(ContextKind::Usage) {
-        Some(ContextValue::StyledStr(usage)) => usage.to_string(),
-        _ => return error,
-    };
-    let example = ["rscaler run --node web01", "rscaler ssh web01"].into_iter().find(|example| {
-        let command = example.split_whitespace().take(2).collect::<Vec<_>>().join(" ");
-        usage.contains(&format!("{command} "))
-    });
-    if let (ErrorKind::UnknownArgument, Some(example)) = (error.kind(), example) {
-        let hint = format!("a command comes last, after `--`: {example} -- {word}");
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
+fn report(failure: &Failure) {
+    if let Some(message) = failure.message() {
+        eprintln!("rscaler: {}", output::printable(&message));
     }
-    error
 }
 
 /// Sets the umask, so that only the user can read the files that this process and its children create. Some are created
@@ -227,14 +229,41 @@ fn keep_files_private() {
     rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
 }
 
+/// Runs a command, and adds to its failure what all commands add.
+async fn run(cli: Cli) -> Done {
+    const VARIABLE: &str = "RSCALER_UNAVAILABLE_STATUS";
+    let variable = std::env::var(VARIABLE).ok().filter(|text| !text.is_empty());
+    let variable = variable.map(|text| exit_status(&text)).transpose();
+    let variable = variable.map_err(|why| Failure::Usage(format!("{VARIABLE}: {why}")))?;
+    let unavailable_status = cli.unavailable_status.or(variable);
+    let at = cli.at.clone();
+    let Err(failure) = dispatch(cli).await else { return Ok(()) };
+    match unavailable_status {
+        Some(status) if failure.is_unavailable() => {
+            report(&failure);
+            Err(Failure::Status(status))
+        }
+        _ => Err(rscaler_cli::with_similar_names(&at, failure).await),
+    }
+}
+
+fn exit_status(text: &str) -> Result<u8, String> {
+    let status = text.parse().ok().filter(|status| *status > 0);
+    status.ok_or_else(|| "it takes a number from 1 to 255, such as 75".to_string())
+}
+
 async fn dispatch(cli: Cli) -> Done {
-    let Cli { at, format, command } = cli;
+    let Cli { at, format, command, .. } = cli;
     match command {
         Command::Confined { .. } | Command::FillIn | Command::JvmWorker { .. } | Command::JvmShop { .. } => {
             Ok(())
         }
         Command::Fleet(command) => command.run(at, format).await,
         Command::Admin(command) => command.run(at, format).await,
+        Command::Explain(args) => {
+            rscaler_cli::explain(&serde_json::json!(rscaler_api::openapi::describe()), format, args)
+        }
+        Command::Version(args) => version::show(&at, format, args, crate::VERSION).await,
         Command::Init(args) => setup::init(&at, format, args).await,
         Command::Join(args) => setup::join(&at, format, args).await,
         Command::Doctor(args) => doctor::run(&at, format, args).await,
@@ -292,7 +321,7 @@ mod tests {
 
     #[test]
     fn the_tree_of_commands_is_sound() {
-        Cli::command().debug_assert();
+        tree().debug_assert();
     }
 
     #[test]
@@ -302,18 +331,6 @@ mod tests {
         let from_variables: Vec<_> =
             cli.get_arguments().filter(|option| option.get_env().is_some()).collect();
         assert!(from_variables.is_empty(), "read these by hand: {from_variables:?}");
-    }
-
-    #[test]
-    fn a_command_among_the_options_of_run_is_told_where_it_belongs() {
-        let said = |line: &str| with_hint(Cli::try_parse_from(line.split(' ')).unwrap_err()).to_string();
-        assert!(
-            said("rscaler run --node web01 uptime -p")
-                .contains("after `--`: rscaler run --node web01 -- uptime")
-        );
-        for other in ["rscaler run --nod web01 -- uptime", "rscaler status now"] {
-            assert!(!said(other).contains("after `--`"), "{other}");
-        }
     }
 
     #[test]

@@ -47,7 +47,7 @@ async fn an_export_has_all_objects_and_harms_no_secret() {
         assert!(notes.contains(missing), "{missing}: {notes}");
     }
     assert!(!export.contains("hidden") && !export.contains("rscaler/login"), "{export}");
-    assert!(plane.cli_ok(&["get", "all"]).contains("nodes:\n"));
+    assert!(plane.cli_ok(&["get", "all"]).contains("hosts:\n"));
 
     // The first documents would be a change if an export had replaced one of their secrets.
     for documents in [export.as_str(), &plane.cli_ok(&["get", "all", "-o", "json"]), FLEET] {

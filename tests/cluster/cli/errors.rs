@@ -66,11 +66,14 @@ async fn the_cli_says_what_is_wrong_and_exits_as_documented() {
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{stderr}");
     assert!(stderr.contains("--data-dir") && !stderr.contains("--api:"), "{stderr}");
-    let output = std::process::Command::new(binary())
-        .args(["get", "clusters"])
-        .env("RSCALER_API", "http://127.0.0.1:1")
-        .env("RSCALER_TOKEN", "x")
-        .output()
-        .unwrap();
+    let without_peer = |arguments: &[&str]| {
+        let mut command = std::process::Command::new(binary());
+        command.args(arguments).env("RSCALER_API", "http://127.0.0.1:1").env("RSCALER_TOKEN", "x");
+        command.output().unwrap()
+    };
+    let output = without_peer(&["get", "clusters"]);
     assert_eq!(output.status.code(), Some(3), "{}", String::from_utf8_lossy(&output.stderr));
+    let output = without_peer(&["version", "--unavailable-status", "75"]);
+    assert_eq!(output.status.code(), Some(75), "{}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.stdout.starts_with(b"client: ") && !output.stderr.is_empty());
 }

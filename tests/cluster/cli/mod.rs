@@ -4,6 +4,7 @@ pub(super) mod add_nodes;
 pub(super) mod audit;
 pub(super) mod documents;
 pub(super) mod errors;
+pub(super) mod grammar;
 pub(super) mod import;
 pub(super) mod import_hosts;
 
@@ -45,7 +46,7 @@ const FLEET: &str = r##"
 ---
 {kind: ssh-profile, name: ops, user: ops, key: {secret: ops-key}, host_key: accept-new}
 ---
-{kind: node, name: web01, cluster: web, hostname: 10.0.0.11, ssh_profile: ops}
+{kind: node, name: web01, cluster: web, hostname: 127.9.0.11, port: 1, ssh_profile: ops}
 ---
 {kind: counter, name: load1, type: ssh, script: "cut -d' ' -f1 /proc/loadavg", interval: 10s, clusters: [web]}
 ---
@@ -233,7 +234,7 @@ async fn records_say_what_was_run_by_whom_and_from_where() {
     assert!(plane.cli_ok(&["runs", "show", "1"]).contains("timeout: 20s"));
     let refused = plane.cli(&["trigger", "execute", "web-busy"]);
     let said = (refused.status.code(), stderr(&refused));
-    assert_eq!(said, (Some(2), "rscaler: `firing-node` needs `--node`\n".to_string()));
+    assert_eq!(said, (Some(2), "rscaler: `firing-node` needs `--host`\n".to_string()));
     let shown = plane.cli_ok(&["trigger", "show", "web-busy"]);
     assert!(shown.contains("load1 > 4 for 5m, or no data for 3m"), "{shown}");
 }
@@ -375,7 +376,15 @@ async fn a_shell_is_offered_objects_by_name_and_nothing_internal() {
         (vec!["get", "clusters", "w"], vec!["web"]),
         (vec!["edit", "file", "w"], vec!["web.conf"]),
         (vec!["comp"], vec!["completions"]),
-        (vec!["jvm"], vec![]),
+        (vec!["jvm"], vec!["jvm-profiles"]),
+        (vec!["get", "ho"], vec!["host-keys", "hosts"]),
+        (vec!["cluster", "desc"], vec!["describe"]),
+        (vec!["cluster", "rm", "w"], vec!["web"]),
+        (vec!["describe", "cluster/w"], vec!["cluster/web"]),
+        (vec!["get", "clusters", "r"], vec![]),
+        (vec!["run", "cluster", "w"], vec!["web"]),
+        (vec!["cancel", "r"], vec!["runs"]),
+        (vec!["get", "runs", "--cluster", "w"], vec!["web"]),
         (vec!["confi"], vec![]),
     ] {
         assert_eq!(offered(&words), expected, "{words:?}");
@@ -388,12 +397,17 @@ async fn a_run_is_shown_whole_to_programs_and_says_what_is_missing() {
     let plane = Plane::start(1).await;
     plane.apply(&nodes(std::slice::from_ref(&host)));
     let script = "echo out; echo err >&2; exit 3";
-    let run = plane.cli(&["run", "--node", "web00", "-o", "json", "--", "sh", "-c", script]);
+    let mut run = plane.cli_command(&["run", "--node", "web00", "-o", "json", "--", "sh", "-c", script]);
+    // The script's own status stays.
+    let run = run.env("RSCALER_UNAVAILABLE_STATUS", "75").output().unwrap();
     assert_eq!(run.status.code(), Some(3), "{}", stderr(&run));
     let shown: Value = serde_json::from_str(&stdout(&run)).unwrap();
     let task = &shown["tasks"][0];
     assert_eq!((&shown["state"], &task["exit_code"]), (&json!("failed"), &json!(3)), "{shown}");
     assert_eq!((&task["stdout"], &task["stderr"]), (&json!("out\n"), &json!("err\n")), "{shown}");
+    for logs in [&["logs"][..], &["logs", "host/web00"], &["logs", "-f", "run", &shown["id"].to_string()]] {
+        assert!(plane.cli_ok(logs).contains("out\n"), "{logs:?}");
+    }
 
     let much = "head -c 6000000 /dev/zero | tr '\\0' x";
     let run = plane.cli(&["run", "--node", "web00", "--", "sh", "-c", much]);

@@ -68,7 +68,7 @@ async fn the_samples_of_a_removed_node_stay_until_the_limit_or_a_person_deletes_
     let delete = ["samples", "delete", "--cluster", "web", "--former", "--yes"];
     assert!(!restored.cli(&delete[..5]).status.success(), "nobody can be asked");
     assert_eq!(restored.cli_json(&["samples", "former"])[0]["name"], "web01");
-    assert_eq!(restored.cli_ok(&delete).trim(), "1 series of 1 former node deleted");
+    assert_eq!(restored.cli_ok(&delete).trim(), "1 series of 1 former host deleted");
     assert!(stored(&restored, 0).await.is_empty());
 }
 

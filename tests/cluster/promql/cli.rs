@@ -53,7 +53,7 @@ async fn an_expression_is_shown_as_a_table_a_list_or_csv() {
             "time,value\n2026-01-01T00:00:00Z,1767225600\n2026-01-01T00:01:00Z,1767225660\n",
         ),
         (&["used > 9"], 0, "--\nthe result is empty"),
-        (&["disk-free"], 0, "add --cluster or --node"),
+        (&["disk-free"], 0, "add --cluster or --host"),
         (&["quantile(2, used)"], 0, "--\nwarning: "),
         (&["sum("], 1, "parse error"),
         (&["used", "--step", "1m"], 2, "need --since"),
@@ -90,7 +90,7 @@ async fn counters_are_tried_without_being_saved() {
         &plane,
         &arguments,
         0,
-        &["good on node web01 of cluster web", "} 7\nstdout: 7", "passed over cluster db"],
+        &["good on host web01 of cluster web", "} 7\nstdout: 7", "skipped cluster db"],
     );
     let wrong = "{kind: counter, name: wrong, type: query, query: 'sum(', clusters: [web]}\n";
     std::fs::write(&file, wrong.to_string() + &counter("bad", "printf 'no\\033[2A' >&2; exit 3")).unwrap();

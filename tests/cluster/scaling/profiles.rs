@@ -104,6 +104,8 @@ async fn a_pool_follows_a_queue_and_its_hosts_get_the_release_and_reach_the_bala
     settled(&plane, &["web-3"]).await;
     file_has(&host, "members", "web-3 127.0.9.3\n").await;
     assert!(plane.cli_ok(&["scale", "explain", "web"]).contains("version=2"));
+    let release = &plane.cli_json(&["scale", "web", "1"])["release"];
+    assert_eq!(release["with"]["version"], "2", "the answer of a change has the release, too");
 }
 
 #[tokio::test]

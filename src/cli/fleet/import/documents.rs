@@ -103,7 +103,7 @@ impl Import {
     pub(super) fn print(&self, format: Format, titles: &Titles) -> Done {
         match format {
             Format::Json => output::items(format, &self.documents, &[])?,
-            Format::Table | Format::Yaml => output::documents(&self.documents)?,
+            _ => output::documents(&self.documents)?,
         }
         eprint!("{}", output::printable(&self.report(titles)));
         Ok(())

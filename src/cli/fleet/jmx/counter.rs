@@ -17,14 +17,17 @@ pub(super) fn check(found: &[Mbean], mbean: &str, attribute: &str, key: Option<&
         let mut names: Vec<&str> = attributes().map(|one| one.name.as_str()).collect();
         names.sort_unstable();
         names.dedup();
-        return failed(format!("`{mbean}` has no attribute `{attribute}`; there are {}", names.join(", ")));
+        return failed(format!(
+            "`{mbean}` has no attribute `{attribute}`; its attributes are {}",
+            names.join(", ")
+        ));
     };
     let (Some(value @ Value::Object(_)), None) = (&one.value, &one.error) else { return Ok(()) };
     let leaves = leaves(value);
     let keys: Vec<&str> = leaves.iter().map(|(key, _)| key.as_str()).collect();
     match key {
         Some(key) if keys.contains(&key) => Ok(()),
-        Some(key) => failed(format!("`{attribute}` has no key `{key}`; there are {}", keys.join(", "))),
+        Some(key) => failed(format!("`{attribute}` has no key `{key}`; its keys are {}", keys.join(", "))),
         None => failed(format!("`{attribute}` has parts: name one of {}", keys.join(", "))),
     }
 }

@@ -22,8 +22,8 @@ const MBEANS_MAX: usize = 5000;
 pub enum JmxCommand {
     /// Show MBeans of a JVM with their attributes, present values and operations
     Browse {
-        /// The node and its JVM, such as web01/tomcat
-        #[arg(value_name = "NODE/JVM", value_parser = node_jvm)]
+        /// The host and its JVM, such as web01/tomcat
+        #[arg(value_name = "HOST/JVM", value_parser = node_jvm)]
         at: NodeJvm,
         /// Only MBeans whose names match this pattern, such as 'java.lang:*'
         pattern: Option<String>,
@@ -36,8 +36,8 @@ pub enum JmxCommand {
     },
     /// Create a counter for an attribute of an MBean
     AddCounter {
-        /// The node and its JVM, such as web01/tomcat
-        #[arg(value_name = "NODE/JVM", value_parser = node_jvm)]
+        /// The host and its JVM, such as web01/tomcat
+        #[arg(value_name = "HOST/JVM", value_parser = node_jvm)]
         at: NodeJvm,
         /// Name of the MBean, or a pattern: each MBean that matches becomes an instance
         mbean: String,
@@ -57,7 +57,7 @@ pub enum JmxCommand {
         /// The unit, such as bytes
         #[arg(long, default_value = "")]
         unit: String,
-        /// The clusters on whose nodes to read it. Default: the node's cluster
+        /// The clusters on whose hosts to read it. Default: the host's cluster
         #[arg(long = "cluster", value_name = "CLUSTER")]
         clusters: Vec<String>,
     },
@@ -69,13 +69,13 @@ pub enum JmxCommand {
         /// How often to read them
         #[arg(long, default_value = "10s", value_name = "DURATION", value_parser = values::duration)]
         interval: Span,
-        /// The clusters on whose nodes to read them. Default: all
+        /// The clusters on whose hosts to read them. Default: all
         #[arg(long = "cluster", value_name = "CLUSTER")]
         clusters: Vec<String>,
     },
 }
 
-/// A JVM of a node.
+/// A JVM of a host.
 #[derive(Clone, Debug)]
 pub struct NodeJvm {
     node: String,
@@ -87,7 +87,7 @@ fn node_jvm(text: &str) -> Result<NodeJvm, String> {
         Some((node, jvm)) if !node.is_empty() && !jvm.is_empty() && !jvm.contains('/') => {
             Ok(NodeJvm { node: node.to_string(), jvm: jvm.to_string() })
         }
-        _ => Err("a node and its JVM with a slash between them, such as web01/tomcat".to_string()),
+        _ => Err("a host and its JVM with a slash between them, such as web01/tomcat".to_string()),
     }
 }
 

@@ -8,19 +8,22 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use futures::StreamExt;
 use rscaler_client::{Client, EventFilter};
-use rscaler_types::{Event, Expiry, Kind};
+use rscaler_types::{Event, Expiry, Kind, Name};
 use serde_json::Value;
 
 use crate::failure::{Done, Failure};
+use crate::list::{List, ListOptions};
+use crate::objects::selection::kind_of;
 use crate::output;
 use crate::output::{Column, Format, cell, moment};
-use crate::values;
+use crate::{complete, values};
 
 /// How much of a changed value a table shows.
 const VALUE_CHARS_MAX: usize = 60;
 
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
+#[command(mut_arg("watch", |watch| watch.alias("follow").short_alias('f')))]
 pub struct EventsArgs {
     #[command(subcommand)]
     command: Option<EventsCommand>,
@@ -35,6 +38,8 @@ pub struct EventsArgs {
     /// The maximum number of events to show
     #[arg(long, default_value_t = 50)]
     limit: usize,
+    #[command(flatten)]
+    options: ListOptions,
 }
 
 #[derive(Subcommand, Debug)]
@@ -71,21 +76,23 @@ struct FilterArgs {
     /// Only requests of this login or browser session, as --details names it
     #[arg(long, value_name = "NAME")]
     session: Option<String>,
-    /// Only events about this object or kind of objects, such as node/web01 or secret
+    /// Only events about this object or kind of objects, such as host/web01 or secret
     #[arg(long, value_name = "KIND[/NAME]", value_parser = object)]
     object: Option<(Kind, Option<String>)>,
+    /// Only events about this host
+    #[arg(long, conflicts_with = "object", value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
+    node: Option<Name>,
     /// How far back to look, such as 7d or 2026-02-03T04:05:06Z
     #[arg(long, value_name = "TIME", value_parser = values::expiry)]
     since: Option<Expiry>,
-    /// Leave out later events, such as those of the last 1d, or since 2026-02-03T04:05:06Z
+    /// Leave out events after this time, such as 1d (ago) or 2026-02-03T04:05:06Z
     #[arg(long, value_name = "TIME", value_parser = values::expiry)]
     until: Option<Expiry>,
 }
 
 fn object(text: &str) -> Result<(Kind, Option<String>), String> {
     let (kind, name) = text.split_once('/').map_or((text, None), |(kind, name)| (kind, Some(name)));
-    let kind =
-        Kind::meant_by(kind).ok_or("it takes a kind with or without a name, such as node/web01 or secret")?;
+    let kind = kind_of(kind)?;
     Ok((kind, name.map(values::name).transpose()?.map(|name| name.to_string())))
 }
 
@@ -95,13 +102,14 @@ impl From<FilterArgs> for EventFilter {
             Expiry::At(at) => at.0.0.to_string(),
             Expiry::After(span) => format!("-{span}"),
         };
+        let object = args.object.or(args.node.map(|node| (Kind::Node, Some(node.to_string()))));
         EventFilter {
             kind: args.kind,
             actor: args.by,
             address: args.from,
             token: args.session,
-            object: args.object.as_ref().map(|(kind, _)| kind.to_string()),
-            name: args.object.and_then(|(_, name)| name),
+            object: object.as_ref().map(|(kind, _)| kind.to_string()),
+            name: object.and_then(|(_, name)| name),
             from: args.since.map(time),
             to: args.until.map(time),
             ..EventFilter::default()
@@ -149,7 +157,9 @@ pub(crate) async fn events(
             let filter = EventFilter { audit: args.audit.then_some(true), ..args.filter.into() };
             let columns = if args.details { COLUMNS } else { &COLUMNS[..4] };
             let list = async |client: &Client| {
-                output::items(format, &client.events(&filter, args.limit).await?, columns)
+                let read = async || Ok(client.events(&filter, args.limit).await?);
+                let list = List::new(columns, |event| format!("event/{}", event.id)).of_newest(args.limit);
+                list.print(format, &args.options, read).await.map(|_| ())
             };
             crate::commands::shown(&connect()?, list).await
         }

@@ -79,7 +79,7 @@ impl Chain {
         for (line, number) in lines.lines().zip(1..) {
             match serde_json::from_str::<Event>(&line?) {
                 Ok(event) if event.audit.is_some() => self.add(&event),
-                _ => self.findings.push(format!("line {number} is no event of the audit trail")),
+                _ => self.findings.push(format!("line {number} is not an event of the audit trail")),
             }
         }
         Ok(())

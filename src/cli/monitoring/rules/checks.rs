@@ -49,7 +49,7 @@ pub(super) fn run(
         .unwrap_or(0);
     if last > EVALUATIONS_MAX {
         return Err(format!(
-            "it needs {last} evaluations, and may have {EVALUATIONS_MAX}: choose a longer `evaluation_interval`"
+            "it needs {last} evaluations, but the limit is {EVALUATIONS_MAX}: choose a longer `evaluation_interval`"
         ));
     }
     let spacing_ms = duration(test, "interval")?.map_or(interval_ms, |it| it.0.as_millis() as i64).max(1);
@@ -79,7 +79,7 @@ pub(super) fn run(
 fn only_fields(object: &Value, known: &[&str]) -> Result<(), String> {
     let unknown = other_fields(object, known).into_iter().next();
     unknown.map_or(Ok(()), |unknown| {
-        Err(format!("`{unknown}` is no field here; there are {}", known.join(", ")))
+        Err(format!("`{unknown}` is not a field here; the fields are {}", known.join(", ")))
     })
 }
 
@@ -114,7 +114,7 @@ fn input(test: &Value, most: usize) -> Result<BTreeMap<Labels, Vec<Option<f64>>>
             values
                 .extend(expand_values(word, most - values.len()).ok_or_else(|| format!("`{word}`: {why}"))?);
             if count + values.len() > SAMPLES_MAX {
-                return Err(format!("a test may have {SAMPLES_MAX} samples"));
+                return Err(format!("a test may have at most {SAMPLES_MAX} samples"));
             }
         }
         count += values.len();
@@ -181,7 +181,7 @@ fn check_expression(replay: &Replay<'_>, check: &Value, at_ms: i64) -> Result<()
         let number = value
             .parse()
             .or(value.replacen('.', "", 1).parse())
-            .map_err(|_| format!("`{value}` is no number"))?;
+            .map_err(|_| format!("`{value}` is not a number"))?;
         Ok((series_labels(&text(sample, "labels")?.unwrap_or_default())?, number))
     };
     let mut expected =

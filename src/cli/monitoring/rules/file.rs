@@ -100,7 +100,7 @@ impl Files {
         for (at, group) in groups.iter().enumerate() {
             let pointer = format!("{pointer}{within}/{at}");
             let Some(rules) = list(&group["rules"]) else {
-                self.left_out.push(format!("{}: `rules` of this group is no list", place(&pointer)));
+                self.left_out.push(format!("{}: `rules` of this group is not a list", place(&pointer)));
                 continue;
             };
             for (at, fields) in rules.iter().enumerate() {
@@ -122,7 +122,10 @@ impl Files {
 
 fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<Rule, String> {
     if let Some(unknown) = other_fields(fields, &RULE_FIELDS).first() {
-        return Err(format!("`{unknown}` is no field of a rule; there are {}", RULE_FIELDS.join(", ")));
+        return Err(format!(
+            "`{unknown}` is not a field of a rule; the fields are {}",
+            RULE_FIELDS.join(", ")
+        ));
     }
     let (name, is_alert) = match (text(fields, "alert")?, text(fields, "record")?) {
         (Some(name), None) => (name, true),

@@ -68,7 +68,10 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
         return Err("a test file has one document, with `rule_files` and `tests`".into());
     };
     if let Some(unknown) = other_fields(document, &FILE_FIELDS).first() {
-        return Err(format!("`{unknown}` is no field of a test file; there are {}", FILE_FIELDS.join(", ")));
+        return Err(format!(
+            "`{unknown}` is not a field of a test file; the fields are {}",
+            FILE_FIELDS.join(", ")
+        ));
     }
     let names = |field: &str| {
         let names =
@@ -85,10 +88,9 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
         paths.extend(found);
     }
     let mut files = file::read_with_documents(&read(&paths)?);
-    let unknown = files
-        .rules
-        .iter()
-        .find_map(|rule| Some(format!("{}: `{}` is no field of a group", rule.place, rule.ignored.first()?)));
+    let unknown = files.rules.iter().find_map(|rule| {
+        Some(format!("{}: `{}` is not a field of a group", rule.place, rule.ignored.first()?))
+    });
     files.left_out.extend(unknown);
     if !files.left_out.is_empty() {
         return Err(files.left_out.join("\n"));

@@ -9,6 +9,7 @@ use clap::Subcommand;
 use rscaler_client::{Client, ITEMS_MAX};
 use rscaler_types::{Kind, Name, ProjectFile, ProjectState, ProjectVersion};
 
+use super::selection::KindListArgs;
 use crate::failure::Done;
 use crate::output;
 use crate::output::{Column, Format, ago, cell};
@@ -22,7 +23,7 @@ const HASH_SHOWN: usize = 12;
 #[derive(Subcommand, Debug)]
 pub enum ProjectsCommand {
     /// List the projects with their newest versions
-    List,
+    List(KindListArgs),
     /// Upload a directory as a new version, without what git ignores
     Push(push::PushArgs),
     /// Fetch the git repository of a project
@@ -59,11 +60,11 @@ pub enum ProjectsCommand {
 #[derive(clap::Args, Debug)]
 pub struct Which {
     /// The name of the project
-    #[arg(value_parser = values::name, add = complete::names(Kind::Project))]
+    #[arg(value_parser = values::name_of(Kind::Project), add = complete::names(Kind::Project))]
     project: Name,
 }
 
-const STATE_COLUMNS: &[Column<ProjectState>] = &[
+pub(super) const STATE_COLUMNS: &[Column<ProjectState>] = &[
     ("name", |it| cell(&it.project)),
     ("version", |it| cell(&it.versions.first().map(|newest| newest.version))),
     ("commit", |it| cell(&it.versions.first().and_then(commit))),
@@ -94,8 +95,11 @@ const FILE_COLUMNS: &[Column<ProjectFile>] = &[
 
 pub(crate) async fn projects(client: &Client, format: Format, command: ProjectsCommand) -> Done {
     match command {
-        ProjectsCommand::List => {
-            output::items(format, &client.project_states(ITEMS_MAX).await?, STATE_COLUMNS)
+        ProjectsCommand::List(args) => {
+            let read = async || client.project_states(ITEMS_MAX).await;
+            args.print(client, format, (Kind::Project, STATE_COLUMNS), |it| it.project.to_string(), read)
+                .await
+                .map(|_| ())
         }
         ProjectsCommand::Push(args) => push::push(client, format, args).await,
         ProjectsCommand::Sync(Which { project }) => {

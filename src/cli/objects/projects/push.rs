@@ -29,7 +29,7 @@ const NAMED_MAX: usize = 10;
 #[derive(clap::Args, Debug)]
 pub struct PushArgs {
     /// The name of the project. It is created if it does not exist
-    #[arg(value_parser = values::name, add = complete::names(Kind::Project))]
+    #[arg(value_parser = values::name_of(Kind::Project), add = complete::names(Kind::Project))]
     project: Name,
     /// The directory to upload
     #[arg(default_value = ".", value_hint = clap::ValueHint::DirPath)]
@@ -46,7 +46,7 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
     let (project, directory) = (args.project.as_str(), &args.directory);
     if !directory.is_dir() {
         return Err(Failure::Usage(format!(
-            "{} is no directory: for one file, use `rscaler files put`",
+            "{} is not a directory: for one file, use `rscaler files put`",
             directory.display()
         )));
     }
@@ -78,7 +78,7 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
             _ => output::object(format, &pushed),
         };
     }
-    Err(failed(io::Error::other("the control plane has no room to keep its pieces: see `rscaler status`")))
+    Err(failed(io::Error::other("the control plane has no room for this project: see `rscaler status`")))
 }
 
 /// What belongs to the project.
@@ -106,7 +106,7 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
         let (named, others) = left_out.split_at(left_out.len().min(NAMED_MAX));
         let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
         eprintln!(
-            "left out what git ignores: {}{more}. --all uploads that, for all users to read",
+            "left out what git ignores: {}{more}. --all uploads these files too, and all users can then read them",
             named.join(", ")
         );
     }

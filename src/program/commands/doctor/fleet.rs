@@ -126,7 +126,7 @@ async fn check_triggers(client: &Client) -> Result<Vec<Finding>, Error> {
     }
     let mut findings = Vec::new();
     if !unwatched.is_empty() {
-        let advice = "`rscaler nodes add HOST --cluster NAME --triggers` adds the usual ones, also for a host that is known";
+        let advice = "`rscaler hosts add HOST --cluster NAME --triggers` adds the usual triggers, even for a known host";
         findings.push(Finding::warning(
             CHECK,
             format!("no trigger watches these clusters: {}", some_of(&unwatched)),

@@ -174,7 +174,7 @@ fn the_cluster_is_the_first_innermost_group() {
     let imported = home.import("ansible-inventory hosts");
     assert_eq!(imported.get("node", "lone")["cluster"], "ungrouped");
     assert_eq!(imported.get("node", "web01")["cluster"], "web");
-    imported.assert_says(&["web01: it is in several groups", "no user is named, so it is yours"]);
+    imported.assert_says(&["web01: it is in several groups", "no user is named, so your own user"]);
 }
 
 #[test]

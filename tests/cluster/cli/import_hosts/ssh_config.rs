@@ -111,7 +111,7 @@ fn jump_hosts_become_nodes() {
         "b: it is another name of gate",
         "behind-socks, socks: its ProxyCommand is not a plain `ssh",
         "loop: its jump hosts form a loop",
-        "elsewhere, inner: it is a node because other hosts are reached through it",
+        "elsewhere, inner: it is imported because other hosts are reached through it",
     ]);
     imported.assert_hides("hunter2");
 }

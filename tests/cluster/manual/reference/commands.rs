@@ -3,23 +3,62 @@
 use clap::builder::StyledStr;
 use clap::{Arg, Command};
 use rscaler::for_tests::cli::command;
+use rscaler_cli::grammar::{FLAGS, GROUPS, Noun, PHRASES, VERBS};
+use rscaler_cli::list;
 
 use super::{table, title};
 use crate::manual::page::anchor;
 
 pub(super) fn page() -> String {
     let mut root = command().disable_help_subcommand(true);
+    let spellings = spellings(&root);
     root.build();
-    let overview = subcommands(&root).map(|command| {
-        let link = format!("[`{}`](#{})", command.get_name(), anchor(command.get_bin_name().unwrap()));
-        [link, text(command.get_about())]
+    let overview = GROUPS.iter().map(|(title, names)| {
+        let links = names.iter().map(|name| format!("[`{name}`](#{})", anchor(&format!("rscaler {name}"))));
+        [title.to_string(), links.collect::<Vec<_>>().join(", ")]
     });
-    let mut page = title("Commands", "the program's help, which `rscaler help COMMAND` shows");
-    page += &table(["Command", "What it does"], overview);
+    let mut page = title("Commands", "the program's help, which `rscaler help COMMAND` shows with examples");
+    page += &table(["Purpose", "Commands"], overview);
+    page += &spellings;
     page += "\n## Options of all commands\n";
     page += &arguments(root.get_arguments());
-    page.extend(subcommands(&root).map(|command| section(command, "##")));
+    page += "\n## Options of lists\n";
+    page += &arguments(root.find_subcommand("get").unwrap().get_arguments().filter(|arg| is_of_lists(arg)));
+    let grouped = GROUPS.iter().flat_map(|(_, names)| names.iter());
+    page.extend(grouped.map(|name| section(root.find_subcommand(name).unwrap(), "##")));
     page
+}
+
+/// The nouns with their verbs, and all synonyms.
+fn spellings(root: &Command) -> String {
+    let of_all_kinds = |verb: &String| {
+        Noun::all().filter(|noun| matches!(noun, Noun::Kind(_))).all(|noun| noun.verbs(root).contains(verb))
+    };
+    let shared: Vec<String> =
+        Noun::all().next().unwrap().verbs(root).into_iter().filter(of_all_kinds).collect();
+    let nouns = Noun::all().map(|noun| {
+        let mut verbs = noun.verbs(root);
+        let is_kind = matches!(noun, Noun::Kind(_));
+        verbs.retain(|verb| !is_kind || !shared.contains(verb));
+        [code(&noun.names()), if is_kind { "yes" } else { "" }.to_string(), code(&verbs)]
+    });
+    let synonyms = VERBS.iter().chain(FLAGS).filter(|names| names.len() > 1);
+    let synonyms = synonyms.map(|names| [code(&names[..1]), code(&names[1..])]);
+    let phrases = PHRASES.iter().map(|(typed, meant)| [code(&[meant]), code(&[typed])]);
+    format!(
+        "\n## Nouns and verbs\n\nWrite `NOUN VERB` or `VERB NOUN`. Each kind of object has the verbs {}.\n{}\n## Synonyms\n{}",
+        code(&shared),
+        table(["Noun", "Is a kind", "Further verbs"], nouns),
+        table(["Spelling", "Means the same"], synonyms.chain(phrases)),
+    )
+}
+
+fn code(words: &[impl AsRef<str>]) -> String {
+    words.iter().map(|word| format!("`{}`", word.as_ref())).collect::<Vec<_>>().join(", ")
+}
+
+fn is_of_lists(arg: &Arg) -> bool {
+    arg.get_help_heading() == Some(list::HEADING)
 }
 
 fn subcommands(command: &Command) -> impl Iterator<Item = &Command> {
@@ -36,7 +75,12 @@ fn section(command: &Command, heading: &str) -> String {
         usage.join("\n")
     );
     let is_own = |arg: &&Arg| !arg.is_global_set() && !["help", "version"].contains(&arg.get_id().as_str());
-    section += &arguments(command.get_arguments().filter(is_own));
+    section += &arguments(command.get_arguments().filter(is_own).filter(|arg| !is_of_lists(arg)));
+    let of_lists = command.get_arguments().filter(|arg| is_of_lists(arg));
+    let of_lists: Vec<String> = of_lists.map(|arg| format!("--{}", arg.get_long().unwrap())).collect();
+    if !of_lists.is_empty() {
+        section += &format!("\n[Options of lists](#options-of-lists): {}.\n", code(&of_lists));
+    }
     if let Some(more) = command.get_after_long_help().or(command.get_after_help()) {
         section += &format!("\n```text\n{more}\n```\n");
     }

@@ -129,7 +129,7 @@ async fn a_script_runs_a_command_on_a_large_cluster_with_the_options_that_it_alw
     plane.apply(&nodes.fold("{kind: cluster, name: web}\n".to_string(), |all, node| all + &node));
     let line = "run --cluster web --max-failures 25 --parallelism 0 --batch 0 --detach -- true";
     let (id, stderr) = both_streams(&plane, &line.split(' ').collect::<Vec<_>>());
-    assert!(stderr.contains("25% of the nodes"), "{stderr}");
+    assert!(stderr.contains("25% of the hosts"), "{stderr}");
     let run = plane.get(&format!("runs/{}", id.trim())).await.unwrap();
     assert_eq!(run["steps"][0]["details"]["max_failures"], "25%", "{run}");
     // A pattern may fit more than was meant, so it still needs `--yes`.

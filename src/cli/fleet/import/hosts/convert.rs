@@ -1,4 +1,4 @@
-//! Turns hosts into nodes, with the clusters and SSH profiles that these need. Hosts with the same login share a profile.
+//! Turns hosts into documents, with the clusters and SSH profiles that the hosts need. Hosts with the same login share a profile.
 
 use std::collections::BTreeMap;
 
@@ -25,16 +25,16 @@ const DESCRIPTION_BYTES_MAX: usize = 4096;
 /// The options of all imports of hosts.
 #[derive(Args, Debug)]
 pub(super) struct Options {
-    /// Put all nodes into this cluster. Default: the group that the file names, or else `imported`
+    /// Put all hosts into this cluster. Default: the group that the file names, or else `imported`
     #[arg(long, value_parser = values::name)]
     cluster: Option<Name>,
-    /// Give all nodes this SSH profile, which exists already, and print no profiles
+    /// Give all hosts this SSH profile, which exists already, and print no profiles
     #[arg(long, value_name = "NAME", value_parser = values::name, conflicts_with_all = ["user", "key", "host_key"])]
     ssh_profile: Option<Name>,
     /// The user of hosts for which the file names none
     #[arg(long)]
     pub(super) user: Option<String>,
-    /// The private key of hosts for which the file names no key and no password. Default: that of OpenSSH
+    /// The private key of hosts for which the file names no key and no password. Default: the key that OpenSSH would use
     #[arg(long, value_name = "FILE")]
     key: Option<String>,
     /// Which host keys the profiles trust. Default: `accept-new`, unless the file asks for strict checking
@@ -85,7 +85,7 @@ struct Known<'a> {
     routes: BTreeMap<Route<'a>, &'a Host>,
     /// `None` for hosts that were left out.
     nodes: BTreeMap<&'a Host, Option<Name>>,
-    /// The first node at each address, port and jump host.
+    /// The first host at each address, port and jump host.
     machines: BTreeMap<(&'a str, u16, Option<Name>), Name>,
     clusters: BTreeMap<String, Name>,
     /// By their fields as JSON.
@@ -95,7 +95,7 @@ struct Known<'a> {
 }
 
 impl<'a> Converter<'a> {
-    /// The node of a host, or `None` if it is left out.
+    /// The name of the document for a host, or `None` if it is left out.
     fn node(&mut self, host: &'a Host) -> Option<Name> {
         if let Some(node) = self.known.nodes.get(host) {
             return node.clone();
@@ -121,7 +121,7 @@ impl<'a> Converter<'a> {
             }
         };
         let name = self.known.names.remove(host).unwrap_or_else(|| {
-            self.notes.remark(&host.name, "it is a node because other hosts are reached through it");
+            self.notes.remark(&host.name, "it is imported because other hosts are reached through it");
             self.import.reserve(Kind::Node, &host.name)
         });
         let fields = json!({
@@ -133,13 +133,13 @@ impl<'a> Converter<'a> {
         let machine = (host.hostname.as_str(), host.port_or_default(), jump);
         let first = self.known.machines.entry(machine).or_insert_with(|| name.clone());
         if *first != name {
-            let text = format!("it has the address of node {first}, so a command for both runs there twice");
+            let text = format!("it has the address of host {first}, so a command for both runs there twice");
             self.notes.remark(name.as_str(), &text);
         }
         Ok(name)
     }
 
-    /// The node of a jump host.
+    /// The name of the document for a jump host.
     fn jump(&mut self, hop: &'a Host) -> Result<Name, String> {
         let hop = *self.known.routes.entry(hop.route()).or_insert(hop);
         if hop.login.profile.is_none() && self.user(hop).is_none() {
@@ -174,7 +174,7 @@ impl<'a> Converter<'a> {
         if login.user.is_none() && self.options.user.is_none() {
             self.notes.remark(
                 &host.name,
-                &format!("no user is named, so it is yours, {user}; --user names another"),
+                &format!("no user is named, so your own user {user} is used; --user names another"),
             );
         }
         let key = self.key(host);
@@ -214,7 +214,7 @@ impl<'a> Converter<'a> {
             let origin = "the private key, which the file does not name".to_string();
             return Some(Secret::UnknownFile { identity: String::new(), origin });
         };
-        self.notes.remark(&host.name, &format!("no key is named, so it is {path}; --key names another"));
+        self.notes.remark(&host.name, &format!("no key is named, so {path} is used; --key names another"));
         Some(Secret::File(path.to_string()))
     }
 
@@ -277,7 +277,7 @@ impl<'a> Converter<'a> {
             } else if labels.get(key).is_some_and(|first| first != value) {
                 "a host has two values for it, and the first is kept".to_string()
             } else if labels.len() == LABELS_MAX {
-                format!("a node has at most {LABELS_MAX} labels")
+                format!("a host has at most {LABELS_MAX} labels")
             } else {
                 labels.insert(key.clone(), value.clone());
                 continue;

@@ -1,6 +1,6 @@
 //! `import ssh-config`, `import ansible-inventory` and `import hosts`.
 //!
-//! [`rscaler_host_lists`] reads [`Host`]s, and [`convert`] turns these into clusters, SSH profiles and nodes.
+//! [`rscaler_host_lists`] reads [`Host`]s, and [`convert`] turns them into documents.
 
 mod convert;
 
@@ -38,7 +38,7 @@ pub struct AnsibleArgs {
     /// Also read `group_vars` and `host_vars` in this directory, as a playbook there would
     #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
-    /// The variables that become labels, with commas between them. Default: those that the inventory itself sets
+    /// The variables that become labels, with commas between them. Default: the variables that the inventory itself sets
     #[arg(long, value_name = "VARIABLES", value_delimiter = ',')]
     labels: Option<Vec<String>>,
     #[command(flatten)]

@@ -68,7 +68,7 @@ kind: ConfigMap
         "clusters": ["web"], "interval": "30s", "group": "hosts", "position": 1, "limit": 5});
     assert_eq!(documents, [counter, trigger]);
     for told in [
-        "file:18: Typo: `fr` is no field",
+        "file:18: Typo: `fr` is not a field",
         "file:19: Broken: ",
         "file:20: Template: annotations.summary: ",
         "file:22: this document has no list `groups`",

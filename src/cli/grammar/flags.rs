@@ -1,0 +1,53 @@
+//! The synonyms of options. A command declares an option under one of its names, and gets all of them.
+
+use clap::{Arg, Command};
+
+/// The names of each option. Help shows the first one.
+pub const FLAGS: &[&[&str]] = &[
+    &["--host", "--node", "--hosts", "--nodes"],
+    &["--label", "--labels", "--selector", "-l"],
+    &["--file", "--filename", "-f"],
+    &["--state", "--status", "-s"],
+    &["--sort", "--sort-by"],
+    &["--limit", "-L"],
+    &["--by", "--user", "--actor"],
+    &["--object", "--for"],
+    &["--yes", "-y"],
+    &["--output", "--format", "-o"],
+];
+
+/// Commands that start peers. Their `--labels`, `--nodes` and `--user` mean something else.
+const UNCHANGED: [&str; 4] = ["server", "init", "join", "demo"];
+
+pub(super) fn add_synonyms(command: Command) -> Command {
+    if command.is_hide_set() || UNCHANGED.contains(&command.get_name()) {
+        return command;
+    }
+    let longs = command.get_arguments().filter_map(|it| it.get_long().map(|long| format!("--{long}")));
+    let shorts = command.get_arguments().filter_map(|it| it.get_short().map(|short| format!("-{short}")));
+    let taken: Vec<String> = longs.chain(shorts).collect();
+    command.mut_args(|option| with_synonyms(option, &taken)).mut_subcommands(add_synonyms)
+}
+
+fn with_synonyms(mut option: Arg, taken: &[String]) -> Arg {
+    let Some(declared) = option.get_long().map(|long| format!("--{long}")) else { return option };
+    // `--user` and `--for` are synonyms only of the first name: where a command declares them, they mean something else.
+    let is_declared = |names: &&&[&str]| match names[0] {
+        "--host" | "--label" => names[..3].contains(&declared.as_str()),
+        first => first == declared,
+    };
+    let Some(names) = FLAGS.iter().find(is_declared) else { return option };
+    let is_free = |name: &&&str| **name == declared || !taken.iter().any(|other| other == **name);
+    let mut is_first = true;
+    for name in names.iter().filter(is_free) {
+        option = match name.strip_prefix("--") {
+            Some(long) if std::mem::take(&mut is_first) => option.long(long),
+            Some(long) => option.alias(long),
+            None => match name.chars().last() {
+                Some(short) if option.get_short().is_none() => option.short(short),
+                _ => option,
+            },
+        };
+    }
+    if names[0] == "--host" { option.value_name("HOST") } else { option }
+}

@@ -1,0 +1,56 @@
+//! The grammar of the command line: `NOUN VERB` or `VERB NOUN`, with the nouns in both numbers and the usual synonyms of verbs.
+//!
+//! clap knows each command once, under one spelling. [`parse`] first rewrites the other spellings into that one, so a new
+//! kind needs no entry here. [`words`] has the vocabulary, and [`rewrite`] the rules.
+
+mod errors;
+mod expand;
+mod flags;
+mod help;
+mod rewrite;
+mod words;
+
+use std::ffi::OsString;
+
+use clap::error::ErrorKind;
+use clap::{ArgMatches, Command};
+
+pub(crate) use self::expand::for_completion;
+pub use self::flags::FLAGS;
+pub use self::help::{EXAMPLES, GROUPS};
+use self::rewrite::Rewritten;
+pub use self::words::{Noun, PHRASES, VERBS};
+use crate::output::Format;
+
+/// The commands that print names with `-o name`, beside all lists.
+const PRINT_NAMES: [&str; 3] = ["apply", "create", "delete"];
+
+/// Adds what all commands have in common: the other names of nouns and flags, and the layout of the help.
+pub fn complete_tree(tree: Command) -> Command {
+    help::add(flags::add_synonyms(expand::add_names_of_nouns(tree)))
+}
+
+/// Reads a command line, whose first word is the program.
+pub fn parse(tree: Command, line: Vec<OsString>) -> Result<ArgMatches, clap::Error> {
+    let matches = match rewrite::rewrite(&tree, line)? {
+        Rewritten::Line(line) => tree.try_get_matches_from(line).map_err(errors::with_tip)?,
+        Rewritten::HelpOf(noun) => {
+            expand::with_verbs(tree, noun).try_get_matches_from(["rscaler", noun.plural(), "--help"])?
+        }
+    };
+    check_format(&matches)?;
+    Ok(matches)
+}
+
+/// Refuses `-o name` before a command runs whose result has no name. A new token, for example, would be lost.
+fn check_format(matches: &ArgMatches) -> Result<(), clap::Error> {
+    let mut commands = std::iter::successors(matches.subcommand(), |(_, inner)| inner.subcommand());
+    let Some(first) = commands.next() else { return Ok(()) };
+    let (_, last) = commands.last().unwrap_or(first);
+    let is_list = last.ids().any(|id| id == "watch");
+    if matches.get_one("format") != Some(&Format::Name) || is_list || PRINT_NAMES.contains(&first.0) {
+        return Ok(());
+    }
+    let message = "`-o name` is for lists, `apply`, `create` and `delete`. Use `-o json` or `-o yaml` here\n";
+    Err(clap::Error::raw(ErrorKind::InvalidValue, message))
+}

@@ -1,0 +1,225 @@
+//! Rewrites a command line into the spelling that clap knows. A line that has this spelling already keeps its meaning.
+
+use std::ffi::OsString;
+
+use clap::{Arg, Command};
+
+use super::errors;
+use super::words::{Meaning, Noun, PHRASES, is_for_all_kinds, synonyms};
+
+pub(super) enum Rewritten {
+    Line(Vec<OsString>),
+    /// The line asks which verbs this noun has.
+    HelpOf(Noun),
+}
+
+/// A command line, with the words that are neither options nor their values.
+struct Line {
+    all: Vec<OsString>,
+    /// The words before `--`, each with its position in `all`.
+    words: Vec<(usize, String)>,
+    asks_for_help: bool,
+}
+
+pub(super) fn rewrite(tree: &Command, line: Vec<OsString>) -> Result<Rewritten, clap::Error> {
+    let mut line = Line::read(tree, line);
+    if line.word(0) == Some("help") && line.word(1).is_some() {
+        let mut rest = line.replace(1, Vec::new());
+        rest.push("--help".into());
+        line = Line::read(tree, rest);
+    }
+    if let Some((typed, meant)) = PHRASES.iter().find(|(typed, _)| line.begins_with(typed)) {
+        let meant = meant.split(' ').map(str::to_string).collect();
+        return Ok(Rewritten::Line(line.replace(typed.split(' ').count(), meant)));
+    }
+    let Some(first) = line.word(0).filter(|word| *word != "help") else {
+        return Ok(Rewritten::Line(line.all));
+    };
+    let command = tree.find_subcommand(first);
+    if let Some(rewritten) = noun_and_verb(tree, &line) {
+        return Ok(Rewritten::Line(rewritten));
+    }
+    if let Some(rewritten) = verb_and_noun(tree, &line)? {
+        return Ok(Rewritten::Line(rewritten));
+    }
+    match (first_noun(tree, &line), command) {
+        // `run` is the singular of `runs` only before a verb.
+        (Some(noun), _) if first != "run" => noun_alone(tree, noun, line),
+        (_, Some(_)) => Ok(Rewritten::Line(line.all)),
+        (_, None) => verb_alone(tree, &line).map(Rewritten::Line),
+    }
+}
+
+/// The noun with which the line begins. `ssh` is a command, although it is also short for `ssh-profile`.
+fn first_noun(tree: &Command, line: &Line) -> Option<Noun> {
+    let word = line.word(0)?;
+    let noun = Noun::of(word)?;
+    let own = noun.command(tree).map(Command::get_name);
+    let is_other_command = tree.find_subcommand(word).is_some_and(|command| Some(command.get_name()) != own);
+    (!is_other_command || word == "run").then_some(noun)
+}
+
+/// `triggers list`
+fn noun_and_verb(tree: &Command, line: &Line) -> Option<Vec<OsString>> {
+    let noun = first_noun(tree, line)?;
+    // `run --host web01 ls` lacks a `--`; it does not ask for a list of runs.
+    if line.word(0) == Some("run") && !line.begins_with(&format!("run {}", line.word(1)?)) {
+        return None;
+    }
+    let meaning = noun.meaning(tree, line.word(1)?, line.word(2).is_some())?;
+    Some(line.with_meaning(noun, &meaning))
+}
+
+/// `list triggers`, `cancel run/7`
+fn verb_and_noun(tree: &Command, line: &Line) -> Result<Option<Vec<OsString>>, clap::Error> {
+    let (Some(verb), Some(object)) = (line.word(0), line.word(1)) else { return Ok(None) };
+    let (noun, name) = object.split_once('/').map_or((object, None), |(noun, name)| (noun, Some(name)));
+    let Some(noun) = Noun::of(noun) else { return Ok(None) };
+    // `create user` has options of its own. All other commands for all kinds read the kind themselves.
+    let has_own_create = verb == "create" && noun.own_verb(tree, verb).is_some();
+    if is_for_all_kinds(tree, verb) && matches!(noun, Noun::Kind(_)) && !has_own_create {
+        return Ok(None);
+    }
+    let meaning = noun.meaning(tree, verb, name.is_some() || line.word(2).is_some());
+    let command = tree.find_subcommand(verb);
+    let is_verb = !synonyms(verb).is_empty();
+    if let Some(command) = command.filter(|_| !is_verb || verb == "run") {
+        // The word after another command is its argument: `import hosts`, or `mute host 1h` for a trigger named `host`.
+        let arguments = command.get_positionals().filter(|it| !it.is_last_set()).count();
+        let takes_words = arguments > 0 || command.has_subcommands();
+        let has_extra_word = line.words.len() > arguments + 1
+            || line.word(2).is_some_and(|word| word.starts_with(char::is_alphabetic));
+        let is_kind_and_name = has_extra_word && matches!(meaning, Some(Meaning::Elsewhere(_)));
+        if (takes_words && !is_kind_and_name) || !line.begins_with(&format!("{verb} {object}")) {
+            return Ok(None);
+        }
+    }
+    let Some(meaning) = meaning else {
+        let is_unknown =
+            !is_verb && (command.is_some() || Noun::of(verb).is_some() || !is_own_verb(tree, verb));
+        return if is_unknown { Ok(None) } else { Err(errors::no_such_verb(tree, noun, verb)) };
+    };
+    Ok(Some(match name {
+        Some(_) => line.replace(2, [meaning.words(), vec![object.to_string()]].concat()),
+        None => line.with_meaning(noun, &meaning),
+    }))
+}
+
+fn is_own_verb(tree: &Command, word: &str) -> bool {
+    Noun::all().any(|noun| noun.own_verb(tree, word).is_some())
+}
+
+/// `triggers`, `triggers --help`, or a noun before a word that is not one of its verbs.
+fn noun_alone(tree: &Command, noun: Noun, line: Line) -> Result<Rewritten, clap::Error> {
+    let is_list = noun.command(tree).is_some_and(|command| !command.is_subcommand_required_set());
+    match (line.word(1), noun.meaning(tree, "list", false)) {
+        _ if is_list => Ok(Rewritten::Line(line.all)),
+        (Some("help"), _) => Ok(Rewritten::HelpOf(noun)),
+        (Some(word), _) => Err(errors::no_such_verb(tree, noun, word)),
+        (None, Some(list)) if !line.asks_for_help => {
+            let kind = matches!(list, Meaning::ForAllKinds(_)).then(|| noun.plural().to_string());
+            Ok(Rewritten::Line(line.replace(1, list.words().into_iter().chain(kind).collect())))
+        }
+        (None, _) if line.asks_for_help => Ok(Rewritten::HelpOf(noun)),
+        (None, _) => Ok(Rewritten::Line(line.all)),
+    }
+}
+
+/// `rm -f fleet.yaml`, `ls all`, or a first word that is not known.
+fn verb_alone(tree: &Command, line: &Line) -> Result<Vec<OsString>, clap::Error> {
+    let word = line.word(0).unwrap_or_default();
+    // A verb of only one noun needs no noun: `approve 7`.
+    let meanings: Vec<Meaning> = Noun::all().filter_map(|noun| noun.meaning(tree, word, true)).collect();
+    if let [only @ Meaning::Words(_)] = meanings.as_slice() {
+        return Ok(line.replace(1, only.words()));
+    }
+    let command = match synonyms(word).first().copied() {
+        Some("list") => "get",
+        Some("show") => "describe",
+        Some(verb) if tree.find_subcommand(verb).is_some() => verb,
+        _ => return Err(errors::no_such_command(tree, word, line.word(1))),
+    };
+    Ok(line.replace(1, vec![command.to_string()]))
+}
+
+impl Line {
+    fn read(tree: &Command, all: Vec<OsString>) -> Line {
+        let mut line = Line { all, words: Vec::new(), asks_for_help: false };
+        let mut position = 1;
+        while let Some(word) = line.all.get(position).map(|word| word.to_string_lossy().into_owned()) {
+            match word.as_str() {
+                "--" => break,
+                "-h" | "--help" => line.asks_for_help = true,
+                // The spellings of gh and kubectl.
+                "--json" => line.all[position] = "--output=json".into(),
+                "--dry-run=client" | "--dry-run=server" => line.all[position] = "--dry-run".into(),
+                option if option.len() > 1 && option.starts_with('-') => {
+                    let command = line.word(0).and_then(|first| tree.find_subcommand(first));
+                    let known =
+                        command.and_then(|it| find_option(it, option)).or_else(|| find_option(tree, option));
+                    position += usize::from(known.is_some_and(|it| it.get_action().takes_values()));
+                }
+                _ => line.words.push((position, word.clone())),
+            }
+            position += 1;
+        }
+        line
+    }
+
+    fn word(&self, number: usize) -> Option<&str> {
+        self.words.get(number).map(|(_, word)| word.as_str())
+    }
+
+    /// Whether the first words are these, with no option between them.
+    fn begins_with(&self, phrase: &str) -> bool {
+        let Some((first, _)) = self.words.first() else { return false };
+        phrase
+            .split(' ')
+            .zip(*first..)
+            .all(|(word, position)| self.all.get(position).is_some_and(|it| it == word))
+    }
+
+    /// The line with other words instead of its first `count`. All options come after the new words.
+    fn replace(&self, count: usize, words: Vec<String>) -> Vec<OsString> {
+        let is_replaced = |position: usize| self.words.iter().take(count).any(|(at, _)| *at == position);
+        let rest = self.all.iter().enumerate().skip(1).filter(|(position, _)| !is_replaced(*position));
+        let program = self.all.iter().take(1).cloned();
+        program
+            .chain(words.into_iter().map(OsString::from))
+            .chain(rest.map(|(_, word)| word.clone()))
+            .collect()
+    }
+
+    /// The line with `meaning` instead of its noun and its verb.
+    fn with_meaning(&self, noun: Noun, meaning: &Meaning) -> Vec<OsString> {
+        let mut words = meaning.words();
+        match (meaning, self.word(2)) {
+            (Meaning::ForAllKinds(_), _) => words.push(noun.plural().to_string()),
+            (Meaning::Elsewhere(_), Some(name)) => {
+                let kind = if name.contains('/') { String::new() } else { format!("{}/", noun.singular()) };
+                words.push(kind + name);
+                return self.replace(3, words);
+            }
+            // Without its value, the option would take the next word.
+            (Meaning::Elsewhere(_), None) => words.retain(|word| !word.starts_with('-')),
+            (Meaning::Words(_), _) => {}
+        }
+        self.replace(2, words)
+    }
+}
+
+/// The option that is written like this, in a command or below it. A word such as `--limit=5` has its value, and is not found.
+fn find_option<'a>(command: &'a Command, written: &str) -> Option<&'a Arg> {
+    let is_it = |option: &&Arg| match written.strip_prefix("--") {
+        Some(long) => {
+            option.get_long() == Some(long) || option.get_all_aliases().is_some_and(|it| it.contains(&long))
+        }
+        None => {
+            let mut shorts =
+                option.get_short().into_iter().chain(option.get_all_short_aliases().unwrap_or_default());
+            shorts.any(|short| written[1..] == short.to_string())
+        }
+    };
+    let own = command.get_arguments().find(is_it);
+    own.or_else(|| command.get_subcommands().find_map(|inner| find_option(inner, written)))
+}

@@ -1,0 +1,188 @@
+//! Prints the result of a command that lists something: once, or with `--watch` again for each row that changes.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use serde::Serialize;
+
+use crate::failure::{Done, Failure};
+use crate::output::{self, Column, Format};
+
+/// The heading above these options in help texts.
+pub const HEADING: &str = "Lists";
+
+/// The least time between two readings of a watched list.
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+/// Columns that change all the time. A change of these alone does not print a row again.
+const RESTLESS: [&str; 8] = ["age", "since", "changed", "synced", "last contact", "applied", "lag", "value"];
+
+/// The options of all lists.
+#[derive(Args, Debug)]
+pub struct ListOptions {
+    /// After the list, print each row that is new or has changed, until Ctrl-C
+    #[arg(short, long, help_heading = HEADING)]
+    pub(crate) watch: bool,
+    /// Leave out the titles of the columns
+    #[arg(long, help_heading = HEADING)]
+    pub(crate) no_headers: bool,
+}
+
+impl ListOptions {
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.watch && !self.no_headers
+    }
+}
+
+/// How the items of a list are printed.
+pub(crate) struct List<'a, T> {
+    columns: &'a [Column<T>],
+    /// What `-o name` prints for an item, such as `node/web01`. No two items have the same name.
+    name: Box<dyn Fn(&T) -> String + 'a>,
+    /// If the list has only the newest items: how many. Older items leave it without being deleted.
+    newest: Option<usize>,
+}
+
+impl<'a, T: Serialize> List<'a, T> {
+    pub(crate) fn new(columns: &'a [Column<T>], name: impl Fn(&T) -> String + 'a) -> Self {
+        List { columns, name: Box::new(name), newest: None }
+    }
+
+    pub(crate) fn of_newest(self, limit: usize) -> Self {
+        List { newest: Some(limit), ..self }
+    }
+
+    /// Prints the items that `read` returns, and returns them. With `--watch`, it returns only an error.
+    pub(crate) async fn print(
+        &self,
+        format: Format,
+        options: &ListOptions,
+        read: impl AsyncFn() -> Result<Vec<T>, Failure>,
+    ) -> Result<Vec<T>, Failure> {
+        if options.watch {
+            return self.watch(format, options, read).await;
+        }
+        let items = read().await?;
+        if format == Format::Name || (format == Format::Table && options.no_headers) {
+            self.print_rows(format, &items, 0..items.len())?;
+        } else {
+            output::items(format, &items, self.columns)?;
+        }
+        Ok(items)
+    }
+
+    async fn watch(
+        &self,
+        format: Format,
+        options: &ListOptions,
+        read: impl AsyncFn() -> Result<Vec<T>, Failure>,
+    ) -> Result<Vec<T>, Failure> {
+        let mut known = HashMap::new();
+        let mut needs_header = format == Format::Table && !options.no_headers;
+        loop {
+            let began = Instant::now();
+            let mut items = read().await?;
+            if self.newest.is_some() {
+                items.reverse();
+            }
+            if std::mem::take(&mut needs_header) {
+                output::say(&output::lines(&items, self.columns)[0])?;
+            }
+            let changes = self.changes(&mut known, &items);
+            if changes.has_gap {
+                eprintln!("rows may be missing here: raise --limit");
+            }
+            self.print_rows(format, &items, changes.rows)?;
+            changes.gone.iter().for_each(|name| eprintln!("{name} has left the list"));
+            // A large list is read less often, so that a watch takes at most a fifth of a peer's time.
+            tokio::time::sleep(WATCH_INTERVAL.max(began.elapsed() * 4)).await;
+        }
+    }
+
+    /// Compares the items with the `known` rows of the last reading, and replaces those rows.
+    fn changes(&self, known: &mut HashMap<String, Vec<String>>, items: &[T]) -> Changes {
+        let mut before = std::mem::take(known);
+        let count_before = before.len();
+        let mut rows = Vec::new();
+        for (position, item) in items.iter().enumerate() {
+            let steady = self.columns.iter().filter(|(title, _)| !RESTLESS.contains(title));
+            let mut cells: Vec<String> = steady.map(|(_, cell)| cell(item)).collect();
+            // A change of an object counts even if no column shows it.
+            cells.extend(output::value(item).map(|it| it["version"].to_string()));
+            let name = (self.name)(item);
+            if before.remove(&name).as_ref() != Some(&cells) {
+                rows.push(position);
+            }
+            known.insert(name, cells);
+        }
+        let is_all_new = count_before > 0 && before.len() == count_before;
+        let has_gap = is_all_new && self.newest == Some(items.len());
+        let mut gone: Vec<String> = before.into_keys().filter(|_| self.newest.is_none()).collect();
+        gone.sort();
+        Changes { rows, gone, has_gap }
+    }
+
+    /// Prints some of the items, without a header. Their columns are as wide as in a table of all items.
+    fn print_rows(&self, format: Format, items: &[T], rows: impl IntoIterator<Item = usize>) -> Done {
+        let mut lines = None;
+        rows.into_iter().try_for_each(|row| match format {
+            Format::Table => {
+                output::say(&lines.get_or_insert_with(|| output::lines(items, self.columns))[row + 1])
+            }
+            Format::Name => output::say(&(self.name)(&items[row])),
+            Format::Json => output::object(format, &items[row]),
+            Format::Yaml => output::say("---").and_then(|()| output::object(format, &items[row])),
+        })
+    }
+}
+
+#[derive(PartialEq, Debug, Default)]
+struct Changes {
+    /// The positions of the items that are new or have changed.
+    rows: Vec<usize>,
+    /// The names of the items that the list no longer has.
+    gone: Vec<String>,
+    /// Whether more items may have come than the list holds.
+    has_gap: bool,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::output::field;
+
+    const COLUMNS: &[Column<Value>] = &[("state", |it| field(it, "state")), ("age", |it| field(it, "age"))];
+
+    fn item(name: &str, state: &str, age: u32, version: u32) -> Value {
+        json!({"name": name, "state": state, "age": age, "version": version})
+    }
+
+    #[test]
+    fn a_watch_prints_changes_but_not_the_passing_of_time() {
+        let list = List::new(COLUMNS, |it| field(it, "name"));
+        let mut known = HashMap::new();
+        let first = ["older", "failed", "edited", "deleted"].map(|name| item(name, "ok", 1, 1));
+        assert_eq!(list.changes(&mut known, &first).rows, [0, 1, 2, 3]);
+        let second = [
+            item("older", "ok", 2, 1),
+            item("failed", "down", 2, 1),
+            item("edited", "ok", 2, 2),
+            item("new", "ok", 0, 1),
+        ];
+        let expected = Changes { rows: vec![1, 2, 3], gone: vec!["deleted".to_string()], has_gap: false };
+        assert_eq!(list.changes(&mut known, &second), expected);
+        assert_eq!(list.changes(&mut known, &second), Changes::default());
+    }
+
+    #[test]
+    fn a_list_of_the_newest_tells_of_a_gap_but_not_of_old_items() {
+        let list = List::new(COLUMNS, |it| field(it, "name")).of_newest(2);
+        let mut known = HashMap::new();
+        let mut read = |names: [&str; 2]| list.changes(&mut known, &names.map(|name| item(name, "ok", 1, 1)));
+        assert!(!read(["1", "2"]).has_gap);
+        assert_eq!(read(["2", "3"]), Changes { rows: vec![1], ..Changes::default() });
+        assert!(read(["5", "6"]).has_gap);
+    }
+}

@@ -1,0 +1,246 @@
+//! `create`, `patch`, `label`, `enable` and `disable`: changes that need no file and no editor.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rscaler_client::Client;
+use rscaler_types::{ApplyOptions, Kind, Name};
+use serde_json::{Map, Value, json};
+
+use super::selection::{Selection, Subject, SubjectParser};
+use super::sources::Sources;
+use super::{kind, print_applied};
+use crate::complete;
+use crate::failure::{Done, Failure, field_of};
+use crate::output::{self, Format};
+
+/// The kinds that have the field `enabled`.
+pub(crate) const CAN_BE_DISABLED: [Kind; 2] = [Kind::Trigger, Kind::Schedule];
+
+#[derive(Args, Debug)]
+pub struct CreateArgs {
+    /// The kind of the object, or KIND/NAME
+    #[arg(required_unless_present = "files", value_parser = SubjectParser::OneKind, add = complete::kinds())]
+    kind: Option<Subject>,
+    /// The name, and then the fields, which `rscaler explain KIND` lists. Write a list as [a,b] and a map as {a: b}
+    #[arg(value_name = "NAME | FIELD=VALUE")]
+    words: Vec<String>,
+    /// Create the objects of these YAML or JSON files; `-` is standard input
+    #[arg(short, long = "file", num_args = 1.., value_name = "FILE", conflicts_with = "kind")]
+    files: Vec<PathBuf>,
+    /// Show what would be created, without creating it
+    #[arg(long)]
+    dry_run: bool,
+}
+
+#[derive(Args, Debug)]
+pub struct PatchArgs {
+    /// The kind of the object, or KIND/NAME
+    #[arg(value_parser = SubjectParser::OneKind, add = complete::objects())]
+    kind: Subject,
+    /// The name, and then the fields to set. FIELD= without a value removes the field
+    #[arg(value_name = "NAME | FIELD=VALUE", add = complete::objects())]
+    words: Vec<String>,
+    /// A merge patch in JSON or YAML, instead of fields
+    #[arg(short, long)]
+    patch: Option<String>,
+}
+
+#[derive(Args, Debug)]
+pub struct LabelArgs {
+    /// The kind of the objects, or KIND/NAME
+    #[arg(value_parser = SubjectParser::OneKind, add = complete::objects())]
+    kind: Subject,
+    /// The names, and then the changes: KEY=VALUE sets a label, and KEY- removes it
+    #[arg(required = true, value_name = "NAME | KEY=VALUE | KEY-", add = complete::objects())]
+    words: Vec<String>,
+    /// Also replace labels that have another value
+    #[arg(long)]
+    overwrite: bool,
+    /// Change all objects of the kind
+    #[arg(long)]
+    all: bool,
+    #[command(flatten)]
+    selection: Selection,
+}
+
+#[derive(Args, Debug)]
+pub struct SwitchArgs {
+    /// `trigger` or `schedule`, or KIND/NAME
+    #[arg(value_parser = SubjectParser::OneKind, add = complete::objects())]
+    kind: Subject,
+    /// The names of the objects
+    #[arg(value_name = "NAME", add = complete::objects())]
+    names: Vec<String>,
+    /// Change all objects of the kind
+    #[arg(long, conflicts_with = "names")]
+    all: bool,
+    #[command(flatten)]
+    selection: Selection,
+}
+
+/// Runs `rscaler create`. Unlike `apply`, it fails if an object exists.
+pub(crate) async fn create(client: &Client, format: Format, args: CreateArgs) -> Done {
+    let sources = Sources::read(&args.files)?;
+    let mut documents = sources.documents();
+    if let Some(subject) = &args.kind {
+        let (kind, name, mut fields) = object_and_fields(subject, &args.words)?;
+        fields.extend([("kind".to_string(), json!(kind.as_str())), ("name".to_string(), json!(name))]);
+        documents.push(typed(&fields.into())?.to_document());
+    }
+    let explain = |error: rscaler_client::Error| match args.kind {
+        Some(_) => Failure::from(error).naming(|pointer| field_of(pointer.trim_start_matches("/0"))),
+        None => sources.explain(Failure::from(error)),
+    };
+    let apply = async |dry_run| {
+        let options = ApplyOptions { dry_run, ..ApplyOptions::default() };
+        client.apply_values(&documents, &options).await.map_err(explain)
+    };
+    let plan = apply(true).await?;
+    if let Some(old) = plan.changes.iter().find(|change| change.effect != "created") {
+        return Err(Failure::Failed(format!(
+            "{}/{} exists already, so nothing was created: change it with `apply`, `edit` or `patch`",
+            old.kind, old.name
+        )));
+    }
+    print_applied(format, &if args.dry_run { plan } else { apply(false).await? })
+}
+
+pub(crate) async fn patch(client: &Client, format: Format, args: PatchArgs) -> Done {
+    let (kind, name, fields) = object_and_fields(&args.kind, &args.words)?;
+    let patch = match (&args.patch, fields.is_empty()) {
+        (Some(text), true) => parse(text)?,
+        (None, false) => typed(&fields.into())?,
+        _ => return Err(Failure::Usage("give either FIELD=VALUE or --patch".to_string())),
+    };
+    let before: Value = client.get(kind, name.as_str()).await?;
+    send(client, format, (kind, &before), &patch.to_patch(kind, &before), "patched").await
+}
+
+pub(crate) async fn label(client: &Client, format: Format, args: LabelArgs) -> Done {
+    let mut names = Vec::new();
+    let mut labels = Map::new();
+    for word in args.words {
+        match (word.split_once('='), word.strip_suffix('-')) {
+            (Some((key, value)), _) => drop(labels.insert(key.to_string(), value.into())),
+            (None, Some(key)) => drop(labels.insert(key.to_string(), Value::Null)),
+            (None, None) => names.push(word),
+        }
+    }
+    if labels.is_empty() {
+        return Err(Failure::Usage("give KEY=VALUE to set a label, or KEY- to remove it".to_string()));
+    }
+    let objects = read_chosen(client, &args.kind, &names, &args.selection, args.all).await?;
+    for (kind, object) in objects.iter().filter(|_| !args.overwrite) {
+        for (key, value) in labels.iter().filter(|(_, value)| !value.is_null()) {
+            if let Some(old) = object["labels"][key].as_str().filter(|old| value != old) {
+                let name = output::field(object, "name");
+                return Err(Failure::Failed(format!(
+                    "{kind}/{name} has the label {key}={old}, so nothing was changed: --overwrite replaces it"
+                )));
+            }
+        }
+    }
+    let effect = if labels.values().all(Value::is_null) { "unlabeled" } else { "labeled" };
+    for (kind, object) in &objects {
+        send(client, format, (*kind, object), &json!({"labels": labels}), effect).await?;
+    }
+    Ok(())
+}
+
+/// Runs `rscaler enable` or `rscaler disable`.
+pub(crate) async fn set_enabled(client: &Client, format: Format, args: SwitchArgs, enabled: bool) -> Done {
+    let named = args.kind.objects(&args.names)?;
+    let mut kinds = named.iter().map(|(kind, _)| *kind).chain([args.kind.kind()]);
+    if let Some(kind) = kinds.find(|kind| !CAN_BE_DISABLED.contains(kind)) {
+        return Err(Failure::Usage(format!(
+            "only triggers and schedules can be enabled and disabled, not {}. `rscaler mute` holds back alerts",
+            kind::plural(kind)
+        )));
+    }
+    let effect = if enabled { "enabled" } else { "disabled" };
+    for (kind, object) in read_chosen(client, &args.kind, &args.names, &args.selection, args.all).await? {
+        send(client, format, (kind, &object), &json!({"enabled": enabled}), effect).await?;
+    }
+    Ok(())
+}
+
+/// Reads all objects before the first one is changed, so that a mistyped name changes nothing.
+async fn read_chosen(
+    client: &Client,
+    subject: &Subject,
+    names: &[String],
+    selection: &Selection,
+    all: bool,
+) -> Result<Vec<(Kind, Value)>, Failure> {
+    if subject.name.is_none() && names.is_empty() && selection.is_empty() && !all {
+        return Err(subject.lacks_name().and(". Or choose them with --label, --cluster or --all"));
+    }
+    let mut objects = Vec::new();
+    for (kind, name) in selection.objects(client, subject, names).await? {
+        objects.push((kind, client.get(kind, name.as_str()).await?));
+    }
+    Ok(objects)
+}
+
+/// Patches an object, and prints the `effect` or the new document.
+async fn send(
+    client: &Client,
+    format: Format,
+    (kind, before): (Kind, &Value),
+    patch: &Value,
+    effect: &str,
+) -> Done {
+    let name = output::field(before, "name");
+    let after = client.patch(kind, &name, patch).await?;
+    let effect = if after["version"] == before["version"] { "unchanged" } else { effect };
+    match format {
+        Format::Json => output::object(format, &super::with_kind(kind, after)),
+        Format::Yaml => output::say("---").and_then(|()| output::documents(&[kind::document(kind, &after)])),
+        _ => output::say(&format!("{kind}/{name} {effect}")),
+    }
+}
+
+/// Splits the arguments into one object and its fields. Values are texts, except for lists and maps.
+fn object_and_fields(
+    subject: &Subject,
+    words: &[String],
+) -> Result<(Kind, Name, Map<String, Value>), Failure> {
+    let names: Vec<String> = words.iter().filter(|word| !word.contains('=')).cloned().collect();
+    let (kind, name) = match subject.objects(&names)?.as_slice() {
+        [object] => object.clone(),
+        [] => return Err(Failure::Usage(format!("give the name of the {}", kind::singular(subject.kind())))),
+        _ => return Err(Failure::Usage("name one object, and write its fields as FIELD=VALUE".to_string())),
+    };
+    let mut fields = Value::Null;
+    for (path, text) in words.iter().filter_map(|word| word.split_once('=')) {
+        let mut place = &mut fields;
+        for key in path.split('.') {
+            if !place.is_object() && !place.is_null() {
+                return Err(Failure::Usage(format!(
+                    "`{path}`: the field before `{key}` has a value already"
+                )));
+            }
+            place = &mut place[key];
+        }
+        *place = match text {
+            "" => Value::Null,
+            _ if text.starts_with(['[', '{']) && text.ends_with([']', '}']) => {
+                parse(&format!("value: {text}"))?.to_texts()["value"].take()
+            }
+            _ => text.into(),
+        };
+    }
+    Ok((kind, name, fields.as_object().cloned().unwrap_or_default()))
+}
+
+/// The tree of a value, which the schema of a kind turns into numbers and flags where fields take them.
+fn typed(value: &Value) -> Result<rscaler_documents::Node, Failure> {
+    parse(&value.to_string())
+}
+
+fn parse(text: &str) -> Result<rscaler_documents::Node, Failure> {
+    let wrong = |why: String| Failure::Usage(format!("`{}`: {why}", output::shortened(text, 60)));
+    let mut nodes = rscaler_documents::parse(text).map_err(|error| wrong(error.to_string()))?;
+    nodes.pop().filter(|_| nodes.is_empty()).ok_or_else(|| wrong("one value is needed".to_string()))
+}

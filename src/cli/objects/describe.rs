@@ -1,0 +1,256 @@
+//! `describe`: an object together with its state, the objects that use it, and its recent runs and events.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
+use rscaler_types::{Event, Kind, Name, Reference, RunDocument};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::kind::{self, document};
+use super::selection::{Selection, Subject, SubjectParser};
+use super::with_kind;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::monitoring::{checks, triggers};
+use crate::output::{self, Column, Format, ago, cell, moment, printable, shortened};
+use crate::plane::status::last_backup;
+use crate::runs::{ListedTask, RUN_COLUMNS, TASK_COLUMNS, with_peers};
+
+const RUNS_MAX: usize = 5;
+const EVENTS_MAX: usize = 10;
+/// The most lines of a document, and of a part of the state, in the text for people.
+const LINES_MAX: usize = 60;
+const LINE_CHARS_MAX: usize = 200;
+/// The most names of one kind in the text for people.
+const NAMES_MAX: usize = 12;
+
+const EVENT_COLUMNS: &[Column<Event>] =
+    &[("age", |it| ago(&it.at)), ("by", |it| cell(&it.actor)), ("event", |it| cell(&it.message))];
+
+#[derive(Args, Debug)]
+pub struct DescribeArgs {
+    /// The kind of the objects, or KIND/NAME
+    #[arg(value_parser = SubjectParser::OneKind, add = complete::objects())]
+    kind: Subject,
+    /// The names of the objects. Default: all objects of the kind
+    #[arg(value_name = "NAME", add = complete::objects())]
+    names: Vec<String>,
+    #[command(flatten)]
+    selection: Selection,
+}
+
+/// A part is `None` if the kind does not have it, the caller may not read it, or the peer is too old to know it.
+#[derive(Serialize)]
+struct Description {
+    object: Value,
+    state: Option<State>,
+    used_by: Option<Vec<Reference>>,
+    runs: Option<Vec<RunDocument>>,
+    tasks: Option<Vec<ListedTask>>,
+    events: Option<Vec<Event>>,
+}
+
+#[derive(Serialize)]
+#[serde(transparent)]
+struct State {
+    data: Value,
+    /// The same for people.
+    #[serde(skip)]
+    lines: Vec<String>,
+}
+
+pub(crate) async fn describe(client: &Client, format: Format, args: DescribeArgs) -> Done {
+    let objects = args.selection.objects(client, &args.kind, &args.names).await?;
+    let is_one = args.kind.objects(&args.names)?.len() == 1;
+    let mut descriptions = Vec::new();
+    for (position, (kind, name)) in objects.iter().enumerate() {
+        let description = read(client, *kind, name).await?;
+        if format != Format::Table {
+            descriptions.push(description);
+            continue;
+        }
+        let gap = if position == 0 { "" } else { "\n" };
+        output::say(&format!("{gap}{}", text(*kind, name, &description)?))?;
+    }
+    match (format, descriptions.as_slice()) {
+        (Format::Table, _) => Ok(()),
+        (_, [description]) if is_one => output::object(format, description),
+        _ => output::items(format, &descriptions, &[]),
+    }
+}
+
+async fn read(client: &Client, kind: Kind, name: &Name) -> Result<Description, Failure> {
+    let object = with_kind(kind, client.get(kind, name.as_str()).await?);
+    let about = EventFilter {
+        object: Some(kind.to_string()),
+        name: Some(name.to_string()),
+        ..EventFilter::default()
+    };
+    Ok(Description {
+        state: optional(state(client, kind, name, &object).await)?.flatten(),
+        used_by: optional(client.references(kind, name).await)?,
+        runs: optional(newest_runs(client, kind, name, RUNS_MAX).await)?.flatten(),
+        tasks: optional(newest_tasks(client, kind, name).await)?.flatten(),
+        events: optional(client.events(&about, EVENTS_MAX).await)?,
+        object,
+    })
+}
+
+fn optional<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
+    match answer {
+        Err(error) if matches!(error.status(), Some(403 | 404)) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+/// The newest runs that an object has started, or that were started for it. `None` if its kind has no runs.
+pub(crate) async fn newest_runs(
+    client: &Client,
+    kind: Kind,
+    name: &Name,
+    most: usize,
+) -> Result<Option<Vec<RunDocument>>, Error> {
+    let mut filter = RunFilter::default();
+    let mut search = RunSearch::default();
+    match kind {
+        Kind::Cluster => filter.cluster = Some(name.to_string()),
+        Kind::Trigger => filter.trigger = Some(name.clone()),
+        Kind::Schedule => filter.schedule = Some(name.clone()),
+        Kind::Action => search.action = Some(name.clone()),
+        Kind::Job => {}
+        _ => return Ok(None),
+    }
+    let job = (kind == Kind::Job).then_some(name);
+    client.run_documents((&filter, &search, job), most).await.map(Some)
+}
+
+/// The newest tasks of a host. Unlike its runs, they include the work that was started for its whole cluster.
+async fn newest_tasks(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<ListedTask>>, Error> {
+    if kind != Kind::Node {
+        return Ok(None);
+    }
+    let filter = TaskFilter { node: Some(name.clone()), ..TaskFilter::default() };
+    Ok(Some(with_peers(client, client.tasks(&filter, RUNS_MAX).await?).await))
+}
+
+async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Result<Option<State>, Error> {
+    let (data, lines) = match kind {
+        Kind::Node => {
+            let health = client.node_states().await?.into_iter().find(|state| state.node == *name);
+            let readings = client.checks(name.as_str()).await?;
+            let mut lines = Vec::new();
+            if let Some(health) = &health {
+                let contact = health.last_contact.map(|at| format!(", last contact {} ago", ago(&at)));
+                lines.push(format!("{}{}", cell(&health.state), contact.unwrap_or_default()));
+            }
+            lines.extend(table(&readings, &checks::COLUMNS[1..]));
+            (json!({"health": health, "checks": readings}), lines)
+        }
+        Kind::Cluster => {
+            let hosts: Vec<Value> = client.list_of_cluster(Kind::Node, None, name, ITEMS_MAX).await?;
+            let hosts: Vec<&str> = hosts.iter().filter_map(|host| host["name"].as_str()).collect();
+            let mut counts = BTreeMap::<String, usize>::new();
+            for state in client.node_states().await? {
+                // Lists are sorted by name.
+                if hosts.binary_search(&state.node.as_str()).is_ok() {
+                    *counts.entry(state.state).or_default() += 1;
+                }
+            }
+            let parts: Vec<String> =
+                counts.iter().map(|(state, count)| format!("{count} {}", cell(state))).collect();
+            let line = if parts.is_empty() {
+                "no hosts".to_string()
+            } else {
+                format!("hosts: {}", parts.join(", "))
+            };
+            (json!({"hosts": counts}), vec![line])
+        }
+        Kind::Counter => {
+            let filter = CheckFilter { counter: Some(name.clone()), failing: true, ..CheckFilter::default() };
+            let failing = client.search_checks(&filter, LINES_MAX).await?;
+            let lines = if failing.is_empty() {
+                vec!["no reading fails".to_string()]
+            } else {
+                table(&failing, checks::COLUMNS)
+            };
+            (json!({"failing": failing}), lines)
+        }
+        Kind::Trigger => {
+            let status = client.trigger_status(name.as_str()).await?;
+            let alerts = optional(client.alerts(Some(name.as_str()), None).await)?.unwrap_or_default();
+            let mut lines = triggers::summary(&status, object);
+            lines.extend(table(&alerts, crate::monitoring::alerts::COLUMNS));
+            (json!(status), lines)
+        }
+        Kind::Schedule => {
+            let state = client.schedule_state(name.as_str()).await?;
+            let next =
+                state.times.first().filter(|_| state.enabled).map(|at| format!("next run at {}", moment(at)));
+            let line =
+                next.unwrap_or_else(|| if state.enabled { "no next run" } else { "disabled" }.to_string());
+            (json!(state), vec![line])
+        }
+        Kind::ScalingPolicy => {
+            let scaling = client.scaling_document(object["cluster"].as_str().unwrap_or_default()).await?;
+            (json!(scaling), crate::fleet::scale::summary(&scaling).lines().map(str::to_string).collect())
+        }
+        Kind::Project => {
+            let state = client.project_state(name.as_str()).await?;
+            (json!(state), table(std::slice::from_ref(&state), &super::projects::STATE_COLUMNS[1..]))
+        }
+        Kind::BackupPlan => {
+            let status = client.backup_status().await?;
+            let problems = status.problems.iter().map(|problem| cell(&problem.message));
+            (json!(status), [last_backup(&status)].into_iter().chain(problems).collect())
+        }
+        _ => return Ok(None),
+    };
+    Ok(Some(State { data, lines }))
+}
+
+/// The lines of a table without its margin, and none if it has no rows.
+fn table<T>(items: &[T], columns: &[Column<T>]) -> Vec<String> {
+    let lines = if items.is_empty() { Vec::new() } else { output::lines(items, columns) };
+    lines.iter().map(|line| line.strip_prefix(' ').unwrap_or(line).to_string()).collect()
+}
+
+fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Failure> {
+    let mut fields = document(kind, &description.object);
+    fields.retain(|key, _| !matches!(key.as_str(), Some("kind" | "name")));
+    let yaml = output::yaml(&fields)?;
+    let fields = yaml.lines().map(|line| shortened(&printable(line), LINE_CHARS_MAX)).collect();
+    let sections = [
+        (format!("{kind}/{name}"), Some(fields)),
+        ("State".to_string(), description.state.as_ref().map(|state| state.lines.clone())),
+        ("Used by".to_string(), description.used_by.as_deref().map(users)),
+        ("Recent runs".to_string(), description.runs.as_ref().map(|runs| table(runs, RUN_COLUMNS))),
+        ("Recent tasks".to_string(), description.tasks.as_ref().map(|tasks| table(tasks, TASK_COLUMNS))),
+        ("Recent events".to_string(), description.events.as_ref().map(|events| table(events, EVENT_COLUMNS))),
+    ];
+    let sections = sections.into_iter().filter_map(|(title, lines)| Some(section(&title, &lines?)));
+    Ok(sections.collect::<Vec<_>>().join("\n\n"))
+}
+
+fn section(title: &str, lines: &[String]) -> String {
+    let mut text = format!("{title}:{}", if lines.is_empty() { " none" } else { "" });
+    text.extend(lines.iter().take(LINES_MAX).map(|line| format!("\n  {line}")));
+    if lines.len() > LINES_MAX {
+        text += &format!("\n  ... and {} more lines, which `-o yaml` shows", lines.len() - LINES_MAX);
+    }
+    text
+}
+
+/// A line for each kind: `hosts: web01, web02`.
+fn users(references: &[Reference]) -> Vec<String> {
+    let line = |group: &[Reference]| {
+        let names: Vec<&str> = group.iter().take(NAMES_MAX).map(|it| it.name.as_str()).collect();
+        let more = group.len() - names.len();
+        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+        let kind =
+            kind::of(&group[0].kind).map_or_else(|| cell(&group[0].kind), |it| kind::plural(it).to_string());
+        format!("{kind}: {}{more}", names.join(", "))
+    };
+    references.chunk_by(|one, next| one.kind == next.kind).map(line).collect()
+}

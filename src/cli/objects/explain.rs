@@ -1,0 +1,281 @@
+//! `explain`: the kinds and their fields, from the description of the API. It needs no peer.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use rscaler_types::Kind;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::kind;
+use super::selection::kind_of;
+use crate::failure::{Done, Failure};
+use crate::output::{self, Column, Format};
+use crate::{complete, suggest};
+
+/// How many levels of fields `--recursive` shows. Some documents can contain themselves.
+const DEPTH_MAX: usize = 4;
+const TEXT_WIDTH: usize = 100;
+
+#[derive(Args, Debug)]
+pub struct ExplainArgs {
+    /// A kind, or a field of it such as trigger.steps.target. Default: list the kinds
+    #[arg(value_name = "KIND[.FIELD]", add = complete::kinds())]
+    kind: Option<String>,
+    /// Show the names of all inner fields, without their meaning
+    #[arg(long, requires = "kind")]
+    recursive: bool,
+}
+
+#[derive(Serialize)]
+struct ListedKind {
+    kind: &'static str,
+    names: Vec<&'static str>,
+    description: String,
+}
+
+const KIND_COLUMNS: &[Column<ListedKind>] = &[
+    ("kind", |it| it.names[0].to_string()),
+    ("other names", |it| it.names[1..].join(", ")),
+    ("what it is", |it| it.description.split_inclusive(". ").next().unwrap_or_default().trim().to_string()),
+];
+
+/// A kind, a type of a kind, or a field.
+#[derive(Serialize)]
+struct Explained {
+    name: String,
+    /// How its value is written.
+    value: String,
+    required: bool,
+    default: Option<Value>,
+    description: String,
+}
+
+#[derive(Serialize)]
+struct Explanation {
+    #[serde(flatten)]
+    own: Explained,
+    fields: Vec<Explained>,
+    /// The values of the field `type`, if each has its own fields.
+    types: Vec<Explained>,
+}
+
+/// A place in a document, with the schemas of the description.
+#[derive(Clone, Copy)]
+struct Place<'a> {
+    named: &'a Value,
+    schema: &'a Value,
+    is_required: bool,
+}
+
+/// Runs `rscaler explain`. `api` is the OpenAPI description.
+pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
+    let Some(path) = args.kind else {
+        let listed = Kind::ALL.map(|kind| ListedKind {
+            kind: kind.as_str(),
+            names: kind::names(kind),
+            description: Place::of(api, kind).explained("").description,
+        });
+        return output::items(format, &listed, KIND_COLUMNS);
+    };
+    let place = find(api, &path).map_err(Failure::Usage)?;
+    let explain_all = |places: BTreeMap<&str, Place>| {
+        let mut all: Vec<Explained> = places.iter().map(|(name, place)| place.explained(name)).collect();
+        all.sort_by_key(|it| !it.required);
+        all
+    };
+    let explanation = Explanation {
+        own: place.explained(&path),
+        fields: explain_all(place.fields()),
+        types: explain_all(place.types()),
+    };
+    if format != Format::Table {
+        return output::object(format, &explanation);
+    }
+    let mut text = heading(&explanation.own) + &wrapped(&explanation.own.description, "  ");
+    if args.recursive {
+        return output::say(&(text + "\n" + &place.outline(1)));
+    }
+    let types = format!("Types, each with more fields, which `rscaler explain {path}.TYPE` shows");
+    for (title, entries) in [("Fields", &explanation.fields), (types.as_str(), &explanation.types)] {
+        text.extend((!entries.is_empty()).then(|| format!("\n\n{title}:")));
+        text.extend(
+            entries.iter().map(|it| format!("\n  {}{}", heading(it), wrapped(&it.description, "      "))),
+        );
+    }
+    output::say(&text)
+}
+
+fn find<'a>(api: &'a Value, path: &str) -> Result<Place<'a>, String> {
+    let mut parts = path.split('.');
+    let mut walked = parts.next().unwrap_or_default().to_string();
+    let mut place = Place::of(api, kind_of(&walked).map_err(|why| format!("`{walked}`: {why}"))?);
+    for part in parts {
+        let types = place.types();
+        let mut inner = place.fields();
+        inner.extend(&types);
+        // A field that only some types have can be named without its type, if they agree on it.
+        let owners: Vec<(&str, Place)> =
+            types.iter().filter_map(|(name, it)| Some((*name, it.fields().remove(part)?))).collect();
+        place = match (inner.get(part), owners.as_slice()) {
+            (Some(found), _) => *found,
+            (None, [(_, first), others @ ..]) if others.iter().all(|(_, it)| it.schema == first.schema) => {
+                *first
+            }
+            (None, [_, ..]) => {
+                let paths: Vec<String> =
+                    owners.iter().map(|(name, _)| format!("{walked}.{name}.{part}")).collect();
+                return Err(format!("`{part}` depends on the type: choose one of {}", paths.join(", ")));
+            }
+            (None, []) => {
+                let advice = suggest::did_you_mean(part, inner.keys().copied());
+                let advice = advice.unwrap_or_else(|| format!("`rscaler explain {walked}` lists its fields"));
+                return Err(format!("`{walked}` has no field `{part}`; {advice}"));
+            }
+        };
+        walked = format!("{walked}.{part}");
+    }
+    Ok(place)
+}
+
+/// `for (duration), default 0s`
+fn heading(it: &Explained) -> String {
+    let note = match &it.default {
+        _ if it.required => ", required".to_string(),
+        Some(value) => {
+            format!(", default {}", value.as_str().map_or_else(|| value.to_string(), String::from))
+        }
+        None => String::new(),
+    };
+    format!("{} ({}){note}", it.name, it.value)
+}
+
+/// The text in indented lines, each after a line break.
+fn wrapped(text: &str, indent: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_whitespace() {
+        match lines.last_mut() {
+            Some(line) if line.len() + word.len() < TEXT_WIDTH => *line += &format!(" {word}"),
+            _ => lines.push(format!("\n{indent}{word}")),
+        }
+    }
+    lines.concat()
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+impl<'a> Place<'a> {
+    fn of(api: &'a Value, kind: Kind) -> Place<'a> {
+        let named = &api["components"]["schemas"];
+        let listed = list(&api["x-kinds"]).iter().find(|it| it["kind"] == kind.as_str());
+        let name = listed.and_then(|it| it["schema"].as_str()).unwrap_or_default();
+        Place { named, schema: &named[name], is_required: false }
+    }
+
+    fn at(self, schema: &'a Value) -> Place<'a> {
+        Place { schema, is_required: false, ..self }
+    }
+
+    /// The schemas of which the value fits one, without `null`.
+    fn alternatives(self) -> Vec<Place<'a>> {
+        let all = list(&self.schema["oneOf"]).iter().chain(list(&self.schema["anyOf"]));
+        all.filter(|one| one["type"] != "null").map(|one| self.at(one)).collect()
+    }
+
+    /// The schema that this one stands for: a named schema, or the only one beside `null`.
+    fn target(self) -> Option<Place<'a>> {
+        match (self.schema["$ref"].as_str(), self.alternatives().as_slice()) {
+            (Some(path), _) => Some(self.at(&self.named[path.rsplit('/').next()?])),
+            (None, [only]) => Some(*only),
+            (None, _) => None,
+        }
+    }
+
+    /// The schemas of the objects that can stand here: alone, in a list, or in a map.
+    fn objects(self) -> Vec<Place<'a>> {
+        if let Some(target) = self.target() {
+            return target.objects();
+        }
+        if self.schema["properties"].is_object() {
+            return vec![self];
+        }
+        let inner = [&self.schema["items"], &self.schema["additionalProperties"]]
+            .into_iter()
+            .filter(|it| it.is_object());
+        inner.map(|it| self.at(it)).chain(self.alternatives()).flat_map(Place::objects).collect()
+    }
+
+    fn types(self) -> BTreeMap<&'a str, Place<'a>> {
+        let objects = self.objects();
+        let typed =
+            objects.iter().filter_map(|it| Some((it.schema["properties"]["type"]["enum"][0].as_str()?, *it)));
+        typed.filter(|_| objects.len() > 1).collect()
+    }
+
+    /// The fields that people write. Of several types, only the fields that all of them have.
+    fn fields(self) -> BTreeMap<&'a str, Place<'a>> {
+        let objects = self.objects();
+        let has_types = !self.types().is_empty();
+        let mut fields = BTreeMap::new();
+        for object in &objects {
+            for (name, schema) in object.schema["properties"].as_object().into_iter().flatten() {
+                let is_common = objects.iter().all(|it| it.schema["properties"][name] == *schema);
+                let is_required = is_common && list(&object.schema["required"]).iter().any(|it| it == name);
+                if schema["readOnly"] != true && (is_common || !has_types) {
+                    fields.insert(name.as_str(), Place { schema, is_required, ..self });
+                }
+            }
+        }
+        fields
+    }
+
+    fn explained(self, name: &str) -> Explained {
+        let chain = || std::iter::successors(Some(self), |place| place.target());
+        let description = chain().find_map(|it| it.schema["description"].as_str()).unwrap_or_default();
+        Explained {
+            name: name.to_string(),
+            value: self.form(),
+            required: self.is_required,
+            default: chain().find_map(|it| it.schema.get("default")).filter(|it| !it.is_null()).cloned(),
+            description: description.replace('\n', " "),
+        }
+    }
+
+    /// How the value is written.
+    fn form(self) -> String {
+        match (self.schema["$ref"].as_str().and_then(|path| path.rsplit('/').next()), self.target()) {
+            (Some("Span"), _) => return "duration".to_string(),
+            (Some("Time"), _) => return "time".to_string(),
+            (_, Some(target)) => return target.form(),
+            _ => {}
+        }
+        let values = list(&self.schema["enum"]).iter().filter(|it| !it.is_null()).map(output::cell);
+        let mut forms: Vec<String> = values.chain(self.alternatives().into_iter().map(Place::form)).collect();
+        forms.dedup();
+        if !forms.is_empty() {
+            return forms.join(" | ");
+        }
+        // An optional field has a list of types, the second of which is `null`.
+        match self.schema["type"].as_str().or(self.schema["type"][0].as_str()) {
+            Some("array") => format!("list of {}", self.at(&self.schema["items"]).form()),
+            Some("object") if self.schema["additionalProperties"].is_object() => {
+                format!("map to {}", self.at(&self.schema["additionalProperties"]).form())
+            }
+            Some("string") => "text".to_string(),
+            other => other.unwrap_or("any value").to_string(),
+        }
+    }
+
+    /// A line for each field and type below this place.
+    fn outline(self, depth: usize) -> String {
+        let fields = self.fields().into_iter().map(|(name, it)| (format!("{name} ({})", it.form()), it));
+        let types = self.types().into_iter().map(|(name, it)| (format!("type: {name}"), it));
+        let line = |(text, place): (String, Place)| {
+            let inner = if depth < DEPTH_MAX { place.outline(depth + 1) } else { String::new() };
+            format!("\n{}{text}{inner}", "  ".repeat(depth))
+        };
+        fields.chain(types).map(line).collect()
+    }
+}

@@ -1,0 +1,249 @@
+//! Which objects a command is about: `KIND NAME...`, `KIND/NAME...`, or a kind with `--label` and `--cluster`.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+
+use clap::builder::{PossibleValue, TypedValueParser};
+use clap::{Arg, Args, Command};
+use rscaler_client::{Client, Error, ITEMS_MAX};
+use rscaler_types::{Kind, Name};
+use serde_json::Value;
+
+use super::kind;
+use crate::failure::Failure;
+use crate::grammar::Noun;
+use crate::list::{self, List, ListOptions};
+use crate::output::{Column, Format, field};
+use crate::{complete, suggest, values};
+
+/// The first argument of a command for all kinds: `KIND` or `KIND/NAME`. `get` also takes `KIND,KIND` and `all`.
+#[derive(Clone, Debug)]
+pub(crate) struct Subject {
+    pub(crate) kinds: Vec<Kind>,
+    pub(crate) name: Option<Name>,
+}
+
+/// Reads a [`Subject`].
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum SubjectParser {
+    OneKind,
+    ManyKinds,
+}
+
+impl SubjectParser {
+    pub(crate) fn read(self, text: &str) -> Result<Subject, String> {
+        let (kinds, name) = match text.split_once('/') {
+            Some((word, name)) => (vec![kind_of(word)?], Some(values::name(name)?)),
+            None if self == SubjectParser::OneKind => (vec![kind_of(text)?], None),
+            None if text == "all" => (Kind::ALL.to_vec(), None),
+            None => (text.split(',').map(kind_of).collect::<Result<_, _>>()?, None),
+        };
+        Ok(Subject { kinds, name })
+    }
+}
+
+impl TypedValueParser for SubjectParser {
+    type Value = Subject;
+
+    fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<Subject, clap::Error> {
+        let parser = *self;
+        (move |text: &str| parser.read(text)).parse_ref(command, arg, value)
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        let kinds = Kind::ALL.map(|kind| PossibleValue::new(kind::plural(kind)).aliases(kind::names(kind)));
+        let all = (*self == SubjectParser::ManyKinds).then(|| PossibleValue::new("all"));
+        Some(Box::new(kinds.into_iter().chain(all)))
+    }
+}
+
+/// The kind with this name. The error suggests a similar noun.
+pub(crate) fn kind_of(word: &str) -> Result<Kind, String> {
+    kind::of(word).ok_or_else(|| {
+        if let Some(noun) = Noun::of(word) {
+            return format!("{0} are not objects: see `rscaler {0} --help`", noun.plural());
+        }
+        let similar = suggest::did_you_mean(word, Noun::all().flat_map(Noun::names));
+        let advice = "name the kind before the object, as in `host web01`. `rscaler explain` lists the kinds";
+        format!("there is no such kind; {}", similar.as_deref().unwrap_or(advice))
+    })
+}
+
+impl Subject {
+    pub(crate) fn kind(&self) -> Kind {
+        self.kinds[0]
+    }
+
+    /// The objects that it names together with these further arguments, each `NAME` or `KIND/NAME`.
+    pub(crate) fn objects(&self, names: &[String]) -> Result<Vec<(Kind, Name)>, Failure> {
+        if self.kinds.len() > 1 && !names.is_empty() {
+            return Err(Failure::Usage(
+                "a name goes with one kind: write KIND/NAME for each object".to_string(),
+            ));
+        }
+        let read = |text: &String| match text.split_once('/') {
+            Some((word, name)) => Ok((kind_of(word)?, values::name(name)?)),
+            None => Ok((self.kind(), values::name(text)?)),
+        };
+        let further = names
+            .iter()
+            .map(|text| read(text).map_err(|why: String| Failure::Usage(format!("`{text}`: {why}"))));
+        self.name.clone().map(|name| Ok((self.kind(), name))).into_iter().chain(further).collect()
+    }
+
+    /// The object that it names together with an optional further argument.
+    pub(crate) fn object(&self, name: Option<&String>) -> Result<Option<(Kind, Name)>, Failure> {
+        let mut objects = self.objects(name.map(std::slice::from_ref).unwrap_or_default())?;
+        if objects.len() > 1 {
+            return Err(Failure::Usage("name one object, as KIND NAME or KIND/NAME".to_string()));
+        }
+        Ok(objects.pop())
+    }
+
+    /// The error for a line that names no object.
+    pub(crate) fn lacks_name(&self) -> Failure {
+        let kind = self.kind();
+        Failure::Usage(format!(
+            "name the {}: `rscaler get {}` lists them",
+            kind::singular(kind),
+            kind::plural(kind)
+        ))
+    }
+}
+
+/// Options that choose among the objects of a kind.
+#[derive(Args, Debug)]
+pub(crate) struct Selection {
+    /// Only objects with these labels, such as `app=web,tier!=db,owner,!old`
+    #[arg(short, long, value_name = "LABELS", help_heading = list::HEADING)]
+    label: Option<String>,
+    /// Only objects of this cluster
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
+    #[arg(help_heading = list::HEADING)]
+    cluster: Option<Name>,
+}
+
+impl Selection {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.label.is_none() && self.cluster.is_none()
+    }
+
+    /// Fails if the cluster does not exist, so that a mistyped name does not look like an empty cluster.
+    pub(crate) async fn check(&self, client: &Client) -> Result<(), Error> {
+        let Some(cluster) = &self.cluster else { return Ok(()) };
+        client.get::<Value>(Kind::Cluster, cluster.as_str()).await.map(|_| ())
+    }
+
+    /// The chosen objects of a kind. `None` if there is `--cluster`, and objects of this kind belong to no cluster.
+    pub(crate) async fn try_list(&self, client: &Client, kind: Kind) -> Result<Option<Vec<Value>>, Error> {
+        let label = self.label.as_deref();
+        let Some(cluster) = &self.cluster else { return client.list(kind, label, ITEMS_MAX).await.map(Some) };
+        // The API does not filter these kinds by cluster.
+        let pointer = match kind {
+            Kind::Cluster => "/name",
+            Kind::Schedule | Kind::Dashboard => "/cluster",
+            Kind::Secret => "/labels/cluster",
+            _ => {
+                return match client.list_of_cluster(kind, label, cluster, ITEMS_MAX).await {
+                    Err(Error::Problem(it)) if it.status == 400 && it.detail.contains("`cluster`") => {
+                        Ok(None)
+                    }
+                    listed => listed.map(Some),
+                };
+            }
+        };
+        let mut objects: Vec<Value> = client.list(kind, label, ITEMS_MAX).await?;
+        objects.retain(|object| object.pointer(pointer).and_then(Value::as_str) == Some(cluster.as_str()));
+        Ok(Some(objects))
+    }
+
+    /// The chosen objects of a kind.
+    pub(crate) async fn list(&self, client: &Client, kind: Kind) -> Result<Vec<Value>, Failure> {
+        self.check(client).await?;
+        let refusal =
+            || Failure::Usage(format!("--cluster: {} do not belong to clusters", kind::plural(kind)));
+        self.try_list(client, kind).await?.ok_or_else(refusal)
+    }
+
+    /// The objects that are named, or else those that the options choose: without options, all of the kind.
+    pub(crate) async fn objects(
+        &self,
+        client: &Client,
+        subject: &Subject,
+        names: &[String],
+    ) -> Result<Vec<(Kind, Name)>, Failure> {
+        let named = subject.objects(names)?;
+        if !named.is_empty() {
+            let both = || Failure::Usage("give either names, or --label and --cluster".to_string());
+            return if self.is_empty() { Ok(named) } else { Err(both()) };
+        }
+        let listed = self.list(client, subject.kind()).await?;
+        if listed.is_empty() {
+            eprintln!("no {} found", kind::plural(subject.kind()));
+        }
+        let names = listed.iter().filter_map(|object| Name::new(object["name"].as_str()?).ok());
+        Ok(names.map(|name| (subject.kind(), name)).collect())
+    }
+}
+
+/// The options of a command that lists the objects of one kind.
+#[derive(Args, Debug)]
+pub struct KindListArgs {
+    #[command(flatten)]
+    selection: Selection,
+    #[command(flatten)]
+    options: ListOptions,
+}
+
+impl KindListArgs {
+    /// Prints those items of `read` whose objects are chosen, and returns them. `name` finds an item's object.
+    pub(crate) async fn print<T: serde::Serialize>(
+        &self,
+        client: &Client,
+        format: Format,
+        (kind, columns): (Kind, &[Column<T>]),
+        name: fn(&T) -> String,
+        read: impl AsyncFn() -> Result<Vec<T>, Error>,
+    ) -> Result<Vec<T>, Failure> {
+        let chosen = async || {
+            let mut items = read().await?;
+            if !self.selection.is_empty() {
+                let objects = self.selection.list(client, kind).await?;
+                let names: BTreeSet<String> = objects.iter().map(|object| field(object, "name")).collect();
+                items.retain(|item| names.contains(&name(item)));
+            }
+            Ok(items)
+        };
+        List::new(columns, |item| format!("{kind}/{}", name(item))).print(format, &self.options, chosen).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    fn objects(line: &str) -> Result<String, String> {
+        let words: Vec<String> = line.split(' ').map(str::to_string).collect();
+        let subject = SubjectParser::ManyKinds.read(&words[0])?;
+        let objects = subject.objects(&words[1..]).map_err(|failure| failure.message().unwrap())?;
+        Ok(objects.iter().map(|(kind, name)| format!("{kind}/{name}")).collect::<Vec<_>>().join(" "))
+    }
+
+    #[test]
+    fn objects_are_named_with_or_without_a_slash() {
+        assert_eq!(objects("hosts a b").unwrap(), "node/a node/b");
+        assert_eq!(objects("host/a Trigger/b").unwrap(), "node/a trigger/b");
+        assert_eq!(objects("hosts node/a").unwrap(), "node/a");
+        for (line, says) in [
+            ("trigers", "did you mean `triggers`?"),
+            ("web01", "as in `host web01`"),
+            ("hosts,runs", "`rscaler runs --help`"),
+            ("hosts,clusters a", "one kind"),
+            ("host A", "lower-case"),
+        ] {
+            let error = objects(line).unwrap_err();
+            assert!(error.contains(says), "{line}: {error}");
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! `logs`: the output of a run or a task, or of the newest run of an object.
+
+use clap::Args;
+use rscaler_client::{Client, RunFilter, TaskFilter};
+use rscaler_types::{Kind, Name};
+use serde_json::Value;
+
+use super::follow;
+use crate::failure::{Done, Failure};
+use crate::grammar::Noun;
+use crate::objects::describe::newest_runs;
+use crate::output::{self, Format};
+use crate::{complete, suggest, values};
+
+const RUNS: Noun = Noun::Record("runs");
+const TASKS: Noun = Noun::Record("tasks");
+/// The nouns that have output.
+pub(crate) const SOURCES: [Noun; 8] = [
+    RUNS,
+    TASKS,
+    Noun::Kind(Kind::Job),
+    Noun::Kind(Kind::Schedule),
+    Noun::Kind(Kind::Trigger),
+    Noun::Kind(Kind::Action),
+    Noun::Kind(Kind::Cluster),
+    Noun::Kind(Kind::Node),
+];
+
+#[derive(Args, Debug)]
+pub struct LogsArgs {
+    /// The number of a run, task/NUMBER, or KIND/NAME of a job, schedule, trigger, action, cluster or host. Default: the newest run
+    #[arg(value_name = "WHAT", add = complete::sources_of_output())]
+    kind: Option<String>,
+    /// The name or number, if WHAT is only a kind
+    #[arg(add = complete::sources_of_output())]
+    name: Option<String>,
+    /// Continue until the run or task ends
+    #[arg(short, long)]
+    follow: bool,
+}
+
+enum Source {
+    Run(u64),
+    Task(u64),
+}
+
+pub(crate) async fn logs(client: &Client, format: Format, args: LogsArgs) -> Done {
+    let source = match (args.kind.as_deref(), args.name.as_deref()) {
+        (None, _) => newest_run(client).await?,
+        (Some(noun), Some(name)) => find(client, noun_of(noun)?, name).await?,
+        (Some(what), None) => match (what.split_once('/'), Noun::of(what)) {
+            (Some((noun, name)), _) => find(client, noun_of(noun)?, name).await?,
+            (None, Some(RUNS)) => newest_run(client).await?,
+            (None, Some(noun)) => {
+                return Err(Failure::Usage(format!(
+                    "name the {0}: `rscaler logs {0}/NAME`",
+                    noun.singular()
+                )));
+            }
+            (None, None) if what.parse::<u64>().is_ok() => find(client, RUNS, what).await?,
+            (None, None) => find(client, only_kind_with(client, what).await?, what).await?,
+        },
+    };
+    match source {
+        Source::Run(id) => super::print_output(client, format, id, args.follow).await,
+        Source::Task(id) if format != Format::Table => output::object(format, &client.output(id, 0).await?),
+        Source::Task(id) if args.follow => follow::follow_task(client, id, None).await,
+        Source::Task(id) => follow::print_task(client, id, None).await,
+    }
+}
+
+fn noun_of(word: &str) -> Result<Noun, Failure> {
+    Noun::of(word).filter(|noun| SOURCES.contains(noun)).ok_or_else(|| {
+        let nouns = SOURCES.map(Noun::plural).join(", ");
+        Failure::Usage(format!(
+            "`{word}` has no output: only {nouns} have. A peer logs to `journalctl -u rscaler`"
+        ))
+    })
+}
+
+fn name_of(text: &str) -> Result<Name, Failure> {
+    values::name(text).map_err(|why| Failure::Usage(format!("`{text}`: {why}")))
+}
+
+/// The one kind that has an object of this name.
+async fn only_kind_with(client: &Client, text: &str) -> Result<Noun, Failure> {
+    let name = name_of(text)?;
+    let mut found = Vec::new();
+    for noun in SOURCES {
+        let Noun::Kind(kind) = noun else { continue };
+        match client.get::<Value>(kind, name.as_str()).await {
+            Ok(_) => found.push(noun),
+            Err(error) if matches!(error.status(), Some(403 | 404)) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    match found.as_slice() {
+        [only] => Ok(*only),
+        [] => {
+            let jobs: Vec<Value> =
+                client.list(Kind::Job, None, rscaler_client::ITEMS_MAX).await.unwrap_or_default();
+            let similar = suggest::did_you_mean(text, jobs.iter().filter_map(|job| job["name"].as_str()));
+            let similar = similar.map(|it| format!("\n  {it}")).unwrap_or_default();
+            Err(Failure::Failed(format!(
+                "no job, schedule, trigger, action, cluster or host is named `{name}`{similar}"
+            )))
+        }
+        several => {
+            let names: Vec<String> =
+                several.iter().map(|noun| format!("{}/{name}", noun.singular())).collect();
+            Err(Failure::Usage(format!("several objects are named `{name}`: write {}", names.join(" or "))))
+        }
+    }
+}
+
+async fn newest_run(client: &Client) -> Result<Source, Failure> {
+    let newest = client.runs(&RunFilter::default(), 1).await?.pop();
+    let run = newest.ok_or_else(|| Failure::Failed("there are no runs".to_string()))?;
+    eprintln!("run {}", run.id);
+    Ok(Source::Run(run.id))
+}
+
+async fn find(client: &Client, noun: Noun, text: &str) -> Result<Source, Failure> {
+    let Noun::Kind(kind) = noun else {
+        let number = values::number_of(noun.singular())(text)
+            .map_err(|why| Failure::Usage(format!("`{text}`: {why}")))?;
+        return Ok(if noun == TASKS { Source::Task(number) } else { Source::Run(number) });
+    };
+    let name = values::name_of(kind)(text).map_err(|why| Failure::Usage(format!("`{text}`: {why}")))?;
+    client.get::<Value>(kind, name.as_str()).await?;
+    let none = || Failure::Failed(format!("{} `{name}` has no runs", noun.singular()));
+    if kind == Kind::Node {
+        // A run for a whole cluster has a task for this host, too.
+        let filter = TaskFilter { node: Some(name.clone()), ..TaskFilter::default() };
+        let task = client.tasks(&filter, 1).await?.pop().ok_or_else(none)?;
+        eprintln!("task {} of run {}", task.id, task.run);
+        return Ok(Source::Task(task.id));
+    }
+    let run = newest_runs(client, kind, &name, 1).await?.and_then(|mut runs| runs.pop()).ok_or_else(none)?;
+    eprintln!("run {}", run.base.id);
+    Ok(Source::Run(run.base.id))
+}
