@@ -2,7 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::convert;
+use rscaler_types::GrafanaImport;
+
+fn convert(source: &Value) -> Result<GrafanaImport, String> {
+    super::convert(source, &[]).map(|converted| converted.import)
+}
 
 /// The converted panel without its place, and all notes.
 fn panel(mut source: Value) -> (Value, String) {
@@ -60,16 +64,20 @@ fn thresholds_count_only_where_grafana_shows_them_and_percentages_become_values(
 #[test]
 fn old_graphs_and_numbers_keep_their_meaning() {
     let overrides = json!([{"alias": "/out/", "transform": "negative-Y"}, {"alias": "total", "stack": false, "yaxis": 2}]);
+    let axes = json!([{"format": "bps", "min": "0"}, {"format": "percentunit", "max": 1}]);
+    let legend = json!({"values": true, "avg": true, "max": true, "min": false, "current": true});
     let (graph, notes) = panel(
-        json!({"type": "graph", "stack": true, "yaxes": [{"format": "bps", "min": "0"}], "seriesOverrides": overrides}),
+        json!({"type": "graph", "stack": true, "yaxes": axes, "seriesOverrides": overrides, "legend": legend}),
     );
-    let styles = json!([{"pattern": "out", "negative": true}, {"series": "total", "unstacked": true}]);
+    let total =
+        json!({"series": "total", "unstacked": true, "right_axis": true, "unit": "ratio", "max": 1.0});
+    let styles = json!([{"pattern": "out", "negative": true}, total]);
     let queries = json!([{"expr": "up"}]);
     assert_eq!(
         graph,
-        json!({"type": "graph", "queries": queries, "unit": "bits/s", "min": 0.0, "stack": "normal", "styles": styles})
+        json!({"type": "graph", "queries": queries, "unit": "bits/s", "min": 0.0, "stack": "normal", "styles": styles, "statistics": ["max", "mean"]})
     );
-    assert!(notes.contains("second axis"), "{notes}");
+    assert_eq!(notes, "");
 
     let maps = json!([{"op": "=", "value": "null", "text": "N/A"}, {"op": "=", "value": "1", "text": "UP"}]);
     let (number, _) = panel(json!({"type": "singlestat", "valueName": "avg", "valueMaps": maps}));
@@ -84,10 +92,10 @@ fn what_would_change_a_result_is_listed() {
         (json!({"type": "table", "transformations": [{"id": "calculateField"}]}), "`calculateField`"),
         (json!({"type": "stat", "timeShift": "1d"}), "a time range of its own"),
         (json!({"type": "stat", "options": {"reduceOptions": {"calcs": ["delta"]}}}), "`delta`"),
-        (json!({"type": "stat", "fieldConfig": {"defaults": {"unit": "currencyEUR"}}}), "`currencyEUR`"),
+        (json!({"type": "stat", "fieldConfig": {"defaults": {"unit": "lengthmi"}}}), "`lengthmi`"),
         (json!({"type": "stat", "targets": [{"expr": "up @ ${__to:date:seconds}"}]}), "`$__to`"),
         (json!({"type": "bargauge", "targets": [{"expr": "up", "format": "heatmap"}]}), "`heatmap`"),
-        (json!({"type": "stat", "fieldConfig": {"defaults": {"noValue": "DOWN"}}}), "\"DOWN\" in place"),
+        (json!({"type": "timeseries", "options": {"legend": {"calcs": ["p95"]}}}), "`p95` in the legend"),
         (json!({"type": "singlestat", "tableColumn": "release"}), "the choice of a field"),
         (json!({"libraryPanel": {"uid": "x"}}), "library"),
     ] {
@@ -128,7 +136,7 @@ fn other_files_and_huge_ones_are_refused_with_the_reason() {
 }
 
 #[test]
-fn queries_still_have_results_without_repeats_minimum_steps_and_own_ranges() {
+fn queries_have_results_with_several_values_short_steps_and_short_ranges() {
     let targets = json!([{"expr": r#"rate(a{b="$v", c!="$v", d="$vv"}[$__interval])"#}]);
     let source = json!({"type": "singlestat", "valueName": "avg", "timeFrom": "10s", "interval": "1m", "targets": targets});
     let list = json!([{"type": "custom", "name": "v", "query": "x,y", "multi": true}]);
@@ -174,4 +182,148 @@ fn titles_with_the_same_latin_words_get_different_names() {
     let names: std::collections::BTreeSet<_> = titles.iter().map(|title| name_of(title, "")).collect();
     assert_eq!(names.len(), titles.len(), "{names:?}");
     assert!(names.iter().all(|name| rscaler_types::Name::new(name).is_ok()), "{names:?}");
+}
+
+#[test]
+fn panels_and_rows_repeat_for_variables_that_exist() {
+    let text = |repeat: &str, direction: &str| json!({"type": "text", "repeat": repeat, "repeatDirection": direction, "maxPerRow": 3});
+    let row = json!({"type": "row", "repeat": "pool", "collapsed": true, "panels": [text("pool", "h"), text("pool", "v"), text("gone", "h")]});
+    let list = json!([{"type": "query", "name": "pool", "query": "query_result(sum by (id) (a))", "regex": "/id=\"(.*)\"/"}]);
+    let import = convert(&json!({"panels": [row], "templating": {"list": list}})).unwrap();
+    let variable = json!({"name": "pool", "query": "sum by (id) (a)", "pattern": "id=\"(.*)\""});
+    assert_eq!(import.dashboard["variables"], json!([variable]));
+    let row = &import.dashboard["rows"][0];
+    let repeats = [0, 1].map(|at| json!([row["panels"][at]["repeat"], row["panels"][at]["per_row"]]));
+    assert_eq!(repeats, [json!(["pool", 3]), json!(["pool", 1])]);
+    assert_eq!([&row["repeat"], &row["panels"][2]["repeat"]], [&json!("pool"), &Value::Null]);
+    assert_eq!(import.left_out, []);
+}
+
+#[test]
+fn numbers_show_labels_dates_and_words() {
+    let as_table = json!([{"expr": "up", "format": "table"}]);
+    let range =
+        json!({"type": "range", "options": {"from": 500, "result": {"text": "error", "color": "dark-red"}}});
+    let stat = |defaults: Value| json!({"type": "stat", "fieldConfig": {"defaults": defaults}});
+    for (source, field, expected) in [
+        (json!({"type": "singlestat", "valueName": "name"}), "shows", json!("name")),
+        (json!({"type": "singlestat", "format": "none", "postfix": " %"}), "unit", json!("%")),
+        (json!({"type": "singlestat", "format": "dateTimeAsIso"}), "unit", json!("date-ms")),
+        (json!({"type": "stat", "timeFrom": "24h"}), "range", json!("1d")),
+        (stat(json!({"unit": "currencyEUR"})), "unit", json!("EUR")),
+        (stat(json!({"unit": "connections"})), "unit", json!("connections")),
+        (stat(json!({"noValue": "DOWN"})), "no_data", json!("DOWN")),
+        (
+            stat(json!({"mappings": [range]})),
+            "mappings",
+            json!([{"from": 500.0, "text": "error", "color": "red"}]),
+        ),
+        (
+            stat(json!({"displayName": "${__field.labels.job}!"})),
+            "queries",
+            json!([{"expr": "up", "legend": "{{job}}!"}]),
+        ),
+        (
+            json!({"type": "stat", "targets": as_table, "options": {"reduceOptions": {"fields": "/^version$/"}}}),
+            "queries",
+            json!([{"expr": "up", "legend": "{{version}}"}]),
+        ),
+    ] {
+        let (panel, notes) = panel(source.clone());
+        assert_eq!((&panel[field], notes.as_str()), (&expected, ""), "{source}");
+    }
+}
+
+#[test]
+fn an_increase_over_the_step_keeps_the_minimum_step() {
+    let step = |expr: &str, interval: &str| {
+        panel(json!({"type": "timeseries", "interval": interval, "targets": [{"expr": expr}]})).0["step"]
+            .clone()
+    };
+    assert_eq!(step("increase(a[$__interval])", "1h"), "1h");
+    assert_eq!(step("increase(a[$__interval])", ""), "1m");
+    assert_eq!(step("rate(a[$__interval])", "1h"), Value::Null);
+}
+
+fn by_name(name: &str, id: &str, value: Value) -> Value {
+    json!({"matcher": {"id": "byName", "options": name}, "properties": [{"id": id, "value": value}]})
+}
+
+#[test]
+fn columns_keep_their_names_order_and_units_through_joins_and_renames() {
+    let targets = json!([
+        {"refId": "A", "expr": "off", "hide": true},
+        {"refId": "B", "expr": "size", "format": "table"},
+        {"refId": "C", "expr": "free", "format": "table"},
+    ]);
+    let organize = json!({
+        "excludeByName": {"Time 1": true, "job 2": true, "zone 1": true, "zone 2": true},
+        "indexByName": {"Value #C": 1, "disk": 0, "Value #B": 2},
+        "renameByName": {"Value #B": "Size", "disk": "Disk"},
+    });
+    let transformations = json!([{"id": "joinByField", "options": {"byField": "disk"}}, {"id": "organize", "options": organize}]);
+    let overrides =
+        [by_name("Size", "unit", json!("bytes")), by_name("Value #C", "displayName", json!("Free"))];
+    let (table, notes) = panel(json!({
+        "type": "table",
+        "targets": targets,
+        "transformations": transformations,
+        "fieldConfig": {"overrides": overrides},
+        "options": {"sortBy": [{"displayName": "Free", "desc": true}]},
+    }));
+    let columns = json!([
+        {"label": "disk", "name": "Disk"},
+        {"query": 2, "name": "Free", "sort": "descending"},
+        {"query": 1, "name": "Size", "unit": "bytes"},
+        {"label": "job"},
+        {"label": "zone", "hidden": true},
+        {"pattern": ".*"},
+    ]);
+    assert_eq!((&table["columns"], &table["join"], notes.as_str()), (&columns, &json!(["disk"]), "queries that are switched off\n"));
+}
+
+#[test]
+fn in_an_old_table_the_first_style_of_a_column_counts() {
+    let styles = json!([
+        {"pattern": "version", "alias": "Version", "type": "string"},
+        {"pattern": "Value", "alias": "Uptime", "type": "number", "unit": "s"},
+        {"pattern": "/.*/", "type": "hidden", "unit": "short"},
+    ]);
+    let (table, _) =
+        panel(json!({"type": "table", "styles": styles, "targets": [{"expr": "up", "format": "table"}]}));
+    let columns = json!([
+        {"label": "version", "name": "Version"},
+        {"pattern": ".*", "hidden": true},
+        {"query": 1, "name": "Uptime", "unit": "s"},
+    ]);
+    assert_eq!(table["columns"], columns);
+}
+
+#[test]
+fn a_job_is_offered_only_if_it_has_most_metrics_of_the_one_that_is_asked_for() {
+    let graph =
+        |title: &str, expr: &str| json!({"type": "timeseries", "title": title, "targets": [{"expr": expr}]});
+    let panels = [
+        graph("CPU", r#"rate(cpu{job="node", instance="${host}"}[$__rate_interval]) / load{job="$job"}"#),
+        graph("Store", r#"go_info{job="store"} + chunks{job="store"} + blocks{job="store"}"#),
+        graph("Fine", r#"load{job=~"lin.*"} + cpu{job="$host"}"#),
+    ];
+    let list = json!([
+        {"type": "query", "name": "host", "query": "label_values(cpu{job=\"node\"}, instance)"},
+        {"type": "constant", "name": "job", "query": "node"},
+    ]);
+    let source = json!({"panels": panels, "templating": {"list": list}});
+    let check = |jobs: &[(String, String)]| {
+        let dashboard = super::convert(&source, jobs).unwrap().dashboard;
+        let jobs_of =
+            |metric: &str| ["cpu", "load", "go_info"].contains(&metric).then(|| "linux".to_string());
+        let stored =
+            super::metrics(&dashboard).into_iter().map(|it| (it.clone(), jobs_of(&it).into_iter().collect()));
+        json!(super::check(&dashboard, &stored.collect()))
+    };
+    let before = check(&[]);
+    assert_eq!(before["jobs"], json!([{"asked": "node", "stored": "linux"}, {"asked": "store"}]));
+    let empty = json!([{"place": "panel \"Store\"", "what": "no series of `blocks`, `chunks`"}]);
+    assert_eq!(before["without_samples"], empty);
+    assert_eq!(check(&[("node".into(), "linux".into())])["jobs"], json!([{"asked": "store"}]));
 }

@@ -1,4 +1,4 @@
-//! Rewrites the panels `graph` and `singlestat`, which many published dashboards still have, as their successors.
+//! Rewrites the panels `graph`, `singlestat` and `table-old`, which many published dashboards still have, as their successors.
 
 use serde_json::{Value, json};
 
@@ -10,6 +10,9 @@ pub(crate) fn upgrade(old: &Value, notes: &mut Notes) -> Option<Value> {
     let changed = match text(&old["type"]) {
         "graph" => graph(old, notes),
         "singlestat" | "grafana-singlestat-panel" => singlestat(old, notes),
+        "table-old" => table(old),
+        "table" if old["styles"].is_array() && old["fieldConfig"]["overrides"][0].is_null() => table(old),
+        "grafana-piechart-panel" => pie(old),
         _ => return None,
     };
     let mut new = old.as_object()?.clone();
@@ -35,8 +38,12 @@ fn graph(old: &Value, notes: &mut Notes) -> Value {
     });
     let steps: Vec<_> = [json!({})].into_iter().chain(lines).collect();
     let colors = old["aliasColors"].as_object().into_iter().flatten();
-    let colors = colors.map(|(alias, color)| series_override(&json!({"alias": alias, "color": color})));
-    let overrides: Vec<_> = colors.chain(list(&old["seriesOverrides"]).iter().map(series_override)).collect();
+    let colors = colors.map(|(alias, color)| json!({"alias": alias, "color": color}));
+    let overrides = colors.chain(list(&old["seriesOverrides"]).iter().cloned());
+    let overrides: Vec<_> = overrides.map(|it| series_override(&it, old)).collect();
+    let has_statistic = |name: &&str| old["legend"]["values"] == true && old["legend"][*name] == true;
+    let statistics: Vec<_> =
+        ["min", "max", "avg", "total"].into_iter().filter(has_statistic).map(calculation).collect();
     let custom = json!({
         "stacking": {"mode": stacking},
         "drawStyle": if old["lines"] == false { "bars" } else { "line" },
@@ -51,27 +58,43 @@ fn graph(old: &Value, notes: &mut Notes) -> Value {
         "thresholds": {"steps": steps},
         "custom": custom,
     });
-    json!({"type": "timeseries", "fieldConfig": {"defaults": defaults, "overrides": overrides}})
+    json!({
+        "type": "timeseries",
+        "options": {"legend": {"calcs": statistics, "showLegend": old["legend"]["show"]}},
+        "fieldConfig": {"defaults": defaults, "overrides": overrides},
+    })
 }
 
-fn series_override(old: &Value) -> Value {
+fn series_override(old: &Value, graph: &Value) -> Value {
+    let is_right = number(&old["yaxis"]) == Some(2.0);
+    let right = &graph["yaxes"][1];
     let properties = [
         (old["color"].is_string(), "color", json!({"fixedColor": old["color"]})),
         (old["transform"].is_string(), "custom.transform", old["transform"].clone()),
         (old["dashes"] == true, "custom.lineStyle", json!({"fill": "dash"})),
         (old["stack"] == false, "custom.stacking", json!({"mode": "none"})),
         (old["stack"] == true || old["stack"].is_string(), "custom.stacking", json!({"mode": "normal"})),
-        (old["yaxis"] == 2, "custom.axisPlacement", json!("right")),
+        (is_right, "custom.axisPlacement", json!("right")),
+        (is_right, "unit", right.get("format").unwrap_or(&graph["y_formats"][1]).clone()),
+        (is_right, "min", right["min"].clone()),
+        (is_right, "max", right["max"].clone()),
     ];
+    override_of(&old["alias"], properties)
+}
+
+/// The override for a name or a `/pattern/`. Each property says whether it is given, and has its id and its value.
+fn override_of(name: &Value, properties: impl IntoIterator<Item = (bool, &'static str, Value)>) -> Value {
     let given = properties.into_iter().filter(|(is_given, ..)| *is_given);
     let properties: Vec<_> = given.map(|(_, id, value)| json!({"id": id, "value": value})).collect();
-    let by = if text(&old["alias"]).starts_with('/') { "byRegexp" } else { "byName" };
-    json!({"matcher": {"id": by, "options": old["alias"]}, "properties": properties})
+    let by = if text(name).starts_with('/') { "byRegexp" } else { "byName" };
+    json!({"matcher": {"id": by, "options": name}, "properties": properties})
 }
 
 fn singlestat(old: &Value, notes: &mut Notes) -> Value {
-    let has_affix = !text(&old["prefix"]).is_empty() || !text(&old["postfix"]).is_empty();
-    notes.add_if(has_affix, "the text before and after the value");
+    let postfix = text(&old["postfix"]).trim();
+    let is_unit = !postfix.is_empty() && matches!(text(&old["format"]), "" | "none" | "short");
+    let loses_text = !text(&old["prefix"]).is_empty() || !postfix.is_empty() && !is_unit;
+    notes.add_if(loses_text, "the text before or after the value");
     let is_gauge = old["gauge"]["show"] == true;
     let gauge = if is_gauge { &old["gauge"] } else { &Value::Null };
     let limits = text(&old["thresholds"]);
@@ -79,23 +102,74 @@ fn singlestat(old: &Value, notes: &mut Notes) -> Value {
         !limits.is_empty() && (is_gauge || old["colorValue"] == true || old["colorBackground"] == true);
     let steps = [""].into_iter().chain(limits.split(',')).zip(list(&old["colors"]));
     let steps: Vec<_> = steps.map(|(value, color)| json!({"value": value, "color": color})).collect();
-    let calculation = match text(&old["valueName"]) {
-        "" | "avg" => "mean",
-        "current" => "last",
-        "total" => "sum",
-        other => other,
-    };
     let defaults = json!({
-        "unit": old["format"],
+        "unit": if is_unit { json!(format!("suffix:{postfix}")) } else { old["format"].clone() },
         "decimals": old["decimals"],
         "min": gauge["minValue"],
         "max": gauge["maxValue"],
         "thresholds": {"steps": steps},
-        "mappings": if old["mappingType"] == 2 { json!([{"type": "range"}]) } else { old["valueMaps"].clone() },
+        "mappings": mappings(old),
     });
     json!({
         "type": if is_gauge { "gauge" } else { "stat" },
-        "options": {"reduceOptions": {"calcs": [calculation], "fields": old["tableColumn"]}, "colorMode": if is_colored { "value" } else { "none" }},
+        "options": {
+            "reduceOptions": {"calcs": [calculation(text(&old["valueName"]))], "fields": old["tableColumn"]},
+            "colorMode": if is_colored { "value" } else { "none" },
+            "textMode": if old["valueName"] == "name" { "name" } else { "auto" },
+        },
         "fieldConfig": {"defaults": defaults},
     })
+}
+
+fn pie(old: &Value) -> Value {
+    let options =
+        json!({"reduceOptions": {"calcs": [calculation(old["valueName"].as_str().unwrap_or("current"))]}});
+    json!({"options": options, "fieldConfig": {"defaults": {"unit": old["format"], "decimals": old["decimals"]}}})
+}
+
+fn table(old: &Value) -> Value {
+    // The first style that fits a column counts, but the last override.
+    let overrides: Vec<_> = list(&old["styles"]).iter().rev().map(column_override).collect();
+    let is_reduced = old["transform"] == "timeseries_aggregations";
+    let columns = list(&old["columns"]).iter().filter(|_| is_reduced);
+    let calculations: Vec<_> = columns.map(|column| calculation(text(&column["value"]))).collect();
+    let options = json!({"reduceOptions": {"calcs": calculations}});
+    json!({"type": "table", "options": options, "fieldConfig": {"overrides": overrides}})
+}
+
+fn column_override(style: &Value) -> Value {
+    let limits = [&Value::Null].into_iter().chain(list(&style["thresholds"]));
+    let steps =
+        limits.zip(list(&style["colors"])).map(|(value, color)| json!({"value": value, "color": color}));
+    let is_colored = style["colorMode"].is_string() && !list(&style["thresholds"]).is_empty();
+    let unit = if style["type"] == "date" { json!("dateTimeAsIso") } else { style["unit"].clone() };
+    let properties = [
+        (true, "custom.hidden", json!(style["type"] == "hidden")),
+        (true, "displayName", style["alias"].clone()),
+        (true, "unit", unit),
+        (true, "decimals", style["decimals"].clone()),
+        (style["type"] == "string", "mappings", mappings(style)),
+        (is_colored, "custom.displayMode", json!("color-text")),
+        (is_colored, "thresholds", json!({"steps": steps.collect::<Vec<_>>()})),
+    ];
+    override_of(&style["pattern"], properties)
+}
+
+fn mappings(old: &Value) -> Value {
+    let range = |it: &Value| json!({"type": 2, "from": it["from"], "to": it["to"], "text": it["text"]});
+    if old["mappingType"] == 2 {
+        list(&old["rangeMaps"]).iter().map(range).collect()
+    } else {
+        old["valueMaps"].clone()
+    }
+}
+
+/// Today's name of a calculation.
+fn calculation(old: &str) -> &str {
+    match old {
+        "" | "avg" => "mean",
+        "current" | "name" => "last",
+        "total" => "sum",
+        other => other,
+    }
 }

@@ -3,18 +3,25 @@
 //! Grafana's JSON has changed with most of its versions, and old fields stay in files for years. So it is read loosely, and
 //! `legacy` first rewrites old panels as today's.
 
+mod fields;
+mod jobs;
 mod json;
 mod legacy;
 mod notes;
 mod panel;
+mod queries;
 mod rows;
 mod styles;
+mod table;
 mod units;
 mod variables;
 
 use rscaler_types::{Dashboard, GrafanaImport, Kind, Name, Span, lowercase_without_accents, sha256_hex};
 use serde_json::{Value, json};
 
+pub use rscaler_rules::job_names;
+
+pub use self::jobs::{StoredJobs, check, metrics};
 use self::json::{list, text};
 use self::notes::Notes;
 
@@ -24,11 +31,20 @@ pub const BYTES_MAX: usize = 8 << 20;
 const SEPARATORS: &str = "-_/\\|:;,.()[]'\"–—·‘’“”";
 const HASH_DIGITS: usize = 8;
 
-/// Takes an exported dashboard, or an answer of Grafana's API that contains one.
+/// A converted dashboard.
+pub struct Converted {
+    /// The dashboard, for [`metrics`] and [`check`].
+    pub dashboard: Dashboard,
+    /// Its whole document, and what was left out.
+    pub import: GrafanaImport,
+}
+
+/// Takes an exported dashboard, or an answer of Grafana's API that contains one. Each pair in `jobs` is a job that the dashboard
+/// asks for, and the job that it shall read instead.
 ///
 /// # Errors
 /// Why it is no dashboard that can be converted.
-pub fn convert(file: &Value) -> Result<GrafanaImport, String> {
+pub fn convert(file: &Value, jobs: &[(String, String)]) -> Result<Converted, String> {
     let source = [&file["dashboard"], &file["spec"]].into_iter().find(|it| it.is_object()).unwrap_or(file);
     if source["elements"].is_object() {
         return Err("this is Grafana's model V2: export the dashboard with the model \"Classic\"".to_string());
@@ -52,12 +68,16 @@ pub fn convert(file: &Value) -> Result<GrafanaImport, String> {
         rows: rows::convert(source, &mut notes)?,
         panel_count: None,
     };
+    variables::forget_unknown_repeats(&mut dashboard);
     dashboard.check().map_err(|errors| {
         let told: Vec<_> =
             errors.iter().map(|error| format!("{}: {}", error.pointer, error.detail)).collect();
         format!("the converted dashboard would be refused: {}", told.join("; "))
     })?;
     variables::match_several(&mut dashboard);
+    for (from, to) in jobs {
+        jobs::replace(&mut dashboard, from, to);
+    }
     let mut document = json!(dashboard);
     document["kind"] = json!(Kind::Dashboard.as_str());
     document["name"] = json!(name(&dashboard.title, text(&source["uid"])));
@@ -66,7 +86,8 @@ pub fn convert(file: &Value) -> Result<GrafanaImport, String> {
         document["description"] = json!(description[..description.floor_char_boundary(4096)]);
     }
     let panels = dashboard.rows.iter().map(|row| row.panels.len()).sum();
-    Ok(GrafanaImport { dashboard: document, panels, left_out: notes.into_list() })
+    let import = GrafanaImport { dashboard: document, panels, left_out: notes.into_list() };
+    Ok(Converted { dashboard, import })
 }
 
 fn range(time: &Value, notes: &mut Notes) -> Option<Span> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rscaler_types::LeftOut;
 
 /// How many places of one note are named.
-const NAMED_MAX: usize = 8;
+const NAMED_MAX: usize = 50;
 const NOTES_MAX: usize = 2000;
 const TEXT_CHARS_MAX: usize = 300;
 
@@ -20,6 +20,18 @@ impl Notes {
     /// The following notes are about this place.
     pub(crate) fn enter(&mut self, place: String) {
         self.place = place.chars().take(TEXT_CHARS_MAX).collect();
+    }
+
+    pub(crate) fn enter_panel(&mut self, title: &str) {
+        self.enter(if title.is_empty() {
+            "a panel without a title".into()
+        } else {
+            format!("panel \"{title}\"")
+        });
+    }
+
+    pub(crate) fn add_transformation(&mut self, id: &str) {
+        self.add(format!("the transformation `{id}`: the results are shown as they come"));
     }
 
     pub(crate) fn add(&mut self, what: impl AsRef<str>) {

@@ -1,24 +1,36 @@
 //! Converts one panel.
 
-use std::collections::BTreeMap;
-
-use rscaler_types::{Panel, PanelQuery, PanelThreshold, PanelType, Reduction, Span, Stacking};
+use rscaler_types::{
+    NumberContent, Panel, PanelPosition, PanelType, Reduction, Span, Stacking, ValueMapping,
+};
 use serde_json::Value;
 
 use crate::json::{list, number, text};
 use crate::notes::Notes;
-use crate::{legacy, styles, units, variables};
+use crate::queries::{self, Target};
+use crate::{fields, legacy, styles, table, units};
+
+/// The mean of so few seconds is meant as the present value.
+const PRESENT_SECS: u64 = 300;
+const RANGE_SECS_MAX: u64 = 3660 * 86_400;
 
 /// A panel that can't be drawn becomes a text that says why, so that the others keep their places.
 pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Panel {
-    let (title, description) = (text(&source["title"]).to_string(), text(&source["description"]).to_string());
-    notes.enter(format!("panel \"{title}\""));
+    let title = text(&source["title"]).to_string();
+    let description = text(&source["description"]).to_string();
+    notes.enter_panel(&title);
     let upgraded = legacy::upgrade(source, notes);
     let panel = content(upgraded.as_ref().unwrap_or(source), notes).unwrap_or_else(|why| {
         notes.add(format!("the whole panel: {why}"));
         Panel { kind: PanelType::Text, text: format!("Not imported: {why}."), ..Panel::default() }
     });
-    Panel { title, description, ..panel }
+    let repeat = text(&source["repeat"]).to_string();
+    let per_row = match text(&source["repeatDirection"]) {
+        _ if repeat.is_empty() => None,
+        "v" => Some(1),
+        _ => number(&source["maxPerRow"]).map(|count| (count as u16).clamp(1, PanelPosition::COLUMNS)),
+    };
+    Panel { title, description, repeat, per_row, ..panel }
 }
 
 fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
@@ -28,34 +40,45 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
         notes.add_if(content.contains("</") || content.contains("<img"), "HTML: only Markdown is drawn");
         return Ok(Panel { kind, text: content.to_string(), ..Panel::default() });
     }
-    let queries = queries(source, notes)?;
+    let mut targets = queries::convert(source, notes)?;
     note_unsupported(source, notes);
-    let fields = &source["fieldConfig"]["defaults"];
-    let (min, max) = (number(&fields["min"]), number(&fields["max"]));
+    let defaults = &source["fieldConfig"]["defaults"];
+    let (min, max) = fields::bounds(defaults);
     let mut panel = Panel {
         kind,
-        queries,
-        unit: units::convert(text(&fields["unit"]), notes),
-        decimals: number(&fields["decimals"]).map(|decimals| (decimals as u8).min(20)),
+        range: range(source, notes),
+        unit: units::convert(text(&defaults["unit"]), notes),
+        decimals: fields::decimals(defaults),
         min,
-        max: max.filter(|max| min.is_none_or(|min| min < *max)),
-        texts: texts(fields, notes),
-        styles: styles::convert(list(&source["fieldConfig"]["overrides"]), notes),
+        max,
+        no_data: fields::no_data(defaults),
         ..Panel::default()
     };
-    if kind == PanelType::Graph {
-        panel.stack = match text(&fields["custom"]["stacking"]["mode"]) {
-            "normal" => Some(Stacking::Normal),
-            "percent" => Some(Stacking::Percent),
-            _ => None,
-        };
-    } else {
-        // The mean of the last seconds is meant as the present value.
-        let is_present = text(&source["timeFrom"]).parse().is_ok_and(|Span(range)| range.as_secs() <= 300);
-        panel.reduce = reduction(&source["options"]["reduceOptions"], notes).filter(|_| !is_present);
-    }
     if shows_thresholds(source, kind) {
-        panel.thresholds = thresholds(&fields["thresholds"], &panel, notes);
+        panel.thresholds = fields::thresholds(defaults, notes);
+    }
+    if kind == PanelType::Graph {
+        set_graph_options(source, &mut panel, notes);
+    } else {
+        set_value_options(source, &mut panel, notes);
+    }
+    if kind == PanelType::Table {
+        table::convert(source, &targets, &mut panel, notes);
+    } else {
+        panel.styles = styles::convert(source, kind, &targets, notes);
+        panel.shows = name_series(source, &mut targets, notes).filter(|_| kind == PanelType::Number);
+        let transformations = list(&source["transformations"]).iter().filter(|it| it["disabled"] != true);
+        transformations.for_each(|it| notes.add_transformation(text(&it["id"])));
+    }
+    let sums_points = panel.statistics.iter().chain(&panel.reduce).any(|it| *it == Reduction::Sum);
+    panel.step = queries::step(source, &targets, sums_points, notes);
+    panel.queries = targets.into_iter().map(|it| it.query).collect();
+    let reads_range = panel.queries.iter().any(|it| it.expr.contains("__range"));
+    if kind != PanelType::Graph
+        && !reads_range
+        && panel.range.is_some_and(|it| it <= Span::secs(PRESENT_SECS))
+    {
+        (panel.range, panel.reduce) = (None, None);
     }
     Ok(panel)
 }
@@ -66,7 +89,7 @@ fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, String> {
         "stat" => PanelType::Number,
         "gauge" => PanelType::Gauge,
         "bargauge" => PanelType::Bars,
-        "table" | "table-old" => PanelType::Table,
+        "table" => PanelType::Table,
         "text" => PanelType::Text,
         kind @ ("piechart" | "grafana-piechart-panel") => {
             notes.add(format!("the type `{kind}`: it is drawn as bars"));
@@ -83,88 +106,112 @@ fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, String> {
     })
 }
 
-fn queries(source: &Value, notes: &mut Notes) -> Result<Vec<PanelQuery>, String> {
-    let mut queries = Vec::new();
-    for target in list(&source["targets"]) {
-        let expr = text(&target["expr"]).trim();
-        let store =
-            [target, source].map(|it| text(&it["datasource"]["type"])).into_iter().find(|it| !it.is_empty());
-        if target["hide"] == true {
-            notes.add("queries that are switched off");
-        } else if let Some(store) = store.filter(|store| !speaks_promql(store)) {
-            notes.add(format!("queries of the data source `{store}`"));
-        } else if expr.is_empty() {
-            notes.add("queries without PromQL");
-        } else if queries.len() == Panel::QUERIES_MAX {
-            notes.add("the queries after the first 64");
-        } else {
-            variables::note_unknown(expr, notes);
-            notes.add_if(
-                target["format"] == "heatmap",
-                "the format `heatmap`: each bucket includes the lower ones",
-            );
-            let legend = Some(text(&target["legendFormat"])).filter(|legend| *legend != "__auto");
-            let instant = target["instant"] == true && target["range"] != true;
-            queries.push(PanelQuery {
-                expr: with_window(
-                    expr,
-                    [target, source].iter().any(|it| !text(&it["interval"]).is_empty()),
-                    notes,
-                ),
-                legend: legend.unwrap_or_default().into(),
-                instant,
-            });
+fn range(source: &Value, notes: &mut Notes) -> Option<Span> {
+    let written = text(&source["timeFrom"]);
+    // For Grafana, `M` is a month.
+    let range = written.trim_start_matches("now-").parse().ok().filter(|_| !written.ends_with('M'));
+    let range = range.map(|it: Span| it.clamp(Span::secs(10), Span::secs(RANGE_SECS_MAX)));
+    notes.add_if(
+        range.is_none() && !written.is_empty() || !text(&source["timeShift"]).is_empty(),
+        "a time range of its own: it has the dashboard's",
+    );
+    range
+}
+
+fn set_graph_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
+    panel.stack = match text(&source["fieldConfig"]["defaults"]["custom"]["stacking"]["mode"]) {
+        "normal" => Some(Stacking::Normal),
+        "percent" => Some(Stacking::Percent),
+        _ => None,
+    };
+    let legend = &source["options"]["legend"];
+    let is_shown = legend["showLegend"] != false && legend["displayMode"] != "hidden";
+    for name in list(&legend["calcs"]).iter().map(text).filter(|_| is_shown) {
+        match reduction(name) {
+            // Every legend has the last value.
+            Some(Reduction::Last) => {}
+            Some(statistic) if panel.statistics.contains(&statistic) => {}
+            Some(statistic) => panel.statistics.push(statistic),
+            None => notes.add(format!("the statistic `{name}` in the legend")),
         }
     }
-    if queries.is_empty() { Err("it has no query in PromQL".to_string()) } else { Ok(queries) }
 }
 
-/// Without its minimum step, `$__interval` may be too short for a rate.
-fn with_window(expr: &str, has_minimum: bool, notes: &mut Notes) -> String {
-    let wider =
-        expr.replace("[${__interval}]", "[$__interval]").replace("[$__interval]", "[$__rate_interval]");
-    notes.add_if(has_minimum && wider != expr, "`[$__interval]` with a minimum: it is `[$__rate_interval]`");
-    if has_minimum { wider } else { expr.to_string() }
+fn set_value_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
+    let reduce = list(&source["transformations"]).iter().find(|it| it["id"] == "reduce");
+    let calculations =
+        reduce.map_or(&source["options"]["reduceOptions"]["calcs"], |it| &it["options"]["reducers"]);
+    let name = text(&calculations[0]);
+    notes.add_if(reduction(name).is_none(), format!("the calculation `{name}`: the last value is shown"));
+    notes.add_if(list(calculations).len() > 1, "further calculations: only the first is shown");
+    panel.reduce = reduction(name).filter(|it| *it != Reduction::Last);
+
+    let mappings = fields::mappings(&source["fieldConfig"]["defaults"], notes);
+    let is_word = |it: &ValueMapping| it.from == it.to && it.color.is_empty();
+    if mappings.iter().all(is_word) {
+        // The first mapping of a value counts.
+        panel.texts =
+            mappings.into_iter().rev().filter_map(|it| Some((it.from?.to_string(), it.text))).collect();
+    } else {
+        panel.mappings = mappings;
+    }
 }
 
-/// `datasource` is the type of a panel whose queries have several.
-fn speaks_promql(store: &str) -> bool {
-    store == "datasource"
-        || store.contains("prometheus")
-        || store.contains("victoriametrics") && !store.contains("logs")
+fn reduction(name: &str) -> Option<Reduction> {
+    Some(match name {
+        "" | "last" | "lastNotNull" => Reduction::Last,
+        "first" | "firstNotNull" => Reduction::First,
+        "min" => Reduction::Min,
+        "max" => Reduction::Max,
+        "mean" => Reduction::Mean,
+        "sum" => Reduction::Sum,
+        _ => return None,
+    })
 }
 
-pub(crate) fn note_repeat(source: &Value, notes: &mut Notes) {
-    let variable = text(&source["repeat"]);
-    notes.add_if(
-        !variable.is_empty(),
-        format!("a copy for each value of `${variable}`: there is one for all chosen values"),
-    );
+/// Turns the display name, or the label that is chosen as the field to show, into legends. Returns what a number shows.
+fn name_series(source: &Value, targets: &mut [Target], notes: &mut Notes) -> Option<NumberContent> {
+    let name = text(&source["fieldConfig"]["defaults"]["displayName"]);
+    match legend_of(name) {
+        Some(legend) if legend.is_empty() => {}
+        Some(legend) => targets.iter_mut().for_each(|it| it.query.legend.clone_from(&legend)),
+        None => notes.add("the display name: series have the names of their legends"),
+    }
+    let field = text(&source["options"]["reduceOptions"]["fields"]);
+    let label = field.trim_matches(['/', '^', '$', '(', ')']);
+    let splits_labels = list(&source["transformations"]).iter().any(|it| it["id"] == "labelsToFields");
+    let has_labels = splits_labels || targets.iter().all(|it| it.is_table);
+    let is_label = label != "Time" && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    match label {
+        "" | ".*" | "Value" => {}
+        _ if has_labels && is_label => {
+            targets.iter_mut().for_each(|it| it.query.legend = format!("{{{{{label}}}}}"));
+            return Some(NumberContent::Name);
+        }
+        _ => notes.add("the choice of a field: the values of all series are shown"),
+    }
+    match text(&source["options"]["textMode"]) {
+        "name" => Some(NumberContent::Name),
+        "value_and_name" => Some(NumberContent::Both),
+        _ => None,
+    }
+}
+
+/// Rewrites `${__field.labels.job}` as `{{job}}`. `None` if the name has other variables of fields.
+fn legend_of(name: &str) -> Option<String> {
+    let mut parts = name.split("${__field.labels.");
+    let mut legend = parts.next()?.to_string();
+    for part in parts {
+        let (label, rest) = part.split_once('}')?;
+        legend += &format!("{{{{{label}}}}}{rest}");
+    }
+    Some(legend).filter(|it| !it.contains("${__"))
 }
 
 fn note_unsupported(source: &Value, notes: &mut Notes) {
-    note_repeat(source, notes);
-    for transformation in list(&source["transformations"]).iter().filter(|it| it["disabled"] != true) {
-        notes.add(format!(
-            "the transformation `{}`: the results are shown as they come",
-            text(&transformation["id"])
-        ));
-    }
-    let (fields, has) = (&source["fieldConfig"]["defaults"], |value: &Value| !text(value).is_empty());
-    let has_interval = list(&source["targets"]).iter().chain([source]).any(|it| has(&it["interval"]));
-    notes.add_if(has_interval, "the minimum step: it follows the time range and the counters");
-    notes.add_if(
-        has(&source["timeFrom"]) || has(&source["timeShift"]),
-        "a time range of its own: it has the dashboard's",
-    );
+    let fields = &source["fieldConfig"]["defaults"];
     notes.add_if(!list(&source["links"]).is_empty() || !list(&fields["links"]).is_empty(), "links");
     notes.add_if(source["alert"].is_object(), "the alert: make it a trigger with \"Alert on this\"");
-    notes.add_if(has(&fields["displayName"]), "the display name: series have the names of their legends");
-    notes.add_if(
-        source["options"]["textMode"] == "name",
-        "the name in place of the value: the value is shown",
-    );
-    notes.add_if(!list(&source["styles"]).is_empty(), "the names and units of columns");
     notes.add_if(
         text(&fields["custom"]["scaleDistribution"]["type"]).contains("log"),
         "the logarithmic axis: it is linear",
@@ -173,93 +220,18 @@ fn note_unsupported(source: &Value, notes: &mut Notes) {
         matches!(text(&fields["custom"]["drawStyle"]), "bars" | "points"),
         "bars or points: lines are drawn",
     );
-    notes.add_if(!list(&source["options"]["legend"]["calcs"]).is_empty(), "statistics in the legend");
-}
-
-fn reduction(options: &Value, notes: &mut Notes) -> Option<Reduction> {
-    let is_chosen = !matches!(text(&options["fields"]), "" | "/.*/" | "/^Value$/" | "Value");
-    notes.add_if(is_chosen, "the choice of a field: the values of all series are shown");
-    match text(&options["calcs"][0]) {
-        "" | "last" | "lastNotNull" => None,
-        "first" | "firstNotNull" => Some(Reduction::First),
-        "min" => Some(Reduction::Min),
-        "max" => Some(Reduction::Max),
-        "mean" => Some(Reduction::Mean),
-        "sum" => Some(Reduction::Sum),
-        other => {
-            notes.add(format!("the calculation `{other}`: the last value is shown"));
-            None
-        }
-    }
 }
 
 /// Nearly every panel has Grafana's default "red from 80", whether it shows that or not.
 fn shows_thresholds(source: &Value, kind: PanelType) -> bool {
-    let fields = &source["fieldConfig"]["defaults"];
-    let custom = &fields["custom"];
+    let defaults = &source["fieldConfig"]["defaults"];
     match kind {
-        PanelType::Graph => !matches!(text(&custom["thresholdsStyle"]["mode"]), "" | "off"),
-        PanelType::Table => [&custom["cellOptions"]["type"], &custom["displayMode"]]
-            .iter()
-            .any(|it| text(it).contains("color")),
+        PanelType::Graph => !matches!(text(&defaults["custom"]["thresholdsStyle"]["mode"]), "" | "off"),
+        PanelType::Table => fields::colors_cells(defaults),
         _ => {
             source["options"]["colorMode"] != "none"
-                && matches!(text(&fields["color"]["mode"]), "" | "thresholds")
+                && !text(&source["type"]).contains("piechart")
+                && matches!(text(&defaults["color"]["mode"]), "" | "thresholds")
         }
     }
-}
-
-fn thresholds(source: &Value, panel: &Panel, notes: &mut Notes) -> Vec<PanelThreshold> {
-    let (mut start, mut length) = (0.0, None);
-    if source["mode"] == "percentage" {
-        let Some(max) = panel.max.or(units::whole(&panel.unit)) else {
-            notes.add("thresholds in percent, because there is no maximum");
-            return Vec::new();
-        };
-        start = panel.min.unwrap_or(0.0);
-        length = Some(max - start);
-    }
-    let step = |(position, step): (usize, &Value)| {
-        // The first step is the base, whatever its value is.
-        let from = if position == 0 { None } else { Some(number(&step["value"])?) };
-        let from = from.map(|from| length.map_or(from, |length| start + length * from / 100.0));
-        Some(PanelThreshold {
-            from,
-            color: styles::color(text(&step["color"])).unwrap_or_else(|| "gray".into()),
-        })
-    };
-    list(&source["steps"]).iter().enumerate().filter_map(step).collect()
-}
-
-fn texts(fields: &Value, notes: &mut Notes) -> BTreeMap<String, String> {
-    note_missing(&fields["noValue"], notes);
-    let mut all = units::words(text(&fields["unit"]));
-    let mut add = |value: Option<f64>, word: &Value| {
-        all.extend(
-            value.filter(|_| !text(word).is_empty()).map(|value| (value.to_string(), text(word).to_string())),
-        );
-    };
-    for mapping in list(&fields["mappings"]) {
-        match (text(&mapping["type"]), mapping["options"].as_object()) {
-            ("value", Some(options)) => {
-                for (value, result) in options {
-                    add(value.parse().ok(), &result["text"]);
-                    notes.add_if(
-                        result["color"].is_string(),
-                        "colours for single values: the thresholds decide",
-                    );
-                }
-            }
-            ("special", _) => note_missing(&mapping["options"]["result"]["text"], notes),
-            ("", _) if mapping["value"] == "null" => note_missing(&mapping["text"], notes),
-            ("", _) if mapping["type"] != 2 => add(number(&mapping["value"]), &mapping["text"]),
-            _ => notes.add("words for ranges of values: the numbers are shown"),
-        }
-    }
-    all
-}
-
-fn note_missing(word: &Value, notes: &mut Notes) {
-    let says_more = !matches!(text(word), "" | "-" | "N/A" | "n/a");
-    notes.add_if(says_more, format!("{word} in place of a missing value: it shows that there is no data"));
 }

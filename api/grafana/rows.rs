@@ -17,6 +17,7 @@ type Group<'a> = (&'a Value, Vec<(PanelPosition, &'a Value)>);
 pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardRow>, String> {
     let mut groups = of_grid(list(&source["panels"]));
     groups.extend(list(&source["rows"]).iter().map(of_spans));
+    groups.retain(|(row, _)| row["repeatRowId"].is_null());
     if groups.iter().map(|(_, panels)| panels.len().max(1)).sum::<usize>() > Dashboard::PANELS_MAX {
         return Err("a dashboard has at most 1,000 panels".to_string());
     }
@@ -26,8 +27,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Dashboard
     for (row, found) in groups {
         let title =
             if row["showTitle"] == false && row["collapse"] != true { "" } else { text(&row["title"]) };
-        notes.enter(format!("row \"{title}\""));
-        panel::note_repeat(row, notes);
+        let repeat = text(&row["repeat"]).to_string();
         let top = found.iter().map(|(at, _)| at.y).min().unwrap_or(0);
         let mut panels = Vec::new();
         for (at, found) in found {
@@ -42,7 +42,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Dashboard
             });
         }
         let collapsed = row["collapsed"] == true || row["collapse"] == true;
-        rows.push(DashboardRow { title: title.to_string(), collapsed, panels });
+        rows.push(DashboardRow { title: title.to_string(), collapsed, repeat, panels });
     }
     Ok(rows)
 }

@@ -1,41 +1,79 @@
-//! Converts overrides, which say how single series are drawn, and colours.
+//! Converts overrides, which say how single series are drawn.
 
-use rscaler_types::{PanelThreshold, SeriesStyle};
-use serde_json::Value;
+use rscaler_types::{PanelType, SeriesStyle};
+use serde_json::{Value, json};
 
+use crate::fields;
 use crate::json::{list, pattern, text};
 use crate::notes::Notes;
+use crate::queries::Target;
 
-/// These change neither what is shown nor what it means.
-const COSMETIC: [&str; 8] = [
-    "fillOpacity",
-    "lineWidth",
-    "lineInterpolation",
-    "gradientMode",
-    "showPoints",
-    "pointSize",
-    "width",
-    "align",
-];
-
-pub(crate) fn convert(overrides: &[Value], notes: &mut Notes) -> Vec<SeriesStyle> {
-    let style = |source: &Value| {
-        let plain = matching(&source["matcher"], notes)?;
-        let mut style = plain.clone();
-        for property in list(&source["properties"]) {
-            set(&mut style, text(&property["id"]), &property["value"], notes);
+pub(crate) fn convert(
+    source: &Value,
+    kind: PanelType,
+    targets: &[Target],
+    notes: &mut Notes,
+) -> Vec<SeriesStyle> {
+    // Grafana saves an author's click on the legend as an override. There, another click shows the series again.
+    let overrides = list(&source["fieldConfig"]["overrides"]).iter().filter(|it| it["__systemRef"].is_null());
+    let mut styles = Vec::new();
+    for source in overrides {
+        let mut given = json!({});
+        fields::apply(&mut given, &source["properties"], notes);
+        let style = style(&given, kind, notes);
+        if style != SeriesStyle::default() {
+            styles.extend(matching(style, &source["matcher"], targets, notes));
         }
-        (style != plain).then_some(style)
-    };
-    overrides.iter().filter_map(style).collect()
+    }
+    styles
 }
 
-fn matching(matcher: &Value, notes: &mut Notes) -> Option<SeriesStyle> {
-    let (options, mut style) = (&matcher["options"], SeriesStyle::default());
+fn style(given: &Value, kind: PanelType, notes: &mut Notes) -> SeriesStyle {
+    let custom = &given["custom"];
+    let (min, max) = fields::bounds(given);
+    let name = text(&given["displayName"]);
+    notes.add_if(
+        name.contains("${__"),
+        "a display name with variables: series have the names of their legends",
+    );
+    let has_values = kind != PanelType::Graph;
+    SeriesStyle {
+        name: if name.contains("${__") { String::new() } else { name.to_string() },
+        color: fields::color(text(&given["color"]["fixedColor"])).unwrap_or_default(),
+        negative: custom["transform"] == "negative-Y",
+        dashed: custom["lineStyle"].is_object() && custom["lineStyle"]["fill"] != "solid",
+        // In the group `false`, a series is alone.
+        unstacked: custom["stacking"]["mode"] == "none" || custom["stacking"]["group"] == false,
+        hidden: custom["hideFrom"]["viz"] == true,
+        right_axis: custom["axisPlacement"] == "right",
+        min,
+        max,
+        unit: fields::own_unit(given, notes),
+        decimals: fields::decimals(given),
+        thresholds: if has_values { fields::thresholds(given, notes) } else { Vec::new() },
+        mappings: if has_values { fields::mappings(given, notes) } else { Vec::new() },
+        ..SeriesStyle::default()
+    }
+}
+
+/// The style for the series that a matcher chooses. `None` if there can't be any.
+fn matching(
+    mut style: SeriesStyle,
+    matcher: &Value,
+    targets: &[Target],
+    notes: &mut Notes,
+) -> Option<SeriesStyle> {
+    let options = &matcher["options"];
     match text(&matcher["id"]) {
         "byName" | "byRegexp" if text(options).is_empty() => return None,
-        "byName" => style.series = text(options).to_string(),
+        "byName" => match targets.iter().position(|it| it.value_name == text(options) && it.is_table) {
+            Some(position) => style.query = Some(position + 1),
+            None => style.series = text(options).to_string(),
+        },
         "byRegexp" => style.pattern = pattern(text(options)),
+        "byFrameRefID" => style.query = Some(targets.iter().position(|it| it.id == text(options))? + 1),
+        "byType" if options == "number" => style.pattern = ".*".to_string(),
+        "byType" => return None,
         "byNames" => {
             let names: Vec<_> =
                 list(&options["names"]).iter().map(|name| regex_lite::escape(text(name))).collect();
@@ -49,31 +87,4 @@ fn matching(matcher: &Value, notes: &mut Notes) -> Option<SeriesStyle> {
         }
     }
     Some(style)
-}
-
-fn set(style: &mut SeriesStyle, id: &str, value: &Value, notes: &mut Notes) {
-    match id.trim_start_matches("custom.") {
-        "color" => style.color = color(text(&value["fixedColor"])).unwrap_or_default(),
-        "displayName" if !text(value).contains("${__") => style.name = text(value).to_string(),
-        "transform" if value == "negative-Y" => style.negative = true,
-        "lineStyle" => style.dashed = value["fill"] != "solid",
-        // In the group `false`, a series is alone.
-        "stacking" if value["mode"] == "none" || value["group"] == false => style.unstacked = true,
-        "hideFrom" => style.hidden = value["viz"] == true,
-        "unit" | "axisPlacement" => notes.add("a second axis or unit: all series have that of the panel"),
-        other => notes.add_if(!COSMETIC.contains(&other), format!("the override `{other}`")),
-    }
-}
-
-/// Reads `semi-dark-red`, `#f00`, `#ff000080` and `rgba(255, 0, 0, 0.5)`. Shades and opacity are dropped.
-pub(crate) fn color(written: &str) -> Option<String> {
-    if let Some(digits) = written.strip_prefix('#').filter(|it| it.chars().all(|c| c.is_ascii_hexdigit())) {
-        let doubled: String = digits.chars().flat_map(|digit| [digit, digit]).collect();
-        return Some(format!("#{}", digits.get(..6).or(doubled.get(..6))?.to_ascii_lowercase()));
-    }
-    if let Some(parts) = written.strip_prefix("rgb(").or(written.strip_prefix("rgba(")) {
-        let mut parts = parts.split([',', ')']).map(|part| part.trim().parse::<u8>().ok());
-        return Some(format!("#{:02x}{:02x}{:02x}", parts.next()??, parts.next()??, parts.next()??));
-    }
-    written.rsplit('-').next().filter(|hue| PanelThreshold::COLORS.contains(hue)).map(String::from)
 }

@@ -1,13 +1,13 @@
 //! Grafana's names of units.
 
-use std::collections::BTreeMap;
-
 use crate::notes::Notes;
 
 /// Our unit, and Grafana's for it.
 const UNITS: &[(&str, &[&str])] = &[
-    ("", &["", "none", "short", "sishort", "locale", "sci", "string", "bool", "bool_yes_no", "bool_on_off"]),
-    ("%", &["percent"]),
+    ("", &["", "short", "sishort", "sci", "bool", "bool_yes_no", "bool_on_off"]),
+    ("none", &["none", "locale", "string"]),
+    ("ago-ms", &["dateTimeFromNow"]),
+    ("%", &["percent", "humidity"]),
     ("ratio", &["percentunit"]),
     ("bytes", &["bytes", "decbytes"]),
     ("bits", &["bits", "decbits"]),
@@ -16,13 +16,22 @@ const UNITS: &[(&str, &[&str])] = &[
     ("KiB", &["kbytes"]),
     ("MiB", &["mbytes"]),
     ("GiB", &["gbytes"]),
+    ("TiB", &["tbytes"]),
+    ("PiB", &["pbytes"]),
     ("kB", &["deckbytes"]),
     ("MB", &["decmbytes"]),
     ("GB", &["decgbytes"]),
+    ("TB", &["dectbytes"]),
+    ("PB", &["decpbytes"]),
+    ("KiB/s", &["KiBs"]),
+    ("MiB/s", &["MiBs"]),
+    ("GiB/s", &["GiBs"]),
     ("kB/s", &["KBs"]),
     ("MB/s", &["MBs"]),
+    ("GB/s", &["GBs"]),
     ("kbit/s", &["Kbits"]),
     ("Mbit/s", &["Mbits"]),
+    ("Gbit/s", &["Gbits"]),
     ("ns", &["ns"]),
     ("µs", &["µs"]),
     ("ms", &["ms", "dtdurationms", "clockms"]),
@@ -31,39 +40,61 @@ const UNITS: &[(&str, &[&str])] = &[
     ("h", &["h"]),
     ("d", &["d"]),
     ("/s", &["cps", "ops", "reqps", "rps", "wps", "iops", "eps", "mps", "recps", "rowsps", "pps"]),
-    ("/min", &["cpm", "opm", "reqpm", "rpm", "wpm"]),
+    ("/min", &["cpm", "opm", "reqpm", "rpm", "wpm", "epm", "mpm", "recpm", "rowspm"]),
     ("Hz", &["hertz", "rothz"]),
     ("rpm", &["rotrpm"]),
     ("°C", &["celsius"]),
     ("°F", &["fahrenheit"]),
+    ("K", &["kelvin"]),
     ("W", &["watt"]),
+    ("kW", &["kwatt"]),
+    ("mW", &["mwatt"]),
+    ("Wh", &["watth"]),
+    ("kWh", &["kwatth"]),
+    ("J", &["joule"]),
     ("V", &["volt"]),
+    ("mV", &["mvolt"]),
+    ("VA", &["voltamp"]),
     ("A", &["amp"]),
+    ("mA", &["mamp"]),
+    ("hPa", &["pressurehpa", "pressurembar"]),
 ];
 
+/// How those of Grafana's units begin that we lack.
+const FAMILIES: &str = "accF accG accM area conm conp flow force hex length mass pressure timeticks velocity";
+
+/// Like Grafana, it takes a word that it does not know as the unit itself.
 pub(crate) fn convert(unit: &str, notes: &mut Notes) -> String {
-    let known = UNITS.iter().find(|(_, theirs)| theirs.contains(&unit)).map(|(ours, _)| *ours);
-    let known = known.or_else(|| unit.strip_prefix("suffix:").or(unit.strip_prefix("count:")));
-    notes.add_if(known.is_none(), format!("the unit `{unit}`: the plain number is shown"));
-    known.unwrap_or_default().trim().to_string()
+    if let Some((ours, _)) = UNITS.iter().find(|(_, theirs)| theirs.contains(&unit)) {
+        return (*ours).to_string();
+    }
+    if unit.starts_with("dateTime") || unit.starts_with("time:") {
+        return "date-ms".to_string();
+    }
+    let prefixes = ["suffix:", "prefix:", "count:", "si:", "currency:", "currency"];
+    if let Some(word) = prefixes.into_iter().find_map(|prefix| unit.strip_prefix(prefix)) {
+        return word.trim().to_string();
+    }
+    let is_lacking = FAMILIES.split(' ').any(|family| unit.starts_with(family));
+    notes.add_if(is_lacking, format!("the unit `{unit}`: the plain number is shown"));
+    if is_lacking { String::new() } else { unit.trim().to_string() }
 }
 
 /// The words for 0 and 1, if Grafana's unit has any.
-pub(crate) fn words(unit: &str) -> BTreeMap<String, String> {
-    let words = match unit {
-        "bool" => ["False", "True"],
-        "bool_yes_no" => ["No", "Yes"],
-        "bool_on_off" => ["Off", "On"],
-        _ => return BTreeMap::new(),
-    };
-    ["0", "1"].map(String::from).into_iter().zip(words.map(String::from)).collect()
+pub(crate) fn words(unit: &str) -> &'static [&'static str] {
+    match unit {
+        "bool" => &["False", "True"],
+        "bool_yes_no" => &["No", "Yes"],
+        "bool_on_off" => &["Off", "On"],
+        _ => &[],
+    }
 }
 
-/// The value that is 100 % in one of our units.
+/// The value that is 100 % in one of Grafana's units.
 pub(crate) fn whole(unit: &str) -> Option<f64> {
     match unit {
-        "%" => Some(100.0),
-        "ratio" => Some(1.0),
+        "percent" => Some(100.0),
+        "percentunit" => Some(1.0),
         _ => None,
     }
 }

@@ -8,7 +8,7 @@ use crate::json::{list, pattern, text};
 use crate::notes::Notes;
 
 /// Longer queries are refused anyway.
-const QUERY_BYTES_MAX: usize = 128 << 10;
+pub(crate) const QUERY_BYTES_MAX: usize = 128 << 10;
 /// The built-in variables that the page knows, after `$__`.
 const BUILT_IN: [&str; 6] = ["interval", "interval_ms", "rate_interval", "range", "range_s", "range_ms"];
 
@@ -40,21 +40,27 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
         "query" => {
             // What was chosen at the export are the hosts of whoever has published it.
             chosen.retain(|value| *value == "$__all" && variable.all);
+            let regex = text(&source["regex"]);
+            variable.pattern = if regex.is_empty() { String::new() } else { pattern(regex) };
             if let Some((of, label)) = label_values(query) {
                 (variable.of, variable.label) = (of.to_string(), label.to_string());
-                variable.pattern =
-                    Some(text(&source["regex"])).filter(|it| !it.is_empty()).map(pattern).unwrap_or_default();
+            } else if let Some(expr) = argument_of("query_result", query) {
+                note_unknown(expr, notes);
+                variable.query = expr.to_string();
+            } else if let Some(names) = argument_of("metrics", query).filter(|_| regex.is_empty()) {
+                variable.label = "__name__".to_string();
+                variable.pattern = format!("^(?<value>.*(?:{names}).*)$");
             } else {
+                variable.pattern.clear();
                 notes.add(format!("the query `{query}`: type the value, or give the variable a `label`"));
                 (variable.multi, variable.all, variable.hidden, chosen) = (false, false, false, Vec::new());
             }
         }
         "custom" | "interval" => {
             variable.values = choices(query);
-            notes.add_if(
-                source["auto"] == true,
-                "the interval `auto`: choose one, or write `$__rate_interval` in queries",
-            );
+            if source["auto"] == true {
+                variable.values.insert(0, "$__rate_interval".to_string());
+            }
             chosen.retain(|value| !value.starts_with("$__auto"));
         }
         kind @ ("constant" | "textbox") => {
@@ -73,7 +79,21 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
     Some(variable)
 }
 
-/// In a repeated panel, a variable has one value. Here it has all that are chosen, so `=` must become `=~`.
+/// Grafana draws a panel once if its variable is gone, and the variable of a data source is gone here.
+pub(crate) fn forget_unknown_repeats(dashboard: &mut Dashboard) {
+    let variables = &dashboard.variables;
+    let forget = |repeat: &mut String| {
+        if !variables.iter().any(|variable| variable.name == *repeat) {
+            repeat.clear();
+        }
+    };
+    for row in &mut dashboard.rows {
+        forget(&mut row.repeat);
+        row.panels.iter_mut().for_each(|panel| forget(&mut panel.repeat));
+    }
+}
+
+/// A variable that may have several values becomes a regular expression, so `=` must become `=~`.
 pub(crate) fn match_several(dashboard: &mut Dashboard) {
     for variable in dashboard.variables.iter().filter(|it| it.multi || it.all) {
         let name = regex_lite::escape(&variable.name);
@@ -91,9 +111,16 @@ pub(crate) fn match_several(dashboard: &mut Dashboard) {
 
 /// The selector and the label of `label_values(SELECTOR, LABEL)` or `label_values(LABEL)`.
 fn label_values(query: &str) -> Option<(&str, &str)> {
-    let inner = query.strip_prefix("label_values")?.trim_start().strip_prefix('(')?.strip_suffix(')')?;
+    let inner = argument_of("label_values", query)?;
     let (of, label) = inner.rsplit_once(',').unwrap_or(("", inner));
-    Some((of.trim(), label.trim())).filter(|(_, label)| !label.is_empty())
+    let of = if of.replace(' ', "") == "{}" { "" } else { of.trim() };
+    Some((of, label.trim())).filter(|(_, label)| !label.is_empty())
+}
+
+/// What stands between the parentheses of `FUNCTION(...)`.
+fn argument_of<'a>(function: &str, query: &'a str) -> Option<&'a str> {
+    let inner = query.strip_prefix(function)?.trim_start().strip_prefix('(')?.strip_suffix(')')?;
+    Some(inner.trim()).filter(|it| !it.is_empty())
 }
 
 /// The values of `a, b\,c, Title : d`.

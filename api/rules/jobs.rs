@@ -8,6 +8,18 @@ use regex::{Captures, Regex};
 static MATCHER: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r#"([{,]\s*job\s*(?:=~?|!=|!~)\s*["'`])([^"'`\\]*)(["'`])"#).ok());
 
+/// Reads `FROM=TO`.
+///
+/// # Errors
+/// What would be right.
+pub fn job_names(text: &str) -> Result<(String, String), String> {
+    let is_plain = |name: &str| !name.is_empty() && !name.contains(['"', '\'', '`', '\\', '\n']);
+    let names = text.split_once('=').filter(|(from, to)| is_plain(from) && is_plain(to));
+    names
+        .map(|(from, to)| (from.to_string(), to.to_string()))
+        .ok_or("write two names of jobs, such as node=linux".to_string())
+}
+
 /// The expression with the job `to` in each matcher that names the job `from`.
 pub fn map_job(expr: &str, from: &str, to: &str) -> String {
     let replace =

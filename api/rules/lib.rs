@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use rscaler_promql::{Options, Storage};
 
-pub use jobs::{map_job, named_jobs};
+pub use jobs::{job_names, map_job, named_jobs};
 pub use rule::{Definition, Results, Rule, Series};
 pub use template::Template;
 

@@ -1,6 +1,8 @@
 //! Dashboards: their documents, their rights, and those that come from Grafana.
 
 use reqwest::Method;
+use rscaler_command::Command;
+use rscaler_model::{Actor, level};
 use serde_json::{Value, json};
 
 use crate::support::{OPERATOR, start};
@@ -76,4 +78,59 @@ async fn the_admin_of_a_cluster_changes_its_dashboards_and_sees_the_shared_ones(
     }
     let listed = fixture.send_as(&web, Method::GET, "dashboards", Value::Null).await;
     assert_eq!(listed.each("name"), ["all", "own", "shop"]);
+}
+
+#[tokio::test]
+async fn the_import_offers_the_job_that_has_the_metrics_and_names_panels_without_series() {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.apply("{kind: counter, name: depth, type: push, clusters: [web]}").await;
+    let sample = json!({"counter": "depth", "node": "web01", "labels": {"job": "linux"}, "v": 1});
+    assert_eq!(fixture.post("/api/v1/samples", json!({"samples": [sample]})).await.json()["accepted"], 1);
+    let stat = |title, expr| json!({"type": "stat", "title": title, "targets": [{"expr": expr}]});
+    let source = json!({"panels": [stat("Depth", r#"depth{job="node"}"#), stat("Other", "unknown")]});
+    let convert = async |query: &str| {
+        fixture.post(&format!("/api/v1/dashboards/convert-grafana{query}"), source.clone()).await
+    };
+
+    let first = convert("").await.json();
+    assert_eq!(first["jobs"], json!([{"asked": "node", "stored": "linux"}]));
+    assert_eq!(
+        first["without_samples"],
+        json!([{"place": "panel \"Other\"", "what": "no series of `unknown`"}])
+    );
+    let second = convert("?jobs=node%3Dlinux").await.json();
+    assert_eq!(second["dashboard"]["rows"][0]["panels"][0]["queries"][0]["expr"], r#"depth{job="linux"}"#);
+    assert_eq!(second["jobs"], json!([]));
+    assert_eq!(convert("?jobs=node").await.status, 400);
+}
+
+#[tokio::test]
+async fn later_fields_are_kept_checked_and_refused_while_a_peer_could_not_read_them() {
+    let fixture = start().await;
+    let document = |repeat: &str, query: usize| {
+        let columns = json!([{"query": query, "name": "Up", "mappings": [{"to": 0.0, "text": "down"}]}]);
+        let panel =
+            json!({"type": "table", "repeat": repeat, "queries": [{"expr": "up"}], "columns": columns});
+        json!({"variables": [{"name": "job", "query": "up", "label": "job"}], "rows": [{"panels": [panel]}]})
+    };
+    let wrong = fixture.put("/api/v1/dashboards/new", document("$job", 2)).await;
+    assert_eq!(wrong.pointers(), ["/rows/0/panels/0/repeat", "/rows/0/panels/0/columns/0/query"]);
+    assert_eq!(fixture.put("/api/v1/dashboards/new", document("job", 1)).await.status, 201);
+    let saved = fixture.get("/api/v1/dashboards/new").await.json();
+    assert_eq!(
+        [&saved["variables"], &saved["rows"]],
+        [&document("job", 1)["variables"], &document("job", 1)["rows"]]
+    );
+
+    let (peer, peer_addr) =
+        fixture.handle.read(|state| state.peers().map(|(id, it)| (id, it.peer_addr.clone())).next()).unwrap();
+    let older = Command::AnnouncePeer { peer, peer_addr, feature_level: level::MANY_SERIES };
+    fixture.handle.submit(Actor::System, older).await.unwrap();
+    let refused = fixture.put("/api/v1/dashboards/newer", document("job", 1)).await;
+    assert!(refused.status == 409 && refused.text().contains("upgrade"), "{}", refused.text());
+    assert_eq!(
+        fixture.put("/api/v1/dashboards/old", json!({"rows": [{"panels": [{"type": "text"}]}]})).await.status,
+        201
+    );
 }

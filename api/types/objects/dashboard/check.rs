@@ -4,10 +4,16 @@ use std::time::Duration;
 
 use rscaler_model::{DAY, ValidationErrors};
 
-use super::{Dashboard, DashboardVariable, Panel, PanelPosition, PanelThreshold, PanelType};
+use super::{
+    Dashboard, DashboardVariable, Panel, PanelPosition, PanelThreshold, PanelType, SeriesStyle, TableColumn,
+    ValueMapping,
+};
 use crate::FieldError;
 
 const ERRORS_MAX: usize = 100;
+const COLOR: &str = "green, yellow, orange, red, blue, purple, gray, or a colour such as \"#1f78c1\"";
+const ABOVE_MIN: &str = "it must be above `min`";
+const NO_SUCH_QUERY: &str = "the panel has no query with this number: the first query is 1";
 
 impl Dashboard {
     /// The most panels of all rows together.
@@ -40,22 +46,36 @@ impl Dashboard {
             errors.require(is_first, &format!("{at}/name"), "another variable has this name");
             check_variable(variable, &at, errors);
         }
-        for (row, panels) in self.rows.iter().map(|row| &row.panels).enumerate() {
-            for (position, panel) in panels.iter().enumerate() {
-                check_panel(panel, &format!("/rows/{row}/panels/{position}"), errors);
+        for (index, row) in self.rows.iter().enumerate() {
+            self.check_repeat(&row.repeat, &format!("/rows/{index}"), errors);
+            for (position, panel) in row.panels.iter().enumerate() {
+                let at = format!("/rows/{index}/panels/{position}");
+                self.check_repeat(&panel.repeat, &at, errors);
+                check_panel(panel, &at, errors);
             }
         }
+    }
+
+    fn check_repeat(&self, name: &str, at: &str, errors: &mut ValidationErrors) {
+        let is_known = name.is_empty() || self.variables.iter().any(|variable| variable.name == name);
+        let detail = "the dashboard has no variable with this name: write the name without the `$`";
+        errors.require(is_known, &format!("{at}/repeat"), detail);
     }
 }
 
 fn check_variable(variable: &DashboardVariable, at: &str, errors: &mut ValidationErrors) {
     let mut require = |holds, field: &str, detail| errors.require(holds, &format!("{at}/{field}"), detail);
-    let DashboardVariable { name, label, of, values, .. } = variable;
+    let DashboardVariable { name, label, of, query, values, .. } = variable;
     let is_word =
         (1..=64).contains(&name.len()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     require(is_word, "name", "1 to 64 letters, digits and `_`, without the `$`");
     require(!name.starts_with("__"), "name", "names that begin with `__` are those of built-in variables");
     require(label.is_empty() || values.is_empty(), "values", "give `label` or `values`, not both");
+    require(
+        query.is_empty() || of.is_empty() && values.is_empty(),
+        "query",
+        "give one of `query`, `of` and `values`",
+    );
     require(
         of.is_empty() || !label.is_empty(),
         "label",
@@ -65,13 +85,14 @@ fn check_variable(variable: &DashboardVariable, at: &str, errors: &mut Validatio
 }
 
 fn check_panel(panel: &Panel, at: &str, errors: &mut ValidationErrors) {
-    const COLOR: &str = "green, yellow, orange, red, blue, purple, gray, or a colour such as \"#1f78c1\"";
     let mut require = |holds, field: &str, detail| errors.require(holds, &format!("{at}/{field}"), detail);
     if let Some(PanelPosition { x, w, h, .. }) = panel.at {
         let fits = w > 0 && x.saturating_add(w) <= PanelPosition::COLUMNS;
         require(fits, "at/w", "at least 1, and with `x` at most 24: there are 24 columns");
         require((1..=PanelPosition::HEIGHT_MAX).contains(&h), "at/h", "1 to 100 lines");
     }
+    let fits_row = panel.per_row.is_none_or(|count| (1..=PanelPosition::COLUMNS).contains(&count));
+    require(fits_row, "per_row", "1 to 24 copies");
     require(panel.kind == PanelType::Text || !panel.queries.is_empty(), "queries", "give at least one query");
     require(panel.queries.len() <= Panel::QUERIES_MAX, "queries", "at most 64 queries");
     for (position, query) in panel.queries.iter().enumerate() {
@@ -81,18 +102,71 @@ fn check_panel(panel: &Panel, at: &str, errors: &mut ValidationErrors) {
             "this is empty: write PromQL",
         );
     }
-    require(panel.decimals.is_none_or(|decimals| decimals <= 20), "decimals", "at most 20");
-    require(panel.min.zip(panel.max).is_none_or(|(min, max)| min < max), "max", "it must be above `min`");
+    require(panel.min.zip(panel.max).is_none_or(|(min, max)| min < max), "max", ABOVE_MIN);
     let are_numbers = panel.texts.keys().all(|value| value.parse::<f64>().is_ok());
     require(are_numbers, "texts", "each key is a number, as in `{\"1\": up}`");
-    for (position, threshold) in panel.thresholds.iter().enumerate() {
+    require(panel.statistics.len() <= 6, "statistics", "at most 6 statistics");
+    require(panel.columns.len() <= 200, "columns", "at most 200 columns");
+    require(panel.join.len() <= 64, "join", "at most 64 labels");
+    if let Some(range) = panel.range {
+        errors.duration(&format!("{at}/range"), range.into(), Duration::from_secs(10), DAY * 3660);
+    }
+    if let Some(step) = panel.step {
+        errors.duration(&format!("{at}/step"), step.into(), Duration::from_secs(1), DAY * 366);
+    }
+    check_format(panel.decimals, &panel.thresholds, &panel.mappings, at, errors);
+    for (position, style) in panel.styles.iter().enumerate() {
+        check_style(style, panel, &format!("{at}/styles/{position}"), errors);
+    }
+    for (position, column) in panel.columns.iter().enumerate() {
+        check_column(column, panel, &format!("{at}/columns/{position}"), errors);
+    }
+}
+
+fn check_style(style: &SeriesStyle, panel: &Panel, at: &str, errors: &mut ValidationErrors) {
+    let mut require = |holds, field: &str, detail| errors.require(holds, &format!("{at}/{field}"), detail);
+    let given = [!style.series.is_empty(), !style.pattern.is_empty(), style.query.is_some()];
+    require(is_one(given), "series", "give one of `series`, `pattern` and `query`");
+    require(is_query_of(panel, style.query), "query", NO_SUCH_QUERY);
+    require(style.color.is_empty() || is_color(&style.color), "color", COLOR);
+    require(style.min.zip(style.max).is_none_or(|(min, max)| min < max), "max", ABOVE_MIN);
+    check_format(style.decimals, &style.thresholds, &style.mappings, at, errors);
+}
+
+fn check_column(column: &TableColumn, panel: &Panel, at: &str, errors: &mut ValidationErrors) {
+    let mut require = |holds, field: &str, detail| errors.require(holds, &format!("{at}/{field}"), detail);
+    let given = [!column.label.is_empty(), !column.pattern.is_empty(), column.query.is_some()];
+    require(is_one(given), "label", "give one of `label`, `query` and `pattern`");
+    require(is_query_of(panel, column.query), "query", NO_SUCH_QUERY);
+    check_format(column.decimals, &column.thresholds, &column.mappings, at, errors);
+}
+
+/// The fields that panels, styles and columns have in common.
+fn check_format(
+    decimals: Option<u8>,
+    thresholds: &[PanelThreshold],
+    mappings: &[ValueMapping],
+    at: &str,
+    errors: &mut ValidationErrors,
+) {
+    let mut require = |holds, field: &str, detail| errors.require(holds, &format!("{at}/{field}"), detail);
+    require(decimals.is_none_or(|decimals| decimals <= 20), "decimals", "at most 20");
+    for (position, threshold) in thresholds.iter().enumerate() {
         require(is_color(&threshold.color), &format!("thresholds/{position}/color"), COLOR);
     }
-    for (position, style) in panel.styles.iter().enumerate() {
-        let has_one = style.series.is_empty() != style.pattern.is_empty();
-        require(has_one, &format!("styles/{position}/series"), "give either `series` or `pattern`");
-        require(style.color.is_empty() || is_color(&style.color), &format!("styles/{position}/color"), COLOR);
+    for (position, ValueMapping { from, to, color, .. }) in mappings.iter().enumerate() {
+        let is_range = from.zip(*to).is_none_or(|(from, to)| from <= to);
+        require(is_range, &format!("mappings/{position}/to"), "it must not be below `from`");
+        require(color.is_empty() || is_color(color), &format!("mappings/{position}/color"), COLOR);
     }
+}
+
+fn is_one(given: [bool; 3]) -> bool {
+    given.into_iter().filter(|is_given| *is_given).count() == 1
+}
+
+fn is_query_of(panel: &Panel, number: Option<usize>) -> bool {
+    number.is_none_or(|number| (1..=panel.queries.len()).contains(&number))
 }
 
 fn is_color(text: &str) -> bool {

@@ -1,7 +1,10 @@
 //! The document of a dashboard. It is stored as JSON, so its fields are a format: one that is added needs a feature level.
+//! `rscaler-api` has copies of these structs with the released fields, and refuses other fields while a peer is too old.
 
 mod check;
+mod import;
 mod panel;
+mod values;
 
 use std::ops::Not;
 
@@ -9,9 +12,9 @@ use rscaler_model::{Kind, Name, Spec};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-pub use self::panel::{
-    Panel, PanelPosition, PanelQuery, PanelThreshold, PanelType, Reduction, SeriesStyle, Stacking,
-};
+pub use self::import::{GrafanaImport, JobOffer, LeftOut, SampleCheck};
+pub use self::panel::{NumberContent, Panel, PanelPosition, PanelQuery, PanelType, Reduction, Stacking};
+pub use self::values::{PanelThreshold, SeriesStyle, SortOrder, TableColumn, ValueMapping};
 use crate::{Document, FieldError, Fields, Span};
 
 /// Graphs, numbers and tables of PromQL queries, with one time range.
@@ -41,7 +44,7 @@ pub struct Dashboard {
     pub panel_count: Option<usize>,
 }
 
-/// A choice above a dashboard. With neither `label` nor `values` it takes any text.
+/// A choice above a dashboard. Without `label`, `query` and `values` it takes any text.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DashboardVariable {
@@ -56,6 +59,10 @@ pub struct DashboardVariable {
     /// With `label`: only among the series of this selector, such as `up{cluster="$cluster"}`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub of: String,
+    /// It offers the results of this PromQL query at the end of the time range: their values of `label`, or without `label`,
+    /// lines such as `up{job="web"} 1 1798635600000`, from which `pattern` takes a part.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub query: String,
     /// It offers these values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<String>,
@@ -89,29 +96,11 @@ pub struct DashboardRow {
     /// Whether it is folded when the dashboard is opened. Folded panels run no queries.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub collapsed: bool,
+    /// The name of a variable. The row is drawn once for each chosen value.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub repeat: String,
     /// Its graphs, numbers, tables and texts.
     pub panels: Vec<Panel>,
-}
-
-/// A dashboard of Grafana, converted.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-pub struct GrafanaImport {
-    /// The document, with its `kind` and a `name`. It is not saved.
-    #[schema(value_type = Object)]
-    pub dashboard: serde_json::Value,
-    /// How many panels it has.
-    pub panels: usize,
-    /// What is missing, or is drawn in another way.
-    pub left_out: Vec<LeftOut>,
-}
-
-/// Something of a Grafana dashboard that was not taken over.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
-pub struct LeftOut {
-    /// The dashboard, or the panels or variables that had it.
-    pub place: String,
-    /// What it was, and what is there instead.
-    pub what: String,
 }
 
 impl Document for Dashboard {

@@ -4,6 +4,9 @@ use std::ops::Not;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{PanelThreshold, SeriesStyle, TableColumn, ValueMapping};
+use crate::Span;
+
 /// One graph, number, gauge, table or text of a dashboard.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -20,10 +23,22 @@ pub struct Panel {
     /// Its place and size. Default: the next free place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<PanelPosition>,
+    /// The name of a variable. The panel is drawn once for each chosen value.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub repeat: String,
+    /// With `repeat`: how many copies share the width of the row, 1 to 24. With 1, they keep their place and width. Default: 4.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub per_row: Option<u16>,
+    /// How far back it looks while the dashboard's range ends now. Default: the dashboard's range.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub range: Option<Span>,
+    /// The shortest time between two points, and so the least `$__interval`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<Span>,
     /// What it shows: at most 64 queries.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub queries: Vec<PanelQuery>,
-    /// The unit of the values, such as `bytes`, `bits/s`, `s` or `%`. `ratio` shows 0.5 as 50 %.
+    /// The unit of the values, such as `bytes`, `bits/s`, `s` or `%`. `ratio` shows 0.5 as 50 %, and `date` a Unix time.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,
     /// How many digits follow the decimal point: at most 20.
@@ -38,6 +53,9 @@ pub struct Panel {
     /// For a graph: draws the series on top of each other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stack: Option<Stacking>,
+    /// For a graph: what its legend tells about each series, beside the value.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub statistics: Vec<Reduction>,
     /// Except for a graph: which value of the time range stands for a series. Default: `last`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reduce: Option<Reduction>,
@@ -47,6 +65,21 @@ pub struct Panel {
     /// Words in place of values, such as `{"0": down, "1": up}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub texts: BTreeMap<String, String>,
+    /// Words and colours for ranges of values. The first entry that fits counts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mappings: Vec<ValueMapping>,
+    /// What it shows if there is no series. Default: No data.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub no_data: String,
+    /// For a number: shows the name of each series, such as the legend `{{version}}`. Default: the value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shows: Option<NumberContent>,
+    /// For a table: the order, headings and units of its columns. Other labels come first, and other queries last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub columns: Vec<TableColumn>,
+    /// For a table: series share a row if they agree in these labels. Default: in all labels that both have.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub join: Vec<String>,
     /// How single series are drawn. Later entries win.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub styles: Vec<SeriesStyle>,
@@ -81,6 +114,15 @@ pub enum PanelType {
 pub enum Stacking {
     Normal,
     Percent,
+}
+
+/// The `name` of a series in place of its value, or `both`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[allow(missing_docs, reason = "the type describes them")]
+pub enum NumberContent {
+    Name,
+    Both,
 }
 
 /// How the points of a series become one value.
@@ -129,50 +171,4 @@ pub struct PanelQuery {
     /// Whether it is evaluated only at the end of the time range.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub instant: bool,
-}
-
-/// The colour of the values from some value on.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct PanelThreshold {
-    /// The lowest value with this colour. Empty: all below the other thresholds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub from: Option<f64>,
-    /// `green`, `yellow`, `orange`, `red`, `blue`, `purple`, `gray`, or `"#rrggbb"`.
-    pub color: String,
-}
-
-impl PanelThreshold {
-    /// The colours that have names.
-    pub const COLORS: [&str; 7] = ["green", "yellow", "orange", "red", "blue", "purple", "gray"];
-}
-
-/// How some series of a panel are drawn. Give `series` or `pattern`.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SeriesStyle {
-    /// The series with this name in the legend.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub series: String,
-    /// The series in whose names this regular expression is found.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub pattern: String,
-    /// Another name for the legend.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub name: String,
-    /// Their colour, as for thresholds.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub color: String,
-    /// Whether they are drawn below the axis.
-    #[serde(default, skip_serializing_if = "Not::not")]
-    pub negative: bool,
-    /// Whether their line is dashed.
-    #[serde(default, skip_serializing_if = "Not::not")]
-    pub dashed: bool,
-    /// Whether they stay out of the panel's stack.
-    #[serde(default, skip_serializing_if = "Not::not")]
-    pub unstacked: bool,
-    /// Whether they are not drawn.
-    #[serde(default, skip_serializing_if = "Not::not")]
-    pub hidden: bool,
 }

@@ -1,5 +1,5 @@
 //! `import`: turns the configuration of other tools into documents for `rscaler apply`. It needs no peer, but
-//! [`prometheus`] asks one, if it knows one, which names are taken.
+//! [`prometheus`] and [`grafana`] ask one, if they know one, which metrics it has.
 //!
 //! [`documents`] collects the documents of any tool, checks them like the control plane does, and prints them.
 
@@ -42,7 +42,7 @@ pub(crate) async fn run(
         ImportCommand::AnsibleInventory(args) => hosts::import_ansible(format, &args),
         ImportCommand::Hosts(args) => hosts::import_list(format, &args),
         ImportCommand::PrometheusRules(args) => prometheus::run(connect, format, &args).await,
-        ImportCommand::Grafana(args) => grafana::run(format, &args),
+        ImportCommand::Grafana(args) => grafana::run(connect, format, &args).await,
         ImportCommand::Pyscaler(args) => pyscaler::run(format, &args),
     }
 }

@@ -3,7 +3,7 @@
 
 mod convert;
 mod names;
-mod stored;
+pub(super) mod stored;
 
 use std::path::PathBuf;
 
@@ -40,7 +40,7 @@ pub struct RulesArgs {
     #[arg(long, default_value = "1m", value_name = "DURATION", value_parser = values::duration)]
     interval: Span,
     /// Read the job TO where the rules ask for the job FROM, such as node=linux
-    #[arg(long = "job", value_name = "FROM=TO", value_parser = job_names)]
+    #[arg(long = "job", value_name = "FROM=TO", value_parser = rscaler_rules::job_names)]
     jobs: Vec<(String, String)>,
     /// How long a trigger gathers alerts for one message. An Alertmanager does that itself, so give it 0s [default: 30s]
     #[arg(long, value_name = "DURATION", value_parser = values::duration)]
@@ -51,14 +51,6 @@ pub struct RulesArgs {
     /// Do not ask the control plane which names are taken, and which metrics it has
     #[arg(long)]
     offline: bool,
-}
-
-fn job_names(text: &str) -> Result<(String, String), String> {
-    let is_plain = |name: &str| !name.is_empty() && !name.contains(['"', '\'', '`', '\\', '\n']);
-    let names = text.split_once('=').filter(|(from, to)| is_plain(from) && is_plain(to));
-    names
-        .map(|(from, to)| (from.to_string(), to.to_string()))
-        .ok_or("write two names of jobs, such as node=linux".to_string())
 }
 
 fn read(args: &RulesArgs) -> Result<Files, Failure> {

@@ -26,15 +26,9 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
     let is_plain = |metric: &str| metric.chars().all(|it| it.is_ascii_alphanumeric() || "_:".contains(it));
     let metrics: BTreeSet<String> =
         named.filter(|it| is_plain(it) && it != "ALERTS" && !recorded.contains(it.as_str())).collect();
-    let (mut jobs, mut lines) = (Jobs::new(), Vec::new());
     let metrics = Vec::from_iter(metrics);
-    for some in metrics.chunks(ASKED_AT_ONCE) {
-        let Some(found) = stored(client, some, "").await else { continue };
-        jobs.extend(some.iter().map(|metric| (metric.clone(), BTreeSet::new())));
-        for (metric, job) in found {
-            jobs.entry(metric).or_default().insert(job);
-        }
-    }
+    let jobs = jobs_of(client, &metrics).await;
+    let mut lines = Vec::new();
     for label in ["node", "cluster"] {
         let mut renamed = BTreeSet::new();
         for some in metrics.chunks(ASKED_AT_ONCE) {
@@ -62,6 +56,18 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
         }));
     }
     [report(rules, &jobs), lines].concat()
+}
+
+pub(in crate::fleet::import) async fn jobs_of(client: &Client, metrics: &[String]) -> Jobs {
+    let mut jobs = Jobs::new();
+    for some in metrics.chunks(ASKED_AT_ONCE) {
+        let Some(found) = stored(client, some, "").await else { continue };
+        jobs.extend(some.iter().map(|metric| (metric.clone(), BTreeSet::new())));
+        for (metric, job) in found {
+            jobs.entry(metric).or_default().insert(job);
+        }
+    }
+    jobs
 }
 
 /// The metrics and jobs of the series of these metrics that fit `more` matchers.

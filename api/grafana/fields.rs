@@ -1,0 +1,147 @@
+//! Reads what Grafana calls the configuration of a field: how the values of a panel, a series or a column are written and coloured.
+
+use rscaler_types::{PanelThreshold, ValueMapping};
+use serde_json::Value;
+
+use crate::json::{list, number, text};
+use crate::notes::Notes;
+use crate::units;
+
+/// Properties that change neither what is shown nor what it means, without `custom.`.
+const COSMETIC: &str = "fillOpacity fillBelowTo lineWidth lineInterpolation gradientMode showPoints pointSize spanNulls \
+    insertNulls barAlignment barWidthFactor axisLabel axisWidth axisSoftMin axisSoftMax axisCenteredZero axisColorMode \
+    axisBorderShow axisGridShow fieldMinMax width minWidth align filterable inspect wrapText description";
+/// Properties that are converted.
+const KNOWN: &str = "unit decimals min max thresholds mappings color displayName hidden hideFrom transform lineStyle \
+    stacking axisPlacement cellOptions displayMode";
+
+/// Sets the properties of an override in `fields`, which has the shape of a panel's `fieldConfig.defaults`.
+pub(crate) fn apply(fields: &mut Value, properties: &Value, notes: &mut Notes) {
+    if !fields.is_object() {
+        *fields = serde_json::json!({});
+    }
+    if !fields["custom"].is_object() {
+        fields["custom"] = serde_json::json!({});
+    }
+    for property in list(properties) {
+        let id = text(&property["id"]);
+        let name = id.trim_start_matches("custom.");
+        let is_in = |names: &str| names.split(' ').any(|it| it == name);
+        match name {
+            _ if is_in(KNOWN) && id != name => fields["custom"][name] = property["value"].clone(),
+            _ if is_in(KNOWN) => fields[name] = property["value"].clone(),
+            "links" => notes.add_if(!list(&property["value"]).is_empty(), "links"),
+            "drawStyle" => notes.add_if(property["value"] != "line", "bars or points: lines are drawn"),
+            _ => notes.add_if(!is_in(COSMETIC), format!("the override `{name}`")),
+        }
+    }
+}
+
+pub(crate) fn decimals(fields: &Value) -> Option<u8> {
+    number(&fields["decimals"]).map(|decimals| (decimals as u8).min(20))
+}
+
+/// The minimum, and the maximum if it is above the minimum.
+pub(crate) fn bounds(fields: &Value) -> (Option<f64>, Option<f64>) {
+    let min = number(&fields["min"]);
+    (min, number(&fields["max"]).filter(|max| min.is_none_or(|min| min < *max)))
+}
+
+/// The unit of a series or a column. It is empty if the override gives none, so that the panel's unit counts.
+pub(crate) fn own_unit(fields: &Value, notes: &mut Notes) -> String {
+    let given = text(&fields["unit"]);
+    let unit = units::convert(given, notes);
+    if unit.is_empty() && !given.is_empty() { "short".to_string() } else { unit }
+}
+
+/// Whether the cells of a table are coloured.
+pub(crate) fn colors_cells(fields: &Value) -> bool {
+    let custom = &fields["custom"];
+    let mode = text(custom["cellOptions"].get("type").unwrap_or(&custom["displayMode"]));
+    let follows_thresholds = matches!(text(&fields["color"]["mode"]), "" | "thresholds");
+    follows_thresholds && (mode.contains("color") || mode.contains("gauge"))
+}
+
+pub(crate) fn thresholds(fields: &Value, notes: &mut Notes) -> Vec<PanelThreshold> {
+    let source = &fields["thresholds"];
+    let (mut start, mut length) = (0.0, None);
+    if source["mode"] == "percentage" {
+        let (min, max) = bounds(fields);
+        let Some(max) = max.or(units::whole(text(&fields["unit"]))) else {
+            notes.add("thresholds in percent, because there is no maximum");
+            return Vec::new();
+        };
+        start = min.unwrap_or(0.0);
+        length = Some(max - start);
+    }
+    let step = |(position, step): (usize, &Value)| {
+        // The first step is the base, whatever its value is.
+        let from = if position == 0 { None } else { Some(number(&step["value"])?) };
+        let from = from.map(|from| length.map_or(from, |length| start + length * from / 100.0));
+        Some(PanelThreshold { from, color: color(text(&step["color"])).unwrap_or_else(|| "gray".into()) })
+    };
+    list(&source["steps"]).iter().enumerate().filter_map(step).collect()
+}
+
+pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
+    let mapping = |from: Option<f64>, to: Option<f64>, result: &Value| ValueMapping {
+        from,
+        to,
+        text: text(&result["text"]).to_string(),
+        color: color(text(&result["color"])).unwrap_or_default(),
+    };
+    let single = |value: Option<f64>, result: &Value| mapping(value, value, result);
+    let mut all = Vec::new();
+    for source in list(&fields["mappings"]) {
+        let options = &source["options"];
+        match text(&source["type"]) {
+            "value" => {
+                for (value, result) in options.as_object().into_iter().flatten() {
+                    let number = value.parse().ok().filter(|it: &f64| it.is_finite());
+                    notes.add_if(number.is_none(), "words for values that are texts");
+                    all.push(single(number, result));
+                }
+            }
+            "range" => {
+                all.push(mapping(number(&options["from"]), number(&options["to"]), &options["result"]))
+            }
+            "special" => {}
+            // Before Grafana 8, the type was a number.
+            "" if source["type"] == 2 => {
+                all.push(mapping(number(&source["from"]), number(&source["to"]), source))
+            }
+            "" => all.push(single(number(&source["value"]), source)),
+            other => notes.add(format!("words for values of the type `{other}`")),
+        }
+    }
+    for (value, word) in [0.0, 1.0].into_iter().zip(units::words(text(&fields["unit"]))) {
+        all.push(ValueMapping { text: (*word).to_string(), ..single(Some(value), &Value::Null) });
+    }
+    all.retain(|it| it.from.or(it.to).is_some() && it.from.zip(it.to).is_none_or(|(from, to)| from <= to));
+    all.retain(|it| !it.text.is_empty() || !it.color.is_empty());
+    all
+}
+
+/// The text in place of a missing value, if it says more than "No data".
+pub(crate) fn no_data(fields: &Value) -> String {
+    let mapped = list(&fields["mappings"]).iter().map(|mapping| match text(&mapping["options"]["match"]) {
+        "null" | "null+nan" => &mapping["options"]["result"]["text"],
+        _ if mapping["value"] == "null" || mapping["from"] == "null" => &mapping["text"],
+        _ => &Value::Null,
+    });
+    let mut words = mapped.chain([&fields["noValue"]]).map(text);
+    words.find(|word| !matches!(*word, "" | "-" | "N/A" | "n/a")).unwrap_or_default().to_string()
+}
+
+/// Reads `semi-dark-red`, `#f00`, `#ff000080` and `rgba(255, 0, 0, 0.5)`. Shades and opacity are dropped.
+pub(crate) fn color(written: &str) -> Option<String> {
+    if let Some(digits) = written.strip_prefix('#').filter(|it| it.chars().all(|c| c.is_ascii_hexdigit())) {
+        let doubled: String = digits.chars().flat_map(|digit| [digit, digit]).collect();
+        return Some(format!("#{}", digits.get(..6).or(doubled.get(..6))?.to_ascii_lowercase()));
+    }
+    if let Some(parts) = written.strip_prefix("rgb(").or(written.strip_prefix("rgba(")) {
+        let mut parts = parts.split([',', ')']).map(|part| part.trim().parse::<u8>().ok());
+        return Some(format!("#{:02x}{:02x}{:02x}", parts.next()??, parts.next()??, parts.next()??));
+    }
+    written.rsplit('-').next().filter(|hue| PanelThreshold::COLORS.contains(hue)).map(String::from)
+}

@@ -1,0 +1,105 @@
+//! Converts the queries of a panel, and its minimum step.
+
+use std::sync::LazyLock;
+
+use regex_lite::Regex;
+use rscaler_types::{Panel, PanelQuery, Span};
+use serde_json::Value;
+
+use crate::json::{list, text};
+use crate::notes::Notes;
+use crate::variables;
+
+/// Four readings of a counter with the usual interval. An `increase` over less may have no result.
+const USUAL_STEP: Span = Span::secs(60);
+const STEP_SECS_MAX: u64 = 366 * 86_400;
+
+/// A rate over the step. The group is all of it up to the bracket.
+static RATE_OVER_STEP: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    Regex::new(r"((?:rate|deriv)\s*\(\s*[\w:]*\s*(?:\{(?:\$\{[^}]*\}|[^}])*\})?\s*)\[\$__interval\]").ok()
+});
+
+/// A query, with what overrides and transformations know of it.
+pub(crate) struct Target {
+    pub(crate) query: PanelQuery,
+    /// Its `refId`, such as `A`.
+    pub(crate) id: String,
+    /// Whether Grafana makes a table of its results, with a column for each label.
+    pub(crate) is_table: bool,
+    /// What such a table calls the column of the values.
+    pub(crate) value_name: String,
+}
+
+pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, String> {
+    let mut targets = Vec::new();
+    for (position, target) in list(&source["targets"]).iter().enumerate() {
+        let expr = text(&target["expr"]).trim();
+        let store =
+            [target, source].map(|it| text(&it["datasource"]["type"])).into_iter().find(|it| !it.is_empty());
+        if target["hide"] == true {
+            notes.add("queries that are switched off");
+        } else if let Some(store) = store.filter(|store| !speaks_promql(store)) {
+            notes.add(format!("queries of the data source `{store}`"));
+        } else if expr.is_empty() {
+            notes.add("queries without PromQL");
+        } else if targets.len() == Panel::QUERIES_MAX {
+            notes.add("the queries after the first 64");
+        } else {
+            variables::note_unknown(expr, notes);
+            notes.add_if(
+                target["format"] == "heatmap",
+                "the format `heatmap`: each bucket includes the lower ones",
+            );
+            let legend = Some(text(&target["legendFormat"])).filter(|legend| *legend != "__auto");
+            let query = PanelQuery {
+                expr: with_rate_interval(expr),
+                legend: legend.unwrap_or_default().into(),
+                instant: target["instant"] == true && target["range"] != true,
+            };
+            // Grafana gives letters to queries that have none.
+            let letter = ('A'..='Z').nth(position).map(String::from);
+            let id = target["refId"].as_str().map(String::from).or(letter).unwrap_or_default();
+            let value_name = format!("Value #{id}");
+            targets.push(Target { query, id, is_table: target["format"] == "table", value_name });
+        }
+    }
+    match &mut targets[..] {
+        [] => return Err("it has no query in PromQL".to_string()),
+        [only] => only.value_name = "Value".to_string(),
+        _ => {}
+    }
+    Ok(targets)
+}
+
+/// A step may hold only one reading, which gives no rate. A rate means the same over a longer window.
+fn with_rate_interval(expr: &str) -> String {
+    let expr = expr.replace("[${__interval}]", "[$__interval]");
+    match RATE_OVER_STEP.as_ref().filter(|_| expr.len() <= variables::QUERY_BYTES_MAX) {
+        Some(rate) => rate.replace_all(&expr, "${1}[$$__rate_interval]").into_owned(),
+        None => expr,
+    }
+}
+
+/// The minimum step, if results depend on it: those over `$__interval`, and sums of points.
+pub(crate) fn step(source: &Value, targets: &[Target], sums_points: bool, notes: &mut Notes) -> Option<Span> {
+    let has_window = targets.iter().any(|it| it.query.expr.contains("$__interval"));
+    if !has_window && !sums_points {
+        return None;
+    }
+    let intervals = list(&source["targets"]).iter().chain([source]).map(|it| text(&it["interval"]));
+    let written =
+        intervals.map(|it| it.trim_start_matches('>')).find(|it| !it.is_empty()).unwrap_or_default();
+    let given = written.parse().ok().filter(|Span(step)| (1..=STEP_SECS_MAX).contains(&step.as_secs()));
+    notes.add_if(
+        given.is_none() && !written.is_empty(),
+        format!("the minimum step `{written}`: the step follows the time range"),
+    );
+    given.max(has_window.then_some(USUAL_STEP))
+}
+
+/// `datasource` is the type of a panel whose queries have several.
+fn speaks_promql(store: &str) -> bool {
+    store == "datasource"
+        || store.contains("prometheus")
+        || store.contains("victoriametrics") && !store.contains("logs")
+}

@@ -1,0 +1,333 @@
+//! Converts the transformations and overrides of a table into its columns.
+//!
+//! Grafana finds columns by name, and each step may rename them. So this follows the same steps on a list of the columns that the
+//! panel mentions. Other labels are only known once the queries run.
+
+use regex_lite::Regex;
+use rscaler_types::{Panel, SortOrder, TableColumn};
+use serde_json::{Value, json};
+
+use crate::fields;
+use crate::json::{list, number, pattern, text};
+use crate::notes::Notes;
+use crate::queries::Target;
+
+const COLUMNS_MAX: usize = 150;
+const PATTERNS_MAX: usize = 40;
+/// What Grafana calls the column of values after it has reduced series to rows.
+const REDUCED: [&str; 9] = ["Current", "Last", "Last *", "Avg", "Mean", "Min", "Max", "Total", "Value"];
+
+#[derive(Default)]
+struct Column {
+    /// The label, or nothing for the values of a query.
+    label: String,
+    query: Option<usize>,
+    /// All names that it has had. The last one is the present one.
+    names: Vec<String>,
+    heading: String,
+    hidden: bool,
+    place: Option<f64>,
+    sort: Option<SortOrder>,
+    /// Its overrides, in the shape of `fieldConfig.defaults`.
+    fields: Value,
+}
+
+impl Column {
+    fn is_called(&self, name: &str) -> bool {
+        // `groupBy` appends its calculation: `Value #A (max)`.
+        let plain =
+            name.strip_suffix(')').and_then(|it| it.rsplit_once(" (")).map_or(name, |(plain, _)| plain);
+        self.names.iter().any(|it| it == name || it == plain)
+    }
+
+    fn matches(&self, regex: &Regex) -> bool {
+        self.names.last().is_some_and(|name| regex.is_match(name))
+    }
+
+    fn rename(&mut self, heading: &str) {
+        if !heading.trim().is_empty() && !heading.contains("${__") {
+            self.heading = heading.trim().to_string();
+            self.names.push(heading.to_string());
+        }
+    }
+}
+
+#[derive(Default)]
+struct Table {
+    columns: Vec<Column>,
+    /// For the labels that the panel does not mention. The first entry that fits counts.
+    patterns: Vec<TableColumn>,
+    join: Vec<String>,
+}
+
+/// Gives the panel its `columns` and its `join`.
+pub(crate) fn convert(source: &Value, targets: &[Target], panel: &mut Panel, notes: &mut Notes) {
+    let mut table = Table::of(targets);
+    let overrides = list(&source["fieldConfig"]["overrides"]);
+    let headings =
+        overrides.iter().flat_map(|it| list(&it["properties"])).filter(|it| it["id"] == "displayName");
+    let headings: Vec<_> = headings.map(|it| text(&it["value"])).take(COLUMNS_MAX).collect();
+    for transformation in list(&source["transformations"]).iter().filter(|it| it["disabled"] != true) {
+        table.transform(text(&transformation["id"]), &transformation["options"], notes);
+    }
+    // A pattern also applies to the labels that only a later override mentions.
+    for matcher in overrides.iter().map(|it| &it["matcher"]).filter(|it| it["id"] == "byName") {
+        let name = text(&matcher["options"]);
+        if !headings.iter().any(|heading| *heading == name && name.contains(char::is_uppercase)) {
+            table.mention(name);
+        }
+    }
+    for one in overrides {
+        table.apply_override(one, targets, notes);
+    }
+    let sort = &source["options"]["sortBy"][0];
+    table.sort_by(text(&sort["displayName"]), &sort["desc"]);
+    panel.join = std::mem::take(&mut table.join);
+    panel.columns = table.into_columns(&source["fieldConfig"]["defaults"], notes);
+}
+
+impl Table {
+    fn of(targets: &[Target]) -> Table {
+        let column = |(position, target): (usize, &Target)| {
+            let mut names = vec![format!("Value #{}", target.id), format!("Value {}", position + 1)];
+            if position == 0 && (targets.len() == 1 || !target.is_table) {
+                names.extend(REDUCED.map(String::from));
+            }
+            let legend = &target.query.legend;
+            let has_legend = !target.is_table && !legend.is_empty() && !legend.contains("{{");
+            names.push(if has_legend { legend } else { &target.value_name }.clone());
+            Column { query: Some(position + 1), names, ..Column::default() }
+        };
+        Table { columns: targets.iter().enumerate().map(column).collect(), ..Table::default() }
+    }
+
+    /// Adds the label of this name, unless a column has the name already.
+    fn mention(&mut self, name: &str) {
+        let name =
+            name.strip_suffix(')').and_then(|it| it.rsplit_once(" (")).map_or(name, |(plain, _)| plain);
+        // After a join, each query has its own copy of a label: `job 1`, `job 2`.
+        let copy = name.rsplit_once(' ').filter(|(_, number)| number.parse::<u8>().is_ok());
+        let label = copy.map_or(name, |(label, _)| label);
+        let is_label = !label.is_empty() && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        if !is_label || ["Time", "Value"].contains(&label) {
+            return;
+        }
+        let first = copy.map(|_| format!("{label} 1"));
+        for name in first.into_iter().chain([name.to_string()]) {
+            if self.columns.len() < COLUMNS_MAX && !self.columns.iter().any(|it| it.is_called(&name)) {
+                let hidden = self.hides(label);
+                self.columns.push(Column {
+                    label: label.into(),
+                    names: vec![name],
+                    hidden,
+                    ..Column::default()
+                });
+            }
+        }
+    }
+
+    fn hides(&self, label: &str) -> bool {
+        let fits = |it: &&TableColumn| Regex::new(&it.pattern).is_ok_and(|regex| regex.is_match(label));
+        self.patterns.iter().find(fits).is_some_and(|it| it.hidden)
+    }
+
+    fn change(&mut self, name: &str, change: impl FnMut(&mut Column)) {
+        self.mention(name);
+        self.columns.iter_mut().filter(|it| it.is_called(name)).for_each(change);
+    }
+
+    fn add_pattern(&mut self, pattern: String, hidden: bool) {
+        if self.patterns.len() < PATTERNS_MAX {
+            self.patterns.insert(0, TableColumn { pattern, hidden, ..TableColumn::default() });
+        }
+    }
+
+    /// Hides all columns but those with these names, and those that fit the pattern.
+    fn keep_only(&mut self, names: &[&str], regex: Option<&Regex>) {
+        names.iter().for_each(|name| self.mention(name));
+        for column in &mut self.columns {
+            let is_named = names.iter().any(|name| column.is_called(name));
+            column.hidden |= !is_named && !regex.is_some_and(|regex| column.matches(regex));
+        }
+        self.add_pattern(".*".to_string(), true);
+        if let Some(regex) = regex {
+            self.add_pattern(regex.as_str().to_string(), false);
+        }
+    }
+
+    fn sort_by(&mut self, name: &str, is_descending: &Value) {
+        let order = if is_descending == true { SortOrder::Descending } else { SortOrder::Ascending };
+        if !name.is_empty() {
+            self.columns.iter_mut().for_each(|column| column.sort = None);
+            self.change(name, |column| column.sort = Some(order));
+        }
+    }
+
+    fn transform(&mut self, id: &str, options: &Value, notes: &mut Notes) {
+        match id {
+            // A table has a column for each label anyway, and merges its queries.
+            "merge" | "labelsToFields" | "seriesToRows" | "reduce" => {}
+            "joinByField" | "seriesToColumns" => {
+                let field = text(&options["byField"]);
+                self.join = (!matches!(field, "" | "Time")).then(|| field.to_string()).into_iter().collect();
+            }
+            "organize" => self.organize(options),
+            "sortBy" => self.sort_by(text(&options["sort"][0]["field"]), &options["sort"][0]["desc"]),
+            "filterFieldsByName" => self.filter(options, notes),
+            "renameByRegex" => {
+                let Some(regex) = regex(&pattern(text(&options["regex"])), notes) else { return };
+                // `$1a` would be another group here than in JavaScript.
+                let written = text(&options["renamePattern"]).to_string();
+                let template =
+                    (1..=9).fold(written, |it, n| it.replace(&format!("${n}"), &format!("${{{n}}}")));
+                for column in self.columns.iter_mut().filter(|it| it.matches(&regex)) {
+                    let name = column.names.last().cloned().unwrap_or_default();
+                    let renamed = regex.replace(&name, template.as_str());
+                    column.rename(&renamed[..renamed.floor_char_boundary(200)]);
+                }
+            }
+            "groupBy" => {
+                let used = entries(&options["fields"]).filter(|(_, how)| how["operation"].is_string());
+                self.keep_only(&used.map(|(name, _)| name).collect::<Vec<_>>(), None);
+                notes.add(
+                    "the transformation `groupBy`: its columns are shown, but each series has its own row",
+                );
+            }
+            other => notes.add_transformation(other),
+        }
+    }
+
+    fn organize(&mut self, options: &Value) {
+        let chosen =
+            |field: &str| entries(&options[field]).filter(|(_, is)| **is == true).map(|(name, _)| name);
+        let included: Vec<_> = chosen("includeByName").collect();
+        if !included.is_empty() {
+            self.keep_only(&included, None);
+        }
+        for name in chosen("excludeByName") {
+            self.change(name, |column| column.hidden = true);
+        }
+        for (name, place) in entries(&options["indexByName"]) {
+            self.change(name, |column| column.place = number(place));
+        }
+        for (name, heading) in entries(&options["renameByName"]) {
+            self.change(name, |column| column.rename(text(heading)));
+        }
+    }
+
+    fn filter(&mut self, options: &Value, notes: &mut Notes) {
+        for (field, is_kept) in [("include", true), ("exclude", false)] {
+            let names: Vec<_> = list(&options[field]["names"]).iter().map(text).take(COLUMNS_MAX).collect();
+            let written = Some(text(&options[field]["pattern"])).filter(|it| !it.is_empty());
+            let regex = written.and_then(|written| regex(&pattern(written), notes));
+            if is_kept && (!names.is_empty() || regex.is_some()) {
+                self.keep_only(&names, regex.as_ref());
+            } else if !is_kept {
+                names.iter().for_each(|name| self.change(name, |column| column.hidden = true));
+                if let Some(regex) = regex {
+                    self.columns.iter_mut().for_each(|column| column.hidden |= column.matches(&regex));
+                    self.add_pattern(regex.as_str().to_string(), true);
+                }
+            }
+        }
+    }
+
+    fn apply_override(&mut self, source: &Value, targets: &[Target], notes: &mut Notes) {
+        let (id, option) = (text(&source["matcher"]["id"]), text(&source["matcher"]["options"]));
+        let regex = if id == "byRegexp" { regex(&pattern(option), notes) } else { None };
+        let query = targets.iter().position(|it| it.id == option).map(|position| position + 1);
+        let fits = |column: &Column| match id {
+            "byName" => column.is_called(option),
+            "byRegexp" => regex.as_ref().is_some_and(|regex| column.matches(regex)),
+            "byFrameRefID" => query.is_some() && column.query == query,
+            "byType" => option == if column.query.is_some() { "number" } else { "string" },
+            _ => false,
+        };
+        let is_known = matches!(id, "byName" | "byRegexp" | "byFrameRefID" | "byType");
+        notes.add_if(!is_known, format!("overrides that choose their columns with `{id}`"));
+        let mut given = json!({});
+        fields::apply(&mut given, &source["properties"], notes);
+        for column in self.columns.iter_mut().filter(|it| fits(it)) {
+            fields::apply(&mut column.fields, &source["properties"], notes);
+            column.rename(text(&given["displayName"]));
+        }
+        if let (Some(regex), Some(hidden)) = (regex, is_hidden(&given)) {
+            self.add_pattern(regex.as_str().to_string(), hidden);
+        }
+    }
+
+    fn into_columns(mut self, defaults: &Value, notes: &mut Notes) -> Vec<TableColumn> {
+        for column in &mut self.columns {
+            column.hidden |= is_hidden(&column.fields).or(is_hidden(defaults)) == Some(true);
+        }
+        // Of the copies of a label, one that is shown stands for all.
+        self.columns.sort_by_key(|it| (it.query, it.label.clone(), it.hidden, it.heading.is_empty()));
+        self.columns.dedup_by(|one, other| (one.query, &one.label) == (other.query, &other.label));
+        let place = |column: &Column| column.place.unwrap_or(f64::MAX);
+        self.columns.sort_by(|one, other| place(one).total_cmp(&place(other)));
+        let is_ordered = self.columns.iter().any(|it| it.place.is_some());
+        let hides_rest = is_hidden(defaults) == Some(true);
+        if is_ordered || hides_rest {
+            self.patterns.push(TableColumn {
+                pattern: ".*".into(),
+                hidden: hides_rest,
+                ..TableColumn::default()
+            });
+        }
+        let end = self.patterns.iter().position(|it| it.pattern == ".*");
+        self.patterns.truncate(end.map_or(usize::MAX, |position| position + 1));
+
+        let mut columns: Vec<_> = self.columns.into_iter().map(|it| finished(it, defaults, notes)).collect();
+        let says_nothing =
+            |it: &TableColumn| *it == TableColumn { query: it.query, ..TableColumn::default() };
+        if self.patterns.is_empty() && columns.iter().all(says_nothing) {
+            return Vec::new();
+        }
+        let first_value = columns.iter().position(|it| it.query.is_some()).filter(|_| !is_ordered);
+        let rest_at = first_value.unwrap_or(columns.len());
+        columns.splice(rest_at..rest_at, self.patterns);
+        columns
+    }
+}
+
+fn finished(column: Column, defaults: &Value, notes: &mut Notes) -> TableColumn {
+    let Column { label, query, heading, hidden, sort, fields: own, .. } = column;
+    let plain = TableColumn { label, query, hidden, sort, ..TableColumn::default() };
+    if hidden {
+        return plain;
+    }
+    let named = TableColumn { name: heading, mappings: fields::mappings(&own, notes), ..plain };
+    if query.is_none() {
+        return named;
+    }
+    // An override may colour a column with the thresholds of the panel.
+    let merged: serde_json::Map<_, _> = [defaults, &own]
+        .into_iter()
+        .flat_map(entries)
+        .filter(|(name, _)| *name != "custom")
+        .map(|(name, value)| (name.to_string(), value.clone()))
+        .collect();
+    let has_colors =
+        fields::colors_cells(&own) || fields::colors_cells(defaults) && own["thresholds"].is_object();
+    TableColumn {
+        unit: fields::own_unit(&own, notes),
+        decimals: fields::decimals(&own),
+        thresholds: if has_colors { fields::thresholds(&merged.into(), notes) } else { Vec::new() },
+        ..named
+    }
+}
+
+/// `None` if the fields don't say it.
+fn is_hidden(fields: &Value) -> Option<bool> {
+    fields["custom"]["hidden"].as_bool().or(fields["custom"]["hideFrom"]["viz"].as_bool())
+}
+
+fn entries(object: &Value) -> impl Iterator<Item = (&str, &Value)> {
+    object.as_object().into_iter().flatten().take(COLUMNS_MAX).map(|(name, value)| (name.as_str(), value))
+}
+
+fn regex(pattern: &str, notes: &mut Notes) -> Option<Regex> {
+    let regex = regex_lite::RegexBuilder::new(pattern).size_limit(1 << 16).build().ok();
+    notes.add_if(regex.is_none(), format!("the choice of columns by the pattern `{pattern}`"));
+    regex
+}

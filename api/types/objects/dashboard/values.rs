@@ -1,0 +1,139 @@
+//! How a panel shows single values, series and columns.
+
+use std::ops::Not;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The colour of the values from some value on.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PanelThreshold {
+    /// The lowest value with this colour. Empty: all below the other thresholds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<f64>,
+    /// `green`, `yellow`, `orange`, `red`, `blue`, `purple`, `gray`, or `"#rrggbb"`.
+    pub color: String,
+}
+
+impl PanelThreshold {
+    /// The colours that have names.
+    pub const COLORS: [&str; 7] = ["green", "yellow", "orange", "red", "blue", "purple", "gray"];
+}
+
+/// How some series of a panel are drawn. Give `series`, `pattern` or `query`.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SeriesStyle {
+    /// The series with this name in the legend.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub series: String,
+    /// The series in whose names this regular expression is found.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub pattern: String,
+    /// The series of this query, counted from 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub query: Option<usize>,
+    /// Another name for the legend.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub name: String,
+    /// Their colour, as for thresholds.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub color: String,
+    /// Whether they are drawn below the axis.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub negative: bool,
+    /// Whether their line is dashed.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub dashed: bool,
+    /// Whether they stay out of the panel's stack.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub unstacked: bool,
+    /// Whether they are not drawn.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub hidden: bool,
+    /// Whether they have an axis on the right. Series with another unit than the panel's have one anyway.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub right_axis: bool,
+    /// The lower end of their own axis, or of their gauges.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub min: Option<f64>,
+    /// The upper end of their own axis, or of their gauges.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max: Option<f64>,
+    /// Their unit. Default: the panel's. `short` is a number without a unit.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub unit: String,
+    /// How many digits follow the decimal point. Default: as in the panel.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decimals: Option<u8>,
+    /// Except for a graph: colours by value. Default: the panel's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub thresholds: Vec<PanelThreshold>,
+    /// Except for a graph: words and colours for values. Default: the panel's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mappings: Vec<ValueMapping>,
+}
+
+/// A word or a colour for the values from `from` to `to`, both included.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ValueMapping {
+    /// The lowest value. Empty: no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<f64>,
+    /// The highest value. Empty: no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<f64>,
+    /// The word in place of the value.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub text: String,
+    /// The colour, as for thresholds.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub color: String,
+}
+
+/// How a table shows some columns. Give `label`, `query` or `pattern`.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TableColumn {
+    /// The column of this label.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub label: String,
+    /// The values of this query, counted from 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub query: Option<usize>,
+    /// The labels in whose names this regular expression is found, unless another entry names them.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub pattern: String,
+    /// The heading of the column.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub name: String,
+    /// Whether the table leaves it out.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub hidden: bool,
+    /// Sorts the rows by this column.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sort: Option<SortOrder>,
+    /// Their unit. Default: the panel's. `short` is a number without a unit.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub unit: String,
+    /// How many digits follow the decimal point. Default: as in the panel.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decimals: Option<u8>,
+    /// Except for a graph: colours by value. Default: the panel's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub thresholds: Vec<PanelThreshold>,
+    /// Except for a graph: words and colours for values. Default: the panel's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mappings: Vec<ValueMapping>,
+}
+
+/// From the lowest value up, or from the highest down.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[allow(missing_docs, reason = "the type describes them")]
+pub enum SortOrder {
+    Ascending,
+    Descending,
+}
