@@ -1,5 +1,6 @@
 import { MultiSelect, Select, TextInput } from "@mantine/core";
 import { useId, useState } from "react";
+import { optionText } from "../../lib/dashboards/interpolate";
 import { ALL, isTextBox, type VariableState, withoutOverlap } from "../../lib/dashboards/variables";
 import { countText } from "../../lib/graphs/value";
 import { RangeBar } from "../graph/RangeBar";
@@ -64,7 +65,7 @@ function TextBox({ id, state, onChoose }: Props & { id: string }) {
 }
 
 function itemOf(value: string) {
-  return { value, label: value === ALL ? "All" : value };
+  return { value, label: value === ALL ? "All" : optionText(value) };
 }
 
 function List({ id, state: { variable, options, chosen, problem }, onChoose }: Props & { id: string }) {
@@ -86,7 +87,7 @@ function List({ id, state: { variable, options, chosen, problem }, onChoose }: P
     },
     nothingFoundMessage: "No such value",
     placeholder: chosen.length > 0 || problem ? undefined : options ? "No values" : "Loading…",
-    error: problem ?? (isGone && (variable.label ? "Not found in this time range" : "Not one of its values")),
+    error: problem ?? (isGone && (variable.values?.length ? "Not one of its values" : "Not found in this time range")),
     comboboxProps: { width: "max-content", position: "bottom-start" },
     classNames: { dropdown: "board-options" },
   } as const;

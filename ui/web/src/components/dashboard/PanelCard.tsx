@@ -2,8 +2,10 @@ import { Tooltip } from "@mantine/core";
 import { useIntersection } from "@mantine/hooks";
 import { lazy, type ReactNode, Suspense, useMemo, useState } from "react";
 import { type Expanded, expandPanel, titleAlone } from "../../lib/dashboards/expand";
+import { copiesOf } from "../../lib/dashboards/repeat";
 import { PANEL_TYPES } from "../../lib/dashboards/shape";
 import type { Panel } from "../../lib/dashboards/types";
+import { isRelative, rangeText } from "../../lib/graphs/range";
 import { GraphMenu } from "../graph/GraphMenu";
 import { Trouble, Wait } from "../parts";
 import "./dashboard.css";
@@ -26,8 +28,14 @@ interface Props {
 
 /** A panel that fills its parent. It runs its queries only while it is in sight. */
 export function PanelCard({ panel: written, board, isCovered, tools, children }: Props) {
-  const expanded = useMemo(() => expandPanel(written, board.variables), [written, board.variables]);
+  // Only the editor gives a panel with `repeat`. It shows the first copy.
+  const expanded = useMemo(
+    () => expandPanel(written, copiesOf(written.repeat, board.variables, 1)[0] ?? board.variables),
+    [written, board.variables],
+  );
   const { panel } = expanded;
+  const ownRange = panel.range && isRelative(board.view.range) ? { from: `-${panel.range}`, to: "now" } : undefined;
+  const view = ownRange ? { ...board.view, range: ownRange } : board.view;
   const { ref, entry } = useIntersection({ rootMargin: "150px" });
   const isInSight = entry?.isIntersecting === true && !isCovered;
   const [wasSeen, setSeen] = useState(false);
@@ -51,13 +59,14 @@ export function PanelCard({ panel: written, board, isCovered, tools, children }:
             </h3>
           </Tooltip>
         )}
+        {ownRange && <span className="board-range">{rangeText(ownRange, Date.now(), "utc")}</span>}
         <div className="board-tools">
           {tools ?? (
             <GraphMenu
               title={title}
               queries={panel.queries ?? []}
               unit={panel.unit ?? ""}
-              range={board.view.range}
+              range={view.range}
               cluster={board.cluster}
               panel={{ ...panel, title: titleAlone(written, board.variables) }}
             >
@@ -66,7 +75,7 @@ export function PanelCard({ panel: written, board, isCovered, tools, children }:
           )}
         </div>
       </header>
-      <div className="board-body">{wasSeen && <Body {...expanded} view={board.view} enabled={isInSight} />}</div>
+      <div className="board-body">{wasSeen && <Body {...expanded} view={view} enabled={isInSight} />}</div>
     </section>
   );
 }

@@ -1,9 +1,9 @@
 import { Menu, Modal } from "@mantine/core";
-import { type CSSProperties, type ReactNode, useState } from "react";
-import { panelAt } from "../../lib/dashboards/edit";
+import { type CSSProperties, type ReactNode, useMemo, useState } from "react";
 import { expandText } from "../../lib/dashboards/interpolate";
 import { boxesOf, readingOrder } from "../../lib/dashboards/layout";
-import type { Dashboard, Panel, Row, Spot } from "../../lib/dashboards/types";
+import { type ShownPanel, type ShownRow, shownRows } from "../../lib/dashboards/repeat";
+import type { Dashboard, Panel, Spot } from "../../lib/dashboards/types";
 import { plural } from "../../lib/graphs/value";
 import { BoardMarks } from "../graph/BoardMarks";
 import { Icon } from "../Icon";
@@ -19,18 +19,18 @@ interface Props {
 /** The rows of a dashboard, and the panel that the address asks to see large. */
 export function Rows({ dashboard, board, onEdit }: Props) {
   const { params, change } = board.view;
-  const [row = -1, panel = -1] = params.get("panel")?.split("-").map(Number) ?? [];
-  const large = panelAt(dashboard, { row, panel });
-  const card = (one: Panel, spot: Spot) => (
-    <PanelCard panel={one} board={board} isCovered={large !== undefined}>
-      <Menu.Item
-        leftSection={<Icon name="show" size={14} />}
-        onClick={() => change({ panel: `${spot.row}-${spot.panel}` })}
-      >
+  const rows = useMemo(() => shownRows(dashboard.rows ?? [], board.variables), [dashboard.rows, board.variables]);
+  const large = rows.flatMap((row) => row.panels.filter((one) => addressOf(row, one) === params.get("panel")))[0];
+  const card = (row: ShownRow, one: ShownPanel) => (
+    <PanelCard panel={one.panel} board={{ ...board, variables: one.variables }} isCovered={large !== undefined}>
+      <Menu.Item leftSection={<Icon name="show" size={14} />} onClick={() => change({ panel: addressOf(row, one) })}>
         View large
       </Menu.Item>
       {onEdit && (
-        <Menu.Item leftSection={<Icon name="edit" size={14} />} onClick={() => onEdit(spot)}>
+        <Menu.Item
+          leftSection={<Icon name="edit" size={14} />}
+          onClick={() => onEdit({ row: row.index, panel: one.index })}
+        >
           Edit
         </Menu.Item>
       )}
@@ -38,10 +38,16 @@ export function Rows({ dashboard, board, onEdit }: Props) {
   );
   return (
     <BoardMarks dashboard={dashboard} board={board}>
-      {dashboard.rows?.map((one, index) => (
-        // biome-ignore lint/suspicious/noArrayIndexKey: rows have no names
-        <Foldable key={index} row={one} board={board}>
-          <Grid panels={one.panels}>{(shown, at) => card(shown, { row: index, panel: at })}</Grid>
+      {rows.map((row) => (
+        <Foldable key={`${row.index} ${row.copy}`} shown={row}>
+          {row.notes.map((note) => (
+            <p key={note} className="plot-note">
+              {note}
+            </p>
+          ))}
+          <Grid panels={row.panels.map(({ panel }) => panel)}>
+            {(_, at) => row.panels[at] && card(row, row.panels[at])}
+          </Grid>
         </Foldable>
       ))}
       <Modal
@@ -51,13 +57,21 @@ export function Rows({ dashboard, board, onEdit }: Props) {
         xOffset="2vw"
         title={dashboard.title || dashboard.name}
       >
-        <div className="board-large">{large && <PanelCard panel={large} board={board} />}</div>
+        <div className="board-large">
+          {large && <PanelCard panel={large.panel} board={{ ...board, variables: large.variables }} />}
+        </div>
       </Modal>
     </BoardMarks>
   );
 }
 
-function Foldable({ row, board, children }: { row: Row; board: Board; children: ReactNode }) {
+/** `ROW-PANEL`, and for a later copy also which one of the row and of the panel it is. */
+function addressOf(row: ShownRow, panel: ShownPanel): string {
+  const copies = row.copy > 0 || panel.copy > 0 ? [row.copy, panel.copy] : [];
+  return [row.index, panel.index, ...copies].join("-");
+}
+
+function Foldable({ shown: { row, panels, variables }, children }: { shown: ShownRow; children: ReactNode }) {
   const [chosen, setOpen] = useState<boolean>();
   const isOpen = chosen ?? !row.collapsed;
   if (!row.title && !row.collapsed) {
@@ -68,8 +82,8 @@ function Foldable({ row, board, children }: { row: Row; board: Board; children: 
       <h2 className="board-row">
         <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
           <Icon name={isOpen ? "down" : "right"} size={14} />
-          <span className="cut">{expandText(row.title || "More", board.variables.bindings)}</span>
-          {!isOpen && <span className="quiet small">{plural(row.panels.length, "panel")}</span>}
+          <span className="cut">{expandText(row.title || "More", variables.bindings)}</span>
+          {!isOpen && <span className="quiet small">{plural(panels.length, "panel")}</span>}
         </button>
       </h2>
       {isOpen && children}

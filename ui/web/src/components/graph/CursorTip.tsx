@@ -2,9 +2,8 @@ import { useLayoutEffect, useRef } from "react";
 import { createPortal } from "react-dom";
 import { usePrefs } from "../../app/prefs";
 import { type Cursor, tooltipRows } from "../../lib/graphs/tooltip";
-import { valueText } from "../../lib/graphs/value";
 import { momentText } from "../../lib/time";
-import { Swatch } from "./Legend";
+import { lineText, Swatch } from "./Legend";
 import type { Drawn } from "./props";
 
 const GAP_PX = 14;
@@ -24,7 +23,7 @@ export function CursorTip({
   cursor: Cursor;
   pointer: { x: number; y: number };
 }) {
-  const { data, placed, labels, strokes, hidden, unit, decimals } = graph;
+  const { data, placed, labels, strokes, hidden } = graph;
   const { zone } = usePrefs();
   const place = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
@@ -46,7 +45,7 @@ export function CursorTip({
         <p key={row} className={row === nearest && rows.length > 1 ? "nearest" : undefined}>
           <Swatch stroke={strokes[row]} />
           <span className="cut">{labels[row]}</span>
-          <span className="push">{valueText(value, unit, decimals)}</span>
+          <span className="push">{lineText(graph, row, value, zone)}</span>
         </p>
       ))}
       {more > 0 && <p className="quiet">and {more} more</p>}

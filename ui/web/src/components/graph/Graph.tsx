@@ -1,5 +1,6 @@
 import { type KeyboardEvent, useMemo, useState } from "react";
 import "uplot/dist/uPlot.min.css";
+import { axesOf } from "../../lib/graphs/axis";
 import { strokesOf } from "../../lib/graphs/colours";
 import { fitting } from "../../lib/graphs/range";
 import { placed } from "../../lib/graphs/stack";
@@ -44,12 +45,20 @@ export function Graph(props: GraphProps) {
 function useDrawn(props: GraphProps): Drawn {
   const [ownHidden, setHidden] = useState<ReadonlySet<string>>(new Set());
   const { data, labels, stack, strokes: given, hidden = ownHidden, onHide = setHidden } = props;
-  const strokes = useMemo(() => given ?? strokesOf(labels.map(() => ({}))), [given, labels]);
+  const { unit, min, max, showsThresholds } = props;
+  const look = useMemo(() => {
+    const all = given ?? strokesOf(labels.map(() => ({})));
+    const { axes, ofRows } = axesOf(all, { unit, min, max, showsThresholds });
+    // Values of different axes can't be added.
+    const strokes = all.map((one, row) => (ofRows[row]?.isRight ? { ...one, isUnstacked: true } : one));
+    return { strokes, axes, axisOfRow: ofRows };
+  }, [given, labels, unit, min, max, showsThresholds]);
+  const { strokes } = look;
   const lines = useMemo(
     () => placed(data, strokes, stack, (row) => hidden.has(labels[row] ?? "")),
     [data, strokes, stack, hidden, labels],
   );
-  return { ...props, strokes, hidden, onHide, placed: lines };
+  return { ...props, ...look, hidden, onHide, placed: lines };
 }
 
 /** Offers a shorter range if the samples have only just begun. */

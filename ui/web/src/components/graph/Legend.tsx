@@ -1,10 +1,10 @@
-import { useEffect, useMemo, useRef, useState } from "react";
+import { type CSSProperties, useEffect, useMemo, useRef, useState } from "react";
 import { usePrefs } from "../../app/prefs";
 import type { Stroke } from "../../lib/graphs/colours";
 import { hiddenAfter, roomFor } from "../../lib/graphs/legend";
-import { namedRows, valueBefore } from "../../lib/graphs/series";
+import { namedRows, REDUCTIONS, reduced, valueBefore } from "../../lib/graphs/series";
 import { valueText } from "../../lib/graphs/value";
-import { momentText } from "../../lib/time";
+import { momentText, type Zone } from "../../lib/time";
 import type { Drawn } from "./props";
 
 /** The legend names at most this many series; the graph draws all. */
@@ -20,16 +20,36 @@ export function Legend({
   index: number;
   onFocus: (row: number | null) => void;
 }) {
-  const { data, labels, strokes, unit, decimals, legend, fill, hidden, onHide } = graph;
+  const { data, labels, strokes, axisOfRow, decimals, legend, fill, hidden, onHide, statistics = [] } = graph;
   const { zone } = usePrefs();
   const at = data.times[index];
   // Neither the entries nor their widths depend on the cursor, so nothing moves under the mouse.
   const rows = useMemo(() => namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX), [labels, data]);
-  const widths = useMemo(() => data.values.map((line) => roomFor(line, unit, decimals)), [data, unit, decimals]);
+  const widths = useMemo(
+    () => data.values.map((line, row) => roomFor(line, axisOfRow[row]?.unit ?? "", strokes[row]?.decimals ?? decimals)),
+    [data, axisOfRow, strokes, decimals],
+  );
+  // biome-ignore lint/correctness/useExhaustiveDependencies: callers make equal lists anew at each render
+  const figures = useMemo(
+    () => data.values.map((line) => statistics.map((how) => reduced(line, how))),
+    [data, statistics.join()],
+  );
+  const isTable = statistics.length > 0;
   const { list, below, count, turn } = usePages(labels);
   return (
-    <div className="legend-box">
+    <div
+      className={isTable ? "legend-box legend-table" : "legend-box"}
+      style={{ "--figures": statistics.length + 1 } as CSSProperties}
+    >
       <div className={legend === "tall" ? "legend tall" : "legend"} ref={list} onScroll={count}>
+        {isTable && (
+          <div className="legend-head">
+            {statistics.map((how) => (
+              <span key={how}>{REDUCTIONS[how]}</span>
+            ))}
+            <span>{index === data.times.length - 1 ? "Last" : "Value"}</span>
+          </div>
+        )}
         {at !== undefined && !fill && (
           <time className="num quiet" title="The values are of this time">
             {momentText(at * 1000, zone)}
@@ -47,10 +67,18 @@ export function Legend({
               onMouseEnter={() => onFocus(row)}
               onMouseLeave={() => onFocus(null)}
             >
-              <Swatch stroke={strokes[row]} />
-              <span className="cut">{label}</span>
+              <span className="legend-name">
+                <Swatch stroke={strokes[row]} />
+                <span className="cut">{label}</span>
+                {axisOfRow[row]?.isRight && <span className="legend-side">right axis</span>}
+              </span>
+              {statistics.map((how, column) => (
+                <span key={how} className="v" title={REDUCTIONS[how]}>
+                  {lineText(graph, row, figures[row]?.[column], zone)}
+                </span>
+              ))}
               <span className="v cut" style={{ width: `${widths[row]}ch` }}>
-                {valueText(valueBefore(data.values[row] ?? [], index), unit, decimals)}
+                {lineText(graph, row, valueBefore(data.values[row] ?? [], index), zone)}
               </span>
             </button>
           );
@@ -69,6 +97,16 @@ export function Legend({
       )}
     </div>
   );
+}
+
+/** A value of a line, in the unit of its axis. */
+export function lineText(
+  { axisOfRow, strokes, decimals }: Drawn,
+  row: number,
+  value: number | null | undefined,
+  zone: Zone,
+) {
+  return valueText(value, axisOfRow[row]?.unit, strokes[row]?.decimals ?? decimals, zone);
 }
 
 export function Swatch({ stroke }: { stroke: Stroke | undefined }) {

@@ -16,6 +16,8 @@ interface Source {
   refresh?: number | false | undefined;
   /** Also draws the time so many ms earlier. */
   ago?: number;
+  /** In ms. By default it follows from the range. */
+  step?: number | undefined;
   styles?: readonly SeriesStyle[] | undefined;
   /** If not, it keeps what it has and reads nothing. */
   enabled?: boolean;
@@ -31,9 +33,9 @@ export function QueryGraph(props: Source & Look) {
 }
 
 /** Reads queries and makes them ready to draw. */
-export function useQueryLines({ queries, range, refresh, ago, styles, enabled = true }: Source) {
+export function useQueryLines({ queries, range, refresh, ago, step, styles, enabled = true }: Source) {
   const exprs = queries.map((one) => one.expr);
-  const query = useQuery({ ...graphQuery(exprs, { range, refresh }, ago), enabled, structuralSharing: false });
+  const query = useQuery({ ...graphQuery(exprs, { range, refresh, step }, ago), enabled, structuralSharing: false });
   const { data } = query;
   // biome-ignore lint/correctness/useExhaustiveDependencies: callers make equal lists anew at each render
   const lines = useMemo(

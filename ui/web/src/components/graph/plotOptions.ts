@@ -1,8 +1,8 @@
 import uPlot from "uplot";
-import { valueRange } from "../../lib/graphs/axis";
+import { type Axis, valueRange } from "../../lib/graphs/axis";
 import { lonePoints } from "../../lib/graphs/series";
 import type { Cursor } from "../../lib/graphs/tooltip";
-import { axisSteps, valueText } from "../../lib/graphs/value";
+import { axisSteps, axisTexts } from "../../lib/graphs/value";
 import type { Zone } from "../../lib/time";
 import { axisTime, css, drawBands, drawThresholds } from "./drawing";
 import type { Drawn, GraphProps } from "./props";
@@ -10,7 +10,6 @@ import type { Drawn, GraphProps } from "./props";
 /** What a plot is made for: if any of this changes, a new plot is needed. */
 export interface PlotLook {
   labels: string[];
-  unit: string;
   width: number;
   height: number;
   /** Plots of one group show their cursors at the same time. */
@@ -31,32 +30,28 @@ export interface PlotEvents {
 }
 
 const FONT = `11px "Geist Variable", system-ui, sans-serif`;
+/** The lines of further axes are drawn on their own scales, but their axes would leave no room for the plot. */
+const AXES_MAX = 3;
 
 /** The options of uPlot. `latest` gives the present properties: what changes often is read when it is needed. */
 export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEvents): uPlot.Options {
-  const { placed, strokes, stack } = latest();
-  const shares = { min: strokes.some((one) => one.isNegative) ? -100 : 0, max: 100 };
+  const { placed, strokes, stack, axes } = latest();
+  const shown = axes
+    .slice(0, AXES_MAX)
+    .map((axis) => (stack === "percent" && !axis.isRight ? { ...axis, unit: "%" } : axis));
   return {
     width: look.width,
     height: look.height,
     ms: 1e-3,
-    padding: [look.hasMarks ? 22 : 10, 14, 0, 0],
+    padding: [look.hasMarks ? 22 : 10, axes.length > 1 ? 0 : 14, 0, 0],
     legend: { show: false },
     focus: { alpha: 0.35 },
     cursor: cursorOptions(look, latest, events),
     scales: {
       x: { time: true, range: () => [latest().from / 1000, latest().to / 1000] },
-      y: {
-        range: (_self, low, high) =>
-          valueRange(
-            low,
-            high,
-            (latest().thresholds ?? []).map((one) => one.value),
-            stack === "percent" ? shares : latest(),
-          ),
-      },
+      ...Object.fromEntries(axes.map(({ scale }, index) => [scale, valueScale(index, latest)])),
     },
-    axes: [timeAxis(look), valueAxis(stack === "percent" ? { ...look, unit: "%" } : look)],
+    axes: [timeAxis(look), ...shown.map((axis) => valueAxis(axis, look))],
     bands: placed.layers.map(([row, below]) => ({
       series: [row + 1, below + 1],
       dir: strokes[row]?.isNegative ? 1 : -1,
@@ -70,7 +65,7 @@ export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEve
           events.onDrawn(self);
         },
       ],
-      setCursor: [(self) => events.onCursor(cursorOf(self))],
+      setCursor: [(self) => events.onCursor(cursorOf(self, latest()))],
       setSize: [events.onResize],
       ready: [events.onResize],
       setSelect: [(self) => zoomToSelection(self, latest())],
@@ -78,16 +73,33 @@ export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEve
   };
 }
 
+function valueScale(index: number, latest: () => Drawn): uPlot.Scale {
+  return {
+    range: (_self, low, high) => {
+      const { axes, strokes, stack, thresholds = [] } = latest();
+      if (index > 0) {
+        // An axis whose lines are all hidden has no labels.
+        return low === null ? [null, null] : valueRange(low, high, [], axes[index]);
+      }
+      const shares = { min: strokes.some((one) => one.isNegative) ? -100 : 0, max: 100 };
+      const levels = thresholds.map((one) => one.value);
+      return valueRange(low, high, levels, stack === "percent" ? shares : axes[0]);
+    },
+  };
+}
+
 /** Further than this from the nearest sample, the cursor has no values. */
 const NEAR_PX = 60;
 
-function cursorOf(plot: uPlot): Cursor | null {
+function cursorOf(plot: uPlot, { axisOfRow }: Drawn): Cursor | null {
   const { idx: index, left = 0, top = 0 } = plot.cursor;
   if (typeof index !== "number") {
     return null;
   }
   const away = Math.abs(plot.valToPos(plot.data[0][index] ?? 0, "x") - left);
-  return away > NEAR_PX ? null : { index, value: plot.posToVal(top, "y") };
+  const onLeftAxis = (row: number, value: number) =>
+    plot.posToVal(plot.valToPos(value, axisOfRow[row]?.scale ?? "y"), "y");
+  return away > NEAR_PX ? null : { index, value: plot.posToVal(top, "y"), onLeftAxis };
 }
 
 function cursorOptions({ group, labels }: PlotLook, latest: () => GraphProps, { onGrab }: PlotEvents): uPlot.Cursor {
@@ -133,28 +145,36 @@ function timeAxis({ zone }: PlotLook): uPlot.Axis {
 /** Steps between the labels of an axis for counts. */
 const COUNT_STEPS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000];
 
-function valueAxis({ unit, isCount }: PlotLook): uPlot.Axis {
+function valueAxis({ scale, unit, isRight }: Axis, { isCount, zone }: PlotLook): uPlot.Axis {
   const steps = isCount ? COUNT_STEPS : axisSteps(unit);
   return {
+    scale,
+    side: isRight ? 1 : 3,
     stroke: css("--quiet"),
     font: FONT,
-    grid: { stroke: css("--line"), width: 1, filter: (self, splits) => (self.data[0].length > 0 ? splits : []) },
+    grid: {
+      show: !isRight,
+      stroke: css("--line"),
+      width: 1,
+      filter: (self, splits) => (self.data[0].length > 0 ? splits : []),
+    },
     ticks: { show: false },
     size: (_self, values) => Math.max(34, Math.max(0, ...(values ?? []).map((text) => text.length)) * 6.4 + 10),
     gap: 5,
     space: 28,
     ...(steps ? { incrs: steps } : {}),
     // Without samples the scale is arbitrary, so its numbers are left out.
-    values: (self, splits) => splits.map((value) => (self.data[0].length > 0 ? valueText(value, unit) : "")),
+    values: (self, splits) => (self.data[0].length > 0 ? axisTexts(splits, unit, zone) : splits.map(() => "")),
   };
 }
 
 function line(label: string, index: number, { labels, isCount }: PlotLook, latest: () => Drawn): uPlot.Series {
-  const { strokes, stack } = latest();
+  const { strokes, stack, axisOfRow } = latest();
   const { colour, dash, isPast, isUnstacked } = strokes[index] ?? { colour: css("--quiet") };
   const isLayer = stack && !isUnstacked && !isPast;
   return {
     label,
+    scale: axisOfRow[index]?.scale ?? "y",
     stroke: colour,
     ...(dash ? { dash: dash.map((length) => length * devicePixelRatio) } : {}),
     ...(isLayer ? { fill: `${colour}59` } : {}),

@@ -1,8 +1,8 @@
-import type { Bounds } from "../../lib/graphs/axis";
+import type { Axis, Bounds } from "../../lib/graphs/axis";
 import type { Stroke } from "../../lib/graphs/colours";
 import type { Mark } from "../../lib/graphs/marks";
 import type { Range } from "../../lib/graphs/range";
-import type { Aligned } from "../../lib/graphs/series";
+import type { Aligned, Reduction } from "../../lib/graphs/series";
 import type { Placed, Stack } from "../../lib/graphs/stack";
 import type { Band, Level } from "./drawing";
 
@@ -43,7 +43,10 @@ export interface GraphProps extends Bounds {
   /** Why there is nothing to see. */
   nothing?: string;
   legend?: "short" | "tall";
+  /** With any of these, the legend is a table. */
+  statistics?: readonly Reduction[] | undefined;
 }
 
 /** A graph with all that its plot, legend and tooltip need. */
-export type Drawn = GraphProps & Required<Pick<GraphProps, "strokes" | "hidden" | "onHide">> & { placed: Placed };
+export type Drawn = GraphProps &
+  Required<Pick<GraphProps, "strokes" | "hidden" | "onHide">> & { placed: Placed; axes: Axis[]; axisOfRow: Axis[] };

@@ -55,7 +55,7 @@ export function usePlot(props: Drawn) {
       return;
     }
     const size = () => ({ width: target.clientWidth, height: fill ? target.clientHeight : height });
-    const options = plotOptions({ labels, unit, ...size(), group, hasMarks, isCount, zone }, () => latest.current, {
+    const options = plotOptions({ labels, ...size(), group, hasMarks, isCount, zone }, () => latest.current, {
       onGrab: (x) => {
         grabbed.current = x;
       },

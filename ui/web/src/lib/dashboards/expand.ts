@@ -44,7 +44,9 @@ export function expandPanel(panel: Panel, { states, bindings }: Resolved): Expan
         ...style,
         ...(style.series && { series: text(style.series) }),
         ...(style.pattern && { pattern: expandPattern(style.pattern, bindings) }),
+        ...(style.name && { name: text(style.name) }),
       })),
+      columns: panel.columns?.map((column) => ({ ...column, ...(column.name && { name: text(column.name) }) })),
     },
     isReady: open.length === 0,
     problem: isTooLong

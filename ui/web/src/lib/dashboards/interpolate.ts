@@ -71,7 +71,12 @@ export function expandPattern(pattern: string, bindings: Bindings): string {
 }
 
 function textOf({ values, isAll }: Binding, format?: string): string | null {
-  return format ? formatted(values, format) : isAll ? "All" : values.join(" + ");
+  return format ? formatted(values, format) : isAll ? "All" : values.map(optionText).join(" + ");
+}
+
+/** What the page calls a value of a variable. A list of windows for rates may offer the one that follows the time range. */
+export function optionText(value: string): string {
+  return value === "$__rate_interval" ? "auto" : value;
 }
 
 /** A title or a legend with the values of its variables. */

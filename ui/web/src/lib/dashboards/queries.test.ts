@@ -24,3 +24,10 @@ it("keeps variables out of the builder, which would take them for values", () =>
     false,
   ]);
 });
+
+it("keeps each column with its query when another query is removed", () => {
+  const queries = [{ expr: "a" }, { expr: "b" }, { expr: "c" }];
+  const columns = [{ query: 3, name: "C" }, { query: 2, name: "B" }, { label: "job" }];
+  const panel = withQueries({ type: "table", queries, columns }, queries.toSpliced(1, 1), {});
+  expect(panel.columns).toEqual([{ query: 2, name: "C" }, { label: "job" }]);
+});

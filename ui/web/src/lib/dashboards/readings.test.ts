@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { type Reading, readingText, reduced, scaleOf, styled, tableOf } from "./readings";
+import { reduced } from "../graphs/series";
+import { type Reading, readingText, scaleOf, styled } from "./readings";
 
 function reading(node: string, value: number | null, query = 0, metric = `m${query}`): Reading {
   return { query, labels: { __name__: metric, node }, name: node, value };
@@ -33,11 +34,19 @@ it("scales to the whole of a share, or else to the highest value", () => {
   expect(["%", "", "ratio"].map((unit) => scaleOf(readings, { type: "bars", unit })(25))).toEqual([0.25, 0.5, 1]);
 });
 
-it("joins queries by their labels, but keeps the metrics of one query apart", () => {
-  const { rows } = tableOf([reading("a", 1), reading("a", 2, 1), reading("b", 3, 1)]);
-  expect(rows.map(({ cells }) => [cells[0]?.value, cells[1]?.value])).toEqual([
-    [1, 2],
-    [undefined, 3],
-  ]);
-  expect(tableOf([reading("a", 1), reading("a", 2, 0, "other")]).rows).toHaveLength(2);
+it("takes words and colours from ranges, and the unit of a series from its style", () => {
+  const mappings = [{ from: 500, text: "error", color: "red" }];
+  const styles = [{ query: 2, unit: "s", decimals: 0 }];
+  const shown = styled([reading("a", 503), reading("b", 200), reading("c", 90.4, 1)], {
+    type: "number",
+    mappings,
+    styles,
+  });
+  expect(shown.map(({ value, format }) => readingText(value, format ?? {}))).toEqual(["error", "200", "90 s"]);
+  expect(shown.map(({ color }) => color)).toEqual(["red", undefined, undefined]);
+});
+
+it("tells series with the same legend apart by their labels", () => {
+  const used = [reading("a", 1), reading("b", 1), reading("b", 1)].map((one) => ({ ...one, name: "used" }));
+  expect(styled(used, { type: "bars" }).map(({ name }) => name)).toEqual(["used · a", "used · b", "used · b (2)"]);
 });

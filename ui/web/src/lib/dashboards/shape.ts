@@ -54,23 +54,36 @@ const words = is(
   (value) => value !== null && Object.values(value ?? {}).every((one) => typeof one === "string"),
 );
 
+const format = {
+  unit: text,
+  decimals: whole(0, 20),
+  thresholds: list(fields(texts("color"), { from: number })),
+  mappings: list(fields({}, { ...texts("text", "color"), from: number, to: number })),
+};
+const query = whole(1, 64);
+
 const panel = fields(
   { type: is(`one of ${TYPES.join(", ")}`, (value) => TYPES.includes(value as string)) },
   {
-    ...texts("title", "description", "unit", "text", "stack", "reduce"),
+    ...texts("title", "description", "text", "stack", "reduce", "repeat", "range", "step", "no_data", "shows"),
+    ...format,
     at: fields({ x: whole(0, COLUMNS - 1), y: whole(0, 65_535), w: whole(1, COLUMNS), h: whole(1, HEIGHT_MAX) }),
     queries: list(fields(texts("expr"), texts("legend"))),
-    decimals: whole(0, 20),
+    per_row: whole(1, COLUMNS),
     min: number,
     max: number,
-    thresholds: list(fields(texts("color"), { from: number })),
-    styles: list(fields({}, texts("series", "pattern", "name", "color"))),
+    statistics: list(text),
+    styles: list(
+      fields({}, { ...texts("series", "pattern", "name", "color"), ...format, query, min: number, max: number }),
+    ),
+    columns: list(fields({}, { ...texts("label", "pattern", "name", "sort"), ...format, query })),
+    join: list(text),
     texts: words,
   },
 );
 
 const variable = fields(texts("name"), {
-  ...texts("title", "label", "of", "pattern", "all_value"),
+  ...texts("title", "label", "of", "query", "pattern", "all_value"),
   values: list(text),
   default: list(text),
 });
@@ -80,7 +93,7 @@ const dashboard = fields(
   {
     ...texts("name", "title", "description", "cluster", "range"),
     variables: list(variable),
-    rows: list(fields({ panels: list(panel) }, texts("title"))),
+    rows: list(fields({ panels: list(panel) }, texts("title", "repeat"))),
   },
 );
 

@@ -5,6 +5,8 @@ export type Row = Schemas["DashboardRow"];
 export type Panel = Schemas["Panel"];
 export type Query = Schemas["PanelQuery"];
 export type Threshold = Schemas["PanelThreshold"];
+export type Mapping = Schemas["ValueMapping"];
+export type TableColumn = Schemas["TableColumn"];
 export type Style = Schemas["SeriesStyle"];
 
 /** The place and size of a panel within its row, in cells of the grid. */

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { expandPanel } from "./expand";
 import type { Panel, Variable } from "./types";
-import { ALL, dependentsOf, resolveVariables, withoutOverlap } from "./variables";
+import { ALL, dependentsOf, optionsIn, resolveVariables, withoutOverlap } from "./variables";
 
 const CHAIN: Variable[] = [
   { name: "node", label: "node", of: 'up{cluster="$cluster"}' },
@@ -59,4 +59,15 @@ it("finds dependents through other variables", () => {
 
 it("chooses either All or single values", () => {
   expect([withoutOverlap(["a", ALL]), withoutOverlap([ALL, "a"])]).toEqual([[ALL], ["a"]]);
+});
+
+it("offers a label of the results of a query, or what a pattern finds in their lines", () => {
+  const series = [{ labels: { __name__: "up", job: "db", instance: "a:1" }, points: [[1000, 7] as [number, number]] }];
+  expect([optionsIn(series, "job"), optionsIn(series, "zone")]).toEqual([["db"], []]);
+  const variables = [
+    { name: "where", query: 'up{job="$job"}', pattern: 'instance="([^"]+)",.*} 7 1000$' },
+    { name: "job", default: ["db"] },
+  ];
+  const { states, lookups } = resolved(variables, { "": optionsIn(series, "") });
+  expect([lookups[0]?.query, states[0]?.chosen]).toEqual(['up{job="db"}', ["a:1"]]);
 });

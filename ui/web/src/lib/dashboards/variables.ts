@@ -1,5 +1,6 @@
 /** Finds the options and the values of a dashboard's variables. */
 
+import type { Series } from "../promql/answer";
 import { sorted } from "../sort";
 import { type Binding, type Bindings, expandPattern, expandQuery, namesIn } from "./interpolate";
 import type { Variable } from "./types";
@@ -7,10 +8,11 @@ import type { Variable } from "./types";
 /** The value that means all options, in documents and in the address. */
 export const ALL = "$__all";
 
-/** A request for the values of a label. An empty selector means all series. */
+/** A request for the values of a label. An empty selector means all series. With `query`, it is for that query's results. */
 export interface Lookup {
   label: string;
   selector: string;
+  query?: string;
 }
 
 export interface VariableState {
@@ -29,12 +31,28 @@ export interface Resolved {
   lookups: Lookup[];
 }
 
-export function isTextBox({ label, values }: Variable): boolean {
-  return !label && !values?.length;
+export function isTextBox({ label, query, values }: Variable): boolean {
+  return !label && !query && !values?.length;
 }
 
-function parentsOf({ of, pattern }: Variable): string[] {
-  return namesIn(`${of ?? ""} ${pattern ?? ""}`);
+export function isSameLookup(one: Lookup, other: Lookup): boolean {
+  return one.label === other.label && one.selector === other.selector && one.query === other.query;
+}
+
+/** What a variable offers for the results of its query. Without a label, these are the lines that Grafana's patterns expect. */
+export function optionsIn(series: Series[], label: string): string[] {
+  return series.flatMap(({ labels, points }) => {
+    const [at, value] = points[0] ?? [];
+    const { __name__: metric = "", ...others } = labels;
+    const pairs = Object.keys(others)
+      .sort()
+      .map((name) => `${name}="${others[name]}"`);
+    return label ? labels[label] || [] : `${metric}{${pairs.join(",")}} ${value} ${at}`;
+  });
+}
+
+function parentsOf({ of, query, pattern }: Variable): string[] {
+  return namesIn([of, query, pattern].join(" "));
 }
 
 /** The variables whose options depend on this one, also through others. */
@@ -116,11 +134,15 @@ export function resolveVariables(
     if (!pattern) {
       return new Error(`The pattern of ${variable.name} is not a regular expression.`);
     }
-    if (!variable.label) {
+    if (!variable.label && !variable.query) {
       return [...new Set(filtered(variable.values ?? [], pattern))];
     }
-    const lookup = { label: variable.label, selector: expandQuery(variable.of ?? "", bindings) };
-    if (!lookups.some((one) => one.label === lookup.label && one.selector === lookup.selector)) {
+    const lookup = {
+      label: variable.label ?? "",
+      selector: expandQuery(variable.of ?? "", bindings),
+      ...(variable.query && { query: expandQuery(variable.query, bindings) }),
+    };
+    if (!lookups.some((one) => isSameLookup(one, lookup))) {
       lookups.push(lookup);
     }
     const found = answer(lookup);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { valueRange } from "./axis";
+import { axesOf, valueRange } from "./axis";
 
 it("shows a threshold near the samples, and none that would press the lines flat", () => {
   expect(valueRange(2, 4, [5])).toEqual([0, 5.4]);
@@ -17,4 +17,16 @@ it("keeps fixed ends, and reaches to a far threshold if asked to", () => {
   expect(valueRange(2, 4, [], { min: 1, max: 100 })).toEqual([1, 100]);
   expect(valueRange(2, 4, [], { min: 10 })).toEqual([10, 11]);
   expect(valueRange(2, 4, [1000], { showsThresholds: true })).toEqual([0, 1080]);
+});
+
+it("gives lines with another unit an axis on the right, unless all lines have that unit", () => {
+  const [usual, time] = [{ colour: "" }, { colour: "", axis: { unit: "ms", max: 9 } }];
+  const { axes, ofRows } = axesOf([time, usual, time], { unit: "bytes/s", min: 1 });
+  expect(axes).toEqual([
+    { scale: "y", unit: "bytes/s", isRight: false, min: 1 },
+    { scale: "y1", unit: "ms", isRight: true, max: 9 },
+  ]);
+  expect(ofRows.map(({ scale }) => scale)).toEqual(["y1", "y", "y1"]);
+  expect(axesOf([time], { unit: "bytes/s" }).axes).toEqual([{ scale: "y", unit: "ms", isRight: false, max: 9 }]);
+  expect(axesOf([usual, { colour: "", axis: { isRight: true } }], { unit: "" }).axes).toHaveLength(2);
 });

@@ -1,3 +1,5 @@
+import type { Stroke } from "./colours";
+
 /** Thresholds further away than this many times the range of the samples are left out of the axis. */
 const REACH = 3;
 
@@ -34,4 +36,42 @@ export function valueRange(
     return [bottom, top];
   }
   return top === max ? [top - 1, top] : [bottom, bottom + 1];
+}
+
+/** What the style of a line may say about its axis. */
+export interface AxisWish extends Pick<Bounds, "min" | "max"> {
+  unit?: string | null | undefined;
+  isRight?: boolean | undefined;
+}
+
+export interface Axis extends Bounds {
+  /** uPlot's name of its scale. Thresholds are drawn on the scale `y`. */
+  scale: string;
+  unit: string;
+  isRight: boolean;
+}
+
+/**
+ * The axes of a graph, and that of each line. The first is on the left. Lines that ask for the right side, and those with another
+ * unit, get further axes there.
+ */
+export function axesOf(strokes: readonly Stroke[], graph: Bounds & { unit: string }): { axes: Axis[]; ofRows: Axis[] } {
+  const plain = (unit: string) => (unit === "short" ? "" : unit);
+  const keyOf = ({ unit, isRight }: AxisWish = {}) => `${isRight ? "right" : "left"} ${plain(unit ?? graph.unit)}`;
+  const wishes = new Map<string, AxisWish>();
+  for (const { axis } of strokes) {
+    wishes.set(keyOf(axis), { ...axis, ...wishes.get(keyOf(axis)) });
+  }
+  const keys = [...wishes.keys()];
+  const first = [keyOf(), ...keys.filter((key) => key.startsWith("left")), ...keys].find((key) => wishes.has(key));
+  const axisOf = (key: string, index: number): Axis => {
+    const { unit, isRight, min, max } = wishes.get(key) ?? {};
+    const own = { scale: index === 0 ? "y" : `y${index}`, unit: plain(unit ?? graph.unit), isRight: index > 0 };
+    return index === 0 && !isRight
+      ? { ...own, min: graph.min ?? min, max: graph.max ?? max, showsThresholds: graph.showsThresholds }
+      : { ...own, min, max };
+  };
+  const ordered = [...new Set([first ?? keyOf(), ...keys])];
+  const axes = ordered.map(axisOf);
+  return { axes, ofRows: strokes.flatMap(({ axis }) => axes[ordered.indexOf(keyOf(axis))] ?? []) };
 }

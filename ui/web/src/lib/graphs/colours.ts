@@ -1,3 +1,4 @@
+import type { AxisWish } from "./axis";
 import { PALETTE, seriesColour } from "./series";
 
 /** How a line is drawn. */
@@ -9,6 +10,9 @@ export interface Stroke {
   /** It is mirrored below the axis, like sent beside received bytes. */
   isNegative?: boolean | undefined;
   isUnstacked?: boolean | undefined;
+  axis?: AxisWish | undefined;
+  /** How many digits of its values follow the decimal point. */
+  decimals?: number | null | undefined;
   /** It shows an earlier time, for comparison. */
   isPast?: boolean;
 }

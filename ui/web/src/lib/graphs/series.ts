@@ -277,3 +277,17 @@ export function csv(
   };
   return [header, ...rows].map((row) => row.map(cell).join(",")).join("\r\n");
 }
+
+export const REDUCTIONS = { last: "Last", first: "First", min: "Min", max: "Max", mean: "Mean", sum: "Sum" };
+export type Reduction = keyof typeof REDUCTIONS;
+
+/** One value for all points of a line. Gaps don't count. */
+export function reduced(all: readonly (number | null | undefined)[], how?: Reduction | null): number | null {
+  const values = all.filter((value): value is number => typeof value === "number" && !Number.isNaN(value));
+  if (values.length === 0) {
+    return null;
+  }
+  const sum = values.reduce((total, value) => total + value);
+  const [min, max] = [Math.min(...values), Math.max(...values)];
+  return { last: values.at(-1), first: values[0], min, max, mean: sum / values.length, sum }[how ?? "last"] ?? null;
+}

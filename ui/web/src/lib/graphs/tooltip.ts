@@ -7,6 +7,8 @@ const ROWS_MAX = 10;
 export interface Cursor {
   index: number;
   value: number;
+  /** Converts the value of a line to one of the left axis at the same height. */
+  onLeftAxis?: (row: number, value: number) => number;
 }
 
 /** The highest values at the cursor. The nearest line, or the layer of a stack that it is in, is always among them. */
@@ -17,7 +19,10 @@ export function tooltipRows(
   isHidden: (row: number) => boolean,
 ) {
   const below = new Map([...layers.map(([, row]): [number, number] => [row, -1]), ...layers]);
-  const above = (row: number) => (valueBefore(drawn[row] ?? [], cursor.index) ?? 0) - cursor.value;
+  const above = (row: number) => {
+    const value = valueBefore(drawn[row] ?? [], cursor.index) ?? 0;
+    return (cursor.onLeftAxis?.(row, value) ?? value) - cursor.value;
+  };
   const all = values
     .flatMap((line, row) => {
       const value = valueBefore(line, cursor.index);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { axisSteps, bytesText, countText, exactText, listText, plural, valueText } from "./value";
+import { axisSteps, axisTexts, bytesText, countText, exactText, listText, plural, valueText } from "./value";
 
 it("keeps the digits that tell a value from others", () => {
   expect(valueText(0.61)).toBe("0.61");
@@ -27,7 +27,7 @@ it("shows thresholds as they were set", () => {
   expect(exactText(99.999_5, "%")).toBe("99.9995 %");
   expect(exactText(2 * 1024 ** 3, "bytes")).toBe("2 GiB");
   expect(exactText(1e9, "bytes")).toBe("1000000000 bytes");
-  expect(exactText(1_234_567)).toBe("1234.567 k");
+  expect(exactText(1_234_567)).toBe("1.234567 M");
   expect(exactText(0.25, "s")).toBe("250 ms");
 });
 
@@ -79,4 +79,22 @@ it("knows the units of dashboards", () => {
     "10 d",
   ]);
   expect(valueText(Number.POSITIVE_INFINITY, "bytes")).toBe("∞");
+});
+
+it("gives the labels of an axis one prefix", () => {
+  expect(axisTexts([0, 5e6, 1e7], "", "utc")).toEqual(["0", "5 M", "10 M"]);
+  expect(axisTexts([-5000, 0, 10_000], "/s", "utc")).toEqual(["-5 k/s", "0 /s", "10 k/s"]);
+  expect(valueText(5e6)).toBe("5 M");
+});
+
+it("never puts a prefix before another one", () => {
+  const texts = ["MiB", "kB/s", "µs", "min", "kW"].map((unit) => valueText(20_480, unit));
+  expect(texts).toEqual(["20 GiB", "20.48 MB/s", "20.48 ms", "14.22 d", "20.48 MW"]);
+  expect(valueText(150_004, "none")).toBe("150004");
+});
+
+it("writes Unix times as dates", () => {
+  expect(valueText(1_798_635_600_000, "date-ms", 2, "utc")).toBe("2026-12-30 13:00:00");
+  expect(valueText(Date.now() / 1000 - 7300, "ago")).toBe("2 h ago");
+  expect(valueText(1e17, "date")).toBe("100 P");
 });

@@ -1,7 +1,10 @@
 /** Values with their units, short enough for an axis and exact enough to compare. */
 
+import { agoText, inputText, type Zone } from "../time";
+
 const BINARY = ["", "Ki", "Mi", "Gi", "Ti", "Pi"];
 const DECIMAL: [number, string][] = [
+  [1e15, " P"],
   [1e12, " T"],
   [1e9, " G"],
   [1e6, " M"],
@@ -21,6 +24,26 @@ const TIMES: [number, number, string][] = [
 
 /** The units that the page converts. Any other word is written behind the number. */
 export const UNITS = ["%", "ratio", "bytes", "bytes/s", "bits", "bits/s", "s", "ms", "/s", "Hz", "°C"];
+
+/** Words for a number without a unit. With `none`, it has no prefix either: a year or a port. */
+const PLAIN = ["", "short", "load", "none"];
+
+/** Units of Unix times: how many ms each has. */
+export const MOMENTS = new Map(Object.entries({ date: 1000, "date-ms": 1, ago: 1000, "ago-ms": 1 }));
+/** The end of the year 9999, in ms. */
+const MOMENT_MAX = 253_402_200_000_000;
+
+/** Multiples of other units. A large value is converted, so that it gets no second prefix as in `20 kMiB`. */
+const MULTIPLES = new Map<string, [factor: number, unit: string]>([
+  ...BINARY.slice(1).map((prefix, at): [string, [number, string]] => [`${prefix}B`, [1024 ** (at + 1), "bytes"]]),
+  ...DECIMAL.flatMap(([factor, prefix]) =>
+    ["B", "bit", "W", "Wh"].map((unit): [string, [number, string]] => [prefix.trim() + unit, [factor, unit]]),
+  ),
+  ...TIMES.filter(([, length]) => length !== 1).map(([, length, name]): [string, [number, string]] => [
+    name.trim(),
+    [length, "s"],
+  ]),
+]);
 
 /** Round steps for an axis of seconds. */
 const TIME_STEPS = [
@@ -43,10 +66,10 @@ export function axisSteps(unit: string): number[] | null {
   return isBytes(unit.replace(/\/s$/, "")) ? Array.from({ length: 64 }, (_, power) => 2 ** power) : null;
 }
 
-/** A value as the number that is shown, and the unit behind it. */
-function scaled(value: number, unit: string): [number, string] {
+/** A value as the number that is shown, and the unit behind it. A decimal prefix is that of the value `largest`. */
+function scaled(value: number, unit: string, largest = value): [number, string] {
   if (unit.endsWith("/s")) {
-    const [number, rest] = scaled(value, unit.slice(0, -2));
+    const [number, rest] = scaled(value, unit.slice(0, -2), largest);
     return [number, `${rest || " "}/s`];
   }
   const size = Math.abs(value);
@@ -64,12 +87,19 @@ function scaled(value: number, unit: string): [number, string] {
   if (unit === "%" || unit === "percent" || unit === "ratio") {
     return [unit === "ratio" ? value * 100 : value, " %"];
   }
+  const top = value === 0 || unit === "none" ? 0 : Math.abs(largest);
   if (unit === "bits" || unit === "Hz") {
-    const [by, prefix] = DECIMAL.find(([one]) => size >= one) ?? [1, " "];
+    const [by, prefix] = DECIMAL.find(([one]) => top >= one) ?? [1, " "];
     return [value / by, prefix + (unit === "bits" ? "bit" : unit)];
   }
-  const [by, prefix] = DECIMAL.find(([one]) => size >= one * 10) ?? [1, ""];
-  return [value / by, unit === "" || unit === "load" ? prefix : `${prefix || " "}${unit}`];
+  // Four digits need no prefix.
+  const [by, prefix] = (top >= 10_000 && DECIMAL.find(([one]) => top >= one)) || [1, ""];
+  const [factor, base] = MULTIPLES.get(unit) ?? [];
+  if (prefix && factor && base) {
+    const [times, name] = DECIMAL.find(([one]) => top * factor >= one) ?? [1, " "];
+    return base === "bytes" || base === "s" ? scaled(value * factor, base) : [(value * factor) / times, name + base];
+  }
+  return [value / by, PLAIN.includes(unit) ? prefix : `${prefix || " "}${unit}`];
 }
 
 /** Four digits, or all before the decimal point. More if the value would look like a round number that it is not: 99.996. */
@@ -86,15 +116,33 @@ function isRound(value: number): boolean {
 }
 
 /** A value with its unit: `0.61`, `512 MiB`, `12.3 k`. */
-export function valueText(value: number | null | undefined, unit = "", decimals?: number | null): string {
+export function valueText(
+  value: number | null | undefined,
+  unit = "",
+  decimals?: number | null,
+  zone: Zone = "local",
+): string {
   if (value === null || value === undefined || Number.isNaN(value)) {
     return "–";
   }
   if (!Number.isFinite(value)) {
     return value > 0 ? "∞" : "-∞";
   }
-  const [number, rest] = scaled(value, unit);
+  const moment = value * (MOMENTS.get(unit) ?? Number.NaN);
+  if (Math.abs(moment) < MOMENT_MAX) {
+    return unit.startsWith("ago") ? agoText(moment, Date.now()) : inputText(moment, zone).replace("T", " ");
+  }
+  const [number, rest] = scaled(value, MOMENTS.has(unit) ? "" : unit);
   return (typeof decimals === "number" ? number.toFixed(Math.max(0, Math.min(20, decimals))) : digits(number)) + rest;
+}
+
+/** The labels of an axis. They share their decimal prefix: `0, 5 k, 10 k`. */
+export function axisTexts(values: readonly number[], unit: string, zone: Zone): string[] {
+  const largest = Math.max(...values.map(Math.abs));
+  return values.map((value) => {
+    const [number, rest] = scaled(value, unit, largest);
+    return MOMENTS.has(unit) ? valueText(value, unit, null, zone) : digits(number) + rest;
+  });
 }
 
 /** A value that a person has entered, with all of its digits. */

@@ -6,6 +6,15 @@ function within(place: string, hints: Hints): Hints {
 
 const COLOUR = { label: "Colour" };
 
+/** The fields that panels, styles and columns have in common. */
+function format(place: string): Hints {
+  return {
+    ...within(place, { unit: "", decimals: "", thresholds: { label: "Threshold" }, mappings: { label: "Range" } }),
+    ...within(`${place}.thresholds`, { from: "", color: COLOUR }),
+    ...within(`${place}.mappings`, { from: "", to: "", text: { label: "Word" }, color: COLOUR }),
+  };
+}
+
 /** Dashboards have an editor of their own. These labels name the places of errors as its inputs do. */
 export const dashboard: Hints = {
   title: "",
@@ -17,6 +26,7 @@ export const dashboard: Hints = {
     title: "",
     label: "",
     of: { label: "Among the series" },
+    query: { label: "PromQL" },
     values: "",
     pattern: { label: "Filter" },
     default: "",
@@ -26,32 +36,52 @@ export const dashboard: Hints = {
     hidden: "",
   }),
   rows: { label: "Row" },
-  ...within("rows", { title: "", collapsed: { label: "Folded at first" }, panels: { label: "Panel" } }),
+  ...within("rows", { title: "", collapsed: { label: "Folded at first" }, repeat: "", panels: { label: "Panel" } }),
   ...within("rows.panels", {
     type: "",
     title: "",
     description: "",
     at: { label: "Place" },
     queries: { label: "Query" },
-    unit: "",
-    decimals: "",
+    repeat: "",
+    per_row: { label: "Copies side by side" },
+    range: { label: "Own time range" },
+    step: { label: "Shortest step" },
     min: "",
     max: "",
     stack: "",
     reduce: { label: "Value" },
-    thresholds: { label: "Threshold" },
+    statistics: { label: "Statistics in the legend" },
+    shows: "",
+    no_data: { label: "Text without data" },
+    columns: { label: "Column" },
+    join: { label: "Join queries by these labels" },
     texts: { label: "Words for values" },
     styles: { label: "Style" },
     text: "",
   }),
   ...within("rows.panels.at", { x: "", y: "", w: { label: "Width" }, h: { label: "Height" } }),
   ...within("rows.panels.queries", { expr: { label: "PromQL" }, legend: "", instant: "" }),
-  ...within("rows.panels.thresholds", { from: "", color: COLOUR }),
+  ...format("rows.panels"),
+  ...format("rows.panels.styles"),
+  ...format("rows.panels.columns"),
+  ...within("rows.panels.columns", {
+    label: "",
+    query: "",
+    pattern: "",
+    name: { label: "Heading" },
+    hidden: "",
+    sort: { label: "Order of the rows" },
+  }),
   ...within("rows.panels.styles", {
     series: "",
     pattern: "",
     name: "",
     color: COLOUR,
+    query: "",
+    right_axis: "",
+    min: "",
+    max: "",
     negative: "",
     dashed: "",
     unstacked: "",

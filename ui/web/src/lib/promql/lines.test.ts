@@ -16,7 +16,7 @@ it("names lines by what tells them apart, or by their legend", () => {
     ...now,
     present: [both, both],
   });
-  expect(labels).toEqual(["A: web2", "A: web10", "linux", "linux (2)"]);
+  expect(labels).toEqual(["A: web2", "A: web10", "linux · web2", "linux · web10"]);
 });
 
 it("tells queries apart by their metrics if it can, because a dashboard shows no letters", () => {
@@ -75,4 +75,24 @@ it("says once that old samples are gone, however many queries have met that", ()
 it("adds the newest point, and new series up to the limit", () => {
   const { series, isCut } = continued(result([host("a")]), result(["a", "b", "c"].map(host), ["2"], 101), 2);
   expect([series.map((one) => one.points.length), isCut]).toEqual([[2, 1], true]);
+});
+
+it("styles the lines of one query, and tells lines with the same legend apart", () => {
+  const of = (...ids: string[]) => ({
+    series: ids.map((id) => ({ labels: { id }, points: [[0, 1] as [number, number]] })),
+    isCut: false,
+    warnings: [],
+  });
+  const queries = [
+    { expr: "used", legend: "used" },
+    { expr: "pause", legend: "pause" },
+  ];
+  const outcomes = { present: [of("Eden", "Old"), of("Old")], past: [], ago: 0, step: 1000 };
+  const { labels, strokes } = queryLines(queries, outcomes, [{ query: 2, unit: "s", min: 0 }]);
+  expect(labels).toEqual(["used · Eden", "used · Old", "pause"]);
+  expect(strokes.map(({ axis }) => [axis?.unit, axis?.min])).toEqual([
+    [undefined, undefined],
+    [undefined, undefined],
+    ["s", 0],
+  ]);
 });

@@ -1,5 +1,6 @@
 /** Turns the results of queries into the lines of a graph. */
 
+import type { Style as SeriesStyle } from "../dashboards/types";
 import { namedColour, type Stroke, strokesOf } from "../graphs/colours";
 import { align, type Point } from "../graphs/series";
 import { spanText } from "../time";
@@ -7,6 +8,8 @@ import type { Query } from "./address";
 import type { Result } from "./answer";
 import { builtFrom } from "./builder";
 import { distinct, fullName, letterOf, plainNames } from "./names";
+
+export type { SeriesStyle };
 
 /** The result of a query, or why it was refused. */
 export type Outcome = Result & { error?: string };
@@ -19,18 +22,6 @@ export interface Outcomes {
   step: number;
 }
 
-/** How to draw the series with this name, or those that match the pattern. */
-export interface SeriesStyle {
-  series?: string | null;
-  pattern?: string | null;
-  name?: string | null;
-  color?: string | null;
-  negative?: boolean;
-  dashed?: boolean;
-  unstacked?: boolean;
-  hidden?: boolean;
-}
-
 function regexOf(pattern: string): RegExp | null {
   try {
     return pattern.startsWith("(?i)") ? new RegExp(pattern.slice(4), "i") : new RegExp(pattern);
@@ -39,12 +30,12 @@ function regexOf(pattern: string): RegExp | null {
   }
 }
 
-/** All styles that apply to a series, as one. Later ones win. */
-export function styleOf(name: string, styles: readonly SeriesStyle[]): SeriesStyle {
-  const own = styles.filter(({ series, pattern }) =>
-    pattern ? regexOf(pattern)?.test(name) : !series || series === name,
+/** All styles that apply to a series, as one. Later ones win. `index` is that of its query. */
+export function styleOf(name: string, styles: readonly SeriesStyle[], index = 0): SeriesStyle {
+  const own = styles.filter(({ series, pattern, query }) =>
+    pattern ? regexOf(pattern)?.test(name) : query ? query === index + 1 : !series || series === name,
   );
-  return Object.fromEntries(own.flatMap(Object.entries).filter(([, value]) => value));
+  return Object.fromEntries(own.flatMap(Object.entries).filter(([, value]) => value || value === 0));
 }
 
 const ORDER = new Intl.Collator("en", { numeric: true });
@@ -76,18 +67,23 @@ function paired(queries: readonly Query[], { present, past, ago }: Outcomes) {
         name: prefixed(names[at] ?? ""),
         host: labels["node"] ?? labels["instance"],
         node: labels["node"],
+        labels,
+        index,
         now: now.get(key),
         before: before.get(key),
       }))
-      .sort((a, b) => ORDER.compare(a.name, b.name));
+      .sort((a, b) => ORDER.compare(a.name, b.name) || ORDER.compare(fullName(a.labels), fullName(b.labels)));
   });
 }
 
 export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles: readonly SeriesStyle[] = []) {
   const series = paired(queries, outcomes)
-    .map((one) => ({ ...one, style: styleOf(one.name, styles) }))
+    .map((one) => ({ ...one, style: styleOf(one.name, styles, one.index) }))
     .filter(({ style }) => !style.hidden);
-  const names = distinct(series.map(({ name, style }) => style.name ?? name));
+  const names = distinct(
+    series.map(({ name, style }) => style.name ?? name),
+    series.map(({ labels }) => labels),
+  );
   const usual = strokesOf(series.map(({ host, style }) => ({ host, colour: style.color && namedColour(style.color) })));
   const lines = series.flatMap(({ now, before, style, node }, at) => {
     const stroke: Stroke = {
@@ -95,6 +91,8 @@ export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles
       ...(style.dashed ? { dash: [6, 4] } : {}),
       isNegative: style.negative,
       isUnstacked: style.unstacked,
+      axis: { unit: style.unit, isRight: style.right_axis, min: style.min, max: style.max },
+      decimals: style.decimals,
     };
     const line = (label: string, points: Point[] | undefined, more?: Partial<Stroke>) =>
       points ? [{ key: label, label, points, node, stroke: { ...stroke, ...more } }] : [];

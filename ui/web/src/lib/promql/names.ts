@@ -46,25 +46,50 @@ function telling(series: readonly Labels[]): string[] {
   return needed.length > 0 ? needed : all.slice(0, 1);
 }
 
+function valuesText(names: readonly string[], labels: Labels): string {
+  const values = names.map((label) => {
+    const value = labels[label] ?? "";
+    return /^\d+$/.test(value) ? `${label} ${value}` : value;
+  });
+  return values.filter(Boolean).join(" ");
+}
+
 /** A name for each series: its legend, or else the values that tell it from the others. Names may repeat. */
 export function plainNames(series: readonly Named[]): string[] {
   const shown = new Map<string, string[]>();
   for (const expr of new Set(series.map((one) => one.expr))) {
     shown.set(expr, telling(series.filter((one) => one.expr === expr).map((one) => one.labels)));
   }
-  return series.map(({ labels, legend, expr }) => {
-    const values = (shown.get(expr) ?? []).map((label) => {
-      const value = labels[label] ?? "";
-      return /^\d+$/.test(value) ? `${label} ${value}` : value;
-    });
-    return legendText(legend ?? "", labels).trim() || values.filter(Boolean).join(" ") || expr;
-  });
+  return series.map(
+    ({ labels, legend, expr }) =>
+      legendText(legend ?? "", labels).trim() || valuesText(shown.get(expr) ?? [], labels) || expr,
+  );
 }
 
-/** Numbers the names that repeat. */
-export function distinct(names: readonly string[]): string[] {
+/** Adds to the names that repeat the values that tell their series apart: `used · Eden`. */
+function qualified(names: readonly string[], series: readonly Labels[]): string[] {
+  const result = [...names];
+  const groups = new Map<string, number[]>();
+  for (const [at, name] of names.entries()) {
+    groups
+      .set(name, groups.get(name) ?? [])
+      .get(name)
+      ?.push(at);
+  }
+  for (const [name, group] of [...groups].filter(([, { length }]) => length > 1)) {
+    const all = group.map((at) => series[at] ?? {});
+    const differing = telling(all).filter((label) => all.some((one) => one[label] !== all[0]?.[label]));
+    for (const at of group) {
+      result[at] = [name, valuesText(differing, series[at] ?? {})].filter(Boolean).join(" · ");
+    }
+  }
+  return result;
+}
+
+/** Makes names that repeat differ: by the labels of their series, or else by a number. */
+export function distinct(names: readonly string[], series: readonly Labels[] = []): string[] {
   const taken = new Set<string>();
-  return names.map((name) => {
+  return qualified(names, series).map((name) => {
     let free = name;
     for (let count = 2; taken.has(free); count += 1) {
       free = `${name} (${count})`;
@@ -72,8 +97,4 @@ export function distinct(names: readonly string[]): string[] {
     taken.add(free);
     return free;
   });
-}
-
-export function seriesNames(series: readonly Named[]): string[] {
-  return distinct(plainNames(series));
 }

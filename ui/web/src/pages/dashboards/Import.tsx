@@ -1,4 +1,4 @@
-import { Button, FileButton, Select, Textarea, TextInput } from "@mantine/core";
+import { Button, Checkbox, FileButton, Select, Textarea, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { useNavigate } from "react-router";
@@ -16,16 +16,25 @@ import { CRUMBS, NoRight } from "./frame";
 
 const TITLE = "Import from Grafana";
 
+/** `jobs` are pairs such as `node=linux`. */
+function converted(json: string | File, jobs: string[] = []) {
+  const search = jobs.length > 0 ? `?${new URLSearchParams({ jobs: jobs.join() })}` : "";
+  return send<Schemas["GrafanaImport"]>("POST", `/api/v1/dashboards/convert-grafana${search}`, json, {
+    "content-type": "application/json",
+  });
+}
+
 /** Converts a dashboard of Grafana, and shows what is left out before it is saved. */
 export function Import() {
   const mayCreate = useMay("admin", "somewhere");
   const taken = useQuery(objects("dashboard")).data ?? [];
   const [text, setText] = useState("");
+  // A file is read once. The browser would refuse to send it again after it has changed.
   const convert = useMutation({
-    mutationFn: (json: string | File) =>
-      send<Schemas["GrafanaImport"]>("POST", "/api/v1/dashboards/convert-grafana", json, {
-        "content-type": "application/json",
-      }),
+    mutationFn: async (given: string | File) => {
+      const source = typeof given === "string" ? given : new File([await given.arrayBuffer()], given.name);
+      return { source, result: await converted(source) };
+    },
   });
   if (!mayCreate) {
     return <NoRight title={TITLE} />;
@@ -34,7 +43,7 @@ export function Import() {
     <>
       <Head title={TITLE} crumbs={CRUMBS} />
       {convert.data ? (
-        <Result converted={convert.data} taken={taken} onBack={convert.reset} />
+        <Result {...convert.data} taken={taken} onBack={convert.reset} />
       ) : (
         <div className="stack">
           <div className="row">
@@ -81,12 +90,18 @@ export function Import() {
 }
 
 interface Props {
-  converted: Schemas["GrafanaImport"];
+  source: string | File;
+  result: Schemas["GrafanaImport"];
   taken: Schemas["Dashboard"][];
   onBack: () => void;
 }
 
-function Result({ converted: { dashboard, panels, left_out }, taken, onBack }: Props) {
+function Result({ source, result, taken, onBack }: Props) {
+  const { dashboard, panels, left_out, jobs = [], without_samples = [] } = result;
+  // The API takes pairs with commas between them.
+  const offers = jobs.filter(({ asked, stored }) => stored && !/[,=]/.test(asked + stored));
+  const [declined, setDeclined] = useState<string[]>([]);
+  const replaced = offers.flatMap(({ asked, stored }) => (declined.includes(asked) ? [] : [`${asked}=${stored}`]));
   const given = dashboard as Dashboard;
   const [title, setTitle] = useState(titleOf(given));
   const [name, setName] = useState(
@@ -101,8 +116,11 @@ function Result({ converted: { dashboard, panels, left_out }, taken, onBack }: P
   const cluster = chosen ?? existing?.cluster ?? clusters.first;
   const navigate = useNavigate();
   const save = useMutation({
-    mutationFn: (document: Dashboard) =>
-      existing ? replaceDashboard(name, existing.version ?? undefined, document) : createDashboard(document),
+    mutationFn: async () => {
+      const content = replaced.length > 0 ? ((await converted(source, replaced)).dashboard as Dashboard) : given;
+      const document = { ...content, name, title, cluster };
+      return existing ? replaceDashboard(name, existing.version ?? undefined, document) : createDashboard(document);
+    },
     onSuccess: (stored) => navigate(dashboardPath(stored.name), { replace: true }),
   });
   return (
@@ -111,13 +129,33 @@ function Result({ converted: { dashboard, panels, left_out }, taken, onBack }: P
         className="card pad stack"
         onSubmit={(event) => {
           event.preventDefault();
-          save.mutate({ ...given, name, title, cluster });
+          save.mutate();
         }}
       >
         <p role="status">
           It has {plural(panels, "panel")} and {plural(given.variables?.length ?? 0, "variable")}.
           {left_out.length === 0 && " Nothing is left out."}
         </p>
+        {offers.map(({ asked, stored }) => (
+          <Checkbox
+            key={asked}
+            label={<Words text={`Read the job \`${stored}\` in place of \`${asked}\``} />}
+            description="No series has the job that the dashboard asks for. This job has its metrics."
+            checked={!declined.includes(asked)}
+            onChange={({ target }) =>
+              setDeclined(target.checked ? declined.filter((one) => one !== asked) : [...declined, asked])
+            }
+          />
+        ))}
+        {jobs
+          .filter((job) => !offers.includes(job))
+          .map(({ asked }) => (
+            <p key={asked} className="quiet">
+              <Words
+                text={`The dashboard asks for the job \`${asked}\`, which has no series. Give the counter of these metrics that name.`}
+              />
+            </p>
+          ))}
         <div className="bar">
           <TextInput label="Title" w={280} value={title} onChange={(event) => setTitle(event.target.value)} />
           <TextInput label="Name" w={240} required value={name} onChange={(event) => setName(event.target.value)} />
@@ -133,19 +171,26 @@ function Result({ converted: { dashboard, panels, left_out }, taken, onBack }: P
         </div>
         {save.error && <Trouble error={save.error} />}
       </form>
-      {left_out.length > 0 && (
-        <Section title="Left out, or drawn in another way">
-          <Table
-            label="Left out"
-            items={[...left_out.entries()]}
-            id={([index]) => index}
-            columns={[
-              { title: "What", cell: ([, { what }]) => <Words text={what} /> },
-              { title: "Where", cell: ([, { place }]) => <span className="quiet">{place}</span> },
-            ]}
-          />
-        </Section>
-      )}
+      <Notes title="Panels with metrics that are not collected" label="Without samples" notes={without_samples} />
+      <Notes title="Left out, or drawn in another way" label="Left out" notes={left_out} />
     </>
+  );
+}
+
+function Notes({ title, label, notes }: { title: string; label: string; notes: Schemas["LeftOut"][] }) {
+  return (
+    notes.length > 0 && (
+      <Section title={title}>
+        <Table
+          label={label}
+          items={[...notes.entries()]}
+          id={([index]) => index}
+          columns={[
+            { title: "What", cell: ([, { what }]) => <Words text={what} /> },
+            { title: "Where", cell: ([, { place }]) => <span className="quiet">{place}</span> },
+          ]}
+        />
+      </Section>
+    )
   );
 }

@@ -1,3 +1,4 @@
+import { stepOf } from "../../../lib/dashboards/step";
 import { namedColour } from "../../../lib/graphs/colours";
 import { valueText } from "../../../lib/graphs/value";
 import { QueryGraph } from "../../graph/QueryGraph";
@@ -22,6 +23,9 @@ export function GraphPanel({ panel, view, enabled }: PanelProps) {
       max={panel.max ?? undefined}
       decimals={panel.decimals ?? undefined}
       styles={panel.styles}
+      statistics={panel.statistics}
+      step={stepOf(panel, view.range)}
+      nothing={panel.no_data}
       thresholds={lines}
     />
   );

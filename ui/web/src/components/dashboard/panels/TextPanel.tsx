@@ -1,3 +1,5 @@
+import { gfmTableFromMarkdown } from "mdast-util-gfm-table";
+import { gfmTable } from "micromark-extension-gfm-table";
 import Markdown, { type Components } from "react-markdown";
 import { BASE_PATH } from "../../../lib/plane/basePath";
 
@@ -18,11 +20,20 @@ const COMPONENTS: Components = {
   },
 };
 
-/** Markdown. HTML in it is shown as text. */
+/** Only the tables of GitHub's Markdown: its bare links would make links of the values of variables. */
+function tables(this: { data(): object }) {
+  Object.assign(this.data(), { micromarkExtensions: [gfmTable()], fromMarkdownExtensions: [gfmTableFromMarkdown()] });
+}
+
+const PLUGINS = [tables];
+
+/** Markdown with tables. HTML in it is shown as text. */
 export default function TextPanel({ text }: { text: string }) {
   return (
     <div className="board-scroll board-markdown prose" tabIndex={0}>
-      <Markdown components={COMPONENTS}>{text}</Markdown>
+      <Markdown components={COMPONENTS} remarkPlugins={PLUGINS}>
+        {text}
+      </Markdown>
     </div>
   );
 }

@@ -1,9 +1,12 @@
 import { useQueries } from "@tanstack/react-query";
 import { instantQuery, rangeQuery } from "../../../api/promql";
-import { reduced, styled } from "../../../lib/dashboards/readings";
+import { usePrefs } from "../../../app/prefs";
+import { styled } from "../../../lib/dashboards/readings";
+import { stepOf } from "../../../lib/dashboards/step";
 import { refreshOf } from "../../../lib/graphs/range";
+import { reduced } from "../../../lib/graphs/series";
 import { countText } from "../../../lib/graphs/value";
-import { seriesNames } from "../../../lib/promql/names";
+import { plainNames } from "../../../lib/promql/names";
 import { isFlattening, windowsText } from "../../../lib/promql/timing";
 import { Trouble, Wait } from "../../parts";
 import { Bars, Gauges, Numbers } from "./figures";
@@ -18,6 +21,7 @@ const REDUCED_SERIES_MAX = 500;
 /** A panel that shows one value for each series. */
 export function ValuePanel({ panel, view, enabled }: PanelProps) {
   const queries = panel.queries ?? [];
+  const { zone } = usePrefs();
   // The last point of a range may be old: a host that died an hour ago would still show its load.
   const isPresent = (panel.reduce ?? "last") === "last";
   const limit = panel.type !== "table" ? FIGURES_MAX : isPresent ? TABLE_SERIES_MAX : REDUCED_SERIES_MAX;
@@ -26,6 +30,7 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
       ...(isPresent || instant ? instantQuery : rangeQuery)(expr, {
         range: view.range,
         refresh: refreshOf(view),
+        step: stepOf(panel, view.range),
         limit,
       }),
       enabled,
@@ -41,7 +46,7 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
   const series = queries.flatMap((one, query) =>
     (results[query]?.data?.series ?? []).map((found) => ({ ...one, ...found, query })),
   );
-  const names = seriesNames(series);
+  const names = plainNames(series);
   const readings = styled(
     series.map(({ query, labels, points }, index) => ({
       query,
@@ -55,7 +60,7 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
     panel,
   );
   if (readings.length === 0) {
-    return <p className="board-nothing">No data</p>;
+    return <p className="board-nothing">{panel.no_data || "No data"}</p>;
   }
   const Figures =
     panel.type === "table" ? ValueTable : panel.type === "bars" ? Bars : panel.type === "gauge" ? Gauges : Numbers;
@@ -66,7 +71,7 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
   return (
     <>
       <div className="board-scroll" tabIndex={readings.length > 1 ? 0 : undefined}>
-        <Figures panel={panel} readings={readings} />
+        <Figures panel={panel} readings={readings} zone={zone} />
       </div>
       {note && (
         <p className="board-note cut" title={note}>

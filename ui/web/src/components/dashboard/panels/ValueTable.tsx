@@ -1,5 +1,9 @@
-import { readingText, type TableRow, tableOf } from "../../../lib/dashboards/readings";
-import { countText } from "../../../lib/graphs/value";
+import { formatWith, readingColor, readingText, wordFor } from "../../../lib/dashboards/readings";
+import { columnsOf, type TableRow, tableOf } from "../../../lib/dashboards/table";
+import type { Panel, TableColumn } from "../../../lib/dashboards/types";
+import { countText, numberIn } from "../../../lib/graphs/value";
+import { sorted } from "../../../lib/sort";
+import type { Zone } from "../../../lib/time";
 import { type Column, Table } from "../../Table";
 import { HostLink, tint } from "./figures";
 import type { ReadingsProps } from "./props";
@@ -7,27 +11,13 @@ import type { ReadingsProps } from "./props";
 const ROWS_MAX = 200;
 
 /** A column for each label, and one for the values of each query. */
-export function ValueTable({ panel, readings }: ReadingsProps) {
-  const { labels, rows } = tableOf(readings);
-  const columns = labels.map<Column<TableRow>>((label) => ({
-    title: label,
-    sort: (row) => row.labels[label],
-    cell: ({ labels: { [label]: value } }) => (label === "node" && value ? <HostLink name={value} /> : value),
-  }));
-  for (const [query, { legend }] of (panel.queries ?? []).entries()) {
-    const title = legend && !legend.includes("{{") ? legend : "Value";
-    columns.push({
-      title: columns.some((one) => one.title === title) ? `${title} ${query + 1}` : title,
-      number: true,
-      downFirst: true,
-      sort: ({ cells }) => cells[query]?.value,
-      cell: ({ cells }) => (
-        <span className="board-value" style={tint(cells[query]?.color)}>
-          {readingText(cells[query]?.value ?? null, panel)}
-        </span>
-      ),
-    });
-  }
+export function ValueTable({ panel, readings, zone }: ReadingsProps) {
+  const { labels, rows } = tableOf(readings, panel.join);
+  const shown = columnsOf(labels, panel);
+  const columns = shown.map((one) => ({ title: one.name, ...(one.query ? ofValues(one, panel, zone) : ofLabel(one)) }));
+  const sorting = shown.findIndex(({ sort }) => sort);
+  const keyOf = columns[sorting]?.sort;
+  const items = keyOf ? sorted(rows, keyOf, shown[sorting]?.sort === "descending") : rows;
   return (
     <>
       {rows.length > ROWS_MAX && (
@@ -35,7 +25,33 @@ export function ValueTable({ panel, readings }: ReadingsProps) {
           {ROWS_MAX} of {countText(rows.length)} rows. A click on a column sorts all of them.
         </p>
       )}
-      <Table label={panel.title || "Values"} items={rows} id={({ key }) => key} columns={columns} limit={ROWS_MAX} />
+      <Table label={panel.title || "Values"} items={items} id={({ key }) => key} columns={columns} limit={ROWS_MAX} />
     </>
   );
+}
+
+function ofLabel({ label = "", mappings }: TableColumn): Omit<Column<TableRow>, "title"> {
+  return {
+    sort: (row) => row.labels[label],
+    cell: ({ labels: { [label]: value = "" } }) =>
+      label === "node" && value ? <HostLink name={value} /> : (wordFor(numberIn(value), { mappings }) ?? value),
+  };
+}
+
+function ofValues(column: TableColumn, panel: Panel, zone: Zone): Omit<Column<TableRow>, "title"> {
+  const query = (column.query ?? 1) - 1;
+  const hasColors = Boolean(column.thresholds || column.mappings);
+  return {
+    number: true,
+    sort: ({ cells }) => cells[query]?.value,
+    cell: ({ cells }) => {
+      const { value = null, color, format: ofSeries = panel } = cells[query] ?? {};
+      const format = formatWith(ofSeries, column);
+      return (
+        <span className="board-value" style={tint(hasColors ? readingColor(value, format) : color)}>
+          {readingText(value, format, zone)}
+        </span>
+      );
+    },
+  };
 }

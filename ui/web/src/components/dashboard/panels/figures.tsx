@@ -25,16 +25,21 @@ function Name({ reading: { name, labels } }: { reading: Reading }) {
   );
 }
 
-export function Numbers({ panel, readings }: ReadingsProps) {
-  const texts = readings.map(({ value }) => readingText(value, panel));
+export function Numbers({ panel, readings, zone }: ReadingsProps) {
+  const texts = readings.map(({ name, value, format = panel }) =>
+    panel.shows === "name" ? name : readingText(value, format, zone),
+  );
+  const hasNames = panel.shows ? panel.shows === "both" : readings.length > 1;
   const letters = Math.max(4, ...texts.map((text) => text.length));
   return (
     <ul className="board-tiles" style={{ "--letters": letters } as CSSProperties}>
       {readings.map((reading, index) => (
         <li key={keyOf(reading)} style={tint(reading.color)}>
-          {readings.length > 1 && <Name reading={reading} />}
+          {hasNames && <Name reading={reading} />}
           <div className="board-figure">
-            <strong className="board-value">{texts[index]}</strong>
+            <strong className="board-value" title={texts[index]}>
+              {texts[index]}
+            </strong>
           </div>
         </li>
       ))}
@@ -66,15 +71,16 @@ function Arc({
   );
 }
 
-export function Gauges({ panel, readings }: ReadingsProps) {
-  const part = scaleOf(readings, panel);
-  const zones = [...new Map(panel.thresholds?.map(({ from, color }) => [part(from ?? null), color]))].sort(
-    ([one], [other]) => one - other,
-  );
+export function Gauges({ panel, readings, zone }: ReadingsProps) {
   return (
     <ul className="board-tiles">
       {readings.map((reading) => {
-        const text = readingText(reading.value, panel);
+        const { format = panel } = reading;
+        const part = scaleOf(readings, format);
+        const zones = [...new Map(format.thresholds?.map(({ from, color }) => [part(from ?? null), color]))].sort(
+          ([one], [other]) => one - other,
+        );
+        const text = readingText(reading.value, format, zone);
         return (
           <li key={keyOf(reading)} style={tint(reading.color)}>
             <div className="board-figure">
@@ -104,17 +110,16 @@ export function Gauges({ panel, readings }: ReadingsProps) {
   );
 }
 
-export function Bars({ panel, readings }: ReadingsProps) {
-  const part = scaleOf(readings, panel);
+export function Bars({ panel, readings, zone }: ReadingsProps) {
   return (
     <ul className="board-bar-list">
       {readings.map((reading) => (
         <li key={keyOf(reading)} style={tint(reading.color)}>
           <Name reading={reading} />
           <span className="board-bar">
-            <span style={{ width: `${100 * part(reading.value)}%` }} />
+            <span style={{ width: `${100 * scaleOf(readings, reading.format ?? panel)(reading.value)}%` }} />
           </span>
-          <span className="num">{readingText(reading.value, panel)}</span>
+          <span className="num">{readingText(reading.value, reading.format ?? panel, zone)}</span>
         </li>
       ))}
     </ul>

@@ -1,5 +1,6 @@
 import type { Reading } from "../../../lib/dashboards/readings";
 import type { Panel } from "../../../lib/dashboards/types";
+import type { Zone } from "../../../lib/time";
 import type { View } from "../useBoard";
 
 export interface PanelProps {
@@ -13,4 +14,5 @@ export interface PanelProps {
 export interface ReadingsProps {
   panel: Panel;
   readings: Reading[];
+  zone: Zone;
 }

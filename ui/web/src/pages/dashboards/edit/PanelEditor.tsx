@@ -6,12 +6,13 @@ import { objects } from "../../../api/queries";
 import { Controls } from "../../../components/dashboard/Controls";
 import { PanelCard } from "../../../components/dashboard/PanelCard";
 import type { BoardWithChoice } from "../../../components/dashboard/useBoard";
+import { NumberField } from "../../../components/form/NumberField";
 import { patched } from "../../../lib/dashboards/edit";
 import { withQueries } from "../../../lib/dashboards/queries";
 import { isDrawable, PANEL_TYPES } from "../../../lib/dashboards/shape";
 import type { Panel } from "../../../lib/dashboards/types";
 import { unitsOf } from "../../../lib/fleet/fleet";
-import { bind, ListOf } from "./inputs";
+import { bind, ListOf, RepeatSelect } from "./inputs";
 import { PanelOptions } from "./PanelOptions";
 import { QueryInput } from "./QueryInput";
 
@@ -34,18 +35,16 @@ export function PanelEditor({ panel, board, onChange, onClose }: Props) {
     setShown(settled);
   }
   // A text has no queries, and the others have no text. Both come back if the type is changed back.
-  const earlier = useRef<Pick<Panel, "queries" | "text">>({});
+  const earlier = useRef<Partial<Panel>>({});
   const setType = (type: Panel["type"]) => {
-    Object.assign(earlier.current, panel.type === "text" ? { text: panel.text } : { queries: panel.queries });
-    const { text, queries = [{ expr: "" }] } = earlier.current;
-    onChange(patched(panel, type === "text" ? { type, text, queries: [] } : { type, text: "", queries }));
+    earlier.current =
+      panel.type === "text" ? { ...earlier.current, text: panel.text } : { ...panel, text: earlier.current.text };
+    const { text, queries = [{ expr: "" }], styles, columns } = earlier.current;
+    const asText = { text, queries: [], styles: [], columns: [] };
+    onChange(patched(panel, { type, ...(type === "text" ? asText : { text: "", queries, styles, columns }) }));
   };
-  const names = [
-    ...board.variables.states.map(({ variable }) => variable.name),
-    "__rate_interval",
-    "__interval",
-    "__range",
-  ];
+  const variables = board.variables.states.map(({ variable }) => variable.name);
+  const names = [...variables, "__rate_interval", "__interval", "__range"];
   return (
     <>
       <Controls board={board} />
@@ -101,6 +100,17 @@ export function PanelEditor({ panel, board, onChange, onClose }: Props) {
         <div className="card pad stack">
           <TextInput label="Title" autoFocus {...field.text("title")} />
           <TextInput label="Description" {...field.text("description")} />
+          <RepeatSelect label="Repeat" names={variables} {...field.value("repeat", "")} />
+          {panel.repeat && (
+            <NumberField
+              label="Copies side by side"
+              placeholder="4"
+              integer
+              min={1}
+              max={24}
+              {...field.value("per_row", undefined)}
+            />
+          )}
           {panel.type !== "text" && <PanelOptions panel={panel} onChange={onChange} />}
           <div className="row board-done">
             <Button variant="filled" onClick={() => onClose("keep")}>

@@ -1,16 +1,17 @@
-import { Autocomplete, Checkbox, Select, TextInput } from "@mantine/core";
+import { MultiSelect, Select, TagsInput, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { Fold } from "../../../components/form/Fold";
 import { NumberField } from "../../../components/form/NumberField";
+import { SpanField } from "../../../components/form/SpanField";
 import { patched } from "../../../lib/dashboards/edit";
-import type { Panel, Style } from "../../../lib/dashboards/types";
-import { regexOf } from "../../../lib/dashboards/variables";
-import { namedColour } from "../../../lib/graphs/colours";
-import { UNITS } from "../../../lib/graphs/value";
-import { bind, ListOf } from "./inputs";
+import type { Panel } from "../../../lib/dashboards/types";
+import { REDUCTIONS as STATISTICS } from "../../../lib/graphs/series";
+import { ColorsByValue, UnitFields } from "./formats";
+import { bind, choices, counted, ListOf } from "./inputs";
+import { ColumnFields, StyleFields } from "./parts";
 
-const COLOURS = ["green", "yellow", "orange", "red", "blue", "purple", "gray"];
 const STACKS = { "": "No", normal: "On top of each other", percent: "As shares of 100 %" };
+const CONTENTS = { "": "The value", name: "The name in the legend", both: "The name and the value" };
 const REDUCTIONS = {
   last: "At the end of the time range",
   first: "First in the time range",
@@ -19,15 +20,6 @@ const REDUCTIONS = {
   mean: "Mean",
   sum: "Sum",
 };
-
-function choices(labels: Record<string, string>) {
-  return Object.entries(labels).map(([value, label]) => ({ value, label }));
-}
-
-function counted(title: string, items: object = []): string {
-  const count = Object.keys(items).length;
-  return count > 0 ? `${title} (${count})` : title;
-}
 
 interface Props {
   panel: Panel;
@@ -48,15 +40,7 @@ export function PanelOptions({ panel, onChange }: Props) {
   return (
     <>
       <div className="board-pair">
-        <Autocomplete label="Unit" data={UNITS} filter={({ options }) => options} {...field.value("unit", "")} />
-        <NumberField
-          label="Decimals"
-          placeholder="auto"
-          integer
-          min={0}
-          max={20}
-          {...field.value("decimals", undefined)}
-        />
+        <UnitFields format={panel} onChange={onChange} />
         <NumberField label="Min" unit={panel.unit ?? ""} placeholder="auto" {...field.value("min", undefined)} />
         <NumberField label="Max" unit={panel.unit ?? ""} placeholder="auto" {...field.value("max", undefined)} />
       </div>
@@ -65,25 +49,11 @@ export function PanelOptions({ panel, onChange }: Props) {
       ) : (
         <Select key="value" label="Value" data={choices(REDUCTIONS)} value={panel.reduce ?? "last"} onChange={reduce} />
       )}
-      <Fold
-        title={counted("Thresholds", panel.thresholds)}
-        isNeeded={panel.thresholds?.some(({ from }) => typeof from === "string")}
-      >
-        <ListOf noun="threshold" blank={{ color: "red" }} {...field.value("thresholds", [])}>
-          {(threshold, change) => (
-            <div className="board-pair">
-              <NumberField
-                size="xs"
-                aria-label="From"
-                unit={panel.unit ?? ""}
-                placeholder="From any value"
-                {...bind(threshold, change).value("from", undefined)}
-              />
-              <Colour value={threshold.color} onChange={(color) => change({ ...threshold, color })} />
-            </div>
-          )}
-        </ListOf>
-      </Fold>
+      {isGraph && (
+        <MultiSelect label="Statistics in the legend" data={choices(STATISTICS)} {...field.value("statistics", [])} />
+      )}
+      {panel.type === "number" && <Select label="Shows" data={choices(CONTENTS)} {...field.value("shows", "")} />}
+      <ColorsByValue format={panel} unit={panel.unit} hasMappings={!isGraph} onChange={onChange} />
       {!isGraph && (
         <Fold title={counted("Words for values", panel.texts)}>
           <Words panel={panel} onChange={onChange} />
@@ -91,26 +61,33 @@ export function PanelOptions({ panel, onChange }: Props) {
       )}
       <Fold title={counted("Styles of single series", panel.styles)}>
         <ListOf noun="style" blank={{}} {...field.value("styles", [])}>
-          {(style, change) => <StyleFields style={style} isGraph={isGraph} onChange={change} />}
+          {(style, change) => <StyleFields item={style} panel={panel} onChange={change} />}
         </ListOf>
       </Fold>
+      {panel.type === "table" && (
+        <Fold title={counted("Columns", panel.columns)}>
+          <div className="stack">
+            <p className="quiet small">They are shown in this order, after the labels that no entry names.</p>
+            <ListOf noun="column" blank={{}} isOrdered {...field.value("columns", [])}>
+              {(column, change) => <ColumnFields item={column} panel={panel} onChange={change} />}
+            </ListOf>
+            <TagsInput
+              size="xs"
+              label="Join queries by these labels"
+              placeholder="Default: those that they share"
+              {...field.value("join", [])}
+            />
+          </div>
+        </Fold>
+      )}
+      <Fold title="Time and missing data" isNeeded={Boolean(panel.range || panel.step || panel.no_data)}>
+        <div className="board-pair">
+          <SpanField label="Own time range" placeholder="The dashboard's" {...field.value("range", "")} />
+          <SpanField label="Shortest step" placeholder="auto" {...field.value("step", "")} />
+          <TextInput label="Text without data" placeholder="No data" {...field.text("no_data")} />
+        </div>
+      </Fold>
     </>
-  );
-}
-
-function Colour(props: { value: string; onChange: (colour: string) => void }) {
-  const isKnown = COLOURS.includes(props.value) || /^#[\da-f]{6}$/i.test(props.value);
-  return (
-    <Autocomplete
-      {...props}
-      size="xs"
-      aria-label="Colour"
-      placeholder="Colour"
-      data={COLOURS}
-      filter={({ options }) => options}
-      error={props.value !== "" && !isKnown && "One of the list, or #rrggbb"}
-      leftSection={isKnown && <span className="dot" style={{ background: namedColour(props.value) }} />}
-    />
   );
 }
 
@@ -146,41 +123,5 @@ function Words({ panel, onChange }: Props) {
         </div>
       )}
     </ListOf>
-  );
-}
-
-function StyleFields({
-  style,
-  isGraph,
-  onChange,
-}: {
-  style: Style;
-  isGraph: boolean;
-  onChange: (next: Style) => void;
-}) {
-  const field = bind(style, onChange);
-  const [isPattern, setPattern] = useState(Boolean(style.pattern));
-  const toggle = () => {
-    setPattern(!isPattern);
-    onChange(patched(style, { series: style.pattern, pattern: style.series }));
-  };
-  return (
-    <div className="board-pair board-style">
-      <TextInput
-        size="xs"
-        aria-label="Series"
-        placeholder="Name in the legend"
-        required
-        error={!regexOf(style.pattern ?? "") && "Not a regular expression"}
-        {...field.text(isPattern ? "pattern" : "series")}
-      />
-      <Checkbox size="xs" mt={7} label="As a pattern" checked={isPattern} onChange={toggle} />
-      <TextInput size="xs" aria-label="Other name" placeholder="Other name" {...field.text("name")} />
-      <Colour {...field.value("color", "")} />
-      {isGraph && <Checkbox size="xs" label="Below the axis" {...field.flag("negative")} />}
-      {isGraph && <Checkbox size="xs" label="Dashed" {...field.flag("dashed")} />}
-      {isGraph && <Checkbox size="xs" label="Not stacked" {...field.flag("unstacked")} />}
-      <Checkbox size="xs" label="Hidden" {...field.flag("hidden")} />
-    </div>
   );
 }

@@ -9,7 +9,7 @@ import { PANEL_TYPES } from "../../../lib/dashboards/shape";
 import type { Panel, Row, Spot } from "../../../lib/dashboards/types";
 import { plural } from "../../../lib/graphs/value";
 import { Arranged } from "./Arranged";
-import { bind, Tool } from "./inputs";
+import { bind, RepeatSelect, Tool } from "./inputs";
 import type { Draft } from "./useDraft";
 
 interface Props {
@@ -82,6 +82,13 @@ function RowEditor(props: Props & { row: Row; index: number }) {
           {...field.text("title")}
         />
         <Checkbox size="xs" label="Folded at first" {...field.flag("collapsed")} />
+        <RepeatSelect
+          size="xs"
+          w={170}
+          aria-label="Repeat the row"
+          names={(draft.value.variables ?? []).map(({ name }) => name)}
+          {...field.value("repeat", "")}
+        />
         <span className="quiet small push">{plural(row.panels.length, "panel")}</span>
         <AddPanel {...props} />
         <Menu position="bottom-end">

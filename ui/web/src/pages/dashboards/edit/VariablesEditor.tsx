@@ -11,6 +11,7 @@ import type { Draft } from "./useDraft";
 
 const SOURCES = [
   { value: "label", label: "The values of a label" },
+  { value: "query", label: "The results of a query" },
   { value: "list", label: "A fixed list" },
   { value: "text", label: "Any text" },
 ];
@@ -43,6 +44,10 @@ export function VariablesEditor({ draft, states }: { draft: Draft; states: Varia
   );
 }
 
+function sourceOf({ query, label, values }: Variable): string | undefined {
+  return query ? "query" : label ? "label" : values?.length ? "list" : undefined;
+}
+
 function Fields({
   variable,
   options,
@@ -54,17 +59,16 @@ function Fields({
 }) {
   const labels = useQuery(labelNames({})).data ?? [];
   const field = bind(variable, onChange);
-  const [chosen, setChosen] = useState(
-    variable.values?.length ? "list" : variable.label || !variable.name ? "label" : "text",
-  );
-  const source = variable.label ? "label" : variable.values?.length ? "list" : chosen;
+  const [chosen, setChosen] = useState(sourceOf(variable) ?? (variable.name ? "text" : "label"));
+  // While its query is empty, a variable with a label looks like one that has no query.
+  const source = chosen === "query" && !variable.values?.length ? chosen : (sourceOf(variable) ?? chosen);
   // What was typed for another source comes back with that source.
   const earlier = useRef<Record<string, Variable>>({});
   const switchTo = (next: string | null) => {
     earlier.current[source] = variable;
-    const { label, of, values, pattern, multi, all, all_value } = earlier.current[next ?? source] ?? {};
+    const { label, of, query, values, pattern, multi, all, all_value } = earlier.current[next ?? source] ?? {};
     setChosen(next ?? source);
-    onChange(patched(variable, { label, of, values, pattern, multi, all, all_value }));
+    onChange(patched(variable, { label, of, query, values, pattern, multi, all, all_value }));
   };
   return (
     <>
@@ -94,6 +98,19 @@ function Fields({
             label="Among the series"
             placeholder='All, or such as up{cluster="$cluster"}'
             {...field.text("of")}
+          />
+          <TextInput label="Filter" placeholder="A regular expression" {...field.text("pattern")} />
+        </div>
+      )}
+      {source === "query" && (
+        <div className="board-fields">
+          <TextInput label="PromQL" required placeholder="topk(5, node_load1)" {...field.text("query")} />
+          <Autocomplete
+            label="Label"
+            placeholder="None: the whole line of each result"
+            data={labels}
+            limit={50}
+            {...field.value("label", "")}
           />
           <TextInput label="Filter" placeholder="A regular expression" {...field.text("pattern")} />
         </div>

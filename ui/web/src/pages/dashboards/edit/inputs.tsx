@@ -1,7 +1,7 @@
-import { ActionIcon, Button } from "@mantine/core";
+import { ActionIcon, Button, Select, type SelectProps } from "@mantine/core";
 import { type ChangeEvent, type ReactNode, useState } from "react";
 import { Icon, type IconName } from "../../../components/Icon";
-import { patched } from "../../../lib/dashboards/edit";
+import { patched, shifted } from "../../../lib/dashboards/edit";
 
 /** Gives the props that tie an input to a field of an object. */
 export function bind<T extends object>(object: T, onChange: (next: T) => void) {
@@ -40,6 +40,14 @@ export function Tool({
   );
 }
 
+/** Chooses the variable for whose values a row or a panel is repeated. */
+export function RepeatSelect({ names, ...props }: SelectProps & { names: string[] }) {
+  // A variable that was renamed stays in the list, so that the mistake can be seen.
+  const all = [...new Set([...names, props.value ?? ""])].filter(Boolean);
+  const data = [{ value: "", label: "Not repeated" }, ...all.map((value) => ({ value, label: `For each $${value}` }))];
+  return all.length > 0 && <Select {...props} data={data} />;
+}
+
 interface ListProps<T> {
   /** What an item is called, such as "query". */
   noun: string;
@@ -47,28 +55,35 @@ interface ListProps<T> {
   onChange: (items: T[]) => void;
   blank: NoInfer<T>;
   className?: string;
+  /** Whether items can be moved up. */
+  isOrdered?: boolean;
   children: (item: T, change: (next: T) => void, index: number) => ReactNode;
 }
 
 /** Inputs for each item of a list, with buttons that add and remove items. */
-export function ListOf<T>({ noun, value: items, onChange, blank, className = "", children }: ListProps<T>) {
-  // Items have no names. After a removal all inputs begin anew, so that none keeps the state of its neighbour.
-  const [removals, setRemovals] = useState(0);
-  const remove = (index: number) => {
-    onChange(items.toSpliced(index, 1));
-    setRemovals(removals + 1);
+export function ListOf<T>({ noun, value: items, onChange, blank, className = "", isOrdered, children }: ListProps<T>) {
+  // Items have no names. After a removal or a move all inputs begin anew, so that none keeps the state of its neighbour.
+  const [generation, setGeneration] = useState(0);
+  const rearrange = (next: T[]) => {
+    onChange(next);
+    setGeneration(generation + 1);
   };
   return (
     <div className="stack">
       {[...items.entries()].map(([index, item]) => (
         <div
-          key={`${removals} ${index}`}
+          key={`${generation} ${index}`}
           className={`board-item ${className}`}
           role="group"
           aria-label={`${noun} ${index + 1}`}
         >
           <div className="stack">{children(item, (next) => onChange(items.with(index, next)), index)}</div>
-          <Tool icon="trash" label={`Remove this ${noun}`} onClick={() => remove(index)} />
+          <div className="board-item-tools">
+            <Tool icon="trash" label={`Remove this ${noun}`} onClick={() => rearrange(items.toSpliced(index, 1))} />
+            {isOrdered && index > 0 && (
+              <Tool icon="up" label={`Move this ${noun} up`} onClick={() => rearrange(shifted(items, index, -1))} />
+            )}
+          </div>
         </div>
       ))}
       <p>
@@ -78,4 +93,13 @@ export function ListOf<T>({ noun, value: items, onChange, blank, className = "",
       </p>
     </div>
   );
+}
+
+export function choices(labels: Record<string, string>) {
+  return Object.entries(labels).map(([value, label]) => ({ value, label }));
+}
+
+export function counted(title: string, items: object = []): string {
+  const count = Object.keys(items).length;
+  return count > 0 ? `${title} (${count})` : title;
 }

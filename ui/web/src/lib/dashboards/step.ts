@@ -1,0 +1,11 @@
+import { type Range, resolve } from "../graphs/range";
+import { timingOf } from "../promql/timing";
+import { parseSpan } from "../time";
+import type { Panel } from "./types";
+
+/** The step of a panel in ms, if it has a shortest one. Otherwise the step follows from the range alone. */
+export function stepOf({ step }: Panel, range: Range): number | undefined {
+  const least = parseSpan(step ?? "");
+  const { from, to } = resolve(range, Date.now());
+  return least ? Math.max(least, timingOf(to - from, least).step) : undefined;
+}
