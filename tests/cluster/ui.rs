@@ -197,9 +197,9 @@ async fn people_explore_and_arrange_dashboards_in_a_browser() {
     stage.plane.apply(LINUX);
     if let Err(why) = Dashboard::read() {
         println!("skipped: the import from Grafana: {why}");
-        return stage.play(&["dashboards.spec", "explore.spec"]).await;
+        return stage.play(&["dashboards.spec", "explore.spec", "known-fleet.spec"]).await;
     }
-    stage.play(&["dashboards.spec", "explore.spec", "grafana.spec"]).await;
+    stage.play(&["dashboards.spec", "explore.spec", "grafana.spec", "known-fleet.spec"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -76,10 +76,14 @@ function filled(expr: string, times: Times): string {
   return withTimes(expr, { ...times, ...times.rated.find((one) => one.expr === expr) });
 }
 
-async function timesOf(exprs: readonly string[], { range = DEFAULT_RANGE, step }: Wanted): Promise<Times> {
+async function timesOf(
+  exprs: readonly string[],
+  { range = DEFAULT_RANGE, step }: Wanted,
+  isInstant: boolean,
+): Promise<Times> {
   const counters = await client.fetchQuery(objects("counter")).catch(() => []);
   const { from, to } = resolve(range, Date.now());
-  const timing = { ...timingOf(to - from, intervalOf(exprs, counters)), ...(step ? { step } : {}) };
+  const timing = { ...timingOf(to - from, intervalOf(exprs, counters)), ...(step ? { step } : {}), isInstant };
   const rated = await Promise.all(
     exprs.filter(hasRateInterval).map(async (expr) => {
       const match = ratedIn(expr, counters);
@@ -134,7 +138,7 @@ function reading<T>(
   return queryOptions({
     queryKey: ["samples", what, { range, step, limit }],
     queryFn: async ({ signal }): Promise<T & Times> => {
-      const times = await timesOf(exprs, wanted);
+      const times = await timesOf(exprs, wanted, kind === "instant");
       return { ...times, ...(await read(times, signal)) };
     },
     refetchInterval: refresh,

@@ -8,6 +8,8 @@ export interface Timing {
   length: number;
   step: number;
   interval: number;
+  /** Whether only the value at the end of the range is read. */
+  isInstant?: boolean;
 }
 
 const USUAL_INTERVAL_MS = 15_000;
@@ -89,9 +91,13 @@ export function alertIntervalOf(...of: Parameters<typeof rateIntervalOf>): numbe
   return Math.max(USUAL_INTERVAL_MS, rateIntervalOf(...of));
 }
 
-/** `$__rate_interval` in ms. It is long enough to leave out no sample between two steps, and to survive a failed reading. */
-export function rateWindow({ step, interval }: Omit<Timing, "length">): number {
-  return Math.max(step + interval, 4 * interval);
+/**
+ * `$__rate_interval` in ms. It is long enough to leave out no sample between two steps, and to survive a failed reading. A single
+ * value has no steps to bridge, and must not become the mean of hours because somebody has zoomed out.
+ */
+export function rateWindow({ step, interval, isInstant }: Omit<Timing, "length">): number {
+  const bridged = isInstant ? Math.min(step, USUAL_INTERVAL_MS) : step;
+  return Math.max(bridged + interval, 4 * interval);
 }
 
 /** Names the windows of rates: `Rates over 40 s and 20 min`. */
@@ -111,12 +117,13 @@ export function timingOf(length: number, interval: number): Timing {
 }
 
 /** Replaces Grafana's variables for times, such as `$__rate_interval`. */
-export function withTimes(expr: string, { length, step, interval }: Timing): string {
+export function withTimes(expr: string, timing: Timing): string {
+  const { length, step } = timing;
   const seconds = Math.max(1, Math.round(length / 1000));
   const values = new Map([
     ["interval", apiSpan(step)],
     ["interval_ms", String(step)],
-    ["rate_interval", apiSpan(rateWindow({ step, interval }))],
+    ["rate_interval", apiSpan(rateWindow(timing))],
     ["range", `${seconds}s`],
     ["range_s", String(seconds)],
     ["range_ms", String(seconds * 1000)],

@@ -1,6 +1,6 @@
 import type { Dashboard } from "../types";
-import { diskUsed, LOWEST_DISKS, LOWEST_NETWORK_DEVICES, memoryUsed, stillRead } from "./linux";
-import { bars, graph, HOW_FULL, NONE_IS_GOOD, number, PERCENT, rate, row } from "./panels";
+import { diskUsed, LOWEST_DISKS, LOWEST_NETWORK_DEVICES, memoryUsed, stillRead, whileRead } from "./linux";
+import { bars, graph, HOW_FULL, meanRate, NONE_IS_GOOD, number, PERCENT, row } from "./panels";
 
 const CLUSTER = 'cluster="$cluster"';
 const IDLE = `node_cpu_seconds_total{${CLUSTER}, mode="idle"}`;
@@ -10,14 +10,20 @@ const IDLE = `node_cpu_seconds_total{${CLUSTER}, mode="idle"}`;
  * `irate`, because `rate` is too low on a host that has just joined. The window still holds the samples of a removed or
  * dead host, so only hosts with a present sample count.
  */
-const BUSY = `100 * clamp_min(1 - avg by (cluster, node) (irate(${IDLE}[3m])) and on (cluster, node) ${stillRead(CLUSTER)}, 0)`;
+const BUSY = `100 * clamp_min(1 - avg by (cluster, node) (irate(${IDLE}[$__rate_interval])) and on (cluster, node) ${stillRead(CLUSTER)}, 0)`;
+
+const READ = `group by (cluster, node) (node_memory_MemTotal_bytes{${CLUSTER}})`;
+
+/** Some `up` of a dead host may still be 1, such as that of a slow counter. A failing exporter on a live host does not count. */
+const DOWN = `group by (cluster, node) (up{${CLUSTER}, node!=""} == 0) unless ${READ}`;
 
 const spread = (each: string) => ({
   average: `avg by (cluster) (${each})`,
   "highest host": `max by (cluster) (${each})`,
 });
 const top = (each: string) => ({ "{{node}}": `sort_desc(topk(10, ${each}))` });
-const total = (name: string, more = "") => `sum by (cluster) (${rate(`node_${name}_bytes_total{${CLUSTER}${more}}`)})`;
+const total = (name: string, more = "") =>
+  `sum by (cluster) (${whileRead(meanRate(`node_${name}_bytes_total{${CLUSTER}${more}}`), CLUSTER)})`;
 const NETWORK = `, ${LOWEST_NETWORK_DEVICES}`;
 const DISKS = `, ${LOWEST_DISKS}`;
 
@@ -29,17 +35,8 @@ export const cluster: Dashboard = {
   variables: [{ name: "cluster", title: "Cluster", label: "cluster", of: "node_memory_MemTotal_bytes" }],
   rows: [
     row({}, [
-      number(
-        "Hosts read",
-        "",
-        `count by (cluster) (count by (cluster, node) (node_memory_MemTotal_bytes{${CLUSTER}}))`,
-      ),
-      number(
-        "Hosts down",
-        "",
-        `sum by (cluster) (1 - max by (cluster, node) (up{${CLUSTER}, node!=""}))`,
-        NONE_IS_GOOD,
-      ),
+      number("Hosts read", "", `count by (cluster) (${READ})`),
+      number("Hosts down", "", `count by (cluster) (${DOWN}) or 0 * count by (cluster) (${READ})`, NONE_IS_GOOD),
       number("CPU used", "%", `avg by (cluster) (${BUSY})`, HOW_FULL),
       number("Memory used", "%", memoryUsed(CLUSTER, "cluster"), HOW_FULL),
       number("Fullest disk", "%", diskUsed(CLUSTER, "cluster"), HOW_FULL),

@@ -1,14 +1,17 @@
 import type { Dashboard } from "../types";
-import { cpuUsed, diskUsed, memoryUsed, NETWORK_DEVICES, REAL_DISKS } from "./linux";
-import { graph, HOW_FULL, number, PERCENT, rate, row } from "./panels";
+import { cpuUsed, diskUsed, memoryUsed, NETWORK_DEVICES, REAL_DISKS, stillRead, whileRead } from "./linux";
+import { graph, HOW_FULL, meanRate, number, PERCENT, row } from "./panels";
 
 const HOST = 'node="$node"';
 
 const metric = (name: string, ...matchers: string[]) => `node_${name}{${[HOST, ...matchers].join(", ")}}`;
-const perSecond = (name: string, ...matchers: string[]) => rate(metric(`${name}_total`, ...matchers));
+const mean = (name: string, ...matchers: string[]) => meanRate(metric(`${name}_total`, ...matchers));
+const perSecond = (name: string, ...matchers: string[]) => whileRead(mean(name, ...matchers), HOST);
+const bothWays = (what: string) =>
+  whileRead(`(${mean(`network_receive_${what}`, NETWORK_DEVICES)} + ${mean(`network_transmit_${what}`)})`, HOST);
 const memory = (name: string) => metric(`memory_${name}_bytes`);
 const cpu = (modes: string) =>
-  `100 * sum by (node) (${perSecond("cpu_seconds", `mode=~"${modes}"`)}) / sum by (node) (${perSecond("cpu_seconds")})`;
+  `100 * sum by (node) (${mean("cpu_seconds", `mode=~"${modes}"`)}) / sum by (node) (${mean("cpu_seconds")}) and on (node) ${stillRead(HOST)}`;
 const below = (word: string) => ({ styles: [{ pattern: `.* ${word}$`, negative: true }] });
 /** Many hosts have network devices that were never used. */
 const traffic = (way: string) =>
@@ -128,8 +131,8 @@ export const host: Dashboard = {
         "Errors and drops",
         "/s",
         {
-          "{{device}} errors": `${perSecond("network_receive_errs", NETWORK_DEVICES)} + ${perSecond("network_transmit_errs")}`,
-          "{{device}} drops": `${perSecond("network_receive_drop", NETWORK_DEVICES)} + ${perSecond("network_transmit_drop")}`,
+          "{{device}} errors": bothWays("errs"),
+          "{{device}} drops": bothWays("drop"),
         },
         { min: 0 },
       ),

@@ -1,6 +1,6 @@
 /** Expressions over the metrics of Linux hosts. Each takes the matchers that choose the hosts, and gives percent. */
 
-import { rate } from "./panels";
+import { meanRate } from "./panels";
 
 /** Traffic over loopback and to containers does not leave the host. */
 export const NETWORK_DEVICES = 'device!~"lo|veth.*"';
@@ -18,9 +18,9 @@ export const REAL_DISKS = 'fstype!~"tmpfs|ramfs|squashfs|iso9660|erofs"';
  * Idle time is divided by all time, not by the clock's. A rate is too low while a host is younger than the window, and
  * `1 - rate(idle)` would show a new host as busy.
  */
-export function cpuUsed(hosts: string, by = "node"): string {
-  const sum = (modes: string) => `sum by (${by}) (${rate(`node_cpu_seconds_total{${hosts}${modes}}`)})`;
-  return `100 * (1 - ${sum(', mode="idle"')} / ${sum("")})`;
+export function cpuUsed(hosts: string): string {
+  const sum = (modes: string) => `sum by (node) (${meanRate(`node_cpu_seconds_total{${hosts}${modes}}`)})`;
+  return `100 * (1 - ${sum(', mode="idle"')} / ${sum("")}) and on (node) ${stillRead(hosts)}`;
 }
 
 export function memoryUsed(hosts: string, by = "node"): string {
@@ -40,4 +40,14 @@ export function diskUsed(hosts: string, by = "node"): string {
 /** One series for each of these hosts whose processors were read at the last attempt. */
 export function stillRead(hosts: string): string {
   return `node_cpu_seconds_total{${hosts}, mode="idle", cpu="0"}`;
+}
+
+/**
+ * Makes mean rates true for new hosts, and leaves out dead and removed ones. The rate of a host's clock is the share of the window in
+ * which the host was read. This costs less than `rate` of the other dashboards, which reads each series four times.
+ */
+export function whileRead(meanRates: string, hosts: string): string {
+  const clock = `node_time_seconds{${hosts}}`;
+  const share = `max by (node) (clamp_max(${meanRate(clock)}, 1) and ${clock}) or group by (node) (${stillRead(hosts)})`;
+  return `${meanRates} / on (node) group_left () (${share})`;
 }

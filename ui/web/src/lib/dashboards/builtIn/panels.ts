@@ -34,8 +34,15 @@ export function row(head: Omit<Row, "panels">, panels: Panel[]): Row {
   return { ...head, panels: panels.map((panel, index) => ({ ...panel, at: taken[index] })) };
 }
 
-export function rate(selector: string): string {
+/** PromQL's own rate. It is too low while a series is younger than the window, and goes on for a window after its end. */
+export function meanRate(selector: string): string {
   return `rate(${selector}[$__rate_interval])`;
+}
+
+/** A rate that is true from the second sample of a series on, and ends with the series. */
+export function rate(selector: string): string {
+  const ofOldSeries = `${meanRate(selector)} and ${selector} offset $__rate_interval`;
+  return `((${ofOldSeries} or irate(${selector}[$__rate_interval])) and ${selector})`;
 }
 
 const FULL: Threshold[] = [{ color: "green" }, { from: 80, color: "orange" }, { from: 90, color: "red" }];
