@@ -52,14 +52,18 @@ it("does not let one gap hide the others", () => {
     stands: [{ node: "box1", state: "not-read" }],
     counters: [],
     triggers: [{ name: "busy", cluster: "web" }],
-    schedules: [{ name: "nightly" }],
-    policies: [{ name: "web" }],
     usual: [],
   } as never);
   expect(gaps.map(({ text }) => text)).toEqual([
     "box1 is not monitored yet.",
     "No trigger watches the cluster db.",
     "The trigger busy notifies nobody.",
-    "There is no default receiver, so failed schedules and failed scaling notify nobody.",
+  ]);
+});
+
+it("says which failures notify nobody, without hiding that all is quiet", () => {
+  const fleet = { nodes: [], stands: [], counters: [], schedules: [{}], policies: [{}], usual: [] };
+  expect(gapsOf(fleet as never)).toMatchObject([
+    { text: "There is no default receiver, so failed schedules and failed scaling notify nobody.", isMinor: true },
   ]);
 });

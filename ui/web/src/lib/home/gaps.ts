@@ -32,8 +32,8 @@ const CHOOSE_RECEIVER = { text: "Choose a receiver", to: "/notifications" };
 
 /** Hosts of which nothing is read, clusters that no trigger watches, and messages that reach nobody, in this order. */
 export function gapsOf(fleet: Fleet): Gap[] {
-  const silent = fleet.usual?.length === 0 ? [unheardTriggers(fleet), unheardFailures(fleet)] : [];
-  return [unreadHosts(fleet), unwatchedClusters(fleet), ...silent].filter((gap) => gap !== null);
+  const silent = fleet.usual?.length === 0 ? (unheardTriggers(fleet) ?? unheardFailures(fleet)) : null;
+  return [unreadHosts(fleet), unwatchedClusters(fleet), silent].filter((gap) => gap !== null);
 }
 
 function unreadHosts({ nodes, stands, counters }: Fleet): Gap | null {

@@ -42,7 +42,8 @@ export function RemovedHost({ name }: { name: string }) {
 function Past({ host: { name, cluster, joined, left } }: { host: Schemas["FormerNode"] }) {
   const [params] = useSearchParams();
   if (!params.has("from")) {
-    const end = Date.parse(left);
+    // At the moment of the removal its series have ended, and the numbers would be empty.
+    const end = Date.parse(left) - 1000;
     return <Navigate replace to={`?${searchOf(absolute(Math.max(Date.parse(joined), end - HOUR), end))}`} />;
   }
   return (
