@@ -17,6 +17,16 @@ it("takes the interval of the counter that a query names, or else of those with 
   expect(intervalOf(['sum by (cpu) (node_cpu_seconds_total{cpu="0"})'], counters)).toBe(30_000);
 });
 
+it("does not take the interval of a named counter for the rate of another metric", () => {
+  const counters = [
+    { name: "tomcat-requests", type: "jmx", interval: "2s" },
+    { name: "jvm", type: "jvm", interval: "15s" },
+  ] as Schemas["Counter"][];
+  const expr = 'rate(tomcat_requestcount_total[$__rate_interval]) or {"tomcat-requests"}';
+  expect(intervalOf([expr], counters)).toBe(15_000);
+  expect(intervalOf(['rate({"tomcat-requests"}[$__rate_interval])'], counters)).toBe(2000);
+});
+
 it("keeps the intervals of hosts and JVMs apart", () => {
   const counters = (linux: string, jvm: string) =>
     [

@@ -28,15 +28,21 @@ function spanOf(counter: Schemas["Counter"]): number {
   return parseSpan(counter.interval ?? "10s") ?? 0;
 }
 
+/** The plain counters that an expression names. */
+function namedIn(expr: string, counters: readonly Schemas["Counter"][]): Schemas["Counter"][] {
+  // A counter may be named like a label, such as `cpu`.
+  const bare = expr.replace(/\w+\s*[=!]~?=?\s*"[^"]*"|\b(by|without|on|ignoring)\s*\([^)]*\)/g, "");
+  const words = new Set(bare.match(/[\w.:-]+/g));
+  return counters.filter((one) => isPlain(one) && words.has(one.name));
+}
+
 /** The intervals of the counters that may be the source of these expressions: those that they name, or any with labels. */
 function intervalsOf(exprs: readonly string[], counters: readonly Schemas["Counter"][]): number[] {
   return exprs.flatMap((expr) => {
-    // A counter may be named like a label, such as `cpu`.
-    const bare = expr.replace(/\w+\s*[=!]~?=?\s*"[^"]*"|\b(by|without|on|ignoring)\s*\([^)]*\)/g, "");
-    const words = new Set(bare.match(/[\w.:-]+/g));
-    const named = counters.filter((one) => isPlain(one) && words.has(one.name));
-    const sources = named.length > 0 ? named : counters.filter((one) => !isPlain(one) && mayYield(one.type, expr));
-    return sources.map(spanOf);
+    const named = namedIn(expr, counters);
+    const hasOthers = named.length === 0 || selectorsOfRates(expr).some((one) => namedIn(one, counters).length === 0);
+    const others = hasOthers ? counters.filter((one) => !isPlain(one) && mayYield(one.type, expr)) : [];
+    return [...named, ...others].map(spanOf);
   });
 }
 
@@ -52,6 +58,10 @@ const RATED = new RegExp(
   "g",
 );
 
+function selectorsOfRates(expr: string): string[] {
+  return [...new Set([...expr.matchAll(RATED)].flatMap(([, selector]) => selector?.trim() ?? []))];
+}
+
 export function hasRateInterval(expr: string): boolean {
   return RATE_INTERVAL.test(expr);
 }
@@ -62,7 +72,7 @@ export function hasRateInterval(expr: string): boolean {
  */
 export function ratedIn(expr: string, counters: readonly Schemas["Counter"][]): string[] {
   const differ = new Set(intervalsOf([expr], counters)).size > 1;
-  return differ ? [...new Set([...expr.matchAll(RATED)].flatMap(([, selector]) => selector?.trim() ?? []))] : [];
+  return differ ? selectorsOfRates(expr) : [];
 }
 
 /**

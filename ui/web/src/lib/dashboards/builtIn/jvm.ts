@@ -11,19 +11,13 @@ const one = (expr: string, ...labels: string[]) => `max by (${["node", "jvm", ..
 const starter = (name: string) => `{"${name}", ${HERE}}`;
 const or = (expr: string, otherwise: string) => `(${expr} or on (node, jvm) ${otherwise})`;
 
-/** A rate goes on for the length of its window. This one ends with the series, so that a dead JVM is not drawn as alive. */
-const liveRate = (selector: string) => `${rate(selector)} and ${selector}`;
-
 const memory = (what: string, area: string, name: string) =>
   or(one(of(`jvm_memory_${what}_bytes`, `area="${area}"`)), one(starter(name)));
 const heap = (what: string) => memory(what, "heap", `jvm-heap-${what}`);
 const gauge = (metric: string, name: string) => or(one(of(metric)), one(starter(name)));
-const cpu = `100 * ${one(liveRate(of("process_cpu_seconds_total")))}`;
-const pauses = or(
-  `100 * ${one(liveRate(of("jvm_gc_collection_seconds_sum")), "gc")}`,
-  `${starter("jvm-gc-time")} / 10`,
-);
-const perSecond = (metric: string, name: string) => or(one(liveRate(of(metric)), "port"), starter(name));
+const cpu = `100 * ${one(rate(of("process_cpu_seconds_total")))}`;
+const pauses = or(`100 * ${one(rate(of("jvm_gc_collection_seconds_sum")), "gc")}`, `${starter("jvm-gc-time")} / 10`);
+const perSecond = (metric: string, name: string) => or(one(rate(of(metric)), "port"), starter(name));
 const requests = perSecond("tomcat_requestcount_total", "tomcat-requests");
 const threads = (ofConnector: string, ofExecutor: string) =>
   `(${one(of(`tomcat_threadpool_${ofConnector}`), "port")} or ${one(of(`tomcat_executor_${ofExecutor}`), "name")})`;
@@ -65,7 +59,7 @@ export const jvm: Dashboard = {
         "Garbage collections",
         "/s",
         {
-          "{{gc}}{{instance}}": or(one(liveRate(of("jvm_gc_collection_seconds_count")), "gc"), starter("jvm-gc-count")),
+          "{{gc}}{{instance}}": or(one(rate(of("jvm_gc_collection_seconds_count")), "gc"), starter("jvm-gc-count")),
         },
         FROM_ZERO,
       ),
