@@ -35,6 +35,7 @@ it("makes one concern of a dead JVM, unless an alert names it", () => {
   const known = { ...Object.fromEntries(lists.map((name) => [name, []])), checks, units: {} } as unknown as Known;
   const texts = (more: object) => concernsOf({ ...known, ...more }).map(({ what, cause }) => `${what} ${cause}`);
   expect(texts({})).toEqual(["tomcat does not answer on web01, web02: connection refused"]);
-  const items = [{ trigger: "jvm-down", labels: { suggestion: "jvm-down", instance: "web01/tomcat" } }];
-  expect(texts({ alerts: { items } })).toEqual(["tomcat does not answer on web02: connection refused"]);
+  const triggers = [{ name: "down", labels: { suggestion: "jvm-down" } }];
+  const items = [{ trigger: "down", labels: { instance: "web01/tomcat" } }];
+  expect(texts({ triggers, alerts: { items } })).toEqual(["tomcat does not answer on web02: connection refused"]);
 });

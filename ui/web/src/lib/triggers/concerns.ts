@@ -99,7 +99,7 @@ export function concernsOf(known: Known): Concern[] {
     ...ofQuestions(known.asking),
     ...known.held.map(ofHeld),
     ...ofHosts(away),
-    ...ofJvms(jvms.silent, known.alerts?.items ?? []),
+    ...ofJvms(jvms.silent, known),
     ...peers.flatMap(ofPeer),
     ...ofSteadiness(known.steadiness),
     ...(known.backups?.paused ? [] : ofBackups(known.backups)),
@@ -289,12 +289,13 @@ function ofHost(host: NodeState): Concern {
 }
 
 /** JVMs that can't be read, each profile with all its hosts. Those that the suggested trigger names are listed there. */
-function ofJvms(silent: readonly SilentJvm[], alerts: readonly Alert[]): Concern[] {
-  const told = alerts
-    .filter(({ labels }) => labels["suggestion"] === "jvm-down")
+function ofJvms(silent: readonly SilentJvm[], { alerts, triggers }: Known): Concern[] {
+  const watching = triggers.filter(({ labels }) => labels?.["suggestion"] === "jvm-down").map(({ name }) => name);
+  const told = alerts?.items
+    .filter(({ trigger }) => watching.includes(trigger))
     .map(({ labels }) => labels["instance"]);
   const groups = new Map<string, [SilentJvm, ...SilentJvm[]]>();
-  for (const one of silent.filter(({ node, jvm }) => !told.includes(`${node}/${jvm}`))) {
+  for (const one of silent.filter(({ node, jvm }) => !told?.includes(`${node}/${jvm}`))) {
     const id = JSON.stringify(["jvm", one.jvm, one.verdict]);
     groups.set(id, [...(groups.get(id) ?? []), one] as [SilentJvm, ...SilentJvm[]]);
   }

@@ -9,7 +9,7 @@ import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { AddJvmButton } from "../../components/hosts/AddJvmButton";
 import { CheckList } from "../../components/hosts/CheckList";
-import { Empty, Loaded } from "../../components/parts";
+import { Loaded } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { SessionTable } from "../../components/runs/SessionTable";
 import { jvmPath } from "../../lib/navigation/paths";
@@ -51,12 +51,17 @@ export function Jvms({ node }: { node: Node }) {
   const jvms = node.jvms ?? [];
   if (jvms.length === 0) {
     return (
-      <Empty title="No JVM of this host is watched.">
-        <p>rscaler reads memory, threads and Tomcat's requests over JMX. {!mayAdd && "An admin can add a JVM."}</p>
+      <div className="card pad row">
         <p>
-          <AddJvmButton node={node.name} isMain />
+          No JVM of this host is watched.{" "}
+          <span className="quiet">
+            rscaler reads memory, threads and Tomcat's requests over JMX. {!mayAdd && "An admin can add a JVM."}
+          </span>
         </p>
-      </Empty>
+        <span className="push">
+          <AddJvmButton node={node.name} isMain />
+        </span>
+      </div>
     );
   }
   return (

@@ -5,7 +5,6 @@ import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { suggestions } from "../../api/suggestions";
 import { useView } from "../../components/graph/view";
-import { AddJvmButton } from "../../components/hosts/AddJvmButton";
 import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
@@ -98,7 +97,7 @@ export function JvmPage() {
       <>
         {head}
         <Empty title={here ? `There is no JVM ${jvm} on ${node}.` : `There is no host ${node}.`}>
-          {here && <AddJvmButton node={node} />}
+          {here && <Link to={`/hosts/${encodeURIComponent(node)}?view=jvms`}>See the JVMs of {node}</Link>}
         </Empty>
       </>
     );
