@@ -1,4 +1,4 @@
-import { useQuery } from "@tanstack/react-query";
+import { queryOptions, useQuery } from "@tanstack/react-query";
 import { Link, Navigate, useSearchParams } from "react-router";
 import { all, type Schemas } from "../../api/client";
 import { HistoryButton } from "../../components/HistoryButton";
@@ -12,12 +12,17 @@ export const CRUMBS = [{ to: "/hosts", text: "Hosts" }];
 
 const HOUR = 3_600_000;
 
-/** The page of a name that no host has. A host that was removed keeps its samples and its runs for some time. */
-export function RemovedHost({ name }: { name: string }) {
-  const query = useQuery({
+/** The hosts of this name that were removed, and still have samples. */
+export function formerHosts(name: string) {
+  return queryOptions({
     queryKey: ["node", "list", "former", name],
     queryFn: () => all<Schemas["FormerNode"]>("/api/v1/former-nodes", { node: name }),
   });
+}
+
+/** The page of a name that no host has. A host that was removed keeps its samples and its runs for some time. */
+export function RemovedHost({ name }: { name: string }) {
+  const query = useQuery(formerHosts(name));
   const last = query.data?.toSorted((a, b) => b.number - a.number)[0];
   return (
     <>
