@@ -150,10 +150,21 @@ async fn forward(mut stream: TcpStream, pool: Pool, ways: Ways) {
         }
         Err(error) => {
             let mut secrets: Secrets = way.endpoint.secrets().into_iter().collect();
-            let words = secrets.beginning(error.to_string().as_bytes(), ERROR_BYTES_MAX);
+            let words = secrets.beginning(reason(&error, &way.host, port).as_bytes(), ERROR_BYTES_MAX);
             let mut answer = vec![1, u8::try_from(words.len()).unwrap_or(u8::MAX)];
             answer.extend(words);
             let _ = stream.write_all(&answer).await;
         }
+    }
+}
+
+/// Why there is no tunnel to `host` and `port`. Java puts that address before the reason.
+fn reason(error: &rscaler_ssh::Error, host: &str, port: u16) -> String {
+    match error {
+        rscaler_ssh::Error::Unreachable { host: failed, detail } if *failed == format!("{host}:{port}") => {
+            let is_closed = host == "127.0.0.1" && detail.ends_with("Connect failed");
+            if is_closed { "nothing listens on this port".to_string() } else { detail.clone() }
+        }
+        other => format!("SSH has failed: {other}"),
     }
 }

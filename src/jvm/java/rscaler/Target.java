@@ -324,12 +324,13 @@ final class Target {
                     : "its certificate is not trusted: " + why);
         }
         if (Fault.has(failed, java.net.SocketTimeoutException.class)) {
-            return new Fault(Fault.TIMED_OUT, "it does not answer: " + Fault.text(failed));
+            return new Fault(Fault.TIMED_OUT, "no answer in time: " + Fault.text(failed));
         }
         if (failed instanceof ConnectIOException && String.valueOf(failed.getMessage()).startsWith("non-JRMP")) {
             return new Fault(Fault.UNREACHABLE, "what answers there does not speak RMI, or wants TLS");
         }
-        return new Fault(Fault.UNREACHABLE, Fault.text(failed));
+        // The messages of these exceptions say it all.
+        return new Fault(Fault.UNREACHABLE, Fault.text(failed).replaceFirst("^(IO|Connect|NoRouteToHost)Exception: ", ""));
     }
 
     private RemoteObject agent() throws Exception {

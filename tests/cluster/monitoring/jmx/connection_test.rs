@@ -25,16 +25,21 @@ async fn a_wrong_port_or_password_fails_the_test_and_nothing_is_stored() {
     let right = tried(jvm.port, "hunter22").await;
     assert!(right["ok"] == true && right["detail"].as_str().unwrap().starts_with("Java "), "{right}");
     assert_eq!(tried(jvm.port, "wrong").await["code"], "authentication");
-    assert_eq!(tried(free_port(), "hunter22").await["code"], "unreachable");
+    let closed = free_port();
+    let wrong = tried(closed, "hunter22").await;
+    assert_eq!(wrong["code"], "unreachable");
+    assert_eq!(wrong["detail"], format!("127.0.0.1:{closed}: nothing listens on this port"));
     assert_eq!(plane.get("jvm-profiles").await.unwrap()["items"], json!([]));
     assert_eq!(plane.get("nodes/web01/host-keys").await.unwrap()["keys"], json!([]));
 
-    let profiles =
-        profile("app", jvm.port, "user: monitor\npassword: hunter22\n") + &profile("gone", free_port(), "");
-    plane.apply(&(profiles + &web("bare", "app") + &node("web01", &host, "ops") + "jvms: [app, gone]\n"));
+    let login = "user: monitor\npassword: hunter22\n";
+    let mut yaml = profile("app", jvm.port, &format!("{login}transport: rmi-over-ssh\n"));
+    yaml += &(profile("gone", closed, "") + &node("web01", &host, "ops") + "jvms: [app, gone]\n");
+    yaml += &(profile("direct", jvm.port, login) + &web("bare", "direct"));
+    plane.apply(&yaml);
     let said = plane.cli(&["test-connection", "web01"]);
     let table = String::from_utf8_lossy(&said.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(["shell ok", "jvm app ok", "jvm gone failed"].iter().all(|row| table.contains(row)), "{table}");
     assert_eq!(said.status.code(), Some(1));
-    assert!(plane.cli_ok(&["test-connection", "bare"]).contains("jvm app"), "a host needs no SSH profile");
+    assert!(plane.cli_ok(&["test-connection", "bare"]).contains("jvm direct"), "a host needs no SSH profile");
 }
