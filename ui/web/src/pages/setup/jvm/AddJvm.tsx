@@ -57,8 +57,7 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
   const errors = jvmErrors(form, hosts, profiles);
   const found = test.rows.filter((row) => row.stage === "found");
   const isTesting = test.rows.some(({ stage }) => stage === "testing");
-  const isUnreached = (row: (typeof test.rows)[number]) =>
-    row.stage === "failed" && row.tries.every(({ test }) => test.code === "unreachable" || test.code === "timed-out");
+  const codes = test.rows.flatMap((row) => (row.stage === "failed" ? row.tries.map(({ test }) => test.code) : null));
   const canSave = found.length > 0 && !isTesting;
   return (
     <>
@@ -80,6 +79,7 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
             nodes={nodes}
             profiles={profiles}
             errors={wasSent ? errors : {}}
+            needsLogin={codes.includes("authentication")}
             onChange={(change) => {
               test.reset();
               setForm((old) => ({ ...old, ...change }));
@@ -96,7 +96,7 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
         <aside className="stack" aria-label="Result of the test">
           {test.rows.length > 0 && <Results rows={test.rows} />}
           {canSave && <Save found={found} profiles={profiles} isNew={form.profile === null} />}
-          {test.rows.every(isUnreached) && <Flags />}
+          {codes.every((code) => code === "unreachable") && <Flags />}
         </aside>
       </div>
     </>

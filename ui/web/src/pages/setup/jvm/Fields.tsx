@@ -10,6 +10,8 @@ interface Props {
   form: JvmForm;
   onChange: (change: Partial<JvmForm>) => void;
   errors: JvmErrors;
+  /** Whether a JVM has asked for a log-in. */
+  needsLogin: boolean;
 }
 
 const WAYS = [
@@ -82,11 +84,11 @@ export function Fields({ nodes, profiles, ...props }: Props & { nodes: Schemas["
   );
 }
 
-function Connection({ form, onChange, errors }: Props) {
+function Connection({ form, onChange, errors, needsLogin }: Props) {
   const hasTls = form.tls || form.address.trim().startsWith("https:");
   const isUsed = Boolean(form.user || form.password) || hasTls || form.transport !== "auto";
   return (
-    <Fold title="Log-in, TLS and Jolokia" isNeeded={isUsed}>
+    <Fold title="Log-in, TLS and Jolokia" isNeeded={isUsed || needsLogin}>
       <Select
         label="Connection"
         description="Through SSH, no other port must be open. Jolokia needs its agent in the JVM."
