@@ -36,7 +36,10 @@ test("a query is built from choices and compared with yesterday, and the address
   const legend = page.locator(".legend button");
   await page.getByRole("combobox", { name: "Metric" }).fill("length explore");
   await page.getByRole("option", { name: METRIC }).click();
+  await expect(page.getByText("Only the 200 series with the highest peaks")).toBeVisible();
+  await choose(page, "Stacking", "Stacked");
   await expect(page.getByText("Only the first 200 series are drawn.")).toBeVisible();
+  await choose(page, "Stacking", "Lines");
   await choose(page, "Keep", "Top five");
   await expect(legend).toHaveText([/q206/, /q208/, /q205/, /q207/, /q209/]);
   await choose(page, "Combine", "Max");
@@ -92,6 +95,44 @@ test("PromQL is completed, a wrong query leaves the others drawn, and a graph le
   );
   await page.getByRole("menuitem", { name: "Add to dashboard" }).click();
   await expect(page.getByRole("dialog", { name: "Add to a dashboard" })).toBeVisible();
+});
+
+test("the address of a counter fills the query, which can then be changed like any other", async ({ page }) => {
+  await logIn(page, "vera", 0, "/monitor?tab=counters&node=web01&counter=load&from=-5m&show=outputs");
+  await expect(page.getByRole("combobox", { name: "Counter or metric" })).toHaveValue("load");
+  await expect(page.getByRole("table", { name: "Last readings" })).toContainText("web01");
+  await page.getByRole("group", { name: "Query A" }).getByText("PromQL").click();
+  const input = page.getByRole("textbox", { name: "Expression" });
+  await expect(input).toHaveText('load{node="web01"}');
+  await input.fill('10 * load{node="web01"}');
+  await input.press("Enter");
+  await expect(page.locator(".legend button")).toHaveText(["web014"]);
+  expect([...new URL(page.url()).searchParams.keys()]).toEqual(["from", "show", "q"]);
+  await page.getByRole("button", { name: "Remove query A" }).click();
+  await expect(page.getByRole("link", { name: "memory", exact: true })).toBeVisible();
+});
+
+test("a host's dashboard marks its own firings, in one request, until they are hidden", async ({ page }) => {
+  const when = [{ counter: METRIC, op: ">", threshold: 1000 }];
+  await ask("PUT", "triggers/marked", { name: "marked", cluster: "web", per: "node", for: "0s", when }, 0);
+  await ask("POST", "samples", { samples: [{ counter: METRIC, node: "web02", v: 2000 }] }, 0);
+  await expect.poll(async () => (await ask("GET", "marks?node=web02", undefined, 0)).text()).toContain("marked");
+  const asked: string[] = [];
+  page.on("request", (request) => request.url().includes("/api/v1/marks") && asked.push(request.url()));
+  await logIn(page, "vera", 0, "/dashboards/built-in/host?var-cluster=web&var-node=web02&refresh=off");
+  const mark = (panel: string) => page.getByRole("region", { name: panel, exact: true }).locator(".marks > *");
+  await expect(mark("CPU")).toHaveCount(1);
+  await mark("Memory").hover();
+  await expect(page.getByRole("tooltip")).toContainText("Trigger marked fired");
+  expect(asked.map((url) => new URL(url).searchParams.get("node"))).toEqual(["web02"]);
+  await accessible(page);
+  await page.getByRole("button", { name: "Firings" }).click();
+  await expect(mark("CPU")).toHaveCount(0);
+  await page.getByRole("button", { name: "Firings" }).click();
+  await mark("CPU").click();
+  await expect(page).toHaveURL(/\/triggers\/marked$/);
+  await page.goto("about:blank");
+  await ask("DELETE", "triggers/marked", undefined, 0);
 });
 
 test("a range is taken as people type it, in its fields and in a link", async ({ page }) => {

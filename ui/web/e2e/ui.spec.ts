@@ -3,8 +3,8 @@ import { accessible, ask, barriers, expect, logIn, PASSWORD, peer, plan, shot, t
 
 const PAGES: [string, string, string | RegExp][] = [
   ["home", "/", "Home"],
-  ["monitoring", "/monitor?cluster=web&from=-15m", "web"],
-  ["counter", "/monitor?cluster=web&counter=load&from=-5m", "load"],
+  ["monitoring", "/monitor?cluster=web&from=-15m", "Explore"],
+  ["counter", "/monitor?cluster=web&counter=load&from=-5m", "Explore"],
   ["hosts", "/hosts", "Hosts"],
   ["host", "/hosts/web00", "web00"],
   ["cluster", "/clusters/web", "web"],
@@ -117,13 +117,14 @@ test("a run is cancelled, and its task says which peer held it", async ({ page }
 
 test("a graph shows how fast values grow, also in a range that needs no steps", async ({ page }) => {
   await logIn(page, "vera", 0, "/monitor?cluster=web&counter=load&from=-5m");
-  await page.getByText("Rate", { exact: true }).click();
+  await page.getByRole("combobox", { name: "Show" }).click();
+  await page.getByRole("option", { name: "Rate per second" }).click();
   await expect(page.getByText(/3 series · rate over/)).toBeVisible();
   await expect(page.locator(".legend")).toContainText("/s");
   await shot(page, "rate");
   await page.getByRole("button", { name: "All counters" }).click();
   await page.getByRole("link", { name: "load", exact: true }).click();
-  await expect(page.getByRole("radio", { name: "Average" }), "the rate is left behind").toBeChecked();
+  await expect(page.getByRole("combobox", { name: "Show" }), "the rate is left behind").toHaveValue("Value");
 });
 
 test("a graph is zoomed, panned, reset and isolated, and all of that is in the address", async ({ page }) => {
@@ -307,7 +308,7 @@ test("a form offers all there is, names all it lacks below its lists, and is not
   await expect(others.first()).toBeVisible();
   await cluster.fill("");
   await page.getByRole("button", { name: "Save" }).click();
-  await expect(page.getByText("This is needed.")).toBeVisible();
+  await expect(page.getByText("This field is required.")).toBeVisible();
   await expect(others).toHaveCount(0);
   await page.getByRole("link", { name: "Home", exact: true }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Keep editing" }).click();

@@ -45,7 +45,10 @@ export const MARK_TYPES: Record<MarkType, { text: string; tone: Tone }> = {
 };
 
 export function markFrom({ id, at, type, name, message, run, state }: Schemas["Mark"]): Mark {
-  const sentence = tidied(message).replaceAll("`", "");
+  // Stored events may say `node`.
+  const sentence = tidied(message)
+    .replace(/(fired on|to \d+) node/, "$1 host")
+    .replaceAll("`", "");
   const pages = {
     firing: `/triggers/${encodeURIComponent(name)}`,
     release: `/runs/${run}`,

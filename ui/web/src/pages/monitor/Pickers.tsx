@@ -15,6 +15,7 @@ export function Pickers({ context, fleet }: { context: Context; fleet: Fleet }) 
   const jvms = nodes.filter((one) => !node || one.name === node).flatMap((one) => one.jvms ?? []);
   return (
     <div className="bar">
+      <strong>Counters of</strong>
       <Select
         size="xs"
         w={150}

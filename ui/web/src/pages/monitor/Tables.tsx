@@ -52,7 +52,7 @@ export function Tables({ name, queries, focus, labels, aligned, whole, children,
   const tab = tabs.find(({ key }) => key === params.get("show"))?.key ?? "summary";
   const view = { unit, range, refresh };
   return (
-    <div>
+    <>
       <div className="row nowrap">
         <Tabs
           label="Numbers of the graph"
@@ -78,7 +78,7 @@ export function Tables({ name, queries, focus, labels, aligned, whole, children,
           ({ expr }, at) => expr.trim() && <AllSeries key={letterOf(at)} letter={letterOf(at)} expr={expr} {...view} />,
         )}
       {tab === "outputs" && focus && <LastReadings {...focus} />}
-    </div>
+    </>
   );
 }
 
