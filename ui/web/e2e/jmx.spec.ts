@@ -1,4 +1,4 @@
-import { accessible, ask, barriers, expect, logIn, peer, shot, test } from "./fixture";
+import { accessible, ask, barriers, counted, expect, logIn, peer, shot, test } from "./fixture";
 
 const JVM = "/nodes/web00/jvms/shop";
 const at = (mbean: string) => `${JVM}?mbean=${encodeURIComponent(mbean)}`;
@@ -103,6 +103,38 @@ test("what cannot be read says why, and the rest is there all the same", async (
   await expect(page.getByRole("button", { name: /Create a counter/ })).toHaveCount(0);
   await accessible(page);
   await shot(page, "jvm-wrong");
+});
+
+test("from Home to the graphs and triggers of a JVM it takes at most 6 clicks", async ({ page }) => {
+  const portOf = async (profile: string) =>
+    /:(\d+)\//.exec((await (await ask("GET", `jvm-profiles/${profile}`)).json()).url)?.[1] ?? "";
+  const effort = await counted(page);
+  await logIn(page, "ada");
+  await expect(page.getByText(/^does not answer on web00/)).toHaveCount(1);
+  effort.click = 0;
+  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Hosts" }).click();
+  await page.getByRole("link", { name: "Add a JVM" }).click();
+  const tryIt = page.getByRole("button", { name: "Test on 3 hosts" });
+  await page.getByRole("textbox", { name: "Port" }).fill(await portOf("gone"));
+  await tryIt.click();
+  await expect(page.getByText("No new JVM could be read.")).toBeVisible();
+  await expect(page.getByRole("button", { name: /^Add to/ })).toHaveCount(0);
+  // All hosts are this machine, so each finds the JVM that web00 has already.
+  await page.getByRole("textbox", { name: "Port" }).fill(await portOf("shop"));
+  await tryIt.click();
+  await expect(page.getByText("The JVM answers on 2 of 3 hosts.")).toBeVisible();
+  await accessible(page);
+  await page.getByRole("button", { name: "Add to 2 hosts" }).click();
+  await page.getByRole("button", { name: "Create 5 triggers" }).click();
+  await expect(page.getByRole("link", { name: "5 triggers" })).toBeVisible();
+  await expect(page.getByText("Live threads")).toBeVisible({ timeout: 30_000 });
+  expect(effort.click, "with one test of a wrong port").toBeLessThanOrEqual(6);
+  for (const host of ["web01", "web02"]) {
+    const saved = await (await ask("GET", `nodes/${host}`)).json();
+    expect(saved.jvms).toEqual(["java"]);
+    await ask("PATCH", `nodes/${host}`, { jvms: null });
+  }
+  await ask("DELETE", "counters/jvm");
 });
 
 test("a hundred thousand MBeans are looked through", async ({ page }) => {
