@@ -1,4 +1,4 @@
-import { accessible, expect, logIn, test } from "./fixture";
+import { accessible, ask, expect, logIn, test } from "./fixture";
 
 const FILE = `${process.env["RSCALER_TEST_PROMETHEUS_DATA"]}/dashboards/node-exporter-full.json`;
 
@@ -27,4 +27,42 @@ test("Node Exporter Full is imported, and all its panels are drawn", async ({ pa
     await expect.poll(() => waiting.count(), { intervals: [100] }).toBeLessThan(left);
   }
   await expect(panels.getByRole("alert")).toHaveText([]);
+});
+
+test("an import reads the job that has the metrics, and its repeats and columns can be edited", async ({ page }) => {
+  const load = 'node_load1{job="theirs", cluster="$cluster"}';
+  const names = [{ matcher: { id: "byName", options: "Value" }, properties: [{ id: "displayName", value: "Hosts" }] }];
+  const table = {
+    type: "table",
+    title: "In $cluster",
+    repeat: "cluster",
+    targets: [{ expr: `count(${load})`, format: "table" }],
+    fieldConfig: { overrides: names },
+  };
+  const query = 'query_result(node_load1{job="theirs"})';
+  const cluster = { name: "cluster", type: "query", query, regex: '/cluster="([^"]+)"/', includeAll: true };
+  await logIn(page, "ada", 0, "/dashboards");
+  await page.getByRole("link", { name: "Import from Grafana" }).click();
+  await page
+    .getByLabel("Or paste its JSON")
+    .fill(JSON.stringify({ title: "Mapped", panels: [table], templating: { list: [cluster] } }));
+  await page.getByRole("button", { name: "Continue" }).click();
+  await expect(page.getByRole("checkbox", { name: /in place of theirs/ })).toBeChecked();
+  await page.getByRole("button", { name: "Import" }).click();
+  await expect(page.getByRole("region", { name: "In web" }).getByRole("columnheader")).toHaveText("Hosts");
+
+  await page.getByRole("link", { name: "Edit" }).click();
+  await page.getByRole("button", { name: "Edit In $cluster" }).click();
+  await page.getByLabel("Copies side by side").fill("2");
+  await page.getByRole("button", { name: "Columns (1)" }).click();
+  await page.getByRole("textbox", { name: "Heading" }).fill("Machines");
+  await accessible(page);
+  await page.getByRole("button", { name: "Done" }).click();
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await expect(page.getByRole("link", { name: "Edit" })).toBeVisible();
+  const saved = await (await ask("GET", "dashboards/mapped")).json();
+  expect(saved.variables[0].query).not.toContain("theirs");
+  expect(saved.rows[0].panels).toMatchObject([
+    { repeat: "cluster", per_row: 2, columns: [{ query: 1, name: "Machines" }] },
+  ]);
 });

@@ -1,7 +1,7 @@
 import { type CSSProperties, useEffect, useMemo, useRef, useState } from "react";
 import { usePrefs } from "../../app/prefs";
 import type { Stroke } from "../../lib/graphs/colours";
-import { hiddenAfter, roomFor } from "../../lib/graphs/legend";
+import { hiddenAfter, roomFor, zerosLast } from "../../lib/graphs/legend";
 import { namedRows, REDUCTIONS, reduced, valueBefore } from "../../lib/graphs/series";
 import { valueText } from "../../lib/graphs/value";
 import { momentText, type Zone } from "../../lib/time";
@@ -23,8 +23,12 @@ export function Legend({
   const { data, labels, strokes, axisOfRow, decimals, legend, fill, hidden, onHide, statistics = [] } = graph;
   const { zone } = usePrefs();
   const at = data.times[index];
+  const isTable = statistics.length > 0;
   // Neither the entries nor their widths depend on the cursor, so nothing moves under the mouse.
-  const rows = useMemo(() => namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX), [labels, data]);
+  const rows = useMemo(() => {
+    const named = namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX);
+    return isTable ? zerosLast(named, data.values) : named;
+  }, [labels, data, isTable]);
   const widths = useMemo(
     () => data.values.map((line, row) => roomFor(line, axisOfRow[row]?.unit ?? "", strokes[row]?.decimals ?? decimals)),
     [data, axisOfRow, strokes, decimals],
@@ -34,7 +38,6 @@ export function Legend({
     () => data.values.map((line) => statistics.map((how) => reduced(line, how))),
     [data, statistics.join()],
   );
-  const isTable = statistics.length > 0;
   const { list, below, count, turn } = usePages(labels);
   return (
     <div

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { hiddenAfter, hiddenIn, withHidden } from "./legend";
+import { hiddenAfter, hiddenIn, withHidden, zerosLast } from "./legend";
 
 const labels = ["a", "b", "c"];
 
@@ -23,4 +23,8 @@ it("keeps the shorter list in the address, and shows all if the chosen series is
   expect([...hiddenIn(alone, all)]).toEqual(["a", "d"]);
   expect([...hiddenIn(alone, ["x"])]).toEqual([]);
   expect(String(withHidden(alone, all, new Set(["d"])))).toBe("from=-5m&hide=d");
+});
+
+it("lists lines that are always zero last", () => {
+  expect(zerosLast([0, 1, 2, 3], [[0, null], [0, -1], [null], [2]])).toEqual([1, 3, 0, 2]);
 });

@@ -44,3 +44,12 @@ export function withHidden(params: URLSearchParams, labels: readonly string[], h
       : [...hidden].map((label) => ["hide", label]);
   return new URLSearchParams([...[...params].filter(([key]) => key !== "only" && key !== "hide"), ...named]);
 }
+
+/** Puts the lines that are 0 all the time last, so that they don't push the others out of sight. */
+export function zerosLast(
+  rows: readonly number[],
+  values: readonly (readonly (number | null | undefined)[])[],
+): number[] {
+  const isZero = (row: number) => Number(!values[row]?.some(Boolean));
+  return rows.toSorted((one, other) => isZero(one) - isZero(other));
+}

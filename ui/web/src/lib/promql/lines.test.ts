@@ -96,3 +96,9 @@ it("styles the lines of one query, and tells lines with the same legend apart", 
     ["s", 0],
   ]);
 });
+
+it("takes the words of a legend whose labels a series lacks", () => {
+  const sum = { series: [{ labels: {}, points: [] }], isCut: false, warnings: [] };
+  const outcomes = { present: [sum], past: [], ago: 0, step: 1000 };
+  expect(queryLines([{ expr: "sum(a)", legend: "{{ input }}" }], outcomes).labels).toEqual(["input"]);
+});
