@@ -19,6 +19,7 @@ import { selector } from "../../lib/promql/quote";
 import { Icon } from "../Icon";
 import { Trouble } from "../parts";
 import "./Builder.css";
+import { Choice } from "./Choice";
 
 const OPTIONS_MAX = 100;
 
@@ -147,30 +148,6 @@ function optionsOf(labels: string[]): ComboboxItem[] {
   return labels.map((value) => ({ value, label: value === "node" && !labels.includes("host") ? "host" : value }));
 }
 
-function Choice({
-  label,
-  texts,
-  value,
-  onChange,
-}: {
-  label: string;
-  texts: Record<string, string>;
-  value: string;
-  onChange: (value: string) => void;
-}) {
-  const data = Object.entries(texts).map(([key, text]) => ({ value: key, label: text }));
-  return (
-    <Select
-      size="xs"
-      className="builder-choice"
-      label={label}
-      data={data}
-      value={value}
-      onChange={(next) => onChange(next ?? "")}
-    />
-  );
-}
-
 interface Among {
   /** Only values of these series are offered. */
   among: Built;
@@ -214,14 +191,10 @@ function FilterRow({
         error={label && labels.length > 0 && !labels.includes(label) && "This metric lacks it."}
         onChange={(next) => next && next !== label && onChange({ label: next, op, values: [] })}
       />
-      <Select
-        size="xs"
+      <Choice
         w={90}
         aria-label="Comparison"
-        data={[
-          { value: "=", label: "is" },
-          { value: "!=", label: "is not" },
-        ]}
+        texts={{ "=": "is", "!=": "is not" }}
         value={op}
         onChange={(next) => onChange({ ...filter, op: next === "!=" ? next : "=" })}
       />

@@ -1,4 +1,4 @@
-import { Button, Select } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../api/queries";
 import { actionsOf, GraphCard } from "../../components/graph/GraphCard";
@@ -8,10 +8,10 @@ import { RangeBar } from "../../components/graph/RangeBar";
 import { useGraph } from "../../components/graph/useGraph";
 import { useHiddenInAddress } from "../../components/graph/useHiddenInAddress";
 import { movesOf, useGraphContext, useView } from "../../components/graph/view";
-import { useQueryString } from "../../components/hooks/useQueryString";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { Icon } from "../../components/Icon";
 import { Head, Trouble, Wait } from "../../components/parts";
+import { Choice } from "../../components/promql/Choice";
 import { unitsOf } from "../../lib/fleet/fleet";
 import type { Stack } from "../../lib/graphs/stack";
 import { UNITS } from "../../lib/graphs/value";
@@ -80,19 +80,21 @@ function Explored({ fleet, view }: { fleet: Fleet; view: View }) {
   const drawn = focus ? [{ expr: counterQuery(focus.counter, focus) }] : queries;
   const graph = { title: likelyTitle(exprs), queries: drawn, unit, stack };
   const needsPromql = ago > 0 || stack !== undefined || unit !== likely;
+  /** Chooses a parameter of the address. `other` is the text for a value that the list lacks. */
+  const setting = (name: string, label: string, texts: Record<string, string>, other: string) => {
+    const value = params.get(name) ?? "";
+    const all = Object.hasOwn(texts, value) ? texts : { ...texts, [value]: other };
+    const choose = (next: string) => view.change({ [name]: next });
+    return <Choice w={156} aria-label={label} texts={all} value={value} onChange={choose} />;
+  };
   return (
     <div className="stack">
       <QueryRows queries={queries} range={range}>
         {exprs.length > 0 && (
           <>
-            <Setting
-              name="compare"
-              label="Compare"
-              texts={COMPARED}
-              other={ago ? `Beside ${spanText(ago)} ago` : COMPARED[""]}
-            />
-            <Setting name="stack" label="Stacking" texts={STACKS} other={STACKS[""]} />
-            <Setting name="unit" label="Unit" texts={{ "": "Automatic unit", ...UNIT_TEXTS }} other={unit} />
+            {setting("compare", "Compare", COMPARED, ago ? `Beside ${spanText(ago)} ago` : COMPARED[""])}
+            {setting("stack", "Stacking", STACKS, STACKS[""])}
+            {setting("unit", "Unit", { "": "Automatic unit", ...UNIT_TEXTS }, unit)}
             <div className="row push">
               <GraphButtons
                 {...graph}
@@ -176,34 +178,5 @@ function OfQueries({ queries, ago, focus, view, ...look }: Drawing & { focus: Fo
         <PointsSummary lines={read.lines} unit={look.unit} range={view.range} />
       </Tables>
     </>
-  );
-}
-
-/** Chooses a parameter of the address. `other` is the text for a value that the list lacks. */
-function Setting({
-  name,
-  label,
-  texts,
-  other,
-}: {
-  name: string;
-  label: string;
-  texts: Record<string, string>;
-  other: string;
-}) {
-  const { params, change } = useQueryString();
-  const value = params.get(name) ?? "";
-  const data = Object.entries(Object.hasOwn(texts, value) ? texts : { ...texts, [value]: other }).map(
-    ([key, text]) => ({ value: key, label: text }),
-  );
-  return (
-    <Select
-      size="xs"
-      w={156}
-      aria-label={label}
-      data={data}
-      value={value}
-      onChange={(next) => change({ [name]: next })}
-    />
   );
 }
