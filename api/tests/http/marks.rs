@@ -36,7 +36,7 @@ async fn eventful() -> Fixture {
         ("samples", sample("web01")),
         ("samples", sample("db01")),
         ("jobs/clean/run", json!({})),
-        ("jobs/ship/run", json!({"with": {"version": "v2", "key": "hunter2hunter2"}})),
+        ("jobs/ship/run", json!({"with": {"version": "v2", "key": {"secret": "ops-key"}}})),
         ("clusters/web/scale", json!({"desired": 3})),
     ] {
         let answer = fixture.send_as(ADMIN, Method::POST, path, body).await;

@@ -38,3 +38,8 @@ it("gives each query of a graph the window of its own series, and its trigger to
   expect(windows).toEqual([40_000, 1_200_000, 60_000]);
   expect(resolvedQuery(slow)).toBe('rate(packages{a="}"}[1200s])');
 });
+
+it("does not widen the window of a single value with the range", async () => {
+  await client.fetchQuery(instantQuery("rate(sold_total[$__rate_interval])", { range: { from: "-30d", to: "now" } }));
+  expect(asked).toEqual(["rate(sold_total[40s])"]);
+});
