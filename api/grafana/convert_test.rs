@@ -279,7 +279,10 @@ fn columns_keep_their_names_order_and_units_through_joins_and_renames() {
         {"label": "zone", "hidden": true},
         {"pattern": ".*"},
     ]);
-    assert_eq!((&table["columns"], &table["join"], notes.as_str()), (&columns, &json!(["disk"]), "queries that are switched off\n"));
+    assert_eq!(
+        (&table["columns"], &table["join"], notes.as_str()),
+        (&columns, &json!(["disk"]), "queries that are switched off\n")
+    );
 }
 
 #[test]
@@ -326,4 +329,72 @@ fn a_job_is_offered_only_if_it_has_most_metrics_of_the_one_that_is_asked_for() {
     let empty = json!([{"place": "panel \"Store\"", "what": "no series of `blocks`, `chunks`"}]);
     assert_eq!(before["without_samples"], empty);
     assert_eq!(check(&[("node".into(), "linux".into())])["jobs"], json!([{"asked": "store"}]));
+}
+
+#[test]
+fn a_calculated_column_becomes_a_query() {
+    let targets = json!([{"expr": "size", "format": "table"}, {"expr": "free", "format": "table"}]);
+    let calculate = |alias: &str, left: &str, operator: &str, right: Value| {
+        let binary = json!({"left": left, "operator": operator, "right": right});
+        json!({"id": "calculateField", "options": {"mode": "binary", "alias": alias, "binary": binary}})
+    };
+    let transformations = [
+        calculate("Used", "Value #A (last)", "-", json!("Value #B")),
+        calculate("Bits", "Used", "*", json!({"fixed": "8"})),
+    ];
+    let (table, notes) =
+        panel(json!({"type": "table", "targets": targets, "transformations": transformations}));
+    assert_eq!(table["queries"][3]["expr"], "((size) - (free)) * (8)");
+    assert_eq!((&table["columns"][2], notes.as_str()), (&json!({"query": 3, "name": "Used"}), ""));
+}
+
+#[test]
+fn a_heatmap_of_buckets_becomes_their_percentiles() {
+    let targets = json!([{"expr": "sum(rate(a_bucket[5m])) by (le)", "format": "heatmap"}]);
+    let (graph, notes) = panel(json!({"type": "heatmap", "targets": targets, "yAxis": {"format": "s"}}));
+    let median =
+        json!({"expr": "histogram_quantile(0.5, sum(rate(a_bucket[5m])) by (le))", "legend": "median"});
+    assert_eq!([&graph["queries"][0], &graph["unit"]], [&median, &json!("s")]);
+    assert_eq!(notes, "the type `heatmap`: it is drawn as a graph of three percentiles\n");
+}
+
+#[test]
+fn a_panel_gets_the_queries_of_the_panel_whose_results_it_shows() {
+    let first = json!({"type": "stat", "id": 3, "targets": [{"expr": "up"}]});
+    let second = json!({"type": "gauge", "targets": [{"panelId": 3}]});
+    let import = convert(&json!({"panels": [first, second]})).unwrap();
+    assert_eq!(import.dashboard["rows"][0]["panels"][1]["queries"], json!([{"expr": "up"}]));
+}
+
+#[test]
+fn a_variable_with_a_wrong_name_does_not_stop_the_import() {
+    let list = ["a", "", "a"]
+        .map(|name| json!({"type": "query", "name": name, "query": "up{b=\"c\"}", "regex": "/d/"}));
+    let import = convert(&json!({"panels": [], "templating": {"list": list}})).unwrap();
+    assert_eq!(import.dashboard["variables"], json!([{"name": "a", "query": "up{b=\"c\"}", "pattern": "d"}]));
+    assert_eq!(import.left_out.len(), 2);
+}
+
+#[test]
+fn a_whole_bound_also_matches_with_a_decimal_point() {
+    let expr = r#"a{le="1", angle="1"} / b{c="d",quantile = '0'} / e{le="0.5"}"#;
+    let (graph, _) = panel(json!({"type": "timeseries", "targets": [{"expr": expr}]}));
+    let matching = r#"a{le=~"1([.]0)?", angle="1"} / b{c="d",quantile=~"0([.]0)?"} / e{le="0.5"}"#;
+    assert_eq!(graph["queries"][0]["expr"], matching);
+}
+
+#[test]
+fn a_saved_click_on_the_legend_counts_only_if_its_series_exists_everywhere() {
+    let styles = |shown: &str| {
+        let click = json!({
+            "__systemRef": "hideSeriesFrom",
+            "matcher": {"id": "byNames", "options": {"mode": "exclude", "names": [shown]}},
+            "properties": [{"id": "custom.hideFrom", "value": {"viz": true}}],
+        });
+        let targets =
+            json!([{"expr": "a", "legendFormat": "used"}, {"expr": "b", "legendFormat": "{{instance}}"}]);
+        panel(json!({"type": "timeseries", "targets": targets, "fieldConfig": {"overrides": [click]}})).0["styles"].clone()
+    };
+    assert_eq!(styles("used"), json!([{"pattern": "^(?!(?:used)$)", "hidden": true}]));
+    assert_eq!(styles("theirs:9100"), Value::Null);
 }

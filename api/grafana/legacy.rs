@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::heatmap;
 use crate::json::{list, number, text};
 use crate::notes::Notes;
 
@@ -12,6 +13,7 @@ pub(crate) fn upgrade(old: &Value, notes: &mut Notes) -> Option<Value> {
         "singlestat" | "grafana-singlestat-panel" => singlestat(old, notes),
         "table-old" => table(old),
         "table" if old["styles"].is_array() && old["fieldConfig"]["overrides"][0].is_null() => table(old),
+        "heatmap" => heatmap::as_graph(old, notes),
         "grafana-piechart-panel" => pie(old),
         _ => return None,
     };

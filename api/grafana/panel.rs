@@ -63,7 +63,7 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
         set_value_options(source, &mut panel, notes);
     }
     if kind == PanelType::Table {
-        table::convert(source, &targets, &mut panel, notes);
+        table::convert(source, &mut targets, &mut panel, notes);
     } else {
         panel.styles = styles::convert(source, kind, &targets, notes);
         panel.shows = name_series(source, &mut targets, notes).filter(|_| kind == PanelType::Number);

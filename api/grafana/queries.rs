@@ -19,6 +19,10 @@ static RATE_OVER_STEP: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r"((?:rate|deriv)\s*\(\s*[\w:]*\s*(?:\{(?:\$\{[^}]*\}|[^}])*\})?\s*)\[\$__interval\]").ok()
 });
 
+/// A matcher of a bucket or a quantile with a whole number. The groups are the label with what is before it, and the number.
+static WHOLE_BOUND: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r#"([{,]\s*(?:le|quantile))\s*=\s*["'](\d+)["']"#).ok());
+
 /// A query, with what overrides and transformations know of it.
 pub(crate) struct Target {
     pub(crate) query: PanelQuery,
@@ -45,14 +49,15 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
         } else if targets.len() == Panel::QUERIES_MAX {
             notes.add("the queries after the first 64");
         } else {
-            variables::note_unknown(expr, notes);
+            let expr = with_decimal_bounds(&with_rate_interval(expr));
+            variables::note_unknown(&expr, notes);
             notes.add_if(
                 target["format"] == "heatmap",
                 "the format `heatmap`: each bucket includes the lower ones",
             );
             let legend = Some(text(&target["legendFormat"])).filter(|legend| *legend != "__auto");
             let query = PanelQuery {
-                expr: with_rate_interval(expr),
+                expr,
                 legend: legend.unwrap_or_default().into(),
                 instant: target["instant"] == true && target["range"] != true,
             };
@@ -73,10 +78,18 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
 
 /// A step may hold only one reading, which gives no rate. A rate means the same over a longer window.
 fn with_rate_interval(expr: &str) -> String {
-    let expr = expr.replace("[${__interval}]", "[$__interval]");
+    let expr = expr.replace("[${__interval}]", "[$__interval]").replace("[$__auto]", "[$__interval]");
     match RATE_OVER_STEP.as_ref().filter(|_| expr.len() <= variables::QUERY_BYTES_MAX) {
         Some(rate) => rate.replace_all(&expr, "${1}[$$__rate_interval]").into_owned(),
         None => expr,
+    }
+}
+
+/// Like Prometheus 3, a scrape stores `le="1"` as `le="1.0"`. Agents may send either.
+fn with_decimal_bounds(expr: &str) -> String {
+    match WHOLE_BOUND.as_ref().filter(|_| expr.len() <= variables::QUERY_BYTES_MAX) {
+        Some(bound) => bound.replace_all(expr, r#"${1}=~"${2}([.]0)?""#).into_owned(),
+        None => expr.to_string(),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Groups the panels into rows, and gives them their places.
 
+use std::borrow::Cow;
+
 use rscaler_types::{Dashboard, DashboardRow, Panel, PanelPosition};
 use serde_json::Value;
 
@@ -21,9 +23,10 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Dashboard
     if groups.iter().map(|(_, panels)| panels.len().max(1)).sum::<usize>() > Dashboard::PANELS_MAX {
         return Err("a dashboard has at most 1,000 panels".to_string());
     }
-    // Each use of a library panel is a copy, so a small file could give a huge dashboard.
+    // Each use of a library panel or of shared queries is a copy, so a small file could give a huge dashboard.
     let mut bytes = 0;
     let mut rows = Vec::new();
+    let all: Vec<_> = groups.iter().flat_map(|(_, panels)| panels).map(|(_, panel)| *panel).collect();
     for (row, found) in groups {
         let title =
             if row["showTitle"] == false && row["collapse"] != true { "" } else { text(&row["title"]) };
@@ -31,14 +34,14 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Dashboard
         let top = found.iter().map(|(at, _)| at.y).min().unwrap_or(0);
         let mut panels = Vec::new();
         for (at, found) in found {
-            let found = from_library(source, found);
+            let found = with_shared_queries(from_library(source, found), &all);
             bytes += found.to_string().len();
             if bytes > crate::BYTES_MAX {
                 return Err("its panels take more than 8 MiB".to_string());
             }
             panels.push(Panel {
                 at: Some(PanelPosition { y: at.y - top, ..at }),
-                ..panel::convert(found, notes)
+                ..panel::convert(&found, notes)
             });
         }
         let collapsed = row["collapsed"] == true || row["collapse"] == true;
@@ -94,4 +97,17 @@ fn of_spans(row: &Value) -> Group<'_> {
 fn from_library<'a>(source: &'a Value, panel: &'a Value) -> &'a Value {
     let model = &source["__elements"][text(&panel["libraryPanel"]["uid"])]["model"];
     if model.is_object() { model } else { panel }
+}
+
+/// With the data source "Dashboard", a panel shows the results of another panel.
+fn with_shared_queries<'a>(panel: &'a Value, all: &[&Value]) -> Cow<'a, Value> {
+    let id = &panel["targets"][0]["panelId"];
+    let Some(other) = all.iter().find(|other| id.is_number() && other["id"] == *id) else {
+        return Cow::Borrowed(panel);
+    };
+    let mut panel = panel.clone();
+    for field in ["targets", "datasource", "interval"] {
+        panel[field] = other[field].clone();
+    }
+    Cow::Owned(panel)
 }

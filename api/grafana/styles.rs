@@ -14,8 +14,8 @@ pub(crate) fn convert(
     targets: &[Target],
     notes: &mut Notes,
 ) -> Vec<SeriesStyle> {
-    // Grafana saves an author's click on the legend as an override. There, another click shows the series again.
-    let overrides = list(&source["fieldConfig"]["overrides"]).iter().filter(|it| it["__systemRef"].is_null());
+    let overrides =
+        list(&source["fieldConfig"]["overrides"]).iter().filter(|it| !is_stale_click(it, targets));
     let mut styles = Vec::new();
     for source in overrides {
         let mut given = json!({});
@@ -26,6 +26,13 @@ pub(crate) fn convert(
         }
     }
     styles
+}
+
+/// Grafana saves an author's click on the legend as an override that hides all other series. If it names series of the author's
+/// own hosts, it would hide everything here.
+fn is_stale_click(source: &Value, targets: &[Target]) -> bool {
+    let is_legend = |name: &Value| targets.iter().any(|it| it.query.legend == text(name));
+    source["__systemRef"].is_string() && !list(&source["matcher"]["options"]["names"]).iter().all(is_legend)
 }
 
 fn style(given: &Value, kind: PanelType, notes: &mut Notes) -> SeriesStyle {

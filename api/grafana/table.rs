@@ -4,7 +4,7 @@
 //! panel mentions. Other labels are only known once the queries run.
 
 use regex_lite::Regex;
-use rscaler_types::{Panel, SortOrder, TableColumn};
+use rscaler_types::{Panel, PanelQuery, SortOrder, TableColumn};
 use serde_json::{Value, json};
 
 use crate::fields;
@@ -14,6 +14,8 @@ use crate::queries::Target;
 
 const COLUMNS_MAX: usize = 150;
 const PATTERNS_MAX: usize = 40;
+/// Each calculation may double the length of a query.
+const CALCULATED_BYTES_MAX: usize = 16 << 10;
 /// What Grafana calls the column of values after it has reduced series to rows.
 const REDUCED: [&str; 9] = ["Current", "Last", "Last *", "Avg", "Mean", "Min", "Max", "Total", "Value"];
 
@@ -58,10 +60,12 @@ struct Table {
     /// For the labels that the panel does not mention. The first entry that fits counts.
     patterns: Vec<TableColumn>,
     join: Vec<String>,
+    /// The PromQL of each column of values. A calculated column adds a query.
+    exprs: Vec<String>,
 }
 
-/// Gives the panel its `columns` and its `join`.
-pub(crate) fn convert(source: &Value, targets: &[Target], panel: &mut Panel, notes: &mut Notes) {
+/// Gives the panel its `columns` and its `join`, and adds a target for each calculated column.
+pub(crate) fn convert(source: &Value, targets: &mut Vec<Target>, panel: &mut Panel, notes: &mut Notes) {
     let mut table = Table::of(targets);
     let overrides = list(&source["fieldConfig"]["overrides"]);
     let headings =
@@ -82,6 +86,10 @@ pub(crate) fn convert(source: &Value, targets: &[Target], panel: &mut Panel, not
     }
     let sort = &source["options"]["sortBy"][0];
     table.sort_by(text(&sort["displayName"]), &sort["desc"]);
+    for expr in table.exprs.split_off(targets.len()) {
+        let query = PanelQuery { expr, ..PanelQuery::default() };
+        targets.push(Target { query, id: String::new(), is_table: true, value_name: String::new() });
+    }
     panel.join = std::mem::take(&mut table.join);
     panel.columns = table.into_columns(&source["fieldConfig"]["defaults"], notes);
 }
@@ -98,7 +106,9 @@ impl Table {
             names.push(if has_legend { legend } else { &target.value_name }.clone());
             Column { query: Some(position + 1), names, ..Column::default() }
         };
-        Table { columns: targets.iter().enumerate().map(column).collect(), ..Table::default() }
+        let columns = targets.iter().enumerate().map(column).collect();
+        let exprs = targets.iter().map(|it| it.query.expr.clone()).collect();
+        Table { columns, exprs, ..Table::default() }
     }
 
     /// Adds the label of this name, unless a column has the name already.
@@ -186,6 +196,11 @@ impl Table {
                     column.rename(&renamed[..renamed.floor_char_boundary(200)]);
                 }
             }
+            "calculateField" => {
+                if self.calculate(options).is_none() {
+                    notes.add_transformation(id);
+                }
+            }
             "groupBy" => {
                 let used = entries(&options["fields"]).filter(|(_, how)| how["operation"].is_string());
                 self.keep_only(&used.map(|(name, _)| name).collect::<Vec<_>>(), None);
@@ -195,6 +210,48 @@ impl Table {
             }
             other => notes.add_transformation(other),
         }
+    }
+
+    /// Lets PromQL calculate a column from two others, or from one and a number. `None` for any other calculation.
+    fn calculate(&mut self, options: &Value) -> Option<()> {
+        let binary = &options["binary"];
+        let operator = text(&binary["operator"]);
+        // In later versions of Grafana, an operand is an object.
+        let name_of = |side: &str| {
+            let operand = &binary[side];
+            [operand, &operand["matcher"]["options"], &operand["fixed"]].into_iter().find_map(Value::as_str)
+        };
+        let (left, right) = (name_of("left")?, name_of("right")?);
+        let query_of = |name: &str| {
+            let number = self.columns.iter().find(|it| it.is_called(name))?.query?;
+            // The line break ends a comment.
+            Some(format!("({}\n)", self.exprs.get(number - 1)?))
+        };
+        let constant =
+            |name: &str| name.parse().ok().filter(|it: &f64| it.is_finite()).map(|it| format!("({it})"));
+        let expr = match (query_of(left), query_of(right)) {
+            (Some(left), Some(right)) if self.join.is_empty() => format!("{left} {operator} {right}"),
+            (Some(left), Some(right)) => format!("{left} {operator} on ({}) {right}", self.join.join(", ")),
+            (Some(left), None) => format!("{left} {operator} {}", constant(right)?),
+            (None, right) => format!("{} {operator} {}", constant(left)?, right?),
+        };
+        let is_binary = options["mode"] == "binary" && matches!(operator, "+" | "-" | "*" | "/");
+        if !is_binary || expr.len() > CALCULATED_BYTES_MAX || self.exprs.len() == Panel::QUERIES_MAX {
+            return None;
+        }
+        if options["replaceFields"] == true {
+            self.keep_only(&[], None);
+        }
+        self.exprs.push(if expr.contains('#') { expr } else { expr.replace("\n)", ")") });
+        let mut column = Column { query: Some(self.exprs.len()), ..Column::default() };
+        let alias = text(&options["alias"]);
+        column.rename(&if alias.is_empty() {
+            format!("{left} {operator} {right}")
+        } else {
+            alias.to_string()
+        });
+        self.columns.push(column);
+        Some(())
     }
 
     fn organize(&mut self, options: &Value) {

@@ -17,7 +17,28 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Dashboard
     if all.len() > 64 {
         return Err("a dashboard has at most 32 variables".to_string());
     }
-    Ok(all.iter().filter_map(|one| variable(one, list(&source["__inputs"]), notes)).collect())
+    let mut variables: Vec<DashboardVariable> = Vec::new();
+    for one in all {
+        let Some(variable) = variable(one, list(&source["__inputs"]), notes) else { continue };
+        if variable.name.is_empty() || !is_word(&variable.name) {
+            notes.add("variables whose names have other characters than letters, digits and `_`");
+        } else if variables.iter().any(|other| other.name == variable.name) {
+            notes.add("a second variable with the same name");
+        } else {
+            variables.push(variable);
+        }
+    }
+    Ok(variables)
+}
+
+fn is_word(text: &str) -> bool {
+    text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+/// Whether a query is a metric, perhaps with matchers. Grafana offers its series, and a pattern takes a label from each.
+fn is_selector(query: &str) -> bool {
+    let metric = query.split_once('{').filter(|_| query.ends_with('}')).map_or(query, |(metric, _)| metric);
+    !query.is_empty() && metric.trim().split(':').all(is_word)
 }
 
 fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<DashboardVariable> {
@@ -50,6 +71,8 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
             } else if let Some(names) = argument_of("metrics", query).filter(|_| regex.is_empty()) {
                 variable.label = "__name__".to_string();
                 variable.pattern = format!("^(?<value>.*(?:{names}).*)$");
+            } else if is_selector(query) && !regex.is_empty() {
+                variable.query = query.to_string();
             } else {
                 variable.pattern.clear();
                 notes.add(format!("the query `{query}`: type the value, or give the variable a `label`"));

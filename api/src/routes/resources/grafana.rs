@@ -10,7 +10,7 @@ use rscaler_querier::Querier;
 use rscaler_types::{Extended, GrafanaImport, Problem, SampleCheck};
 use serde_json::Value;
 
-use crate::request::{Request, json_of};
+use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::prometheus::{TIMEOUT_MAX, querier_for};
 use crate::routes::reply;
@@ -51,7 +51,10 @@ async fn convert(mut request: Request) -> Answer {
     let (querier, _cancel) = querier_for(&request, Instant::now() + TIMEOUT_MAX / 3)?;
     let since = request.ctx.now_exactly().0 - LOOKBACK_MS;
     let converted = tokio::task::spawn_blocking(move || {
-        let (source, _turn) = (GrafanaDashboard(json_of(&body)?), turn);
+        let _turn = turn;
+        // Published files may have a field twice. As in Grafana, the last one counts.
+        let source = serde_json::from_slice(&body).map(GrafanaDashboard);
+        let source = source.map_err(|error| Problem::malformed(format!("this is not JSON: {error}")))?;
         let Converted { dashboard, import } =
             rscaler_grafana::convert(&source.0, &jobs).map_err(|why| Problem::field("", why))?;
         let stored = stored_jobs(&querier, rscaler_grafana::metrics(&dashboard), since);
