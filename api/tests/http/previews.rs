@@ -60,6 +60,20 @@ async fn a_trigger_is_tested_on_a_query_before_either_is_saved() {
 }
 
 #[tokio::test]
+async fn a_tested_expression_fires_only_on_hosts_of_its_clusters() {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.put("/api/v1/clusters/empty", json!({})).await;
+    let expr = r#"label_replace(vector(1), "instance", "web01:9100", "", "")"#;
+    for (cluster, host) in [("web", json!("web01")), ("empty", Value::Null)] {
+        let body = json!({"since": "1h", "trigger": {"expr": expr, "clusters": [cluster]}});
+        let answer = fixture.post("/api/v1/triggers/new/test", body).await.json();
+        let firings = answer["firings"].as_array().unwrap_or_else(|| panic!("{answer}"));
+        assert_eq!(Vec::from_iter(firings.iter().map(|it| &it["node"])), [&host], "{answer}");
+    }
+}
+
+#[tokio::test]
 async fn suggestions_replace_nothing_and_are_made_once_for_each_cluster() {
     let fixture = start().await;
     fixture.seed().await;

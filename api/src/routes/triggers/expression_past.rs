@@ -51,7 +51,8 @@ pub(super) async fn test(
             let labels = past.series[position].0.filter(|name| name != NAME);
             let mut alert =
                 Alert::new(labels.iter().map(|(name, value)| (name.into(), value.into())).collect(), None);
-            alert.node = handle.read(|state| locate(state, &labels, |_| true).0);
+            let is_watched = |cluster: &Name| trigger.clusters.iter().any(|it| it.covers(cluster));
+            alert.node = handle.read(|state| locate(state, &labels, is_watched).0);
             let series = SeriesKey {
                 counter: Arc::clone(name.as_arc()),
                 node: alert.node.as_ref().map_or("", Name::as_str).into(),
