@@ -65,7 +65,7 @@ function One({ cluster: { name, description } }: { cluster: Schemas["Cluster"] }
       <Hosts cluster={name} />
       <HostCauses cluster={name} />
       <Tabs
-        label="What is shown of it"
+        label="Views of the cluster"
         tabs={views.map(([key, { title }]) => ({ key, text: title }))}
         shown={shown}
         onShow={(key) => set("view", key === "graphs" ? null : key)}
@@ -83,7 +83,7 @@ function Graphs({ name }: { name: string }) {
     <>
       <RangeBar range={range} refresh={refresh} change={change} />
       <BuiltIn name="cluster" values={{ cluster: name }} />
-      <PlaceGraphs cluster={name} bare />
+      <PlaceGraphs cluster={name} />
     </>
   );
 }
