@@ -75,8 +75,11 @@ fn rows_of_jobs() -> Vec<Entry> {
             stage: rscaler_model::MachineStage::Leaving,
         }],
         more_left_out: 300,
-        results: BTreeMap::new(),
+        ..Default::default()
     };
+    let tags =
+        crate::runs::extras::OwnTags { tags: vec!["app".to_string()], skip_tags: vec!["slow".to_string()] };
+    let with_tags = crate::RunExtras { own_tags: [(name("site"), tags)].into(), ..Default::default() };
     let catch_up =
         crate::RunExtras { results: [("build".to_string(), "7".to_string())].into(), ..Default::default() };
     let taken =
@@ -85,6 +88,7 @@ fn rows_of_jobs() -> Vec<Entry> {
         row("run-extras", prefix::RUN_EXTRAS, RunId(7), extras),
         row("deliveries", prefix::DELIVERIES, name("release"), vec![taken]),
         row("run-extras-with-results", prefix::RUN_EXTRAS, RunId(7), catch_up),
+        row("run-extras-with-tags", prefix::RUN_EXTRAS, RunId(7), with_tags),
     ]
 }
 

@@ -27,6 +27,17 @@ pub struct RunExtras {
     /// For a machine that catches up with a release: the results of that run.
     #[since(level::SCALING)]
     pub(crate) results: BTreeMap<String, String>,
+    /// If the run has chosen tags: the tags that each of its playbooks had itself, by the name of its action.
+    #[since(level::SCALING)]
+    pub(crate) own_tags: BTreeMap<Name, OwnTags>,
+}
+
+/// The `tags` and `skip_tags` of an action that runs a playbook.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct OwnTags {
+    pub(crate) tags: Vec<String>,
+    pub(crate) skip_tags: Vec<String>,
 }
 
 /// A node on which a step has not run.

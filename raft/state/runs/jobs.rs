@@ -50,7 +50,7 @@ impl State {
     }
 
     /// Whether a run of a job only repeats a release for one machine.
-    fn is_catch_up(&self, id: RunId) -> bool {
+    pub(crate) fn is_catch_up(&self, id: RunId) -> bool {
         self.run(id).is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }))
     }
 

@@ -162,13 +162,16 @@ impl State {
         let details = origin.actor.is_client().then(|| plans::in_full(&steps)).flatten();
         self.take_places(id, &cause, places);
         let steps: Vec<RunStep> = steps.into_iter().map(|planned| self.use_plan(&owner, planned)).collect();
+        let own_tags = job.as_ref().map(|job| self.own_tags_of(job, &steps)).unwrap_or_default();
         let run = Run { steps, retry_of, ..new_run(id, cause, scope, self.globals.clock.wall) };
         self.runs.by_id.insert(id, run);
         if let Some(alerts) = alerts {
             self.runs.alerts.insert(id, alerts);
         }
         if job.is_some() {
-            self.change_extras(id, |extras| (extras.job, extras.results) = (job, results));
+            self.change_extras(id, |extras| {
+                (extras.job, extras.results, extras.own_tags) = (job, results, own_tags)
+            });
             self.index_job_run(id);
         }
         self.runs.open.insert(id);

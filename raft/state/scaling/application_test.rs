@@ -399,6 +399,40 @@ fn a_new_machine_gets_what_was_released_whatever_is_edited_later() {
 }
 
 #[test]
+fn a_release_with_chosen_tags_is_remembered_with_the_whole_playbook_as_it_was_at_the_start() {
+    let put_playbook = |driver: &mut Driver, text: &str| {
+        let playbook = AnsibleAction {
+            playbook: Value::Inline(text.to_string()),
+            files: Vec::new(),
+            variables: BTreeMap::new(),
+            tags: vec![text.to_string()],
+            skip_tags: Vec::new(),
+            check: false,
+            diff: false,
+            vault_password: None,
+            network: false,
+        };
+        driver.put("site", Spec::Action(Arc::new(command(|it| it.kind = ActionKind::Ansible(playbook)))));
+    };
+    let mut driver = cluster_of(0, |_, _| ());
+    put_playbook(&mut driver, "released");
+    let steps =
+        vec![step("migrate", Target::Named(name("lb")), |_| ()), step("site", Target::Cluster, |_| ())];
+    driver.put("release", job(|it| (it.is_release, it.steps) = (true, steps)));
+    let choose = |start: &mut rscaler_command::StartJob| {
+        start.choices.tags = vec!["config".to_string()];
+        start.choices.skip_tags = vec!["slow".to_string()];
+    };
+    driver.apply(start_job("release", choose)).unwrap();
+    put_playbook(&mut driver, "draft");
+    work(&mut driver, "nothing");
+    let remembered = &driver.state.releases_of(&name("web"))[0].steps[0].action;
+    let ActionKind::Ansible(playbook) = remembered.kind.plain() else { panic!("{remembered:?}") };
+    assert_eq!(playbook.playbook, Value::Inline("released".to_string()));
+    assert_eq!((&playbook.tags[..], playbook.skip_tags.len()), (&["released".to_string()][..], 0));
+}
+
+#[test]
 fn an_older_run_does_not_become_the_release_again() {
     let mut driver = cluster_of(1, |_, _| ());
     let run = start_release(&mut driver, "2");

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::healing::is_given_up_for_dead;
 use super::releases::CatchUp;
 use crate::State;
 use rscaler_model::{
@@ -83,8 +84,8 @@ impl State {
 
     /// With `idle_since`, the machine must also have been found idle after that time.
     fn gate_to_deletion(&self, node: &Name, machine: &Machine, idle_since: Option<Timestamp>) -> Gate {
-        use ReplaceReason::{Interrupted, Unhealthy, Unreachable};
-        if machine.impaired || matches!(machine.replace, Some(Unreachable | Interrupted)) {
+        use ReplaceReason::{Interrupted, Unhealthy};
+        if machine.impaired || is_given_up_for_dead(machine) || machine.replace == Some(Interrupted) {
             return Gate::Open;
         }
         if self.is_listed(&machine.cluster, node) {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::healing::is_given_up_for_dead;
+use crate::runs::extras::OwnTags;
 use crate::runs::plans::Planned;
 use crate::{Notice, RunExtras, State};
 use rscaler_command::Rejection;
@@ -84,7 +85,7 @@ impl State {
     #[doc(hidden)]
     pub fn cluster_released_by<'a>(&self, run: &'a Run) -> Option<&'a Name> {
         let of_job = self.job_of(run.id).filter(|job| !job.choices.check)?;
-        let is_catch_up = matches!(self.first_cause(run), Cause::Scaling { .. });
+        let is_catch_up = self.is_catch_up(self.first_run(run).id);
         run.scope
             .cluster
             .as_ref()
@@ -166,7 +167,7 @@ impl State {
             with: job.with.clone(),
             reference,
             results: self.agreed_results(run),
-            steps: self.released_steps(run, job),
+            steps: self.released_steps(run),
         };
         let began = self.first_task_on_members(run);
         let newest = releases.last.last().map_or(0, |release| release.number);
@@ -192,22 +193,41 @@ impl State {
     }
 
     /// A retry has only a part of the steps, so they are those of the first run.
-    fn released_steps(&self, run: &Run, job: &JobRun) -> Vec<ReleasedStep> {
-        let steps: Vec<(RunStep, Arc<Action>)> = if job.choices.first_for_playbooks().is_some() {
+    fn released_steps(&self, run: &Run) -> Vec<ReleasedStep> {
+        let first = self.first_run(run);
+        let own_tags = |name: &Name| self.extras_of(first.id)?.own_tags.get(name);
+        let released = |step: &RunStep| {
+            let mut action = Arc::clone(self.plan(&step.plan)?);
+            if step.is_inner || !is_for_members(&action, &step.target) {
+                return None;
+            }
             // A new machine needs the whole playbook, not the tags that this run has chosen.
-            let whole = self.plan_job(&job.name, &job.with, &JobChoices::default()).unwrap_or_default();
-            whole.into_iter().map(Planned::into_parts).collect()
-        } else {
-            let own = self.first_run(run).steps.iter();
-            own.filter_map(|step| Some((step.clone(), Arc::clone(self.plan(&step.plan)?)))).collect()
+            if let Some(own) = step.action.as_ref().and_then(own_tags)
+                && let Some(playbook) = Arc::make_mut(&mut action).kind.playbook_mut()
+            {
+                playbook.tags.clone_from(&own.tags);
+                playbook.skip_tags.clone_from(&own.skip_tags);
+            }
+            let RunStep { action: name, target, with, when, on_failure, .. } = step.clone();
+            Some(ReleasedStep { name, action, target, with, when, on_failure })
         };
-        let steps =
-            steps.into_iter().filter(|(step, action)| !step.is_inner && is_for_members(action, &step.target));
-        let released = |(step, action): (RunStep, _)| {
-            let RunStep { action: name, target, with, when, on_failure, .. } = step;
-            ReleasedStep { name, action, target, with, when, on_failure }
+        first.steps.iter().filter_map(released).collect()
+    }
+
+    /// Called when a run of a job begins. Its actions may be edited before it ends.
+    pub(crate) fn own_tags_of(&self, job: &JobRun, steps: &[RunStep]) -> BTreeMap<Name, OwnTags> {
+        if job.choices.first_for_playbooks().is_none() || !self.scales_carefully() {
+            return BTreeMap::new();
+        }
+        let own = |name: &Name| {
+            let mut kind = self.action(name)?.kind.clone();
+            let playbook = kind.playbook_mut()?;
+            Some((
+                name.clone(),
+                OwnTags { tags: playbook.tags.clone(), skip_tags: playbook.skip_tags.clone() },
+            ))
         };
-        steps.map(released).collect()
+        steps.iter().filter_map(|step| own(step.action.as_ref()?)).collect()
     }
 
     /// Refuses the start of a release that is too large to remember.

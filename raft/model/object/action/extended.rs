@@ -134,7 +134,9 @@ impl ActionKind {
         self.as_str() == "ansible"
     }
 
-    pub(crate) fn playbook_mut(&mut self) -> Option<&mut AnsibleAction> {
+    /// The playbook that it runs, if any.
+    #[doc(hidden)]
+    pub fn playbook_mut(&mut self) -> Option<&mut AnsibleAction> {
         match self {
             ActionKind::Ansible(playbook) => Some(playbook),
             ActionKind::InProject(action) => match &mut action.tool {
