@@ -48,6 +48,29 @@ pub(crate) enum Vector {
     Relabel(Box<Vector>, String, NewValue),
 }
 
+impl Vector {
+    pub(crate) fn filters(&self) -> bool {
+        match self {
+            Vector::Selector(_) | Vector::SampleTimes(_) | Vector::Of(_) => false,
+            Vector::Absent(..) | Vector::Set(_, SetOp::And | SetOp::Unless, ..) => true,
+            Vector::Set(left, SetOp::Or, _, right) => left.filters() && right.filters(),
+            Vector::WithScalar(inner, operation, _) => operation.is_filter || inner.filters(),
+            Vector::Join(join) => join.operation.is_filter || join.many.filters() || join.one.filters(),
+            Vector::OverTime(_, range, _) => {
+                matches!(&range.source, Source::Subquery { vector, .. } if vector.filters())
+            }
+            Vector::StepTimes(inner)
+            | Vector::Map(inner, _)
+            | Vector::Round(inner, _)
+            | Vector::Clamp(inner, ..)
+            | Vector::Aggregate(inner, ..)
+            | Vector::Histogram(inner, _)
+            | Vector::Sort(inner, _)
+            | Vector::Relabel(inner, ..) => inner.filters(),
+        }
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Selector {
     pub matchers: Vec<Matcher>,

@@ -78,6 +78,11 @@ impl Query {
         }
     }
 
+    /// Whether a condition decides which series are in the result, as in `jobs > 0` and unlike in `sum(jobs)`.
+    pub fn filters(&self) -> bool {
+        matches!(&*self.expr, Expr::Vector(vector) if vector.filters())
+    }
+
     /// Evaluates the query at one time.
     ///
     /// # Errors

@@ -1,6 +1,7 @@
 //! The document of a scaling policy, with the fields that the released one lacks.
 
 use rscaler_model::{ExtendedPolicy, Kind, PolicyOptions, Purpose, Spec};
+use rscaler_promql::Query;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
@@ -18,20 +19,20 @@ pub type PolicyDocument = Extended<ScalingPolicy, PolicyFields>;
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct PolicyFields {
-    /// When it grows and shrinks: at most 16 rules. Without rules, it only keeps the number of nodes that you ask for.
+    /// When it grows and shrinks: at most 16 rules. Without rules, it only keeps the number of hosts that you ask for.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     rules: Vec<Rule>,
     /// Steps that get all members of the cluster in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     balancers: Vec<Step>,
-    /// PromQL whose results are the nodes that don't work. They are replaced.
+    /// PromQL whose results are the hosts that don't work. They are replaced.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "probe_success == 0")]
     unhealthy: Option<String>,
-    /// How long a node must be among those results. Default: 1m.
+    /// How long a host must be among those results. Default: 1m.
     #[serde(skip_serializing_if = "Option::is_none")]
     unhealthy_for: Option<Span>,
-    /// PromQL whose results are the nodes that have work. They are not chosen to leave, and are not deleted until they are idle.
+    /// PromQL whose results are the hosts that have work. They are not chosen to leave, and are not deleted until they are idle.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "jobs_running > 0")]
     busy: Option<String>,
@@ -100,14 +101,12 @@ impl Document for PolicyDocument {
 
 fn mistake(purpose: Purpose, text: &str) -> Option<FieldError> {
     let pointer = purpose.pointer();
-    let detail = if matches!(purpose, Purpose::Rule(_)) {
+    let detail = if matches!(purpose, Purpose::Rule(_)) || Query::parse(text).is_ok_and(|it| it.filters()) {
         None
     } else if text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "bool") {
-        Some("each result counts, also one with the value 0: leave out `bool`")
-    } else if !text.contains(['<', '>', '=', '(', ' ']) {
-        Some("each result counts, also one with the value 0: add a comparison, such as `> 0`")
+        Some("each result counts, even if its value is 0: leave out `bool`")
     } else {
-        None
+        Some("each result counts, even if its value is 0: add a comparison, such as `> 0`")
     };
     expression_error(&pointer, text).or_else(|| detail.map(|detail| FieldError::new(pointer, detail)))
 }
@@ -139,6 +138,7 @@ mod tests {
                 "rules: [{type: step, expr: 'sum(queue_length)', op: '>', threshold: 9, add: 1}]",
                 r#""expr":"sum("#,
             ),
+            ("busy: 'count by (node) (jobs > 0)', unhealthy: 'node_load1 unless on (node) app_up'", "app_up"),
             (
                 "busy: jobs > 0, unhealthy: up == 0, unhealthy_for: 5s, balancers: [{action: a, target: {node: lb}}]",
                 "5s",
@@ -165,6 +165,8 @@ mod tests {
             ("rules: [{type: target, expr: 'a[1m]', value: 6}]", "/rules/0/expr", "rate()"),
             ("busy: jobs > bool 0", "/busy", "leave out `bool`"),
             ("busy: jobs", "/busy", "`> 0`"),
+            (r#"busy: 'jobs{queue="a"}'"#, "/busy", "`> 0`"),
+            ("unhealthy: 'sum by (node) (rate(errors[1m]))'", "/unhealthy", "`> 0`"),
         ] {
             let error = read(&format!("{COMMON}, {fields}")).unwrap_err();
             assert!(error.pointer == pointer && error.detail.contains(advice), "{fields}: {error:?}");
