@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rscaler_labels::{Matcher, NAME};
 use rscaler_model::{
-    ClusterSelector, Counter, CounterSource, Kind, Name, Object, QueryScope, RemoteStore, Spec,
+    ClusterSelector, Counter, CounterSource, Kind, Name, Object, QueryScope, RemoteStore, Spec, StoredRule,
 };
 use rscaler_state::State;
 use tracing::warn;
@@ -18,14 +18,14 @@ use crate::queue::Queue;
 pub struct Route {
     counter: Arc<str>,
     stores: Vec<(Arc<RemoteStore>, Arc<Queue>)>,
-    /// The metrics that query counters name.
+    /// The metrics that the expressions of counters, triggers and scaling policies name.
     named: HashSet<String>,
     /// The matchers for the metric in each of their other selectors.
     matched: Vec<Vec<Matcher>>,
 }
 
 impl Route {
-    /// Whether the peers store this metric, too. Triggers and policies read such series only through query counters.
+    /// Whether the peers store this metric, too.
     pub fn keeps(&self, metric: &str) -> bool {
         // `up` tells when a counter was last read.
         metric == "up"
@@ -48,18 +48,18 @@ impl Route {
     }
 }
 
-/// The stores and, if there are any, the counters.
+/// The kinds whose objects can have expressions.
+const READERS: [Kind; 3] = [Kind::Counter, Kind::Trigger, Kind::ScalingPolicy];
+
+/// The stores and, if there are any, all [`READERS`].
 #[derive(Default)]
 pub(crate) struct Configuration(Vec<(Name, Arc<Object>)>);
 
 impl Configuration {
     pub(crate) fn if_changed(state: &State, known: &Configuration) -> Option<Configuration> {
         let has_stores = state.objects_of(Kind::RemoteStore).next().is_some();
-        let now = || {
-            state
-                .objects_of(Kind::RemoteStore)
-                .chain(state.objects_of(Kind::Counter).take_while(|_| has_stores))
-        };
+        let kinds = || std::iter::once(Kind::RemoteStore).chain(READERS).take_while(|_| has_stores);
+        let now = || kinds().flat_map(|kind| state.objects_of(kind));
         let is_same = now().map(|(_, it)| Arc::as_ptr(it)).eq(known.0.iter().map(|(_, it)| Arc::as_ptr(it)));
         (!is_same).then(|| Configuration(now().map(|(name, it)| (name.clone(), Arc::clone(it))).collect()))
     }
@@ -104,7 +104,7 @@ impl Routes {
                 continue;
             }
             let mut route = Route { counter: Arc::clone(name.as_arc()), stores, ..Route::default() };
-            for query in configuration.counters().filter_map(|(_, reader)| query_over(reader, counter)) {
+            for query in configuration.0.iter().flat_map(|(name, it)| expressions_over(name, it, counter)) {
                 let parse = || {
                     parsed
                         .remove(query)
@@ -122,14 +122,25 @@ impl Routes {
     }
 }
 
-/// The query of `reader`, if it has one that can see series of `read`.
-fn query_over<'a>(reader: &'a Counter, read: &Counter) -> Option<&'a str> {
-    let CounterSource::Query(query) = &reader.source else { return None };
-    let is_shared = |selector: &ClusterSelector| match selector {
-        ClusterSelector::All => true,
-        ClusterSelector::Named(cluster) => read.covers(cluster),
-    };
-    (query.scope == QueryScope::All || reader.clusters.iter().any(is_shared)).then_some(&query.query)
+/// The expressions of an object that can see series of `read`.
+fn expressions_over<'a>(name: &'a Name, object: &'a Object, read: &Counter) -> Vec<&'a str> {
+    let is_shared = |selector: &ClusterSelector| selector.name().is_none_or(|cluster| read.covers(cluster));
+    if let Some(stored) = StoredRule::of(name, object)
+        && stored.clusters.iter().any(is_shared)
+    {
+        return vec![&stored.rule.expr];
+    }
+    if let Some((policy, options)) = object.spec.policy()
+        && read.covers(&policy.cluster)
+    {
+        return options.expressions.values().map(String::as_str).collect();
+    }
+    if let Some(Counter { source: CounterSource::Query(query), clusters, .. }) = object.spec.get()
+        && (query.scope == QueryScope::All || clusters.iter().any(is_shared))
+    {
+        return vec![&query.query];
+    }
+    Vec::new()
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ pub struct RemoteStore {
     #[schema(value_type = Vec<String>)]
     pub counters: Vec<Name>,
     /// The peers keep a local copy only of the metrics whose whole name matches one of these regular expressions, and of the
-    /// metrics that counters of type `query` read. Empty: all.
+    /// metrics that triggers, scaling policies and counters read. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
     /// The tenant in Mimir or Thanos.

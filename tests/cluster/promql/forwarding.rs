@@ -17,6 +17,16 @@ const COUNTERS: &str = "---
 {kind: counter, name: agents, type: remote-write}
 ---
 {kind: counter, name: busy, type: query, query: 'sum by (node) (node_load5)', clusters: [web]}
+---
+{kind: trigger, name: small, expr: 'node_memory_MemTotal_bytes < 1', clusters: [web]}
+---
+{kind: counter, name: early, type: record, metric: early, expr: 'node_boot_time_seconds < 1'}
+---
+{kind: machine-profile, name: spare, pool: [127.0.0.1]}
+---
+{kind: action, name: add, type: deploy-node, machine_profile: spare, ssh_profile: ops}
+---
+{kind: scaling-policy, name: web, cluster: web, min: 1, max: 1, deploy: add, dry_run: true, busy: 'node_time_seconds < 1'}
 ";
 
 fn store(name: &str, server: &Server) -> String {
@@ -57,7 +67,14 @@ async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
         own.get("/api/v1/label/__name__/values", &[("match[]", r#"{job=~".+"}"#.to_string())]).await.unwrap();
     assert_eq!(
         serde_json::from_str::<Value>(&kept).unwrap()["data"],
-        json!(["node_load1", "node_load5", "up"])
+        json!([
+            "node_boot_time_seconds",
+            "node_load1",
+            "node_load5",
+            "node_memory_MemTotal_bytes",
+            "node_time_seconds",
+            "up"
+        ])
     );
 
     // While one store is down, the doctor says so, and the other one and the peers go on.

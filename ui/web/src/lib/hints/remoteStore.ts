@@ -7,7 +7,7 @@ export const remoteStore: Hints = withRare(RARE, {
   counters: "The store gets all series of these counters. Their type must be linux, scrape or remote-write.",
   keep: {
     label: "Metrics that the peers keep too",
-    hint: "Regular expressions for whole names. If empty, all metrics. Dashboards and Explore show only these metrics, and the metrics that query counters read.",
+    hint: "Regular expressions for whole names. If empty, all metrics. Dashboards and Explore show only these metrics, and the metrics that triggers, scaling policies and counters read.",
   },
   tenant: "Only for Mimir or Thanos.",
   username: { label: "Log in as", hint: "Only for basic authentication, with a password." },
