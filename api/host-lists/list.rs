@@ -59,7 +59,7 @@ pub(super) fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
         _ => return Err("a line has one address, or an IP address and a name as in /etc/hosts".to_string()),
     };
     if OWN_NAMES.iter().any(|own| name.starts_with(own)) {
-        return Err("every machine has this name for itself".to_string());
+        return Err("this name stands for the local machine".to_string());
     }
     // A connection to this address reaches the peer's own machine.
     if ip.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {

@@ -163,7 +163,7 @@ async fn one_request_runs_a_command_on_several_nodes() {
     let of_node = fixture.get("/api/v1/runs?node=web01").await.json();
     assert_eq!(of_node["items"].as_array().unwrap().len(), 1);
     for (path, body, status, said) in [
-        ("nodes/run", json!({"command": "uptime"}), 422, "name 1 to 1000 nodes"),
+        ("nodes/run", json!({"command": "uptime"}), 422, "name 1 to 1000 hosts"),
         ("nodes/run", json!({"nodes": ["web01", "web09"], "command": "uptime"}), 404, "web09"),
         ("nodes/web01/run", json!({"nodes": ["web02"], "command": "uptime"}), 422, "nodes/run"),
     ] {

@@ -293,7 +293,7 @@ pub fn explain(
 }
 
 fn nodes(count: u32) -> String {
-    if count == 1 { "1 node".to_string() } else { format!("{count} nodes") }
+    if count == 1 { "1 host".to_string() } else { format!("{count} hosts") }
 }
 
 /// How many hosts a cluster should have.

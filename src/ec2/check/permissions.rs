@@ -128,7 +128,7 @@ where
         // AWS does not say whether it looks for the instance before or after it checks the permission.
         Some(code) if code.starts_with("InvalidInstanceID") || code == "IncorrectInstanceState" => finding(
             action,
-            Ok("not checked: that needs an instance, and none in use is put at risk".to_string()),
+            Ok("not checked: AWS can check this only on a real instance, and rscaler does not risk one that is in use".to_string()),
         ),
         Some(_) if is_forbidden(&error) => {
             finding(missing_action(&error).unwrap_or(action), Err(reason(&error)))

@@ -132,9 +132,7 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     }
     match plan.hosts.iter().filter(|host| host.failure.is_some()).count() {
         0 => Ok(()),
-        failed => {
-            Err(Failure::Failed(format!("there is no login on {failed} of {} hosts", plan.hosts.len())))
-        }
+        failed => Err(Failure::Failed(format!("the login failed on {failed} of {} hosts", plan.hosts.len()))),
     }
 }
 
@@ -181,7 +179,7 @@ async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool
     }
     if documents.iter().any(is_trigger) && args.notify.is_empty() {
         eprintln!(
-            "The triggers notify only the receivers of the settings, if there are any: see Notifications on the web page."
+            "The triggers notify only the default receivers, if there are any: see Notifications on the web page."
         );
     }
     if !documents.iter().any(is_trigger) && !args.notify.is_empty() {

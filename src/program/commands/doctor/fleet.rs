@@ -142,8 +142,7 @@ async fn check_triggers(client: &Client) -> Result<Vec<Finding>, Error> {
         findings.push(Finding::warning(CHECK, message, "`rscaler trigger list` says why"));
     }
     if findings.is_empty() {
-        findings
-            .push(Finding::ok(CHECK, "each cluster that is read has triggers, and their expressions work"));
+        findings.push(Finding::ok(CHECK, "every monitored cluster has triggers, and their expressions work"));
     }
     Ok(findings)
 }

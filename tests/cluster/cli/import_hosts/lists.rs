@@ -33,7 +33,7 @@ fn a_list_has_an_address_on_each_line() {
     );
     imported.assert_says(&[
         "node fd00::1 is now named fd00--1",
-        "list:9: every machine has this name for itself",
+        "list:9: this name stands for the local machine",
         "list:10: server is listed already, at list:4",
         "10.0.0.256: hostname: a host name or an IP address is needed",
         "list:12: the address contains a password",

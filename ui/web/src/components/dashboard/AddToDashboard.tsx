@@ -29,7 +29,7 @@ export function AddToDashboard({ opened, ...props }: Props & { opened: boolean }
       {mayChange ? (
         <WithList {...props} />
       ) : (
-        <Empty title="You can see dashboards, but not change them.">That takes the role of an admin.</Empty>
+        <Empty title="You can see dashboards, but not change them.">To change them, you need the role admin.</Empty>
       )}
     </Modal>
   );

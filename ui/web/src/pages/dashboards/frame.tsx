@@ -28,7 +28,7 @@ export function NoRight({ title }: { title: string }) {
     <>
       <Head title={title} crumbs={CRUMBS} />
       <Empty title="You can see dashboards, but not make this change.">
-        That takes an admin of the dashboard's cluster, or of all clusters.
+        You need the role admin for the dashboard's cluster, or for all clusters.
       </Empty>
     </>
   );

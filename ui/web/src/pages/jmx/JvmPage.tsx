@@ -106,7 +106,7 @@ export function JvmPage() {
     <>
       {head}
       <Tabs
-        label="What is shown of it"
+        label="Views of this JVM"
         tabs={TABS}
         shown={isGraphs ? "graphs" : ""}
         onShow={(view) => change({ view }, true)}
