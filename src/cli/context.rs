@@ -71,6 +71,7 @@ pub enum ContextCommand {
     /// Print the name of the current context
     Current,
     /// Switch to a context
+    #[command(alias = "switch")]
     Use {
         /// The name of the context
         #[arg(add = complete::contexts())]

@@ -148,6 +148,7 @@ pub enum TokenCommand {
         expires: Option<Expiry>,
     },
     /// Delete tokens; they stop working at once
+    #[command(alias = "revoke")]
     Delete {
         /// The tokens
         #[arg(required = true, value_parser = values::name_of(Kind::Token), add = complete::names(Kind::Token))]

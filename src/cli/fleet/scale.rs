@@ -28,7 +28,7 @@ pub struct ScaleArgs {
     #[arg(value_name = "COUNT", value_parser = node_count)]
     nodes: Option<u32>,
     /// The same number as an option
-    #[arg(long, value_name = "COUNT", value_parser = node_count, conflicts_with = "nodes")]
+    #[arg(long, alias = "hosts", alias = "nodes", value_name = "COUNT", value_parser = node_count, conflicts_with = "nodes")]
     replicas: Option<u32>,
     #[command(subcommand)]
     command: Option<ScaleCommand>,

@@ -63,12 +63,12 @@ pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) ->
     error(format!("there is no command `{word}`"), first.into_iter().chain([last]))
 }
 
-/// For a word that is not a verb of this noun.
-pub(super) fn no_such_verb(tree: &Command, noun: Noun, word: &str) -> clap::Error {
+/// For a word that is not a verb of this noun. The last word of a line may be meant as a name.
+pub(super) fn no_such_verb(tree: &Command, noun: Noun, word: &str, next: Option<&str>) -> clap::Error {
     let verbs = noun.verbs(tree);
     let is_verb = Noun::all().any(|other| other.meaning(tree, word, true).is_some());
     let as_name = || {
-        let can_be_shown = !is_verb && noun.meaning(tree, "describe", true).is_some();
+        let can_be_shown = !is_verb && next.is_none() && noun.meaning(tree, "describe", true).is_some();
         can_be_shown.then(|| format!("if it is a name, use `rscaler describe {} {word}`", noun.singular()))
     };
     let first = suggest::did_you_mean(word, verbs.iter().map(String::as_str)).or_else(as_name);
@@ -90,6 +90,8 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         return error;
     };
     let usage = usage.to_string();
+    // clap advises to pass an unknown long option as a value, which nobody means.
+    let replaces_advice = word.starts_with("--");
     let tips = if word.starts_with('-') {
         tip(&OPTION_TIPS, word).map(str::to_string).into_iter().collect()
     } else if usage.contains("rscaler run ") {
@@ -102,7 +104,7 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
     } else {
         Vec::new()
     };
-    if !tips.is_empty() {
+    if !tips.is_empty() || replaces_advice {
         error.insert(
             ContextKind::Suggested,
             ContextValue::StyledStrs(tips.into_iter().map(Into::into).collect()),

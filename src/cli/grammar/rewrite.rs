@@ -97,7 +97,7 @@ fn verb_and_noun(tree: &Command, line: &Line) -> Result<Option<Vec<OsString>>, c
     let Some(meaning) = meaning else {
         let is_unknown =
             !is_verb && (command.is_some() || Noun::of(verb).is_some() || !is_own_verb(tree, verb));
-        return if is_unknown { Ok(None) } else { Err(errors::no_such_verb(tree, noun, verb)) };
+        return if is_unknown { Ok(None) } else { Err(errors::no_such_verb(tree, noun, verb, Some(object))) };
     };
     Ok(Some(match name {
         Some(_) => line.replace(2, [meaning.words(), vec![object.to_string()]].concat()),
@@ -115,7 +115,7 @@ fn noun_alone(tree: &Command, noun: Noun, line: Line) -> Result<Rewritten, clap:
     match (line.word(1), noun.meaning(tree, "list", false)) {
         _ if is_list => Ok(Rewritten::Line(line.all)),
         (Some("help"), _) => Ok(Rewritten::HelpOf(noun)),
-        (Some(word), _) => Err(errors::no_such_verb(tree, noun, word)),
+        (Some(word), _) => Err(errors::no_such_verb(tree, noun, word, line.word(2))),
         (None, Some(list)) if !line.asks_for_help => {
             let kind = matches!(list, Meaning::ForAllKinds(_)).then(|| noun.plural().to_string());
             Ok(Rewritten::Line(line.replace(1, list.words().into_iter().chain(kind).collect())))

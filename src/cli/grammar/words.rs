@@ -35,7 +35,7 @@ pub const VERBS: &[&[&str]] = &[
     &["enable"],
     &["disable"],
     &["delete", "rm", "remove"],
-    &["run", "start", "execute"],
+    &["run", "start", "execute", "trigger"],
     &["cancel", "stop", "abort", "kill", "close"],
     &["retry", "rerun"],
     &["logs", "log", "output"],
@@ -63,8 +63,9 @@ const ELSEWHERE: [(Kind, &str, &str); 14] = [
     (Kind::MachineProfile, "test", "machines check"),
 ];
 
-/// Commands of kubectl and gh, each with the command that does the same here.
+/// Commands that users of kubectl, gh and other tools try, each with the command that does the same here.
 pub const PHRASES: &[(&str, &str)] = &[
+    ("alerts ack", "triggers acknowledge"),
     ("api-resources", "explain"),
     ("auth login", "login"),
     ("auth logout", "logout"),
@@ -81,9 +82,14 @@ pub const PHRASES: &[(&str, &str)] = &[
     ("exec", "ssh"),
     ("get history", "history"),
     ("get kinds", "explain"),
+    ("get mutes", "get maintenance-windows"),
+    ("get silences", "get maintenance-windows"),
     ("get status", "status"),
     ("rollout history", "history"),
     ("rollout undo", "undo"),
+    ("tail", "logs --follow"),
+    ("workflow list", "jobs list"),
+    ("workflow run", "jobs run"),
 ];
 
 /// What a command works on.
@@ -184,6 +190,10 @@ impl Noun {
             return Some(Meaning::Elsewhere(words));
         }
         let verb = verb?;
+        // `users add` needs the options of `users create`.
+        if let Some(own) = self.own_verb(tree, verb).filter(|_| verb == "create") {
+            return Some(own);
+        }
         if is_for_all_kinds(tree, verb) && self.takes(verb) {
             return Some(Meaning::ForAllKinds(verb));
         }

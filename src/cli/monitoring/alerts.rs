@@ -26,6 +26,9 @@ pub struct AlertsArgs {
     /// Only alerts of this host
     #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
     node: Option<Name>,
+    /// Only alerts in this state
+    #[arg(long, value_parser = ["firing", "pending", "recovering"])]
+    state: Option<String>,
     #[command(flatten)]
     options: ListOptions,
 }
@@ -62,7 +65,9 @@ pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Do
     }
     let selector = (!selectors.is_empty()).then(|| selectors.join(","));
     let read = async || {
-        Ok::<_, Failure>(client.alerts(args.trigger.as_ref().map(Name::as_str), selector.as_deref()).await?)
+        let mut alerts = client.alerts(args.trigger.as_ref().map(Name::as_str), selector.as_deref()).await?;
+        alerts.retain(|alert| args.state.as_ref().is_none_or(|state| cell(&alert.state) == *state));
+        Ok::<_, Failure>(alerts)
     };
     if format == Format::Table && args.options.is_empty() {
         return print(format, &read().await?);

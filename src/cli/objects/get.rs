@@ -29,6 +29,9 @@ pub struct GetArgs {
     /// Only hosts in this state
     #[arg(long, value_parser = ["ok", "failing", "unreachable", "not-read"], conflicts_with = "names")]
     state: Option<String>,
+    /// Show only the first objects of one kind. Default: all
+    #[arg(long, value_name = "COUNT")]
+    limit: Option<usize>,
     /// Add a column with the labels
     #[arg(long)]
     show_labels: bool,
@@ -44,8 +47,8 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
     let kind = named.first().map_or(args.kind.kind(), |(kind, _)| *kind);
     let has_many_kinds = args.kind.kinds.len() > 1 || named.iter().any(|(other, _)| *other != kind);
     let is_table = args.options.watch || args.options.no_headers || args.show_labels;
-    if has_many_kinds && (args.options.watch || args.sort.is_some()) {
-        return Err(Failure::Usage("--sort and --watch go with one kind".to_string()));
+    if has_many_kinds && (args.options.watch || args.sort.is_some() || args.limit.is_some()) {
+        return Err(Failure::Usage("--sort, --limit and --watch go with one kind".to_string()));
     }
     if args.state.is_some() && (has_many_kinds || kind != Kind::Node || !named.is_empty()) {
         let message = "--state is for lists of hosts, runs and tasks. `rscaler alerts` lists what fires";
@@ -73,6 +76,7 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
         if let Some(column) = column {
             sort::by(column, &mut items);
         }
+        items.truncate(args.limit.unwrap_or(usize::MAX));
         Ok::<_, Failure>(items.into_iter().map(|item| with_kind(kind, item)).collect::<Vec<_>>())
     };
     if !prints_documents {

@@ -70,6 +70,8 @@ fn guessed_spellings_mean_the_usual_command() {
         ("mute host web01 1h", "mute host/web01 1h"),
         ("scale cluster web 5", "scale web 5"),
         ("create user ada --role viewer", "user create ada --role viewer"),
+        ("user add ada --role viewer", "user create ada --role viewer"),
+        ("trigger job release", "jobs run release"),
         ("config use-context prod", "context use prod"),
         ("exec host/web01 -- id", "ssh web01 -- id"),
         ("apply --filename f.yaml --dry-run=client", "apply -f f.yaml --dry-run"),

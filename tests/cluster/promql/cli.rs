@@ -80,7 +80,7 @@ async fn counters_are_tried_without_being_saved() {
         0,
         &["saved for cluster web: 1 series", "saved{cluster=\"web\"} 42"],
     );
-    check(&plane, &["counters", "try", "saved", "--node", "web01"], 1, &["--node: "]);
+    check(&plane, &["counters", "try", "saved", "--node", "web01"], 1, &["--host: "]);
 
     let file = plane.path("new.yaml");
     let arguments = ["counters", "try", "-f", file.to_str().unwrap()];

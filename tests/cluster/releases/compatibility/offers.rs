@@ -60,7 +60,9 @@ fn add_command(lines: &mut BTreeSet<String>, path: &str, command: &Command, vari
 }
 
 fn add_argument(lines: &mut BTreeSet<String>, path: &str, name: &str, argument: &Arg) {
-    if argument.is_required_set() {
+    // Another name for a required option is not another requirement.
+    let is_alias = argument.get_all_aliases().is_some_and(|all| all.contains(&name.trim_start_matches("--")));
+    if argument.is_required_set() && !is_alias {
         lines.insert(format!("requires {path}: {name}"));
     }
     if !argument.get_action().takes_values() {
@@ -140,6 +142,8 @@ fn planted_breaks_are_found() {
     }
     // A new name is no break as long as the old one stays, and a new command may require what it likes.
     assert_eq!(found(of_apply(|prune| prune.long("purge").alias("prune"))), BTreeSet::new());
+    let with_alias = cli().mut_subcommand("apply", |it| it.mut_arg("files", |files| files.alias("from")));
+    assert_eq!(found(with_alias), BTreeSet::new());
     assert_eq!(
         found(cli().subcommand(Command::new("new").arg(Arg::new("it").required(true)))),
         BTreeSet::new()
