@@ -1,7 +1,7 @@
 //! The `rscaler` commands in examples. The program's own parser reads them; none is run.
 
 use clap::error::ErrorKind;
-use rscaler::for_tests::cli::parse;
+use rscaler::for_tests::cli::{command, parse};
 
 use super::assert_none;
 use super::page::Page;
@@ -31,11 +31,14 @@ fn calls(line: &str) -> Result<Vec<Vec<String>>, String> {
 
 /// Why the commands of a page would be refused.
 fn refused(page: &Page) -> Vec<String> {
+    let mut parser = command();
     let mut mistakes = Vec::new();
     let mut check = |place: &str, line: &str, is_mistake: fn(ErrorKind) -> bool| match calls(line) {
         Err(why) => mistakes.push(format!("{place}: `{line}`: {why}")),
         Ok(calls) => {
-            let errors = calls.iter().filter_map(|call| parse(call).err());
+            // `parse` knows all spellings, but builds the tree of commands for each call.
+            let unusual = calls.iter().filter(|call| parser.try_get_matches_from_mut(*call).is_err());
+            let errors = unusual.filter_map(|call| parse(call).err());
             for error in errors.filter(|error| error.use_stderr() && is_mistake(error.kind())) {
                 mistakes.push(format!("{place}: `{line}`: {}", error.to_string().lines().next().unwrap()));
             }
