@@ -142,6 +142,21 @@ impl From<anyhow::Error> for Failure {
 /// The result of a command.
 pub type Done = Result<(), Failure>;
 
+/// Does the same with each run, task or session. A refusal of one does not stop the others, but fails the command.
+pub(crate) async fn for_each(ids: &[u64], work: impl AsyncFn(u64) -> Done) -> Done {
+    let mut done = Ok(());
+    for id in ids {
+        match work(*id).await {
+            Err(failure) if ids.len() > 1 && failure.exit_status() == 1 => {
+                eprintln!("rscaler: {}", failure.message().unwrap_or_default());
+                done = Err(Failure::Status(1));
+            }
+            other => other?,
+        }
+    }
+    done
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]

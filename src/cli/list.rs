@@ -1,6 +1,7 @@
 //! Prints the result of a command that lists something: once, or with `--watch` again for each row that changes.
 
 use std::collections::HashMap;
+use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -67,6 +68,11 @@ impl<'a, T: Serialize> List<'a, T> {
             self.print_rows(format, &items, 0..items.len())?;
         } else {
             output::items(format, &items, self.columns)?;
+        }
+        // Names are usually piped to another command, which would miss the older items.
+        let is_told = format == Format::Name || std::io::stdout().is_terminal();
+        if is_told && self.newest == Some(items.len()) {
+            eprintln!("the list stops after the newest {}: raise --limit to see more", items.len());
         }
         Ok(items)
     }

@@ -154,6 +154,11 @@ pub fn shortened(text: &str, max: usize) -> String {
     }
 }
 
+/// A number with its noun: `1 host`, `2 hosts`.
+pub(crate) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 /// Replaces control characters by their escape sequences, so that text from hosts and peers can't control the terminal.
 pub fn printable(text: &str) -> String {
     text.chars()
@@ -243,6 +248,11 @@ mod tests {
         let lines: Vec<String> =
             table(&items, columns, None).lines().map(|line| line.trim_end().to_string()).collect();
         assert_eq!(lines, [" NAME   PORT", " web01  22", " db     -"]);
+    }
+
+    #[test]
+    fn only_one_is_singular() {
+        assert_eq!([0, 1, 2].map(|count| counted(count, "host")), ["0 hosts", "1 host", "2 hosts"]);
     }
 
     #[test]

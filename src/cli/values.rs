@@ -41,6 +41,16 @@ pub(crate) fn without_noun<'a>(noun: &str, text: &'a str) -> &'a str {
     after.map_or(text, |(_, rest)| rest)
 }
 
+/// Refuses a selector without a condition, which an unset variable of a script gives. It would choose all objects.
+pub(crate) fn check_selector(text: &str) -> Result<(), String> {
+    match text.parse::<rscaler_model::LabelSelector>() {
+        Ok(selector) if selector.0.is_empty() => {
+            Err("--label is empty, and would choose all objects: give labels such as app=web".to_string())
+        }
+        _ => Ok(()),
+    }
+}
+
 /// The actor of an event.
 pub(crate) fn actor(text: &str) -> Result<String, String> {
     let is_one =

@@ -245,6 +245,8 @@ async fn list(client: &Client, format: Format, table: (Kind, &[Column<Value>]), 
 }
 
 async fn delete(client: &Client, kind: Kind, names: &[Name], yes: bool) -> Done {
+    let objects: Vec<(Kind, Name)> = names.iter().map(|name| (kind, name.clone())).collect();
+    crate::objects::delete::check_all_exist(client, &objects).await?;
     let names: Vec<&str> = names.iter().map(Name::as_str).collect();
     confirm(yes, &format!("delete {kind} `{}`", names.join("`, `")))?;
     for name in names {

@@ -66,7 +66,13 @@ pub(crate) async fn logout(at: &Where) -> Done {
 }
 
 pub(crate) async fn whoami(client: &Client, format: Format) -> Done {
-    output::object(format, &client.whoami().await?)
+    let identity = client.whoami().await?;
+    let mut fields = output::value(&identity)?;
+    if format == Format::Table {
+        fields["grants"] =
+            identity.grants.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ").into();
+    }
+    output::object(format, &fields)
 }
 
 #[cfg(test)]

@@ -81,7 +81,7 @@ const DECISIONS: &[Column<ScalingDecision>] = &[
     ("when", |decision| moment(&decision.at)),
     ("hosts", |decision| format!("{} to {}", decision.from, decision.to)),
     ("why", |decision| cell(&decision.reason)),
-    ("only recorded", |decision| if decision.dry_run { "yes".to_string() } else { String::new() }),
+    ("dry run", |decision| if decision.dry_run { "yes".to_string() } else { String::new() }),
 ];
 
 const RULES: &[Column<RuleWant>] = &[

@@ -9,7 +9,7 @@ use rscaler_types::{Kind, Name, TerminalSession};
 use tokio::time::sleep;
 
 use crate::complete;
-use crate::failure::{Done, Failure};
+use crate::failure::{Done, Failure, for_each};
 use crate::list::{List, ListOptions};
 use crate::output::{Column, Format, cell, moment};
 use crate::values;
@@ -48,9 +48,9 @@ pub enum SessionsCommand {
     },
     /// Close a terminal that somebody has open
     Close {
-        /// The session's number
-        #[arg(value_parser = values::number_of("session"))]
-        id: u64,
+        /// The numbers of the sessions
+        #[arg(required = true, value_name = "ID", value_parser = values::number_of("session"))]
+        ids: Vec<u64>,
     },
 }
 
@@ -81,10 +81,11 @@ pub(crate) async fn sessions(client: &Client, format: Format, command: SessionsC
         SessionsCommand::Export { id } => {
             Ok(std::io::stdout().write_all(recording(client, id).await?.as_bytes())?)
         }
-        SessionsCommand::Close { id } => {
-            client.cancel_run(id).await?;
-            eprintln!("closing session {id}");
-            Ok(())
+        SessionsCommand::Close { ids } => {
+            for_each(&ids, async |id| {
+                Ok(client.cancel_run(id).await.map(|_| eprintln!("closing session {id}"))?)
+            })
+            .await
         }
     }
 }

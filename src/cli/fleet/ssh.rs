@@ -51,6 +51,9 @@ pub struct SshArgs {
     /// Give the command a terminal
     #[arg(short = 't', long, requires = "command")]
     terminal: bool,
+    /// Keep each argument of the command as it is. Without this, the host's shell splits them again, as with OpenSSH
+    #[arg(long)]
+    quote: bool,
     // For `exec -it`, as with kubectl. Standard input is always passed on.
     #[arg(short = 'i', hide = true)]
     _interactive: bool,
@@ -95,7 +98,14 @@ pub(crate) fn ssh(at: &Where, args: SshArgs) -> Done {
         ssh.arg("-t");
     }
     // Without `--`, `ssh` also looks for options after the host, where the command begins.
-    ssh.args(["--", &format!("{}{SUFFIX}", args.node)]).args(&args.command);
+    ssh.args(["--", &format!("{}{SUFFIX}", args.node)]);
+    if args.quote && args.command.len() > 1 {
+        // A single word is a script, as with `run`.
+        let words = args.command.iter().map(String::as_str);
+        ssh.arg(shlex::try_join(words).map_err(|error| Failure::Usage(error.to_string()))?);
+    } else {
+        ssh.args(&args.command);
+    }
     replace_by(ssh)
 }
 

@@ -3,29 +3,35 @@
 use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use super::words::{Noun, VERBS};
+use super::words::{Noun, PHRASES, VERBS};
 use crate::suggest;
 
 const USE_JQ: &str = "use `-o json` with jq, or `-o name`";
+const USE_STDIN: &str = "the value comes from standard input: rscaler secrets create NAME < FILE";
 
 /// Commands of other tools that have no counterpart of the same form.
-const COMMAND_TIPS: [(&[&str], &str); 8] = [
+const COMMAND_TIPS: [(&[&str], &str); 9] = [
     (&["top"], "ask with PromQL, as in `rscaler query 'topk(5, node_load1)'`"),
     (&["port-forward"], "use `rscaler ssh web01 -N -L 8080:localhost:80`"),
     (&["cordon", "silence"], "`rscaler mute host/web01 2h` holds back the alerts and steps of a host"),
     (&["uncordon"], "`rscaler unmute host/web01` ends a mute"),
     (&["set", "annotate", "update", "replace"], "change objects with `edit`, `patch`, `label` or `apply`"),
-    (&["auth"], "use `rscaler login`, `rscaler logout` or `rscaler whoami`"),
+    (&["auth"], "`rscaler whoami` shows your roles; `rscaler login` and `rscaler logout` change who you are"),
     (&["config"], "use `rscaler contexts` for addresses and tokens, or `rscaler settings`"),
-    (&["workflow", "rollout", "deploy"], "a release is a job: see `rscaler jobs --help`"),
+    (&["workflow", "deploy"], "a release is a job: see `rscaler jobs --help`"),
+    (
+        &["rollout"],
+        "a release is a run of a job: `rscaler runs list --job NAME` lists them. To go back, run the job with the earlier version",
+    ),
 ];
 
 /// The same for options.
-const OPTION_TIPS: [(&[&str], &str); 5] = [
+const OPTION_TIPS: [(&[&str], &str); 6] = [
     (&["-n", "--namespace"], "there are no namespaces: choose objects with --cluster or --label"),
     (&["-A", "--all-namespaces"], "there are no namespaces: a list has the objects of all clusters"),
     (&["--jq", "-q", "--template"], USE_JQ),
-    (&["--tail"], "pipe the output to `tail`"),
+    (&["--json"], "--json takes no fields: put it last, and choose fields with jq"),
+    (&["--body", "--from-literal", "--from-file"], USE_STDIN),
     (&["--log", "--log-failed"], "`rscaler logs NUMBER` prints the output of a run"),
 ];
 
@@ -60,7 +66,11 @@ pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) ->
     }
     let first = known_tip.or_else(|| suggest::did_you_mean(word, known));
     let last = "`rscaler --help` lists the commands".to_string();
-    error(format!("there is no command `{word}`"), first.into_iter().chain([last]))
+    // `auth login` exists, so the second word of `auth can-i` is the wrong one.
+    let begins_phrase = PHRASES.iter().any(|(typed, _)| typed.split_once(' ').is_some_and(|it| it.0 == word));
+    let typed =
+        next.filter(|_| begins_phrase).map_or_else(|| word.to_string(), |next| format!("{word} {next}"));
+    error(format!("there is no command `{typed}`"), first.into_iter().chain([last]))
 }
 
 /// For a word that is not a verb of this noun. The last word of a line may be meant as a name.
@@ -84,6 +94,15 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![USE_JQ.into()]));
         return error;
     }
+    if let (Some(ContextValue::String(option)), Some(ContextValue::String(value))) =
+        (error.get(ContextKind::InvalidArg), error.get(ContextKind::InvalidValue))
+        && option.starts_with("--limit")
+        && value.starts_with(char::is_alphabetic)
+    {
+        let tip = "-L is short for --limit. `rscaler get KIND --show-labels` adds a column with the labels";
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        return error;
+    }
     let (Some(ContextValue::String(word)), Some(ContextValue::StyledStr(usage)), ErrorKind::UnknownArgument) =
         (error.get(ContextKind::InvalidArg), error.get(ContextKind::Usage), error.kind())
     else {
@@ -101,6 +120,8 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         ]
     } else if usage.contains("rscaler ssh ") {
         vec![format!("a command comes last, after `--`: rscaler ssh web01 -- {word}")]
+    } else if usage.contains("rscaler secrets create ") || usage.contains("rscaler secrets set ") {
+        vec![format!("a secret has a name and no type, and {USE_STDIN}")]
     } else {
         Vec::new()
     };

@@ -32,6 +32,7 @@ pub(super) fn rewrite(tree: &Command, line: Vec<OsString>) -> Result<Rewritten, 
         let meant = meant.split(' ').map(str::to_string).collect();
         return Ok(Rewritten::Line(line.replace(typed.split(' ').count(), meant)));
     }
+    line.put_objects_before_changes();
     let Some(first) = line.word(0).filter(|word| *word != "help") else {
         return Ok(Rewritten::Line(line.all));
     };
@@ -151,7 +152,7 @@ impl Line {
                 "--" => break,
                 "-h" | "--help" => line.asks_for_help = true,
                 // The spellings of gh and kubectl.
-                "--json" => line.all[position] = "--output=json".into(),
+                "--json" if !line.has_fields_after(position) => line.all[position] = "--output=json".into(),
                 "--dry-run=client" | "--dry-run=server" => line.all[position] = "--dry-run".into(),
                 option if option.len() > 1 && option.starts_with('-') => {
                     let command = line.word(0).and_then(|first| tree.find_subcommand(first));
@@ -164,6 +165,23 @@ impl Line {
             position += 1;
         }
         line
+    }
+
+    /// Whether a word follows this option, although the command is complete. In gh, `--json` takes the names of fields.
+    fn has_fields_after(&self, position: usize) -> bool {
+        let next = self.all.get(position + 1);
+        self.words.len() > 1 && next.is_some_and(|word| !word.to_string_lossy().starts_with('-'))
+    }
+
+    /// `xargs` puts the objects last: `label zone=b host/web01`. clap needs one of them first.
+    fn put_objects_before_changes(&mut self) {
+        let is_object = |word: &str| !word.contains('=') && !word.ends_with('-');
+        let object = self.words.iter().skip(1).position(|(_, word)| is_object(word));
+        if let (Some("label" | "patch"), Some(changes @ 1..)) = (self.word(0), object) {
+            let (position, word) = self.words[changes + 1].clone();
+            self.all.swap(self.words[1].0, position);
+            self.words[changes + 1].1 = std::mem::replace(&mut self.words[1].1, word);
+        }
     }
 
     fn word(&self, number: usize) -> Option<&str> {

@@ -1,8 +1,9 @@
 //! `alerts`: what is wrong now, and where.
 
 use clap::Args;
-use rscaler_client::Client;
+use rscaler_client::{Client, Error};
 use rscaler_types::{Alert, Kind, Name};
+use serde::Serialize;
 
 use super::triggers::standing;
 use crate::failure::{Done, Failure};
@@ -33,18 +34,54 @@ pub struct AlertsArgs {
     options: ListOptions,
 }
 
-pub(crate) const COLUMNS: &[Column<Alert>] = &[
-    ("state", |alert| standing(alert.state) + if alert.muted_by.is_some() { ", muted" } else { "" }),
-    ("since", |alert| ago(&alert.fired.unwrap_or(alert.since))),
-    ("trigger", |alert| cell(&alert.trigger)),
-    ("severity", |alert| cell(&alert.labels.get("severity"))),
-    ("host", |alert| cell(&alert.node)),
-    ("labels", |alert| shortened(&printable(&own_labels(alert)), SUMMARY_SHOWN_MAX)),
-    ("value", |alert| alert.value.map_or("-".to_string(), rscaler_model::rounded)),
-    ("summary", |alert| {
+/// An alert in a list.
+#[derive(Serialize)]
+#[serde(transparent)]
+pub(crate) struct ListedAlert {
+    pub(crate) alert: Alert,
+    /// Who has acknowledged its trigger since it fired.
+    #[serde(skip)]
+    acknowledged_by: Option<String>,
+}
+
+pub(crate) const COLUMNS: &[Column<ListedAlert>] = &[
+    ("state", state),
+    ("since", |it| ago(&it.alert.fired.unwrap_or(it.alert.since))),
+    ("trigger", |it| cell(&it.alert.trigger)),
+    ("severity", |it| cell(&it.alert.labels.get("severity"))),
+    ("host", |it| cell(&it.alert.node)),
+    ("labels", |it| shortened(&printable(&own_labels(&it.alert)), SUMMARY_SHOWN_MAX)),
+    ("value", |it| it.alert.value.map_or("-".to_string(), rscaler_model::rounded)),
+    ("summary", |ListedAlert { alert, .. }| {
         shortened(&cell(&alert.annotations.keys().next().map(|_| &alert.summary)), SUMMARY_SHOWN_MAX)
     }),
 ];
+
+fn state(listed: &ListedAlert) -> String {
+    let muted = if listed.alert.muted_by.is_some() { ", muted" } else { "" };
+    let acknowledged =
+        listed.acknowledged_by.as_ref().map(|by| format!(", acknowledged by {}", printable(by)));
+    format!("{}{muted}{}", standing(listed.alert.state), acknowledged.unwrap_or_default())
+}
+
+/// The alerts of a trigger, or those with some labels.
+pub(crate) async fn read(
+    client: &Client,
+    trigger: Option<&Name>,
+    selector: Option<&str>,
+) -> Result<Vec<ListedAlert>, Error> {
+    let alerts = client.alerts(trigger.map(Name::as_str), selector).await?;
+    // A caller may see an alert without seeing its trigger.
+    let states =
+        if alerts.is_empty() { Vec::new() } else { client.trigger_states().await.unwrap_or_default() };
+    let listed = |alert: Alert| {
+        let state = states.iter().find(|state| state.trigger == alert.trigger);
+        let acknowledgement = state.and_then(|state| state.acknowledged.as_ref());
+        let since_firing = acknowledgement.filter(|it| alert.fired.is_some_and(|fired| fired.0 <= it.at.0));
+        ListedAlert { acknowledged_by: since_firing.map(|it| it.by.clone()), alert }
+    };
+    Ok(alerts.into_iter().map(listed).collect())
+}
 
 fn own_labels(alert: &Alert) -> String {
     let mut own = rscaler_model::Alert::new(alert.labels.clone(), None);
@@ -64,19 +101,19 @@ pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Do
         selectors.push(format!("{kind}={name}"));
     }
     let selector = (!selectors.is_empty()).then(|| selectors.join(","));
-    let read = async || {
-        let mut alerts = client.alerts(args.trigger.as_ref().map(Name::as_str), selector.as_deref()).await?;
-        alerts.retain(|alert| args.state.as_ref().is_none_or(|state| cell(&alert.state) == *state));
+    let chosen = async || {
+        let mut alerts = read(client, args.trigger.as_ref(), selector.as_deref()).await?;
+        alerts.retain(|it| args.state.as_ref().is_none_or(|state| cell(&it.alert.state) == *state));
         Ok::<_, Failure>(alerts)
     };
     if format == Format::Table && args.options.is_empty() {
-        return print(format, &read().await?);
+        return print(format, &chosen().await?);
     }
-    let name = |alert: &Alert| format!("{}{}", alert.trigger, cell(&alert.labels));
-    List::new(COLUMNS, name).print(format, &args.options, read).await.map(|_| ())
+    let name = |it: &ListedAlert| format!("{}{}", it.alert.trigger, cell(&it.alert.labels));
+    List::new(COLUMNS, name).print(format, &args.options, chosen).await.map(|_| ())
 }
 
-pub(super) fn print(format: Format, alerts: &[Alert]) -> Done {
+pub(super) fn print(format: Format, alerts: &[ListedAlert]) -> Done {
     if alerts.is_empty() && format == Format::Table {
         return output::say("no alerts");
     }

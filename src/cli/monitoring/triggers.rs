@@ -1,6 +1,7 @@
 //! `trigger`: shows states, runs steps by hand, and tests triggers against stored samples.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Subcommand;
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
@@ -19,6 +20,9 @@ use crate::output;
 use crate::output::{Column, Format, ago, cell, coloured, moment, printable};
 use crate::runs::run::Waiting;
 use crate::values;
+
+/// A peer tests an expression at a limited number of times. Beyond about this range, it skips some of the usual evaluations.
+const FINELY_TESTED_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// What can be done with triggers.
 #[derive(Subcommand, Debug)]
@@ -131,6 +135,16 @@ fn last_fired(firing: &TriggerFiring) -> String {
     format!("last fired{node} {} ago{}{held}", ago(&firing.fired), followed(firing))
 }
 
+/// A line for the last firing on each host. The firings of single series name no host, so one line stands for all of them.
+fn last_firings(state: &TriggerState) -> Vec<String> {
+    let is_of_series = |firing: &&TriggerFiring| firing.node.is_none();
+    let failed = newest(state, |firing| is_of_series(firing) && firing.run_state == Some(RunState::Failed));
+    let count = state.firings.iter().filter(is_of_series).count();
+    let others = if count > 1 { format!(" (one of {count} series)") } else { String::new() };
+    let of_series = failed.or_else(|| newest(state, is_of_series)).map(|firing| last_fired(firing) + &others);
+    state.firings.iter().filter(|firing| !is_of_series(firing)).map(last_fired).chain(of_series).collect()
+}
+
 /// What followed a firing: `, run 7 failed: ...`.
 fn followed(firing: &TriggerFiring) -> String {
     let Some(run) = firing.run else {
@@ -177,7 +191,7 @@ fn saw(evidence: &[Evidence]) -> String {
 pub(crate) fn summary(status: &TriggerStatus, trigger: &Value) -> Vec<String> {
     let mut lines = vec![state(&status.state), format!("fires when {}", kind::condition(trigger))];
     lines.extend(status.problem.iter().map(|problem| coloured(&printable(problem), 33)));
-    lines.extend(status.state.firings.iter().map(last_fired));
+    lines.extend(last_firings(&status.state));
     if let Some(one) = &status.state.acknowledged {
         lines.push(format!("acknowledged by {} at {}: {}", one.by, moment(&one.at), printable(&one.note)));
     }
@@ -234,7 +248,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                 ))?;
             }
             if trigger["expr"].is_string() {
-                return super::alerts::print(format, &client.alerts(Some(name.as_str()), None).await?);
+                return super::alerts::print(format, &super::alerts::read(client, Some(&name), None).await?);
             }
             output::items(format, &status.state.subjects, SUBJECTS)
         }
@@ -267,6 +281,13 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                 return output::object(format, &test);
             }
             eprintln!("{} samples since {}", test.samples, moment(&test.from));
+            if Duration::from(since) > FINELY_TESTED_MAX
+                && client.get::<Value>(Kind::Trigger, name.as_str()).await?["expr"].is_string()
+            {
+                eprintln!(
+                    "a long range is tested in coarse steps, about one minute for a week, so shorter peaks may be missing"
+                );
+            }
             if test.rolled_up_before.is_some() {
                 let before = moment(&test.rolled_up_before);
                 eprintln!(
@@ -320,6 +341,13 @@ mod tests {
         assert!(last_run(&all).starts_with("9 "));
         assert!(last_run(&trigger(json!([failed, succeeded]))).starts_with("7 "));
         assert_eq!(last_run(&trigger(json!([succeeded]))), "succeeded");
+    }
+
+    #[test]
+    fn the_firings_of_several_series_are_one_line() {
+        let fired = |run: u64| json!({"active": true, "fired": "2026-01-02T03:04:05Z", "run": run});
+        let lines = last_firings(&trigger(json!([fired(7), fired(9), fired(8)])));
+        assert!(lines.len() == 1 && lines[0].ends_with("run 9 (one of 3 series)"), "{lines:?}");
     }
 
     #[test]

@@ -44,6 +44,9 @@ pub struct PatchArgs {
     /// A merge patch in JSON or YAML, instead of fields
     #[arg(short, long)]
     patch: Option<String>,
+    /// Show what would change, without changing it
+    #[arg(long)]
+    dry_run: bool,
 }
 
 #[derive(Args, Debug)]
@@ -60,6 +63,9 @@ pub struct LabelArgs {
     /// Change all objects of the kind
     #[arg(long)]
     all: bool,
+    /// Show what would change, without changing it
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     selection: Selection,
 }
@@ -75,6 +81,9 @@ pub struct SwitchArgs {
     /// Change all objects of the kind
     #[arg(long, conflicts_with = "names")]
     all: bool,
+    /// Show what would change, without changing it
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     selection: Selection,
 }
@@ -89,7 +98,7 @@ pub(crate) async fn create(client: &Client, format: Format, args: CreateArgs) ->
         documents.push(typed(&fields.into())?.to_document());
     }
     let explain = |error: rscaler_client::Error| match args.kind {
-        Some(_) => Failure::from(error).naming(|pointer| field_of(pointer.trim_start_matches("/0"))),
+        Some(_) => Failure::from(error).naming(field_in_document),
         None => sources.explain(Failure::from(error)),
     };
     let apply = async |dry_run| {
@@ -114,13 +123,22 @@ pub(crate) async fn patch(client: &Client, format: Format, args: PatchArgs) -> D
         _ => return Err(Failure::Usage("give either FIELD=VALUE or --patch".to_string())),
     };
     let before: Value = client.get(kind, name.as_str()).await?;
-    send(client, format, (kind, &before), &patch.to_patch(kind, &before), "patched").await
+    let patch = patch.to_patch(kind, &before);
+    let objects = [(kind, before)];
+    if args.dry_run {
+        return preview(client, format, &objects, &patch).await;
+    }
+    send(client, format, &objects, &patch, "patched").await
 }
 
 pub(crate) async fn label(client: &Client, format: Format, args: LabelArgs) -> Done {
     let mut names = Vec::new();
     let mut labels = Map::new();
     for word in args.words {
+        if word.split_once(',').is_some_and(|(_, rest)| rest.contains('=') || rest.ends_with('-')) {
+            let apart = word.replace(',', " ");
+            return Err(Failure::Usage(format!("`{word}`: put spaces between labels, as in `{apart}`")));
+        }
         match (word.split_once('='), word.strip_suffix('-')) {
             (Some((key, value)), _) => drop(labels.insert(key.to_string(), value.into())),
             (None, Some(key)) => drop(labels.insert(key.to_string(), Value::Null)),
@@ -142,10 +160,11 @@ pub(crate) async fn label(client: &Client, format: Format, args: LabelArgs) -> D
         }
     }
     let effect = if labels.values().all(Value::is_null) { "unlabeled" } else { "labeled" };
-    for (kind, object) in &objects {
-        send(client, format, (*kind, object), &json!({"labels": labels}), effect).await?;
+    let patch = json!({"labels": labels});
+    if args.dry_run {
+        return preview(client, format, &objects, &patch).await;
     }
-    Ok(())
+    send(client, format, &objects, &patch, effect).await
 }
 
 /// Runs `rscaler enable` or `rscaler disable`.
@@ -159,10 +178,12 @@ pub(crate) async fn set_enabled(client: &Client, format: Format, args: SwitchArg
         )));
     }
     let effect = if enabled { "enabled" } else { "disabled" };
-    for (kind, object) in read_chosen(client, &args.kind, &args.names, &args.selection, args.all).await? {
-        send(client, format, (kind, &object), &json!({"enabled": enabled}), effect).await?;
+    let objects = read_chosen(client, &args.kind, &args.names, &args.selection, args.all).await?;
+    let patch = json!({"enabled": enabled});
+    if args.dry_run {
+        return preview(client, format, &objects, &patch).await;
     }
-    Ok(())
+    send(client, format, &objects, &patch, effect).await
 }
 
 /// Reads all objects before the first one is changed, so that a mistyped name changes nothing.
@@ -173,32 +194,73 @@ async fn read_chosen(
     selection: &Selection,
     all: bool,
 ) -> Result<Vec<(Kind, Value)>, Failure> {
-    if subject.name.is_none() && names.is_empty() && selection.is_empty() && !all {
-        return Err(subject.lacks_name().and(". Or choose them with --label, --cluster or --all"));
-    }
     let mut objects = Vec::new();
-    for (kind, name) in selection.objects(client, subject, names).await? {
+    for (kind, name) in selection.objects_to_change(client, subject, names, all).await? {
         objects.push((kind, client.get(kind, name.as_str()).await?));
     }
     Ok(objects)
 }
 
-/// Patches an object, and prints the `effect` or the new document.
+/// Patches the objects, and prints the `effect` or the new document of each.
 async fn send(
     client: &Client,
     format: Format,
-    (kind, before): (Kind, &Value),
+    objects: &[(Kind, Value)],
     patch: &Value,
     effect: &str,
 ) -> Done {
-    let name = output::field(before, "name");
-    let after = client.patch(kind, &name, patch).await?;
-    let effect = if after["version"] == before["version"] { "unchanged" } else { effect };
-    match format {
-        Format::Json => output::object(format, &super::with_kind(kind, after)),
-        Format::Yaml => output::say("---").and_then(|()| output::documents(&[kind::document(kind, &after)])),
-        _ => output::say(&format!("{kind}/{name} {effect}")),
+    for (kind, before) in objects {
+        let name = output::field(before, "name");
+        let after = client.patch(*kind, &name, patch).await?;
+        let effect = if after["version"] == before["version"] { "unchanged" } else { effect };
+        match format {
+            Format::Json => output::object(format, &super::with_kind(*kind, after))?,
+            Format::Yaml => {
+                output::say("---")?;
+                output::documents(&[kind::document(*kind, &after)])?;
+            }
+            _ => output::say(&format!("{kind}/{name} {effect}"))?,
+        }
     }
+    Ok(())
+}
+
+/// Prints what a patch would change. Only `apply` has a dry run in the API, so it gets the patched documents.
+async fn preview(client: &Client, format: Format, objects: &[(Kind, Value)], patch: &Value) -> Done {
+    let mut documents = Vec::new();
+    for (kind, before) in objects {
+        let mut document = before.clone();
+        merge(&mut document, patch);
+        if document["name"] != before["name"] {
+            return Err(Failure::Failed("the name of an object can't be changed".to_string()));
+        }
+        documents.push(super::with_kind(*kind, document));
+    }
+    if documents.is_empty() {
+        return Ok(());
+    }
+    let options = ApplyOptions { dry_run: true, ..ApplyOptions::default() };
+    let plan = client.apply_values(&documents, &options).await;
+    print_applied(format, &plan.map_err(|error| Failure::from(error).naming(field_in_document))?)
+}
+
+/// The field that a pointer into a list of documents means: `/0/port` is `port`.
+fn field_in_document(pointer: &str) -> String {
+    field_of(pointer.trim_start_matches('/').trim_start_matches(|c: char| c.is_ascii_digit()))
+}
+
+/// Applies a merge patch, as RFC 7386 defines it.
+fn merge(target: &mut Value, patch: &Value) {
+    let Some(changes) = patch.as_object() else { return target.clone_from(patch) };
+    let mut fields = target.as_object_mut().map(std::mem::take).unwrap_or_default();
+    for (key, change) in changes {
+        if change.is_null() {
+            fields.remove(key);
+        } else {
+            merge(fields.entry(key).or_insert(Value::Null), change);
+        }
+    }
+    *target = fields.into();
 }
 
 /// Splits the arguments into one object and its fields. Values are texts, except for lists and maps.

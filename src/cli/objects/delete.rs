@@ -1,9 +1,10 @@
 //! `delete`: deletes objects by name, by labels, or those of some documents.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
-use rscaler_client::Client;
+use rscaler_client::{Client, Error};
 use rscaler_types::{Kind, Name};
 use serde_json::Value;
 
@@ -35,7 +36,7 @@ pub struct DeleteArgs {
     /// Succeed even if an object does not exist
     #[arg(long)]
     ignore_not_found: bool,
-    /// Only list the objects
+    /// Only list the objects, and check that no other object uses them
     #[arg(long)]
     dry_run: bool,
     /// Do not ask for confirmation
@@ -49,45 +50,116 @@ pub struct DeleteArgs {
 pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) -> Done {
     let mut objects = match &args.kind {
         None => objects_of(&Sources::read(&args.files)?)?,
-        Some(subject)
-            if subject.name.is_none() && args.names.is_empty() && args.selection.is_empty() && !args.all =>
-        {
-            return Err(subject.lacks_name().and(". Or choose them with --label, --cluster or --all"));
-        }
-        Some(subject) => args.selection.objects(client, subject, &args.names).await?,
+        Some(subject) => args.selection.objects_to_change(client, subject, &args.names, args.all).await?,
     };
+    let mut seen = BTreeSet::new();
+    objects.retain(|object| seen.insert(object.clone()));
     if objects.is_empty() {
         return Ok(());
+    }
+    let are_named = args.selection.is_empty() && !args.all;
+    if are_named && !args.ignore_not_found {
+        check_all_exist(client, &objects).await?;
     }
     if !args.dry_run {
         confirm(args.yes, &format!("delete {}", in_words(&objects)))?;
     }
     let has_many_kinds = objects.iter().any(|(kind, _)| *kind != objects[0].0);
     let may_reorder = has_many_kinds || !args.files.is_empty();
+    let has_many = objects.len() > 1;
+    let with_rest = |failure: Failure, rest: &[(Kind, Name)]| {
+        if has_many { failure.and(&format!("\n  not deleted: {}", in_words(rest))) } else { failure }
+    };
+    let mut gone = BTreeSet::new();
     while !objects.is_empty() {
-        let count = objects.len();
+        let round = std::mem::take(&mut objects);
         let mut conflict = None;
-        for (kind, name) in std::mem::take(&mut objects) {
-            let deleted = if args.dry_run {
-                client.get::<Value>(kind, name.as_str()).await.map(|_| ())
+        for (position, (kind, name)) in round.iter().enumerate() {
+            let outcome = if args.dry_run {
+                pretend(client, *kind, name, &mut gone).await
             } else {
-                client.delete(kind, name.as_str()).await
+                client.delete(*kind, name.as_str()).await.map(|()| Outcome::Deleted).or_else(Outcome::of)
             };
-            match deleted {
-                Ok(()) if format == Format::Name => output::say(&format!("{kind}/{name}"))?,
-                Ok(()) if args.dry_run => output::say(&format!("{kind}/{name} would be deleted"))?,
-                Ok(()) => eprintln!("{kind}/{name} deleted"),
-                Err(error) if error.status() == Some(404) && args.ignore_not_found => {}
-                // An object that uses this one may be deleted later in this round.
-                Err(error) if error.status() == Some(409) && may_reorder => {
-                    conflict.get_or_insert(error);
-                    objects.push((kind, name));
+            let failure = match outcome {
+                Ok(Outcome::Deleted) => {
+                    say_deleted(format, &format!("{kind}/{name}"), &args)?;
+                    continue;
                 }
-                Err(error) => return Err(error.into()),
-            }
+                Ok(Outcome::Missing(_)) if args.ignore_not_found => continue,
+                // An object that uses this one may be deleted later in this round.
+                Ok(Outcome::InUse(failure)) if may_reorder => {
+                    conflict.get_or_insert(failure);
+                    objects.push((*kind, name.clone()));
+                    continue;
+                }
+                Ok(Outcome::Missing(failure) | Outcome::InUse(failure)) | Err(failure) => failure,
+            };
+            return Err(with_rest(failure, &[&objects[..], &round[position..]].concat()));
         }
-        if let Some(error) = conflict.filter(|_| objects.len() == count) {
-            return Err(Failure::from(error).and(&format!("\n  not deleted: {}", in_words(&objects))));
+        if let Some(failure) = conflict.filter(|_| objects.len() == round.len()) {
+            return Err(with_rest(failure, &objects));
+        }
+    }
+    Ok(())
+}
+
+/// The result of one deletion.
+enum Outcome {
+    Deleted,
+    Missing(Failure),
+    InUse(Failure),
+}
+
+impl Outcome {
+    fn of(error: Error) -> Result<Outcome, Failure> {
+        match error.status() {
+            Some(404) => Ok(Outcome::Missing(error.into())),
+            Some(409) => Ok(Outcome::InUse(error.into())),
+            _ => Err(error.into()),
+        }
+    }
+}
+
+/// What a deletion would do after the deletion of the objects in `gone`. Adds the object to `gone` if it would succeed.
+async fn pretend(
+    client: &Client,
+    kind: Kind,
+    name: &Name,
+    gone: &mut BTreeSet<(Kind, Name)>,
+) -> Result<Outcome, Failure> {
+    let references = match client.references(kind, name).await {
+        Ok(references) => references,
+        Err(error) => return Outcome::of(error),
+    };
+    let users = references.iter().filter_map(|it| Some((kind::of(&it.kind)?, it.name.clone())));
+    let users: Vec<(Kind, Name)> = users.filter(|user| !gone.contains(user)).collect();
+    if !users.is_empty() {
+        let message = format!("{} `{name}` is in use by {}", kind::singular(kind), in_words(&users));
+        return Ok(Outcome::InUse(Failure::Failed(message)));
+    }
+    gone.insert((kind, name.clone()));
+    Ok(Outcome::Deleted)
+}
+
+fn say_deleted(format: Format, object: &str, args: &DeleteArgs) -> Done {
+    match format {
+        Format::Name => output::say(object),
+        _ if args.dry_run => output::say(&format!("{object} would be deleted")),
+        _ => {
+            eprintln!("{object} deleted");
+            Ok(())
+        }
+    }
+}
+
+/// Fails if one of several objects does not exist, so that a mistyped name deletes nothing.
+pub(crate) async fn check_all_exist(client: &Client, objects: &[(Kind, Name)]) -> Done {
+    for (kind, name) in objects.iter().filter(|_| objects.len() > 1) {
+        // The deletion itself reports all other errors.
+        if let Err(error) = client.get::<Value>(*kind, name.as_str()).await
+            && error.status() == Some(404)
+        {
+            return Err(Failure::from(error).and(", so nothing was deleted"));
         }
     }
     Ok(())

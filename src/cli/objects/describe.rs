@@ -1,10 +1,11 @@
-//! `describe`: an object together with its state, the objects that use it, and its recent runs and events.
+//! `describe`: an object together with its state and alerts, the objects that use it, and its recent runs and events.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use clap::Args;
 use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
-use rscaler_types::{Event, Kind, Name, Reference, RunDocument};
+use rscaler_types::{Event, Kind, Mark, Name, Reference, RunDocument, Standing, Time};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -13,8 +14,9 @@ use super::selection::{Selection, Subject, SubjectParser};
 use super::with_kind;
 use crate::complete;
 use crate::failure::{Done, Failure};
+use crate::monitoring::alerts::{self, ListedAlert};
 use crate::monitoring::{checks, triggers};
-use crate::output::{self, Column, Format, ago, cell, moment, printable, shortened};
+use crate::output::{self, Column, Format, ago, cell, coloured, counted, moment, printable, shortened};
 use crate::plane::status::last_backup;
 use crate::runs::{ListedTask, RUN_COLUMNS, TASK_COLUMNS, with_peers};
 
@@ -26,8 +28,16 @@ const LINE_CHARS_MAX: usize = 200;
 /// The most names of one kind in the text for people.
 const NAMES_MAX: usize = 12;
 
-const EVENT_COLUMNS: &[Column<Event>] =
-    &[("age", |it| ago(&it.at)), ("by", |it| cell(&it.actor)), ("event", |it| cell(&it.message))];
+/// An event or a firing, in the text for people.
+struct EventRow {
+    id: u64,
+    age: String,
+    by: String,
+    message: String,
+}
+
+const EVENT_COLUMNS: &[Column<EventRow>] =
+    &[("age", |it| it.age.clone()), ("by", |it| cell(&it.by)), ("event", |it| cell(&it.message))];
 
 #[derive(Args, Debug)]
 pub struct DescribeArgs {
@@ -46,10 +56,12 @@ pub struct DescribeArgs {
 struct Description {
     object: Value,
     state: Option<State>,
+    alerts: Option<Vec<ListedAlert>>,
     used_by: Option<Vec<Reference>>,
     runs: Option<Vec<RunDocument>>,
     tasks: Option<Vec<ListedTask>>,
     events: Option<Vec<Event>>,
+    firings: Option<Vec<Mark>>,
 }
 
 #[derive(Serialize)]
@@ -90,12 +102,35 @@ async fn read(client: &Client, kind: Kind, name: &Name) -> Result<Description, F
     };
     Ok(Description {
         state: optional(state(client, kind, name, &object).await)?.flatten(),
+        alerts: optional(alerts_of(client, kind, name).await)?.flatten(),
         used_by: optional(client.references(kind, name).await)?,
         runs: optional(newest_runs(client, kind, name, RUNS_MAX).await)?.flatten(),
         tasks: optional(newest_tasks(client, kind, name).await)?.flatten(),
         events: optional(client.events(&about, EVENTS_MAX).await)?,
+        firings: optional(newest_firings(client, kind, name).await)?.flatten(),
         object,
     })
+}
+
+async fn alerts_of(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<ListedAlert>>, Error> {
+    match kind {
+        Kind::Node | Kind::Cluster => {
+            alerts::read(client, None, Some(&format!("{kind}={name}"))).await.map(Some)
+        }
+        Kind::Trigger => alerts::read(client, Some(name), None).await.map(Some),
+        _ => Ok(None),
+    }
+}
+
+/// The firings on a host or in a cluster. Their events are about their triggers, so the object's own events lack them.
+async fn newest_firings(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<Mark>>, Error> {
+    if !matches!(kind, Kind::Node | Kind::Cluster) {
+        return Ok(None);
+    }
+    #[allow(deprecated, reason = "the client has no typed call for marks")]
+    let marks =
+        client.items(&["marks"], &[("type", "firing"), (kind.as_str(), name.as_str())], EVENTS_MAX).await?;
+    Ok(Some(marks.into_iter().filter_map(|mark| serde_json::from_value(mark).ok()).collect()))
 }
 
 fn optional<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
@@ -179,10 +214,7 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
         }
         Kind::Trigger => {
             let status = client.trigger_status(name.as_str()).await?;
-            let alerts = optional(client.alerts(Some(name.as_str()), None).await)?.unwrap_or_default();
-            let mut lines = triggers::summary(&status, object);
-            lines.extend(table(&alerts, crate::monitoring::alerts::COLUMNS));
-            (json!(status), lines)
+            (json!(status), triggers::summary(&status, object))
         }
         Kind::Schedule => {
             let state = client.schedule_state(name.as_str()).await?;
@@ -223,14 +255,41 @@ fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Fa
     let fields = yaml.lines().map(|line| shortened(&printable(line), LINE_CHARS_MAX)).collect();
     let sections = [
         (format!("{kind}/{name}"), Some(fields)),
-        ("State".to_string(), description.state.as_ref().map(|state| state.lines.clone())),
+        ("State".to_string(), description.state.as_ref().map(|state| state_lines(kind, state, description))),
+        ("Alerts".to_string(), description.alerts.as_ref().map(|listed| table(listed, alerts::COLUMNS))),
         ("Used by".to_string(), description.used_by.as_deref().map(users)),
         ("Recent runs".to_string(), description.runs.as_ref().map(|runs| table(runs, RUN_COLUMNS))),
         ("Recent tasks".to_string(), description.tasks.as_ref().map(|tasks| table(tasks, TASK_COLUMNS))),
-        ("Recent events".to_string(), description.events.as_ref().map(|events| table(events, EVENT_COLUMNS))),
+        ("Recent events".to_string(), event_rows(description).map(|rows| table(&rows, EVENT_COLUMNS))),
     ];
     let sections = sections.into_iter().filter_map(|(title, lines)| Some(section(&title, &lines?)));
     Ok(sections.collect::<Vec<_>>().join("\n\n"))
+}
+
+/// The state of a host says whether it can be read. Its first line must not say only `ok` while an alert fires.
+fn state_lines(kind: Kind, state: &State, description: &Description) -> Vec<String> {
+    let mut lines = state.lines.clone();
+    let firing = description.alerts.iter().flatten().filter(|it| it.alert.state == Standing::Firing).count();
+    if let Some(first) = lines.first_mut().filter(|_| firing > 0 && kind != Kind::Trigger) {
+        *first = format!("{}; {first}", coloured(&format!("{} firing", counted(firing, "alert")), 31));
+    }
+    lines
+}
+
+/// The events and the firings, newest first.
+fn event_rows(description: &Description) -> Option<Vec<EventRow>> {
+    let row = |id, at: &Time, by: &str, message: &str| EventRow {
+        id,
+        age: ago(at),
+        by: by.to_string(),
+        message: message.to_string(),
+    };
+    let events = description.events.as_ref()?.iter().map(|it| row(it.id, &it.at, &it.actor, &it.message));
+    let firings = description.firings.iter().flatten().map(|it| row(it.id, &it.at, "system", &it.message));
+    let mut rows: Vec<EventRow> = events.chain(firings).collect();
+    rows.sort_by_key(|row| Reverse(row.id));
+    rows.dedup_by_key(|row| row.id);
+    Some(rows)
 }
 
 fn section(title: &str, lines: &[String]) -> String {

@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 
-use clap::Args;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, Command, FromArgMatches};
 use rscaler_client::{Client, Error};
 use rscaler_types::{Kind, Name};
 use serde_json::{Value, json};
@@ -39,6 +40,32 @@ pub struct GetArgs {
     selection: Selection,
     #[command(flatten)]
     options: ListOptions,
+    #[command(flatten)]
+    is_format_given: IsFormatGiven,
+}
+
+/// Whether the line has `-o`. Without it, a named object is printed as a document, although the default format is a table.
+#[derive(Debug)]
+struct IsFormatGiven(bool);
+
+impl FromArgMatches for IsFormatGiven {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(IsFormatGiven(matches.value_source("format") == Some(ValueSource::CommandLine)))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|read| *self = read)
+    }
+}
+
+impl Args for IsFormatGiven {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
+    }
 }
 
 /// Runs `rscaler get`. JSON and YAML are documents that `apply` takes.
@@ -46,7 +73,8 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
     let named = args.kind.objects(&args.names)?;
     let kind = named.first().map_or(args.kind.kind(), |(kind, _)| *kind);
     let has_many_kinds = args.kind.kinds.len() > 1 || named.iter().any(|(other, _)| *other != kind);
-    let is_table = args.options.watch || args.options.no_headers || args.show_labels;
+    let asks_for_table = format == Format::Table && args.is_format_given.0;
+    let is_table = asks_for_table || args.options.watch || args.options.no_headers || args.show_labels;
     if has_many_kinds && (args.options.watch || args.sort.is_some() || args.limit.is_some()) {
         return Err(Failure::Usage("--sort, --limit and --watch go with one kind".to_string()));
     }
@@ -56,6 +84,12 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
     }
     if !named.is_empty() {
         let objects = read_named(client, &named).await?;
+        check_chosen(client, &args.selection, &named).await?;
+        if has_many_kinds && is_table && format == Format::Table {
+            let groups = objects.chunk_by(|one, next| one.0 == next.0);
+            let lists = groups.map(|group| (group[0].0, group.iter().map(|(_, it)| it.clone()).collect()));
+            return print_tables(client, format, &args, lists.collect()).await;
+        }
         if has_many_kinds || !is_table {
             return print_named(format, objects);
         }
@@ -115,6 +149,18 @@ async fn read_named(client: &Client, named: &[(Kind, Name)]) -> Result<Vec<(Kind
     Ok(objects)
 }
 
+/// Fails if `--label` or `--cluster` excludes an object that is named.
+async fn check_chosen(client: &Client, selection: &Selection, named: &[(Kind, Name)]) -> Done {
+    for group in named.chunk_by(|one, next| one.0 == next.0).filter(|_| !selection.is_empty()) {
+        let chosen = selection.list(client, group[0].0).await?;
+        let is_chosen = |name: &Name| chosen.iter().any(|object| object["name"] == name.as_str());
+        if let Some((kind, name)) = group.iter().find(|(_, name)| !is_chosen(name)) {
+            return Err(Failure::Failed(format!("{kind}/{name} does not match --label or --cluster")));
+        }
+    }
+    Ok(())
+}
+
 fn print_named(format: Format, objects: Vec<(Kind, Value)>) -> Done {
     match (format, objects.as_slice()) {
         (Format::Json, [(_, object)]) => output::object(format, object),
@@ -147,6 +193,15 @@ async fn get_kinds(client: &Client, format: Format, args: &GetArgs) -> Done {
     if matches!(format, Format::Json | Format::Yaml) {
         return export::print(client, format, lists).await;
     }
+    print_tables(client, format, args, lists).await
+}
+
+async fn print_tables(
+    client: &Client,
+    format: Format,
+    args: &GetArgs,
+    lists: Vec<(Kind, Vec<Value>)>,
+) -> Done {
     let has_headings = format == Format::Table && !args.options.no_headers;
     for (kind, mut items) in lists.into_iter().filter(|(_, items)| !items.is_empty()) {
         if kind == Kind::Node {

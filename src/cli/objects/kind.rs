@@ -18,10 +18,16 @@ pub(crate) const COMPUTED: [&str; 5] = ["bytes", "sha256", "version", "created",
 /// People say host, and documents say `node`.
 const HOST: [&str; 2] = ["host", "hosts"];
 
+/// A mute is stored as a maintenance window.
+const MUTE: [&str; 3] = ["mute", "mutes", "silences"];
+
 /// The names of a kind on the command line: the singular, the plural, and then all others.
 pub(crate) fn names(kind: Kind) -> Vec<&'static str> {
-    let own: &[&str] = if kind == Kind::Node { &HOST } else { &[] };
-    [own, kind.info().names].concat()
+    match kind {
+        Kind::Node => [&HOST[..], kind.info().names].concat(),
+        Kind::MaintenanceWindow => [kind.info().names, &MUTE[..]].concat(),
+        _ => kind.info().names.to_vec(),
+    }
 }
 
 pub(crate) fn singular(kind: Kind) -> &'static str {
@@ -37,6 +43,7 @@ pub(crate) fn of(word: &str) -> Option<Kind> {
     match word {
         _ if word.starts_with('-') => None,
         _ if HOST.iter().any(|host| host.eq_ignore_ascii_case(word)) => Some(Kind::Node),
+        _ if MUTE.contains(&word) => Some(Kind::MaintenanceWindow),
         _ => Kind::meant_by(word),
     }
 }

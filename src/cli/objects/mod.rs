@@ -70,6 +70,7 @@ pub(crate) async fn diff(client: &Client, format: Format, args: DiffArgs) -> Don
 }
 
 pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> Done {
+    args.label.as_deref().map_or(Ok(()), crate::values::check_selector).map_err(Failure::Usage)?;
     let sources = Sources::read(&args.files)?;
     if sources.count() == 0 {
         if args.prune {
@@ -90,8 +91,7 @@ pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> D
             eprintln!("{}", heading(change, true));
         }
         if !gone.is_empty() {
-            let objects =
-                if gone.len() == 1 { "1 object".to_string() } else { format!("{} objects", gone.len()) };
+            let objects = output::counted(gone.len(), "object");
             confirm(args.yes, &format!("delete {objects} that the documents do not have"))?;
         }
     }

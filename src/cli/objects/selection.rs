@@ -117,7 +117,7 @@ pub(crate) struct Selection {
     /// Only objects with these labels, such as `app=web,tier!=db,owner,!old`
     #[arg(short, long, value_name = "LABELS", help_heading = list::HEADING)]
     label: Option<String>,
-    /// Only objects of this cluster
+    /// Only objects of this cluster. Commands that change objects leave out those that other clusters share
     #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     #[arg(help_heading = list::HEADING)]
     cluster: Option<Name>,
@@ -141,7 +141,8 @@ impl Selection {
         // The API does not filter these kinds by cluster.
         let pointer = match kind {
             Kind::Cluster => "/name",
-            Kind::Schedule | Kind::Dashboard => "/cluster",
+            Kind::Dashboard => "/cluster",
+            Kind::Schedule => return schedules_of(client, label, cluster).await.map(Some),
             Kind::Secret => "/labels/cluster",
             _ => {
                 return match client.list_of_cluster(kind, label, cluster, ITEMS_MAX).await {
@@ -172,18 +173,84 @@ impl Selection {
         subject: &Subject,
         names: &[String],
     ) -> Result<Vec<(Kind, Name)>, Failure> {
-        let named = subject.objects(names)?;
-        if !named.is_empty() {
-            let both = || Failure::Usage("give either names, or --label and --cluster".to_string());
-            return if self.is_empty() { Ok(named) } else { Err(both()) };
+        match self.named(subject, names)? {
+            named if named.is_empty() => {
+                Ok(names_of(subject.kind(), &self.list(client, subject.kind()).await?))
+            }
+            named => Ok(named),
         }
-        let listed = self.list(client, subject.kind()).await?;
-        if listed.is_empty() {
-            eprintln!("no {} found", kind::plural(subject.kind()));
-        }
-        let names = listed.iter().filter_map(|object| Name::new(object["name"].as_str()?).ok());
-        Ok(names.map(|name| (subject.kind(), name)).collect())
     }
+
+    /// The same for a command that changes the objects. Only `all` chooses all of them, and `--cluster` leaves out the
+    /// objects that other clusters share.
+    pub(crate) async fn objects_to_change(
+        &self,
+        client: &Client,
+        subject: &Subject,
+        names: &[String],
+        all: bool,
+    ) -> Result<Vec<(Kind, Name)>, Failure> {
+        let named = self.named(subject, names)?;
+        if !named.is_empty() {
+            return Ok(named);
+        }
+        if self.is_empty() && !all {
+            return Err(subject.lacks_name().and(". Or choose them with --label, --cluster or --all"));
+        }
+        self.label.as_deref().map_or(Ok(()), values::check_selector).map_err(Failure::Usage)?;
+        let kind = subject.kind();
+        let mut chosen = Vec::new();
+        for object in self.list(client, kind).await? {
+            match &self.cluster {
+                Some(cluster) if is_shared(client, kind, &object, cluster).await? => eprintln!(
+                    "{kind}/{} is left as it is, because it is not for cluster `{cluster}` alone: name it to include it",
+                    field(&object, "name")
+                ),
+                _ => chosen.push(object),
+            }
+        }
+        Ok(names_of(kind, &chosen))
+    }
+
+    fn named(&self, subject: &Subject, names: &[String]) -> Result<Vec<(Kind, Name)>, Failure> {
+        let named = subject.objects(names)?;
+        if !named.is_empty() && !self.is_empty() {
+            return Err(Failure::Usage("give either names, or --label and --cluster".to_string()));
+        }
+        Ok(named)
+    }
+}
+
+/// The names of the chosen objects. If there are none, it says so.
+fn names_of(kind: Kind, objects: &[Value]) -> Vec<(Kind, Name)> {
+    if objects.is_empty() {
+        eprintln!("no {} found", kind::plural(kind));
+    }
+    objects.iter().filter_map(|object| Some((kind, Name::new(object["name"].as_str()?).ok()?))).collect()
+}
+
+/// The schedules that name this cluster, or run one of its jobs.
+async fn schedules_of(client: &Client, label: Option<&str>, cluster: &Name) -> Result<Vec<Value>, Error> {
+    let jobs: Vec<Value> = client.list_of_cluster(Kind::Job, None, cluster, ITEMS_MAX).await?;
+    let mut schedules: Vec<Value> = client.list(Kind::Schedule, label, ITEMS_MAX).await?;
+    schedules
+        .retain(|it| it["cluster"] == cluster.as_str() || jobs.iter().any(|job| job["name"] == it["job"]));
+    Ok(schedules)
+}
+
+/// Whether an object of this cluster applies to other clusters, too.
+async fn is_shared(client: &Client, kind: Kind, object: &Value, cluster: &Name) -> Result<bool, Error> {
+    let names_others = |object: &Value| {
+        object["clusters"].as_array().is_some_and(|names| names.iter().any(|name| *name != cluster.as_str()))
+    };
+    Ok(match (kind, object["trigger"].as_str()) {
+        (Kind::MaintenanceWindow, Some(trigger)) => {
+            names_others(&client.get::<Value>(Kind::Trigger, trigger).await?)
+        }
+        // A window for labels applies in each cluster.
+        (Kind::MaintenanceWindow, None) => object["cluster"].is_null() && object["node"].is_null(),
+        _ => names_others(object),
+    })
 }
 
 /// The options of a command that lists the objects of one kind.

@@ -102,8 +102,10 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let names = Vec::from_iter(names.map(|name| name.as_str()).collect::<std::collections::BTreeSet<_>>());
     let firing = if names.is_empty() { "none".to_string() } else { names.join(", ") };
     output::say(&format!(
-        "\n{clusters} clusters, {nodes} hosts, {} runs in progress, triggers firing: {firing}\n",
-        running.len()
+        "\n{}, {}, {} in progress, triggers firing: {firing}\n",
+        output::counted(clusters, "cluster"),
+        output::counted(nodes, "host"),
+        output::counted(running.len(), "run")
     ))?;
     if !failed.is_empty() {
         output::say(&format!("triggers whose last run failed: {}\n", failed.join(", ")))?;

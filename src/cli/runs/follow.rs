@@ -148,11 +148,16 @@ pub(crate) async fn follow_task(client: &Client, id: u64, prefix: Option<&str>) 
     printer.finish()
 }
 
-/// Prints the output that a task has written until now.
-pub(crate) async fn print_task(client: &Client, id: u64, prefix: Option<&str>) -> Done {
-    let mut printer = Printer::new(id, prefix);
+/// Prints the output that a task has written until now: with `tail`, only so many lines of its end.
+pub(crate) async fn print_task(client: &Client, id: u64, prefix: Option<&str>, tail: Option<usize>) -> Done {
+    let mut printer = Printer { tail, ..Printer::new(id, prefix) };
     printer.print(&client.output(id, 0).await?)?;
     printer.finish()
+}
+
+fn last_lines(text: &[u8], count: usize) -> &[u8] {
+    let bytes: usize = text.split_inclusive(|byte| *byte == b'\n').rev().take(count).map(<[u8]>::len).sum();
+    &text[text.len() - bytes..]
 }
 
 /// The JSON value of a run, with its `tasks` and the `stdout` and `stderr` of each.
@@ -200,19 +205,22 @@ struct Printer<'a> {
     prefix: Option<&'a str>,
     /// The beginning of a line whose end has not arrived yet.
     pending: Vec<u8>,
+    /// Only so many lines at the end of each piece of output are written.
+    tail: Option<usize>,
 }
 
 impl Printer<'_> {
     fn new(task: u64, prefix: Option<&str>) -> Printer<'_> {
         let transcript = Transcript::new(0, None);
-        Printer { task, transcript, bytes: TaskOutput::default(), prefix, pending: Vec::new() }
+        Printer { task, transcript, bytes: TaskOutput::default(), prefix, pending: Vec::new(), tail: None }
     }
 
     fn print(&mut self, output: &Output) -> Done {
         self.bytes = output.bytes;
         let text = self.transcript.push(output);
-        let Some(prefix) = self.prefix else { return write_out(&text) };
-        self.pending.extend_from_slice(&text);
+        let text = self.tail.map_or(&text[..], |count| last_lines(&text, count));
+        let Some(prefix) = self.prefix else { return write_out(text) };
+        self.pending.extend_from_slice(text);
         let Some(end) = self.pending.iter().rposition(|byte| *byte == b'\n') else { return Ok(()) };
         let rest = self.pending.split_off(end + 1);
         write_lines(prefix, &std::mem::replace(&mut self.pending, rest))
@@ -272,6 +280,15 @@ fn write_out(bytes: &[u8]) -> Done {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_last_line_counts_with_and_without_its_end() {
+        for (text, count, tail) in
+            [("a\nb\nc\n", 2, "b\nc\n"), ("a\nb", 1, "b"), ("a\n", 5, "a\n"), ("a\n", 0, "")]
+        {
+            assert_eq!(last_lines(text.as_bytes(), count), tail.as_bytes());
+        }
+    }
 
     #[test]
     fn a_node_cannot_forge_another_nodes_line_on_a_terminal() {

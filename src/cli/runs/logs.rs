@@ -5,7 +5,7 @@ use rscaler_client::{Client, RunFilter, TaskFilter};
 use rscaler_types::{Kind, Name};
 use serde_json::Value;
 
-use super::follow;
+use super::{SESSION, follow, is_session, say_where_session_is};
 use crate::failure::{Done, Failure};
 use crate::grammar::Noun;
 use crate::objects::describe::newest_runs;
@@ -14,6 +14,8 @@ use crate::{complete, suggest, values};
 
 const RUNS: Noun = Noun::Record("runs");
 const TASKS: Noun = Noun::Record("tasks");
+/// How many runs or tasks of an object are searched for one that is not a session.
+const SEARCHED_MAX: usize = 100;
 /// The nouns that have output.
 pub(crate) const SOURCES: [Noun; 8] = [
     RUNS,
@@ -37,6 +39,9 @@ pub struct LogsArgs {
     /// Continue until the run or task ends
     #[arg(short, long)]
     follow: bool,
+    /// Print only the last lines of each task
+    #[arg(long, value_name = "LINES", conflicts_with = "follow")]
+    tail: Option<usize>,
 }
 
 enum Source {
@@ -45,6 +50,9 @@ enum Source {
 }
 
 pub(crate) async fn logs(client: &Client, format: Format, args: LogsArgs) -> Done {
+    if args.tail.is_some() && format != Format::Table {
+        return Err(Failure::Usage("--tail is for text, not for JSON or YAML".to_string()));
+    }
     let source = match (args.kind.as_deref(), args.name.as_deref()) {
         (None, _) => newest_run(client).await?,
         (Some(noun), Some(name)) => find(client, noun_of(noun)?, name).await?,
@@ -62,10 +70,18 @@ pub(crate) async fn logs(client: &Client, format: Format, args: LogsArgs) -> Don
         },
     };
     match source {
-        Source::Run(id) => super::print_output(client, format, id, args.follow).await,
+        Source::Run(id) => super::print_output(client, format, id, args.follow, args.tail).await,
         Source::Task(id) if format != Format::Table => output::object(format, &client.output(id, 0).await?),
-        Source::Task(id) if args.follow => follow::follow_task(client, id, None).await,
-        Source::Task(id) => follow::print_task(client, id, None).await,
+        Source::Task(id) => {
+            let task = client.task(id).await?;
+            if task.kind == SESSION {
+                say_where_session_is(task.run);
+            }
+            if args.follow {
+                return follow::follow_task(client, id, None).await;
+            }
+            follow::print_task(client, id, None, args.tail).await
+        }
     }
 }
 
@@ -132,11 +148,13 @@ async fn find(client: &Client, noun: Noun, text: &str) -> Result<Source, Failure
     if kind == Kind::Node {
         // A run for a whole cluster has a task for this host, too.
         let filter = TaskFilter { node: Some(name.clone()), ..TaskFilter::default() };
-        let task = client.tasks(&filter, 1).await?.pop().ok_or_else(none)?;
+        let tasks = client.tasks(&filter, SEARCHED_MAX).await?;
+        let task = tasks.iter().find(|task| task.kind != SESSION).or(tasks.first()).ok_or_else(none)?;
         eprintln!("task {} of run {}", task.id, task.run);
         return Ok(Source::Task(task.id));
     }
-    let run = newest_runs(client, kind, &name, 1).await?.and_then(|mut runs| runs.pop()).ok_or_else(none)?;
+    let runs = newest_runs(client, kind, &name, SEARCHED_MAX).await?.unwrap_or_default();
+    let run = runs.iter().find(|run| !is_session(&run.base)).or(runs.first()).ok_or_else(none)?;
     eprintln!("run {}", run.base.id);
     Ok(Source::Run(run.base.id))
 }

@@ -21,11 +21,16 @@ use rscaler_types::{
 use serde::Serialize;
 
 use super::complete;
-use super::failure::{Done, Failure};
+use super::failure::{Done, Failure, for_each};
 use super::list::{List, ListOptions};
 use super::monitoring::query;
-use super::output::{self, Column, Format, ago, cell, coloured, printable};
+use super::output::{self, Column, Format, ago, cell, coloured, printable, shortened};
 use super::values;
+
+/// The type of the step and the task that stand for a session.
+const SESSION: &str = "terminal";
+/// The most characters of a selector in the table of runs.
+const SELECTOR_SHOWN_MAX: usize = 40;
 
 /// What can be done with runs.
 #[derive(Subcommand, Debug)]
@@ -34,9 +39,9 @@ pub enum RunsCommand {
     List(ListArgs),
     /// Show a run and its tasks
     Show {
-        /// The run's number
-        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
-        id: u64,
+        /// The numbers of the runs
+        #[arg(required = true, value_name = "ID", value_parser = values::number_of("run"), add = complete::runs())]
+        ids: Vec<u64>,
     },
     /// Follow a run's output until it ends; exit with the highest status of its tasks
     #[command(alias = "wait")]
@@ -62,21 +67,21 @@ pub enum RunsCommand {
     },
     /// Cancel a run. Its cleanup steps still run; a second `cancel` ends them, too
     Cancel {
-        /// The run's number
-        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
-        id: u64,
+        /// The numbers of the runs
+        #[arg(required = true, value_name = "ID", value_parser = values::number_of("run"), add = complete::runs())]
+        ids: Vec<u64>,
     },
     /// Pause a run: its running tasks finish, and no others start
     Pause {
-        /// The run's number
-        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
-        id: u64,
+        /// The numbers of the runs
+        #[arg(required = true, value_name = "ID", value_parser = values::number_of("run"), add = complete::runs())]
+        ids: Vec<u64>,
     },
     /// Continue a paused run
     Resume {
-        /// The run's number
-        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
-        id: u64,
+        /// The numbers of the runs
+        #[arg(required = true, value_name = "ID", value_parser = values::number_of("run"), add = complete::runs())]
+        ids: Vec<u64>,
     },
     /// Approve the step that waits for approval, so that it starts
     Approve {
@@ -111,9 +116,9 @@ pub enum TasksCommand {
     List(ListTasksArgs),
     /// Show a task and its attempts
     Show {
-        /// The task's number
-        #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
-        id: u64,
+        /// The numbers of the tasks
+        #[arg(required = true, value_name = "ID", value_parser = values::number_of("task"), add = complete::tasks())]
+        ids: Vec<u64>,
     },
     /// Print a task's output
     Output {
@@ -152,9 +157,9 @@ pub enum TasksCommand {
     },
     /// Cancel a task
     Cancel {
-        /// The task's number
-        #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
-        id: u64,
+        /// The numbers of the tasks
+        #[arg(required = true, value_name = "ID", value_parser = values::number_of("task"), add = complete::tasks())]
+        ids: Vec<u64>,
     },
 }
 
@@ -224,7 +229,7 @@ pub(crate) const RUN_COLUMNS: &[Column<RunDocument>] = &[
     ("run", |run| cell(&run.base.id)),
     ("state", |run| state(&run.base.state)),
     ("steps", |run| run.later.job.as_ref().map_or_else(|| steps(&run.base), |job| format!("job {job}"))),
-    ("on", |run| cell(&run.base.node.as_ref().or(run.base.cluster.as_ref()))),
+    ("on", |run| place(&run.base)),
     ("started by", |run| cause(&run.base.cause)),
     ("age", |run| ago(&run.base.created)),
     ("reason", |run| follow::why_held(&run.base).unwrap_or_else(|| cell(&run.base.reason))),
@@ -267,6 +272,21 @@ pub(super) fn state(state: &impl Serialize) -> String {
         "failed" | "lost" | "timed-out" => coloured(&text, 31),
         "running" | "assigned" => coloured(&text, 36),
         _ => text,
+    }
+}
+
+/// The host or the cluster of a run. A run for only some hosts of a cluster has their names and labels: `web: zone=b`.
+fn place(run: &Run) -> String {
+    let whole = cell(&run.node.as_ref().or(run.cluster.as_ref()));
+    let [step] = run.steps.as_slice() else { return whole };
+    let Some(Target::Selected(selector)) = &step.target else { return whole };
+    let labels = (!selector.labels.is_empty()).then(|| cell(&selector.labels));
+    let parts: Vec<String> = selector.nodes.iter().map(|name| printable(name)).chain(labels).collect();
+    let hosts = shortened(&parts.join(","), SELECTOR_SHOWN_MAX);
+    match &selector.cluster {
+        None => hosts,
+        Some(cluster) if parts.is_empty() => cluster.to_string(),
+        Some(cluster) => format!("{cluster}: {hosts}"),
     }
 }
 
@@ -358,13 +378,16 @@ pub(crate) async fn with_peers(client: &Client, tasks: Vec<Task>) -> Vec<ListedT
 }
 
 /// Prints the output of a run: what its tasks have written so far, or with `follows` until the run ends.
-async fn print_output(client: &Client, format: Format, id: u64, follows: bool) -> Done {
+async fn print_output(client: &Client, format: Format, id: u64, follows: bool, tail: Option<usize>) -> Done {
     if format != Format::Table {
         let run = if follows { follow::end(client, id).await? } else { client.run_document(id).await? };
         return output::object(format, &follow::with_output(client, &run).await?);
     }
     // A run that does not exist has no tasks, and would look like a run without output.
     let run = client.run(id).await?;
+    if is_session(&run) {
+        say_where_session_is(id);
+    }
     if follows {
         say_why_failed(&follow::run(client, id, run.node.is_none()).await?.base);
         return Ok(());
@@ -373,10 +396,21 @@ async fn print_output(client: &Client, format: Format, id: u64, follows: bool) -
     for task in tasks.iter().rev() {
         let subject = follow::subject(task);
         let prefix = (tasks.len() > 1).then_some(subject.as_str());
-        follow::print_task(client, task.id, prefix).await?;
+        follow::print_task(client, task.id, prefix, tail).await?;
     }
     say_why_failed(&run);
     Ok(())
+}
+
+fn is_session(run: &Run) -> bool {
+    run.steps.iter().any(|step| step.kind == SESSION)
+}
+
+fn say_where_session_is(run: u64) {
+    eprintln!(
+        "run {run} is a session of `ssh`, `exec` or `cp`, and keeps no output here. If it had a terminal, \
+         `rscaler sessions play {run}` replays it"
+    );
 }
 
 /// A run that could not reach its hosts has no output, and must not look like a quiet success.
@@ -421,6 +455,31 @@ fn print_groups(found: &RunOutput) -> Done {
     Ok(())
 }
 
+async fn show(client: &Client, id: u64) -> Done {
+    let run = client.run_document(id).await?;
+    output::items(Format::Table, std::slice::from_ref(&run), RUN_COLUMNS)?;
+    let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
+    output::say(&details(&run)?)?;
+    run::left_out(&run.later).try_for_each(|line| output::say(&line))?;
+    output::items(Format::Table, &with_peers(client, tasks).await, TASK_COLUMNS)
+}
+
+/// Prints all fields of runs or tasks. In JSON and YAML, several of them are a list.
+async fn print_each<T: Serialize>(
+    format: Format,
+    ids: &[u64],
+    read: impl AsyncFn(u64) -> Result<T, rscaler_client::Error>,
+) -> Done {
+    let mut items = Vec::new();
+    for id in ids {
+        items.push(read(*id).await?);
+    }
+    if format == Format::Table || items.len() == 1 {
+        return items.iter().try_for_each(|item| output::object(format, item));
+    }
+    output::items(format, &items, &[])
+}
+
 pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) -> Done {
     match command {
         RunsCommand::List(args) => {
@@ -441,37 +500,31 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             let list = List::new(RUN_COLUMNS, |run| format!("run/{}", run.base.id)).of_newest(args.limit);
             list.print(format, &args.options, read).await.map(|_| ())
         }
-        RunsCommand::Show { id } => {
-            let run = client.run_document(id).await?;
-            if format != Format::Table {
-                return output::object(format, &run);
-            }
-            output::items(format, std::slice::from_ref(&run), RUN_COLUMNS)?;
-            let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
-            output::say(&details(&run)?)?;
-            run::left_out(&run.later).try_for_each(|line| output::say(&line))?;
-            output::items(format, &with_peers(client, tasks).await, TASK_COLUMNS)
+        RunsCommand::Show { ids } if format == Format::Table => {
+            for_each(&ids, async |id| show(client, id).await).await
         }
+        RunsCommand::Show { ids } => print_each(format, &ids, async |id| client.run_document(id).await).await,
         RunsCommand::Attach { id } => run::show(client, format, id, true).await,
         RunsCommand::Output { id, group, search, .. } if group || search.is_some() => {
             let found = client.run_output(id, search.as_deref()).await?;
             if format == Format::Table { print_groups(&found) } else { output::object(format, &found) }
         }
-        RunsCommand::Output { id, follow, .. } => print_output(client, format, id, follow).await,
-        RunsCommand::Cancel { id } => {
-            client.cancel_run(id).await?;
-            eprintln!("cancelling run {id}");
-            Ok(())
+        RunsCommand::Output { id, follow, .. } => print_output(client, format, id, follow, None).await,
+        RunsCommand::Cancel { ids } => {
+            for_each(&ids, async |id| {
+                Ok(client.cancel_run(id).await.map(|_| eprintln!("cancelling run {id}"))?)
+            })
+            .await
         }
-        RunsCommand::Pause { id } => {
-            client.pause_run(id).await?;
-            eprintln!("run {id} is paused; its running tasks continue");
-            Ok(())
+        RunsCommand::Pause { ids } => {
+            let say = |id: u64| eprintln!("run {id} is paused; its running tasks continue");
+            for_each(&ids, async |id| Ok(client.pause_run(id).await.map(|_| say(id))?)).await
         }
-        RunsCommand::Resume { id } => {
-            client.resume_run(id).await?;
-            eprintln!("run {id} continues");
-            Ok(())
+        RunsCommand::Resume { ids } => {
+            for_each(&ids, async |id| {
+                Ok(client.resume_run(id).await.map(|_| eprintln!("run {id} continues"))?)
+            })
+            .await
         }
         RunsCommand::Approve { id } | RunsCommand::Reject { id } => {
             let run = client.run(id).await?;
@@ -511,12 +564,12 @@ pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand
             let list = List::new(TASK_COLUMNS, |it| format!("task/{}", it.task.id)).of_newest(args.limit);
             list.print(format, &args.options, read).await.map(|_| ())
         }
-        TasksCommand::Show { id } => output::object(format, &client.task(id).await?),
+        TasksCommand::Show { ids } => print_each(format, &ids, async |id| client.task(id).await).await,
         TasksCommand::Output { id, stream: stream @ Some(_), .. } => {
             Ok(std::io::stdout().write_all(&client.output_text(id, stream).await?)?)
         }
         TasksCommand::Output { id, follow: true, .. } => follow::follow_task(client, id, None).await,
-        TasksCommand::Output { id, follow: false, .. } => follow::print_task(client, id, None).await,
+        TasksCommand::Output { id, follow: false, .. } => follow::print_task(client, id, None, None).await,
         TasksCommand::Attach { id } => {
             tokio::select! {
                 done = follow::follow_task(client, id, None) => done?,
@@ -543,10 +596,11 @@ pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand
         TasksCommand::Files { id, name: Some(name) } => {
             Ok(std::io::stdout().write_all(&client.task_file(id, &name).await?)?)
         }
-        TasksCommand::Cancel { id } => {
-            client.cancel_task(id).await?;
-            eprintln!("cancelling task {id}");
-            Ok(())
+        TasksCommand::Cancel { ids } => {
+            for_each(&ids, async |id| {
+                Ok(client.cancel_task(id).await.map(|_| eprintln!("cancelling task {id}"))?)
+            })
+            .await
         }
     }
 }

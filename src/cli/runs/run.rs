@@ -218,15 +218,30 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
     if args.dry_run {
-        let selected = client.selected_nodes(&args.selector()).await?;
-        if format != Format::Table {
-            return output::object(format, &selected);
-        }
-        return output::say(&in_a_row(&selected.nodes, selected.count));
+        return dry_run(client, format, &args).await;
     }
     let (names_nodes, detach) = (args.single_node().is_none(), args.detach);
     let started = args.start(client).await?;
     if detach { detached(format, started) } else { attend(client, format, started.run, names_nodes).await }
+}
+
+/// Prints the hosts of a run. Like the run, it fails if a name is unknown or no host fits.
+async fn dry_run(client: &Client, format: Format, args: &RunArgs) -> Done {
+    let selected = client.selected_nodes(&args.selector()).await?;
+    let hosts = args.node.iter().filter_map(|name| Name::new(name).ok());
+    let hosts = hosts.filter(|name| !selected.nodes.contains(name)).map(|name| (Kind::Node, name));
+    let cluster = args.cluster.clone().filter(|_| selected.count == 0).map(|name| (Kind::Cluster, name));
+    let action = args.action.clone().map(|name| (Kind::Action, name));
+    for (kind, name) in hosts.chain(cluster).chain(action) {
+        client.get::<serde_json::Value>(kind, name.as_str()).await?;
+    }
+    if selected.count == 0 {
+        return Err(Failure::Failed("no host fits, so the run would fail".to_string()));
+    }
+    if format != Format::Table {
+        return output::object(format, &selected);
+    }
+    output::say(&in_a_row(&selected.nodes, selected.count))
 }
 
 /// The names, and how many of `count` are not among them.

@@ -73,7 +73,12 @@ fn guessed_spellings_mean_the_usual_command() {
         ("user add ada --role viewer", "user create ada --role viewer"),
         ("trigger job release", "jobs run release"),
         ("config use-context prod", "context use prod"),
-        ("exec host/web01 -- id", "ssh web01 -- id"),
+        ("exec host/web01 -- id", "ssh --quote web01 -- id"),
+        ("mutes list", "get maintenance-windows"),
+        ("delete mute x", "delete maintenance-window x"),
+        ("label zone=b host/a host/b", "label host/a zone=b host/b"),
+        ("cancel run/5 run/6", "runs cancel 5 6"),
+        ("describe task/5 task/6", "tasks show 5 6"),
         ("apply --filename f.yaml --dry-run=client", "apply -f f.yaml --dry-run"),
     ] {
         assert_eq!(meaning(guessed), plain_meaning(usual), "{guessed}");
@@ -133,6 +138,13 @@ fn a_wrong_line_is_told_what_would_be_right() {
         ("get hosts -n web", "--cluster"),
         ("run --node web01 uptime -p", "after `--`: rscaler run --host web01 -- uptime"),
         ("run --node web01 ls", "after `--`"),
+        ("rollout undo job/release", "run the job with the earlier version"),
+        ("rollout history job/release", "runs list --job"),
+        ("auth can-i", "no command `auth can-i`"),
+        ("host list --json name", "takes no fields"),
+        ("get hosts -L env", "--show-labels"),
+        ("create secret generic key", "standard input"),
+        ("secret set key --body x", "standard input"),
         ("tokens create ci --role viewer -o name", "is for lists"),
     ] {
         assert!(meaning(line).contains(says), "{line}: {}", meaning(line));

@@ -188,7 +188,7 @@ fn options_name_the_cluster_and_the_login() {
     assert_eq!(plain.profile_of("web02")["host_key"], "accept-new");
     plain.assert_says(&[
         "web01: no user is named, so there is no SSH profile",
-        "web02: the host key that it shows first",
+        "web02: the host key of the first connection",
     ]);
 
     let given = home.import("hosts list --cluster web --user ops --key ops.pem --host-key strict");

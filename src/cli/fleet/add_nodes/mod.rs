@@ -74,7 +74,7 @@ struct Host {
 }
 
 const COLUMNS: &[Column<Host>] = &[
-    ("node", |host| cell(&host.name)),
+    ("host", |host| cell(&host.name)),
     ("cluster", |host| cell(&host.cluster)),
     ("result", |host| match (&host.failure, host.known) {
         (None, false) => "added".to_string(),
@@ -101,7 +101,7 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     };
     if plan.hosts.iter().any(|host| host.known && differs(host)) {
         eprintln!(
-            "Known hosts keep their name, cluster and SSH profile. To change the cluster or the profile, run `rscaler edit node NAME`."
+            "Known hosts keep their name, cluster and SSH profile. To change the cluster or the profile, run `rscaler edit host NAME`."
         );
     }
     tokio::select! {

@@ -49,7 +49,9 @@ pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
     let passed: usize = reports.iter().map(|it| it.passed).sum();
     let failed: usize = reports.iter().map(|it| it.failures.len()).sum();
     match format {
-        Format::Table => output::say(&format!("{passed} checks passed, {failed} failed"))?,
+        Format::Table => {
+            output::say(&format!("{} passed, {failed} failed", output::counted(passed, "check")))?
+        }
         _ => output::items(format, &reports, &[])?,
     }
     if failed > 0 && format == Format::Table {

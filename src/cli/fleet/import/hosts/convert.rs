@@ -226,7 +226,7 @@ impl<'a> Converter<'a> {
             Some(HostKey::AcceptNew) => return "accept-new",
             None => (
                 "accept-new",
-                "the host key that it shows first is trusted; `--host-key strict` forbids that",
+                "the host key of the first connection will be trusted; `--host-key strict` requires a recorded key",
             ),
         };
         self.notes.remark(&host.name, text);
