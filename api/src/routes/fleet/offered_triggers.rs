@@ -159,7 +159,9 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         title: "Service not running",
         description: "One of the `units` or `processes` of the counter of type linux has not been running for 2 minutes.",
         severity: "critical",
-        expr: r#"(node_systemd_unit_state{state="active"} == 0 unless on (node, name) node_systemd_unit_state{state="failed"} == 1
+        // It leaves a unit to `failed-unit` only if that has an alert for the unit, and never ends a firing alert for it.
+        expr: r#"(node_systemd_unit_state{state="active"} == 0
+  unless on (node, name) (ALERTS{alertname=~"failed-unit(-.*)?"} unless on (node, name) ALERTS{alertname="$name", alertstate="firing"})
   or namedprocess_namegroup_num_procs == 0) and on (node) up{job=~"$linux"}"#,
         summary: "{{ $labels.name }}{{ $labels.groupname }} is not running",
         hold: "2m",
@@ -218,9 +220,10 @@ pub(super) const OF_JVMS: [Offer; 5] = [
     Offer {
         id: "jvm-down",
         title: "JVM down",
-        description: "A JVM has not answered over JMX for 2 minutes, although its host does.",
+        description: "A JVM has not answered over JMX for 2 minutes.",
         severity: "critical",
-        expr: r#"up{job=~"$jvm"} == 0 unless on (node) up{job=~"$linux"} == 0"#,
+        // It also fires if the whole host is down. Where `host-down` exists, `depends_on` holds back the second message.
+        expr: r#"up{job=~"$jvm"} == 0"#,
         summary: r#"JVM {{ $labels.instance }} does not answer{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}: {{ . | first | label "reason" | reReplaceAll "^jvm `[^`]*` does not answer: ([^`]*)$" "$1" }}{{ end }}"#,
         hold: "2m",
         interval: "15s",
@@ -264,10 +267,44 @@ pub(super) const OF_JVMS: [Offer; 5] = [
 
 #[cfg(test)]
 mod tests {
+    use rscaler_promql::{Memory, Options, Query, Value};
     use rscaler_types::{Document, TriggerDocument, read_document};
     use serde_json::json;
 
     use super::*;
+
+    /// Whether the offer has a result, given series of one host. Each is its labels, as in `__name__=up job=jvm`, and its value.
+    fn holds(id: &str, series: &[(&str, f64)]) -> bool {
+        let mut memory = Memory::default();
+        for (labels, value) in series {
+            let labels = labels.split(' ').filter_map(|it| it.split_once('=')).chain([("node", "web01")]);
+            memory.add(rscaler_labels::Labels::new(labels), [(0, *value)]);
+        }
+        OF_HOSTS.iter().chain(&OF_JVMS).filter(|it| it.id == id).any(|offer| {
+            let expr = offer.expr.replace("$linux", "linux").replace("$jvm", "jvm").replace("$name", id);
+            let answer = Query::parse(&expr).and_then(|it| it.instant(&memory, 0, &Options::default()));
+            matches!(answer.map(|it| it.value), Ok(Value::Vector(_, found)) if !found.is_empty())
+        })
+    }
+
+    #[test]
+    fn a_dead_jvm_does_not_recover_when_its_host_dies() {
+        assert!(holds("jvm-down", &[("__name__=up job=jvm", 0.0), ("__name__=up job=linux", 0.0)]));
+    }
+
+    #[test]
+    fn a_stopped_unit_does_not_recover_by_failing() {
+        let series = [
+            ("__name__=up job=linux", 1.0),
+            ("__name__=node_systemd_unit_state name=shop state=active", 0.0),
+            ("__name__=node_systemd_unit_state name=shop state=failed", 1.0),
+            ("__name__=ALERTS name=shop alertname=failed-unit alertstate=pending", 1.0),
+            ("__name__=ALERTS name=shop alertname=not-running alertstate=firing", 1.0),
+        ];
+        assert!(holds("not-running", &series[..3]), "no other trigger tells it");
+        assert!(!holds("not-running", &series[..4]), "`failed-unit` tells it");
+        assert!(holds("not-running", &series), "it has fired already");
+    }
 
     #[test]
     fn each_offer_is_a_valid_trigger() {
