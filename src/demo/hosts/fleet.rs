@@ -24,6 +24,8 @@ use super::server::Shared;
 
 /// How often the values of the hosts are updated.
 const TICK: Duration = Duration::from_secs(1);
+/// The most seconds that are simulated at once, such as after the process was stopped.
+const CATCH_UP_MAX: u128 = 600;
 /// The maximum number of hosts in a fleet.
 const HOSTS_MAX: usize = 256;
 /// How long [`Fleet::stop`] waits for connections and sessions to end.
@@ -268,19 +270,23 @@ fn check_name(name: &str) -> Result<(), Error> {
     if is_good { Ok(()) } else { Err(Error::Name(name.to_owned())) }
 }
 
-/// Updates the values forever, one simulated second per tick. After the machine was suspended, the simulation continues
-/// where it stopped.
+/// Updates the values forever, one simulated second per tick. Ticks that a busy machine has missed are made up for,
+/// because a rate divides by the real time.
 async fn keep_moving(models: Models, tick: Duration) {
     let mut ticks = tokio::time::interval(tick);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    let (begun, mut done) = (ticks.tick().await, 0);
     let mut failing = false;
     loop {
         ticks.tick().await;
+        let due = begun.elapsed().as_nanos() / tick.as_nanos();
+        let seconds = (due - std::mem::replace(&mut done, due)).min(CATCH_UP_MAX);
         let models = Arc::clone(&models);
         let step = tokio::task::spawn_blocking(move || {
             models.lock().iter_mut().try_for_each(|(sandbox, model)| {
                 let target = sandbox.load_target();
-                sandbox.write(&model.step(target))
+                let figures = (0..seconds).fold(None, |_, _| Some(model.step(target)));
+                figures.map_or(Ok(()), |it| sandbox.write(&it))
             })
         });
         let Ok(result) = step.await else { return };

@@ -32,6 +32,25 @@ async fn hosts_differ_in_address_key_and_directory() {
 }
 
 #[tokio::test]
+async fn missed_seconds_are_made_up_for() {
+    let world = World::start(&["web01"]).await;
+    let seconds = || {
+        let text = std::fs::read_to_string(world.host().home.join("proc/uptime")).unwrap();
+        text.split('.').next().unwrap().parse::<u64>().unwrap()
+    };
+    let first = seconds();
+    let before = wait_for("the simulation", seconds, |now| *now != first).await;
+    // This blocks the runtime for 100 ticks.
+    std::thread::sleep(std::time::Duration::from_secs(1));
+    let (mut last, mut longest_step) = (before, 0);
+    while last < before + 90 {
+        let now = wait_for("the next second", seconds, |now| *now != last).await;
+        (last, longest_step) = (now, longest_step.max(now - last));
+    }
+    assert!(longest_step >= 40, "{longest_step}");
+}
+
+#[tokio::test]
 async fn names_that_are_no_names_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     let key = new_key();
