@@ -398,3 +398,10 @@ fn a_saved_click_on_the_legend_counts_only_if_its_series_exists_everywhere() {
     assert_eq!(styles("used"), json!([{"pattern": "^(?!(?:used)$)", "hidden": true}]));
     assert_eq!(styles("theirs:9100"), Value::Null);
 }
+
+#[test]
+fn a_grouping_by_instance_still_matches_the_series_of_a_host() {
+    let expr = "node_load1 / count by(job, instance)(a)";
+    let (graph, _) = panel(json!({"type": "timeseries", "targets": [{"expr": expr}]}));
+    assert_eq!(graph["queries"][0]["expr"], "node_load1 / count by(node, cluster, job, instance)(a)");
+}

@@ -4,6 +4,7 @@
 //! `legacy` first rewrites old panels as today's.
 
 mod fields;
+mod groupings;
 mod heatmap;
 mod jobs;
 mod json;

@@ -6,6 +6,7 @@ use regex_lite::Regex;
 use rscaler_types::{Panel, PanelQuery, Span};
 use serde_json::Value;
 
+use crate::groupings::with_host_labels;
 use crate::json::{list, text};
 use crate::notes::Notes;
 use crate::variables;
@@ -49,7 +50,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
         } else if targets.len() == Panel::QUERIES_MAX {
             notes.add("the queries after the first 64");
         } else {
-            let expr = with_decimal_bounds(&with_rate_interval(expr));
+            let expr = with_host_labels(&with_decimal_bounds(&with_rate_interval(expr)));
             variables::note_unknown(&expr, notes);
             notes.add_if(
                 target["format"] == "heatmap",

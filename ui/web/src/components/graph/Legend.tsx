@@ -9,6 +9,8 @@ import type { Drawn } from "./props";
 
 /** The legend names at most this many series; the graph draws all. */
 const SERIES_MAX = 210;
+/** With more characters of figures in a line, a narrow panel has no room for a name beside them. */
+const FIGURES_CHARS_MAX = 38;
 
 /** The series of a graph with their values at one point of the time axis. A click shows a series alone. */
 export function Legend({
@@ -38,10 +40,11 @@ export function Legend({
     () => data.values.map((line) => statistics.map((how) => reduced(line, how))),
     [data, statistics.join()],
   );
+  const isWide = widths.some((width) => width * (statistics.length + 1) > FIGURES_CHARS_MAX);
   const { list, below, count, turn } = usePages(labels);
   return (
     <div
-      className={isTable ? "legend-box legend-table" : "legend-box"}
+      className={isTable ? `legend-box legend-table${isWide ? " legend-wide" : ""}` : "legend-box"}
       style={{ "--figures": statistics.length + 1 } as CSSProperties}
     >
       <div className={legend === "tall" ? "legend tall" : "legend"} ref={list} onScroll={count}>
@@ -50,7 +53,7 @@ export function Legend({
             {statistics.map((how) => (
               <span key={how}>{REDUCTIONS[how]}</span>
             ))}
-            <span>{index === data.times.length - 1 ? "Last" : "Value"}</span>
+            <span>{index < 0 || index === data.times.length - 1 ? "Last" : "Value"}</span>
           </div>
         )}
         {at !== undefined && !fill && (
@@ -80,7 +83,7 @@ export function Legend({
                   {lineText(graph, row, figures[row]?.[column], zone)}
                 </span>
               ))}
-              <span className="v cut" style={{ width: `${widths[row]}ch` }}>
+              <span className="v cut" style={{ width: `${(widths[row] ?? 0) * (isTable ? 0.9 : 1)}ch` }}>
                 {lineText(graph, row, valueBefore(data.values[row] ?? [], index), zone)}
               </span>
             </button>

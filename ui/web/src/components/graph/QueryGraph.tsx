@@ -85,6 +85,7 @@ export function QueryPlot({
         {...lines}
         {...(errors.length > 0 ? { nothing: "" } : {})}
         unit={unit ?? ""}
+        hasEnded={(lines.data.times.at(-1) ?? 0) * 1000 + 2 * data.step < data.to}
         from={data.from}
         to={data.to}
       />
