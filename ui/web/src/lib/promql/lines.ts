@@ -85,7 +85,7 @@ export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles
     series.map(({ labels }) => labels),
   );
   const usual = strokesOf(series.map(({ host, style }) => ({ host, colour: style.color && namedColour(style.color) })));
-  const lines = series.flatMap(({ now, before, style, node }, at) => {
+  const lines = series.flatMap(({ now, before, style, node, index, labels }, at) => {
     const stroke: Stroke = {
       ...(usual[at] as Stroke),
       ...(style.dashed ? { dash: [6, 4] } : {}),
@@ -95,7 +95,7 @@ export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles
       decimals: style.decimals,
     };
     const line = (label: string, points: Point[] | undefined, more?: Partial<Stroke>) =>
-      points ? [{ key: label, label, points, node, stroke: { ...stroke, ...more } }] : [];
+      points ? [{ key: label, label, points, node, source: { index, labels }, stroke: { ...stroke, ...more } }] : [];
     return [
       ...line(names[at] ?? "", now),
       ...line(`${names[at]}, ${spanText(outcomes.ago)} ago`, before, { dash: [2, 3], isPast: true }),
@@ -104,6 +104,8 @@ export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles
   return {
     labels: lines.map((one) => one.label),
     hosts: lines.map((one) => one.node),
+    /** For each line, the position of its query and the labels of its series. */
+    sources: lines.map((one) => one.source),
     strokes: lines.map((one) => one.stroke),
     // PromQL has bridged late samples already, so every missing step is a gap.
     data: align(lines, { interval: 0, step: outcomes.step, rolledUp: [] }),

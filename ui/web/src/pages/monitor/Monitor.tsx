@@ -175,7 +175,13 @@ function OfQueries({ queries, ago, focus, view, ...look }: Drawing & { focus: Fo
         labels={labels}
         aligned={aligned}
       >
-        <PointsSummary lines={read.lines} unit={look.unit} range={view.range} />
+        <PointsSummary
+          queries={queries}
+          lines={read.lines}
+          unit={look.unit}
+          range={view.range}
+          refresh={moves.refresh}
+        />
       </Tables>
     </>
   );
