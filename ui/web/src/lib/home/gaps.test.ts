@@ -67,3 +67,14 @@ it("says which failures notify nobody, without hiding that all is quiet", () => 
     { text: "There is no default receiver, so failed schedules and failed scaling notify nobody.", isMinor: true },
   ]);
 });
+
+it("does not count the triggers for JVMs in a cluster that has no JVM", () => {
+  const nodes = [
+    { name: "app1", cluster: "app", jvms: ["tomcat"] },
+    { name: "app2", cluster: "app" },
+    { name: "shop1", cluster: "shop", jvms: [] },
+  ];
+  const triggers = [{ name: "jvm-down", clusters: ["*"], labels: { suggestion: "jvm-down" } }];
+  const [gap] = gapsOf({ nodes, stands: [], counters: [], triggers } as never);
+  expect(gap?.text).toBe("No trigger watches the cluster shop.");
+});

@@ -5,7 +5,7 @@ import { isReadOn } from "../fleet/fleet";
 import { listText, plural } from "../graphs/value";
 import { usesDefault } from "../receivers/users";
 import { watchPath } from "../setup/paths";
-import { watches } from "../triggers/clusters";
+import { watchesHost } from "../triggers/clusters";
 import { hasSteps } from "../triggers/form/brakes";
 
 export interface Gap {
@@ -68,7 +68,10 @@ function unwatchedClusters({ nodes, triggers }: Fleet): Gap | null {
     return { text: "All triggers are disabled." };
   }
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))];
-  const unwatched = clusters.filter((cluster) => !enabled.some((one) => watches(one, cluster)));
+  const watched = new Set(
+    nodes.filter((node) => enabled.some((one) => watchesHost(one, node))).map((node) => node.cluster),
+  );
+  const unwatched = clusters.filter((cluster) => !watched.has(cluster));
   const [first] = unwatched;
   if (!first) {
     return null;

@@ -16,6 +16,15 @@ export function watches(trigger: Watching, cluster: string): boolean {
   return clustersOf(trigger).some((one) => one === cluster || one === ALL_CLUSTERS);
 }
 
+/** Whether a trigger can fire on a host. The offered triggers for JVMs watch all clusters, but only hosts that have a JVM. */
+export function watchesHost(
+  trigger: Watching & Pick<Schemas["Trigger"], "labels">,
+  { cluster, jvms }: Pick<Schemas["Node"], "cluster" | "jvms">,
+): boolean {
+  const needsJvm = trigger.labels?.["suggestion"]?.startsWith("jvm-");
+  return watches(trigger, cluster) && (!needsJvm || Boolean(jvms?.length));
+}
+
 /** The cluster of a trigger that watches no other. */
 export function onlyCluster(trigger: Watching): string | undefined {
   const [first, ...others] = clustersOf(trigger);

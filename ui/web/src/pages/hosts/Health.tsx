@@ -10,7 +10,7 @@ import { standText } from "../../lib/fleet/nodes";
 import { listText, valueText } from "../../lib/graphs/value";
 import { gapsOf } from "../../lib/home/gaps";
 import { watchPath } from "../../lib/setup/paths";
-import { watches } from "../../lib/triggers/clusters";
+import { watchesHost } from "../../lib/triggers/clusters";
 import { mutes } from "../../lib/triggers/maintenance";
 import { troublesOn } from "../../lib/triggers/triggers";
 
@@ -93,8 +93,9 @@ export function Health({ node, stand, seesTriggers }: Props) {
 }
 
 /** No trigger fires on a host. That is good news only if some trigger could fire. */
-function Quiet({ node: { name, cluster }, states }: Pick<Props, "node"> & { states: Schemas["TriggerState"][] }) {
-  const triggers = useQuery(objects("trigger")).data?.filter((one) => watches(one, cluster));
+function Quiet({ node, states }: Pick<Props, "node"> & { states: Schemas["TriggerState"][] }) {
+  const { name, cluster } = node;
+  const triggers = useQuery(objects("trigger")).data?.filter((one) => watchesHost(one, node));
   const mayAdd = useMay("admin", { cluster });
   if (!triggers) {
     return "…";
