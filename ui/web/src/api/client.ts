@@ -146,6 +146,8 @@ export async function send<T>(
   const raw = body instanceof Blob || typeof body === "string";
   const response = await ask(BASE_PATH + path, {
     method,
+    // A page that is being left may still delete what it has made.
+    keepalive: method === "DELETE",
     headers: {
       ...(method === "GET" ? {} : { "x-csrf-token": hooks.csrf }),
       ...(body === undefined || raw ? {} : { "content-type": "application/json" }),

@@ -78,7 +78,9 @@ it("tells the advice of a forecast from what rules want", () => {
     { rule: "avg of load1 near 2", nodes: 3, no_data: false },
     { rule: "forecast", advice: 5, no_data: false },
   ];
-  expect(inputsText(inputs)).toBe("avg of load1 near 2: 3 hosts · forecast: 5 hosts (advice)");
+  expect(inputsText(inputs)).toBe(
+    "the rule “avg of load1 near 2” wanted 3 hosts, and the rule “forecast” advised 5 hosts",
+  );
   expect(peakOf([2, 5, 5].map((nodes, at) => ({ nodes, at: `${at}` })))?.at).toBe("1");
   expect(peakOf([])).toBeUndefined();
 });

@@ -2,6 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { exactText, plural } from "../graphs/value";
+import { inPageWords } from "../plane/wording";
 import { parseSpan, spanText } from "../time";
 import type { Threshold } from "../triggers/triggers";
 
@@ -154,7 +155,11 @@ export function wantText(
 
 /** What each rule wanted when a decision was made. */
 export function inputsText(inputs: Schemas["RuleWant"][]): string {
-  return inputs.map((input) => `${input.rule}: ${wantText(input)}`).join(" · ");
+  const told = inputs.map((input) => {
+    const verb = typeof input.advice === "number" ? "advised" : input.no_data ? "had" : "wanted";
+    return `the rule “${input.rule}” ${verb} ${wantText(input).replace(" (advice)", "")}`;
+  });
+  return told.join(", and ");
 }
 
 /** The first of the coming hours in which the most hosts are expected. */
@@ -188,11 +193,35 @@ export function wantedAboveMax({ rules = [], max }: Scaling): number | null {
   return typeof max === "number" && wanted > max ? wanted : null;
 }
 
+/** How long a new machine may wait before that is trouble: for the provider to make it, and for anything later, such as its boot. */
+const PATIENCE_MS = { unmade: 30_000, made: 180_000 };
+
+/** Such as `cannot add 2 hosts: no host of the pool is free`; `null` unless new machines have waited for too long. */
+export function blockedText({ machines = [] }: Scaling, now: number): string | null {
+  const reasons = machines.flatMap(({ stage, instance, waiting }) => {
+    const isNew = stage !== "in-service" && stage !== "leaving";
+    const patience = PATIENCE_MS[instance ? "made" : "unmade"];
+    return isNew && waiting && now - Date.parse(waiting.since) >= patience ? [waiting.reason] : [];
+  });
+  const first = reasons[0]?.replace(/^no choice of its profile can be launched: /, "");
+  return first ? `cannot add ${plural(reasons.length, "host")}: ${inPageWords(first).replace(/\.$/, "")}` : null;
+}
+
+/** What a cluster does now and why. */
+export function explanationText(scaling: Scaling, now: number): string {
+  const blocked = blockedText(scaling, now);
+  return blocked
+    ? `It should have ${plural(scaling.desired ?? scaling.actual + scaling.coming, "host")}, but ${blocked}.`
+    : inPageWords(scaling.explanation);
+}
+
 /** How a cluster is doing, as a badge. Trouble comes first. */
-export function stateOf(scaling: Scaling): { state: string; text: string } {
-  const { actual, coming, machines, rules, renewal } = scaling;
+export function stateOf(scaling: Scaling, now = Date.now()): { state: string; text: string } {
+  const { actual, coming, machines, rules, renewal, cooldown_until: waits } = scaling;
+  const wanted = Math.max(0, ...rules.map(({ nodes }) => nodes ?? 0));
   const states: [unknown, string, string][] = [
     [typeof scaling.failed_run === "number", "failed", "launch failed"],
+    [blockedText(scaling, now), "warning", "blocked"],
     [scaling.warnings?.length, "warning", "trouble"],
     [scaling.dry_run, "pending", "dry run"],
     [renewal?.paused, "paused", "renewal paused"],
@@ -202,6 +231,8 @@ export function stateOf(scaling: Scaling): { state: string; text: string } {
     [removing(scaling) > 0, "running", "shrinking"],
     [wantedAboveMax(scaling) !== null, "warning", "at its limit"],
     [rules.some((rule) => rule.no_data), "no-data", "no data"],
+    [waits && wanted > actual, "pending", "about to grow"],
+    [waits && wanted < actual, "pending", "about to shrink"],
   ];
   const [, state, text] = states.find(([holds]) => holds) ?? [true, "ok", "steady"];
   return { state, text };

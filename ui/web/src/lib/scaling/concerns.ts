@@ -1,6 +1,6 @@
 /** What Home lists about clusters that scale. */
 
-import { renewalText, type Scaling, wantedAboveMax } from "../fleet/scaling";
+import { blockedText, renewalText, type Scaling, wantedAboveMax } from "../fleet/scaling";
 import { plural } from "../graphs/value";
 import { scalingPath } from "../navigation/paths";
 import { inPageWords } from "../plane/wording";
@@ -12,7 +12,7 @@ function concern(kind: string, cluster: string, state: string, cause: string): C
 }
 
 /** A cluster that has too few hosts, or whose policy cannot do its work. */
-export function ofSize(scaling: Scaling): Concern[] {
+export function ofSize(scaling: Scaling, now: number): Concern[] {
   const { cluster, desired, actual, coming, max, warnings, failed_run: run } = scaling;
   if (scaling.dry_run) {
     return [];
@@ -21,6 +21,10 @@ export function ofSize(scaling: Scaling): Concern[] {
   const lacks = `lacks ${plural(lacking, "host")}`;
   if (typeof run === "number" && lacking > 0) {
     return concern("size", cluster, "failing", `${lacks}: run ${run} could not add one`);
+  }
+  const blocked = blockedText(scaling, now);
+  if (blocked) {
+    return concern("size", cluster, "failing", blocked);
   }
   if (lacking > coming) {
     return concern("size", cluster, "failing", `${lacks}. ${inPageWords(scaling.explanation)}`);

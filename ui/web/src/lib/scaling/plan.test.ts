@@ -4,6 +4,7 @@ import {
   type Existing,
   filled,
   isMeasured,
+  launchable,
   machineErrors,
   poolWarning,
   refusedInputs,
@@ -33,6 +34,11 @@ it("needs only the addresses if the rest follows from the cluster", () => {
   expect({ ...machineErrors(form(), EXISTING), ...sizeErrors(form()) }).toEqual({});
   expect(form({ source: "machine-profile/spare" }).max).toBe(3);
   expect([isMeasured("web", EXISTING), isMeasured("db", EXISTING)]).toEqual([false, true]);
+});
+
+it("promises no more hosts than the pool has", () => {
+  expect([3, 1, -1].map((change) => launchable(change, form(), EXISTING))).toEqual([2, 1, -1]);
+  expect(launchable(3, form({ source: "ec2-profile/aws" }), EXISTING)).toBe(3);
 });
 
 it("guesses neither among clusters nor among log-ins", () => {

@@ -159,6 +159,11 @@ export function poolWarning(form: ScalingForm, existing: Existing): string | nul
     : null;
 }
 
+/** How many of the hosts that the policy wants at once can be launched. Below 0 if it removes some. */
+export function launchable(change: number, form: ScalingForm, existing: Existing): number {
+  return Math.min(change, poolSize(form, existing) ?? change);
+}
+
 function freeName(cluster: string, suffix: string, taken: readonly { name: string }[]): string {
   return takeName(cluster.slice(0, 63 - suffix.length) + suffix, new Set(taken.map(({ name }) => name)));
 }

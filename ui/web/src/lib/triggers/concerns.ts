@@ -106,7 +106,7 @@ export function concernsOf(known: Known): Concern[] {
     ...ofPlugins(checks),
     ...ofChecks(jvms.others),
     ...(known.failures ?? []).map(ofFailure),
-    ...known.scalings.filter((one) => !hasScalingAlert(known, one)).flatMap(ofSize),
+    ...known.scalings.filter((one) => !hasScalingAlert(known, one)).flatMap((one) => ofSize(one, now)),
     ...unmended(
       runs.filter((run) => !isMessage(run)),
       now,

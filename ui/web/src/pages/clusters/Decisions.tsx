@@ -43,7 +43,7 @@ export function Decisions({
             {inputs.length > 0 && (
               <>
                 <br />
-                <span className="quiet small">Rules at that time: {inputsText(inputs)}</span>
+                <span className="quiet small">At that time, {inputsText(inputs)}.</span>
               </>
             )}
           </p>

@@ -11,15 +11,14 @@ import { Confirm } from "../../components/Confirm";
 import { NumberField } from "../../components/form/NumberField";
 import { Badge, When, Words } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
-import { peakOf, removing, resizeText, type Scaling, shrinkWarnings } from "../../lib/fleet/scaling";
+import { explanationText, peakOf, removing, resizeText, type Scaling, shrinkWarnings } from "../../lib/fleet/scaling";
 import { plural } from "../../lib/graphs/value";
-import { inPageWords } from "../../lib/plane/wording";
 import { Release } from "./Release";
 import { Renewal } from "./Renewal";
 
 /** The size of a cluster, what it does now and why, and the controls to change that. */
 export function Size({ scaling }: { scaling: Scaling }) {
-  const { explanation, cooldown_until: until, dry_run: isDry, desired, actual, coming, min, max } = scaling;
+  const { cooldown_until: until, dry_run: isDry, desired, actual, coming, min, max } = scaling;
   const leaving = removing(scaling);
   const failed = scaling.failed_run;
   const peak = peakOf(scaling.forecast);
@@ -41,7 +40,7 @@ export function Size({ scaling }: { scaling: Scaling }) {
             <Badge state="failed" text="launch failed" />{" "}
           </>
         )}
-        <Words text={inPageWords(explanation)} />{" "}
+        <Words text={explanationText(scaling, now)} />{" "}
         {isHeldBack && (
           <span className="quiet">
             The wait ends at <When at={until} as="clock" />.

@@ -5,13 +5,13 @@ import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { scaling } from "../../api/scaling";
+import { useNow } from "../../app/prefs";
 import { Icon } from "../../components/Icon";
 import { Badge, Empty, Head, Loaded, Words } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
 import { type Column, Table } from "../../components/Table";
-import { type Scaling, stateOf } from "../../lib/fleet/scaling";
+import { explanationText, type Scaling, stateOf } from "../../lib/fleet/scaling";
 import { SET_UP_SCALING, scalingPath } from "../../lib/navigation/paths";
-import { inPageWords } from "../../lib/plane/wording";
 
 /** The clusters that have a scaling policy, and how each is doing. */
 export function Policies() {
@@ -22,6 +22,8 @@ export function Policies() {
     queries: policies.map(({ cluster }) => ({ ...scaling(cluster), refetchInterval: 15_000 })),
   });
   const maySetUp = useMay("admin");
+  // A machine becomes blocked by waiting, which changes no answer.
+  useNow(10_000);
   const rows = policies.map((policy, at) => ({ policy, now: states[at]?.data, error: states[at]?.error }));
   const setUp = (
     <Button variant="filled" component={Link} to={SET_UP_SCALING} leftSection={<Icon name="plus" size={14} />}>
@@ -79,7 +81,7 @@ const COLUMNS: Column<Row>[] = [
     title: "Now",
     cell: ({ now, error }) => (
       <span className="prose">
-        <Words text={now ? inPageWords(now.explanation) : (error?.message ?? "…")} />{" "}
+        <Words text={now ? explanationText(now, Date.now()) : (error?.message ?? "…")} />{" "}
         {typeof now?.failed_run === "number" && <Link to={`/runs/${now.failed_run}`}>Show run {now.failed_run}</Link>}
       </span>
     ),

@@ -19,6 +19,7 @@ import {
   type Existing,
   filled,
   isMeasured,
+  launchable,
   machineErrors,
   NEW_POOL,
   policyOf,
@@ -86,6 +87,7 @@ function Guide({ existing: live }: { existing: Existing }) {
   const policy = wrong.machines.cluster || Object.keys(wrong.size).length > 0 ? null : policyOf(form, existing);
   const preview = usePreview(policy);
   const change = policy && preview.current ? changeOf(preview.current, policy) : 0;
+  const launched = launchable(change, form, existing);
   const documents = documentsOf(form, existing, check.pool);
   // A node exporter gives the same values as a counter for Linux.
   const [withValues, setWithValues] = useState<string>();
@@ -175,6 +177,11 @@ function Guide({ existing: live }: { existing: Existing }) {
       </ol>
       <aside className="card pad stack" aria-label="Preview">
         <PolicyPreview preview={preview} otherwise="Choose a cluster, a target and limits to see what saving does." />
+        {launched < change && (
+          <p className="notice">
+            The pool is enough for only {launched} of these {change} hosts. Scaling then waits for a free host.
+          </p>
+        )}
         {check.verdict === "failed" && <p className="notice">The check has failed, so launches will fail, too.</p>}
         {save.error && <Trouble error={save.error} />}
         <div>
@@ -185,7 +192,7 @@ function Guide({ existing: live }: { existing: Existing }) {
             disabled={check.verdict === "running" || (policy !== null && !preview.current && !preview.query.isError)}
             onClick={() => attempt("all", save.mutate)}
           >
-            {saveText(change)}
+            {saveText(launched)}
           </Button>
         </div>
         {check.verdict === "running" && (

@@ -16,15 +16,22 @@ type Begun = { run: number } | Schemas["Ec2Check"];
 export function useCheck(form: ScalingForm, existing: Existing) {
   const [pool, setPool] = useState<Stored>();
   const unused = useRef<string>(null);
-  useEffect(
-    () => () => {
+  useEffect(() => {
+    const discard = () => {
       if (unused.current) {
         // The API refuses if something uses it, and then it should stay.
         void send("DELETE", `/api/v1/machine-profiles/${unused.current}`).catch(() => {});
+        unused.current = null;
+        setPool(undefined);
       }
-    },
-    [],
-  );
+    };
+    // Loading another address unmounts nothing.
+    addEventListener("pagehide", discard);
+    return () => {
+      removeEventListener("pagehide", discard);
+      discard();
+    };
+  }, []);
   const storePool = async () => {
     const { version, ...body } = poolOf(form, existing, pool);
     const stored = await (pool
