@@ -35,7 +35,7 @@ it("leads from a mark to its trigger, run or cluster, and does not show a failed
     markFrom({ ...base, type: "scaling" }),
   ];
   expect(marks.map(({ to, tone }) => [to, tone])).toEqual([
-    ["/triggers/web", "firing"],
+    [expect.stringMatching(/^\/triggers\/web\?from=-?\d+&to=\d+$/), "firing"],
     ["/runs/7", "ok"],
     ["/runs/8", "pending"],
     ["/clusters/web?view=scaling", "busy"],

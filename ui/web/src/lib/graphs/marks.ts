@@ -3,6 +3,7 @@ import { scalingPath } from "../navigation/paths";
 import { tidied } from "../plane/problem";
 import { causeText, isAbout, placeText, stateOn, stepText } from "../runs/runs";
 import { type Tone, toneOf } from "../tone";
+import { around, searchOf } from "./range";
 
 /** A run, a firing or a change of a cluster's size, marked above a graph at its time. */
 export interface Mark {
@@ -44,19 +45,29 @@ export const MARK_TYPES: Record<MarkType, { text: string; tone: Tone }> = {
   scaling: { text: "Scaling", tone: "busy" },
 };
 
+/** The runs that scale a cluster, in the colour of scaling unless they went wrong. Green stands for releases. */
+export function scalingMarks(runs: readonly Schemas["Run"][]): Mark[] {
+  const scaling = runs.filter((run) => run.cause.type === "scaling");
+  return marksOf(scaling, null, undefined).map((mark) =>
+    mark.tone === "ok" ? { ...mark, tone: MARK_TYPES.scaling.tone } : mark,
+  );
+}
+
 export function markFrom({ id, at, type, name, message, run, state }: Schemas["Mark"]): Mark {
   // Stored events may say `node`.
   const sentence = tidied(message)
     .replace(/(fired on|to \d+) node/, "$1 host")
+    .replace(" to 1 hosts", " to 1 host")
     .replaceAll("`", "");
+  const time = Date.parse(at);
   const pages = {
-    firing: `/triggers/${encodeURIComponent(name)}`,
+    firing: `/triggers/${encodeURIComponent(name)}?${searchOf(around(time, time, Date.now()))}`,
     release: `/runs/${run}`,
     scaling: scalingPath(name),
   };
   return {
     id,
-    at: Date.parse(at),
+    at: time,
     to: pages[type],
     title: sentence.charAt(0).toUpperCase() + sentence.slice(1) + (state ? `: ${state}` : ""),
     tone: state === "failed" || state === "cancelled" ? "pending" : MARK_TYPES[type].tone,

@@ -1,8 +1,9 @@
 import { expect, it } from "vitest";
-import { decisionText, eventText, inPageWords, reasonText } from "./wording";
+import { decisionText, eventText, inPageWords, reasonText, summaryText } from "./wording";
 
 it("says host for node, but not in names, queries or quotes", () => {
   expect(inPageWords("node `node` is collected again")).toBe("host `node` is reachable again");
+  expect(inPageWords("`web` goes from 2 to 1 nodes: idle")).toBe("`web` goes from 2 to 1 host: idle");
   expect(inPageWords("It has 3 nodes.")).toBe("It has 3 hosts.");
   const kept = 'node-1 add-node node.js /usr/bin/node by (node) "a node here" `run node now';
   expect(inPageWords(kept)).toBe(kept);
@@ -48,4 +49,11 @@ it.each(["node", "host"])("does not say host twice for the key of a %s", (word) 
   expect(eventText({ type: "host-key", message: `host key of ${word} \`a\` recorded` })).toBe(
     "SSH host key of `a` recorded",
   );
+});
+
+it("says host in the summaries of scaling, and leaves commands alone", () => {
+  expect(["put the node into service", "node app.js"].map(summaryText)).toEqual([
+    "put the host into service",
+    "node app.js",
+  ]);
 });

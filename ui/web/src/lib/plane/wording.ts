@@ -5,6 +5,8 @@ import { plural } from "../graphs/value";
 const PHRASES: Record<string, string> = {
   "host key of node": "SSH host key of",
   "host key of host": "SSH host key of",
+  "to 1 nodes": "to 1 host",
+  "to 1 hosts": "to 1 host",
   node: "host",
   nodes: "hosts",
   Node: "Host",
@@ -25,6 +27,14 @@ const QUOTE_OR_PHRASE = new RegExp(
 /** A sentence of the API in the words of the page. What it quotes stays as it is. */
 export function inPageWords(text: string): string {
   return text.replace(QUOTE_OR_PHRASE, (found) => PHRASES[found] ?? found);
+}
+
+/** Steps whose summary rscaler has written. Any other summary may be somebody's command. */
+const OWN_SUMMARIES = ["put the node into service", "take the node out of service", "delete the node and its machine"];
+
+/** The summary of a step or a task. */
+export function summaryText(summary: string): string {
+  return OWN_SUMMARIES.includes(summary) ? inPageWords(summary) : summary;
 }
 
 /** The message of an event. What follows its first colon may come from a person or a script, so that stays as it is. */

@@ -2,6 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { plural } from "../graphs/value";
+import { summaryText } from "../plane/wording";
 import { parseSpan, spanText } from "../time";
 import { approvalText, valuesOf, whenText } from "./steps";
 
@@ -43,7 +44,7 @@ type Option = string | false | 0 | null | undefined;
 export function detailsOf(step: Schemas["RunStep"]): { script: string | null; options: string[] } {
   const { details } = step;
   if (!details) {
-    return { script: step.action ? step.summary : null, options: [] };
+    return { script: step.action ? summaryText(step.summary) : null, options: [] };
   }
   const { script, options } = ownDetailsOf(details, step.stdin_bytes);
   // The name of an action does not say what its script does.
@@ -55,7 +56,10 @@ export function detailsOf(step: Schemas["RunStep"]): { script: string | null; op
     ...options,
     ...commonOptionsOf(details),
   ].filter((option) => typeof option === "string" && option !== "");
-  return { script: isTold ? null : (script ?? (step.action ? step.summary : null)), options: all as string[] };
+  return {
+    script: isTold ? null : (script ?? (step.action ? summaryText(step.summary) : null)),
+    options: all as string[],
+  };
 }
 
 /** All that a stored action does. */

@@ -113,6 +113,7 @@ it("does not say that a run has not begun on a node whose tasks are not read", (
 it("tells who asked, and from where", () => {
   expect(causeText({ type: "person", actor: "user/ada", address: "10.0.0.9" })).toBe("ada from 10.0.0.9");
   expect(causeText({ type: "trigger", trigger: "hot" })).toBe("hot fired");
+  expect(causeText({ type: "scaling", reason: "it needs 4 nodes" })).toBe("Scaling: it needs 4 hosts");
   expect(causeText({ type: "scaling", reason: "avg of `load1` is 4" })).toBe("Scaling: avg of load1 is 4");
 });
 

@@ -1,6 +1,7 @@
 import type { Schemas } from "../../api/client";
 import { around, type Range } from "../graphs/range";
 import { listText, plural, valueText } from "../graphs/value";
+import { inPageWords, summaryText } from "../plane/wording";
 import { spanText } from "../time";
 import { nodeOf } from "../triggers/evidence";
 import { isMessage, MESSAGE_TYPES, receiverOf, titleOf } from "../triggers/messages";
@@ -10,7 +11,7 @@ type Run = Schemas["Run"];
 
 /** What a step or a task does: the name of its action, or its command. */
 export function doneText({ action, summary }: { action?: string | null; summary: string }): string {
-  return action ?? summary;
+  return action ?? summaryText(summary);
 }
 
 const SCALING_VERBS: Record<string, string> = { "deploy-node": "Add", "remove-node": "Remove" };
@@ -119,7 +120,7 @@ export function causeText(cause: Schemas["Cause"]): string {
     case "notification":
       return "notification";
     case "scaling":
-      return `Scaling: ${(cause.reason ?? "").replaceAll("`", "")}`;
+      return `Scaling: ${inPageWords(cause.reason ?? "").replaceAll("`", "")}`;
     default:
       return actor ?? cause.type;
   }

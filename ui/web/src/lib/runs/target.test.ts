@@ -1,6 +1,15 @@
 import { expect, it } from "vitest";
 import type { Machine } from "../fleet/scaling";
-import { fitsSelector, notInService, runFrom, runOnHostsPath, selectedTarget, startOf, targetOf } from "./target";
+import {
+  fitsSelector,
+  notInService,
+  runFrom,
+  runOnHostsPath,
+  selectedTarget,
+  startOf,
+  targetOf,
+  withoutSshText,
+} from "./target";
 
 const HOSTS = [
   { name: "db01", cluster: "db" },
@@ -89,4 +98,13 @@ it("finds the hosts of a selector by their labels and by patterns of names", () 
   const fitting = [{ nodes: ["db*", "web.?1"] }, { labels: "zone=b", nodes: ["*"] }, { labels: "zone" }];
   const others = [{ nodes: ["web"] }, { nodes: ["w.b*"] }, { labels: "zone!=b", nodes: ["*"] }];
   expect([...fitting, ...others].filter((selector) => fitsSelector(host, selector))).toEqual(fitting);
+});
+
+it("names the chosen hosts that have no SSH profile", () => {
+  const all = [
+    { name: "web1", cluster: "web", ssh_profile: "ops" },
+    { name: "box1", cluster: "boxes" },
+  ];
+  const text = (target: "all" | "cluster") => withoutSshText({ target, cluster: "web", nodes: ["box1"] }, all);
+  expect([text("all"), text("cluster")]).toEqual(["box1 has no SSH profile, so the command cannot run there.", null]);
 });

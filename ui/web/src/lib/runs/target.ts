@@ -2,7 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { DELETED, type Machine } from "../fleet/scaling";
-import { plural } from "../graphs/value";
+import { listText, plural } from "../graphs/value";
 import { needsHost } from "../schedules/form";
 import { fitsLabels, type Labelled } from "../triggers/maintenance";
 import { SCRIPT_CHOOSES } from "./steps";
@@ -89,6 +89,21 @@ export function targetOf(
   return count === 0
     ? { missing: `Cluster ${cluster} has no hosts.` }
     : onHosts(count, `cluster ${cluster}, ${plural(count, "host")}`);
+}
+
+/** Names the chosen hosts that no command can reach; `null` if there are none. */
+export function withoutSshText(
+  { target, cluster, nodes }: Chosen,
+  all: readonly Pick<Schemas["Node"], "name" | "cluster" | "ssh_profile">[] = [],
+): string | null {
+  const named = new Set(target === "nodes" ? nodes : []);
+  const chosen = all.filter(
+    (node) => target === "all" || (target === "cluster" && node.cluster === cluster) || named.has(node.name),
+  );
+  const names = chosen.filter((node) => !node.ssh_profile).map(({ name }) => name);
+  return names.length === 0
+    ? null
+    : `${listText(names)} ${names.length === 1 ? "has" : "have"} no SSH profile, so the command cannot run there.`;
 }
 
 /** Where a run on the hosts of a selector acts. `count` is how many fit; `undefined` while that is not known. */

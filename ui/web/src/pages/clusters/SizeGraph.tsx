@@ -8,7 +8,7 @@ import { useView } from "../../components/graph/view";
 import { Trouble, Wait } from "../../components/parts";
 import { unitsOf } from "../../lib/fleet/fleet";
 import { drivingRule, type Measuring, measureText, type Scaling, thresholdOf, unitOf } from "../../lib/fleet/scaling";
-import { marksOf } from "../../lib/graphs/marks";
+import { scalingMarks } from "../../lib/graphs/marks";
 import { absolute, pan, refreshOf, resolve } from "../../lib/graphs/range";
 import { align } from "../../lib/graphs/series";
 import { recordedLines } from "../../lib/graphs/sizes";
@@ -57,11 +57,7 @@ export function SizeGraph({ scaling, policy }: { scaling: Scaling; policy: Schem
                 unit=""
                 isCount
                 thresholds={limitsOf(scaling)}
-                marks={marksOf(
-                  runs.filter((run) => run.cause.type === "scaling"),
-                  null,
-                  undefined,
-                )}
+                marks={scalingMarks(runs)}
                 {...moves}
               />
             </div>

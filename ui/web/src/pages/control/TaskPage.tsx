@@ -5,6 +5,7 @@ import { Badge, Head, Loaded, Section, When } from "../../components/parts";
 import { Took } from "../../components/runs/Took";
 import { Table } from "../../components/Table";
 import { peerName } from "../../lib/plane/peers";
+import { summaryText } from "../../lib/plane/wording";
 import { taskState } from "../../lib/runs/questions";
 import { attemptsOf, hostText } from "../../lib/runs/runs";
 import { type Task, TaskTerminal } from "./TaskTerminal";
@@ -47,7 +48,7 @@ function Facts({ task }: { task: Task }) {
       <dt>Action</dt>
       <dd>
         {task.action && `${task.action}: `}
-        <code>{task.summary}</code>
+        <code>{summaryText(task.summary)}</code>
       </dd>
       <dt>On</dt>
       <dd>

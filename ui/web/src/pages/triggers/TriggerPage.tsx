@@ -97,8 +97,8 @@ function Content({ trigger }: { trigger: Trigger }) {
       {trigger.expr && trigger.enabled !== false && <Alerts name={trigger.name} />}
       <ActiveWindows windows={active} scope={{ field: "trigger", value: trigger.name }} />
       {cluster && <HostCauses cluster={cluster} />}
-      <Messages filter={{ messages_of: trigger.name }} count={6} />
       <Graph trigger={trigger} />
+      <Messages filter={{ messages_of: trigger.name }} count={6} />
       {trigger.expr ? (
         <History name={trigger.name} />
       ) : (

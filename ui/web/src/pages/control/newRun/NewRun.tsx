@@ -17,7 +17,7 @@ import { useStandstill } from "../../../components/hooks/useStandstill";
 import { Icon } from "../../../components/Icon";
 import { Empty, Head, Trouble } from "../../../components/parts";
 import { actionOf, hasInputs, missingFor, missingValue, type Wanted, wantedFrom } from "../../../lib/runs/newRun";
-import { runsOnEachHost, startOf, targetOf } from "../../../lib/runs/target";
+import { runsOnEachHost, startOf, targetOf, withoutSshText } from "../../../lib/runs/target";
 import { earlierCommands } from "./earlier";
 import { Limits } from "./Limits";
 import { Parameters, useParameters } from "./Parameters";
@@ -73,6 +73,7 @@ function NewRunForm() {
     wanted.target === "script" && !mayLeaveToScript
       ? { missing: "This action cannot choose its own hosts. Choose where it runs." }
       : startOf(wanted, chosen, action);
+  const withoutSsh = wanted.kind === "command" || action?.type === "command" ? withoutSshText(wanted, nodes) : null;
   const missing = missingFor(wanted, target) ?? missingValue(wanted, parameters);
   const fields = start.error instanceof ApiError ? start.error.fields : [];
   const [asks, setAsks] = useState(false);
@@ -110,6 +111,7 @@ function NewRunForm() {
         {wanted.kind === "action" && wanted.action && "missing" in target && <AsLastTime {...part} />}
         {wanted.target === "selector" && <Selector {...part} selected={selected} />}
         {(!action || runsOnEachHost(action)) && <LeftOut hosts={leftOut} />}
+        {withoutSsh && <p className="notice">{withoutSsh}</p>}
         <What {...part} />
         <Parameters {...part} parameters={parameters} />
         <Limits {...part} />

@@ -3,7 +3,7 @@ import { Link } from "react-router";
 import { Badge } from "../../../components/parts";
 import { Table } from "../../../components/Table";
 import { actionPath } from "../../../lib/runs/actions";
-import { stepPlace } from "../../../lib/runs/runs";
+import { doneText, stepPlace } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 import { Details } from "./Details";
 
@@ -22,7 +22,7 @@ export function StepNames({ steps }: { steps: Run["steps"] }) {
               {step.action}
             </Link>
           ) : (
-            step.summary
+            doneText(step)
           )}
         </Fragment>
       ))}

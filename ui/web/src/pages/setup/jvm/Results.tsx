@@ -25,6 +25,7 @@ export function Results({ rows }: { rows: Row[] }) {
     summary.current?.scrollIntoView({ block: "center" });
   }, []);
   const order = Object.keys(STAGES);
+  const firstWithError = new Map([...rows].reverse().map((row) => [errorOf(row), row.node.name]));
   return (
     <div className="card pad stack">
       <strong role="status" ref={summary}>
@@ -48,7 +49,7 @@ export function Results({ rows }: { rows: Row[] }) {
                   <Badge state={STAGES[row.stage][0]} text={STAGES[row.stage][1]} />
                 </span>
               </p>
-              <Outcome row={row} />
+              <Outcome row={row} first={firstWithError.get(errorOf(row))} />
             </li>
           ))}
       </ul>
@@ -56,7 +57,14 @@ export function Results({ rows }: { rows: Row[] }) {
   );
 }
 
-function Outcome({ row }: { row: Row }) {
+/** Why the test has failed on a host, without the host's name and address, so that equal errors are told once. */
+function errorOf(row: Row): string {
+  const details = row.stage === "failed" ? row.tries.map(({ test }) => test.detail).join("\n") : "";
+  return details.replaceAll(row.node.hostname ?? row.node.name, "").replaceAll(row.node.name, "");
+}
+
+/** `first` is the first host with the same error. */
+function Outcome({ row, first }: { row: Row; first: string | undefined }) {
   switch (row.stage) {
     case "testing":
       return null;
@@ -74,6 +82,9 @@ function Outcome({ row }: { row: Row }) {
         </p>
       );
     case "failed":
+      if (first !== row.node.name) {
+        return <p className="quiet small">The same error as on {first}.</p>;
+      }
       return row.tries.map(({ profile: { transport = "rmi" }, test }) => (
         <p key={transport} className="quiet small">
           Tried {WAYS[transport]}: <Words text={test.detail} />
