@@ -269,7 +269,7 @@ mod tests {
             (&["a -> /tmp"], "a links to /tmp"),
             (&["a/b -> ../../c"], "a/b links to"),
             (&["here -> .", "up -> here/.."], "up links to"),
-            (&["a -> b", "a.txt", "a/c"], "a is no directory"),
+            (&["a -> b", "a.txt", "a/c"], "a is not a directory"),
             (&["a", "a -> b"], "twice"),
         ] {
             let error = read_all(entries).unwrap_err();

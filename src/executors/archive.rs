@@ -182,7 +182,7 @@ mod tests {
             ("hard link", pack(&[("a", EntryType::Link, "../outside")]), "outside"),
             ("through a link", pack(&[("a", LINK, outside_path), ("a/b", FILE, "")]), "exists"),
             ("links in turn", pack(&[("a", LINK, outside_path), ("a/b", LINK, "c")]), "exists"),
-            ("device", pack(&[("a", EntryType::Char, "")]), "no file"),
+            ("device", pack(&[("a", EntryType::Char, "")]), "not a regular file"),
             ("entries", pack(&vec![("a", FILE, ""); ENTRIES_MAX + 1]), "10000"),
             ("long name", long.finish().unwrap(), "64 MiB"),
         ] {

@@ -109,6 +109,7 @@ async fn answers_are_as_the_description_says() {
             .replace("{id}", "1")
             .replace("{counter}", "queue")
             .replace("selected-nodes", "selected-nodes?cluster=web")
+            .replace("references", "references?kind=cluster&name=web")
             .replace("{jvm}", "none");
         let request = fixture.request(Method::GET, &path, ADMIN).header("accept", "application/json");
         let answer = Answer::read(request.send().await.unwrap()).await;

@@ -326,7 +326,7 @@ async fn a_wrong_field_is_pointed_at() {
             "bytes",
         ),
         ("triggers/busy/test", json!({"since": "0s"}), "/since", "longer than zero"),
-        ("triggers/busy/test", json!({"trigger": {"cluster": "web"}}), "/trigger/when", "needed"),
+        ("triggers/busy/test", json!({"trigger": {"cluster": "web"}}), "/trigger/when", "or `expr`"),
         ("peers/join-tokens", json!({"ttl": "2h"}), "/ttl", "between 1s and 1h"),
         ("peers/join-tokens", json!({"role": "leader"}), "/role", "elected"),
         ("peers/leader", json!({"to": 9}), "/to", "no peer 9"),

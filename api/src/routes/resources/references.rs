@@ -4,6 +4,7 @@ use rscaler_access::Access;
 use rscaler_model::{Kind, Name, Spec};
 use rscaler_types::{List, Problem, Reference, ResourceRef};
 
+use super::cursor;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -28,6 +29,10 @@ async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let kind = query.text("kind").as_deref().and_then(Kind::meant_by);
     let name = query.value::<Name>("name")?;
+    let limit = query.limit()?;
+    let before = cursor::<usize>(&mut query)?.unwrap_or(0);
+    // A mistyped parameter is a better message than a missing one.
+    query.finish()?;
     let needed = || Problem::malformed("give `kind` and `name` of an object, such as `secret` and `ops-key`");
     let used = kind.zip(name).ok_or_else(needed)?;
     let caller = request.caller()?;
@@ -44,7 +49,7 @@ async fn list(request: Request) -> Answer {
         }
         Ok::<_, Problem>(users)
     })?;
-    reply::paged(query, users)
+    reply::page(users.into_iter().skip(before).collect(), limit, |_| (before + limit).to_string())
 }
 
 fn uses(spec: &Spec, used: &(Kind, Name)) -> bool {
