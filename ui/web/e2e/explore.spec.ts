@@ -130,7 +130,7 @@ test("a host's dashboard marks its own firings, in one request, until they are h
   await expect(mark("CPU")).toHaveCount(0);
   await page.getByRole("button", { name: "Firings" }).click();
   await mark("CPU").click();
-  await expect(page).toHaveURL(/\/triggers\/marked$/);
+  await expect(page).toHaveURL(/\/triggers\/marked\?from=\d+$/);
   await page.goto("about:blank");
   await ask("DELETE", "triggers/marked", undefined, 0);
 });

@@ -37,11 +37,12 @@ export function Marks({ marks, from, to, box }: { marks: Mark[]; from: number; t
             {near.length > IN_TOOLTIP_MAX && <p>and {near.length - IN_TOOLTIP_MAX} more</p>}
           </>
         );
+        // The tooltip passes the menu's click on to the button, but not its ARIA attributes.
         return (
           <Menu key={first.id} withinPortal>
             <Menu.Target>
               <Tooltip label={tooltip} {...TOOLTIP}>
-                <button type="button" aria-label={`${near.length} marks`} {...look}>
+                <button type="button" aria-haspopup="menu" aria-label={`${near.length} marks`} {...look}>
                   {near.length}
                 </button>
               </Tooltip>

@@ -110,7 +110,7 @@ it("offers in each item of a list the fields of its type", () => {
   expect(offered("target")).toEqual(["type", "measure", "counter", "expr", "value", "aggregate", "instance"]);
   expect(offered("step").slice(0, 6)).toEqual(["type", "measure", "counter", "expr", "op", "threshold"]);
   expect(offered("schedule").slice(0, 3)).toEqual(["type", "cron", "time_zone"]);
-  expect(one(item.fields, "type")).toMatchObject({ about: { step: "Adds or removes nodes while a condition holds." } });
+  expect(one(item.fields, "type")).toMatchObject({ about: { step: "Adds or removes hosts while a condition holds." } });
   const was = { type: "step", counter: "load1", value: 2 };
   expect(blank(item.fields, fitted(was, item.fields))).toEqual({ type: "step", counter: "load1", op: ">" });
 });
