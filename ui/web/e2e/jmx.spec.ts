@@ -36,7 +36,7 @@ test("an MBean is found, read again and again, and made a counter whose graph ge
   await expect(page.getByText("memory-heap-memory-usage-used is made.")).toBeVisible();
   await used.getByRole("link", { name: "memory-heap-memory-usage-used" }).click();
   await expect(page).toHaveURL(/node=web00&jvm=shop&counter=memory-heap/);
-  await expect(page.getByRole("combobox", { name: "JVM" }).or(page.getByLabel("JVM")).first()).toHaveValue("shop");
+  await expect(page.getByRole("combobox", { name: "JVM" })).toHaveValue("web00 / shop");
   const points = page.getByRole("table", { name: "Series of memory-heap-memory-usage-used" });
   await expect
     .poll(

@@ -40,7 +40,7 @@ fn a_list_has_an_address_on_each_line() {
         "list:13: the port is not a number",
         "list:14: a line has one address",
         "list:15: write a range of addresses like",
-        "list:16: the address 0.0.0.0 blocks a name",
+        "list:16: the address 0.0.0.0 only blocks a name",
     ]);
     imported.assert_hides("hunter2");
 }
