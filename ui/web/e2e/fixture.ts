@@ -32,7 +32,17 @@ export const test = base.extend<{ complaints: string[] }>({
     async ({ page }, use) => {
       const complaints: string[] = [];
       page.on("pageerror", (error) => complaints.push(`exception: ${error.message}`));
+      // A request that is under way during a log-out is rightly refused.
+      let isLoggedOut = false;
+      page.on("request", (request) => {
+        if (request.method() === "POST" && /\/(logout|session)$/.test(request.url())) {
+          isLoggedOut = request.url().endsWith("/logout");
+        }
+      });
       page.on("console", (message) => {
+        if (isLoggedOut && message.text().includes("status of 401")) {
+          return;
+        }
         if (message.type() === "error" || message.type() === "warning") {
           complaints.push(`${message.type()}: ${message.text()} (${message.location().url}, on ${page.url()})`);
         }

@@ -106,8 +106,13 @@ export async function logIn(body: Partial<Schemas["NewSession"]>): Promise<void>
   become({ phase: "in", session });
 }
 
+/** If it fails, the cookie still opens the page, so the log-in page must not be shown. */
 export async function logOut(): Promise<void> {
-  await must(api.POST("/api/v1/logout")).catch(() => {});
+  await must(api.POST("/api/v1/logout")).catch((error: Error) => {
+    if (!(error instanceof ApiError && error.status === 401)) {
+      throw new Error(`You are still logged in, because the log-out has failed: ${error.message}`);
+    }
+  });
   become({ phase: "out" });
 }
 

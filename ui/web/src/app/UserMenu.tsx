@@ -28,6 +28,7 @@ export function UserMenu() {
   if (session.phase !== "in") {
     return null;
   }
+  const leave = () => logOut().catch(sayProblem);
   const { actor, role, grants } = session.session;
   const roles = [...new Set(grants.map(grantText))];
   const isMixed = role && grants.some(isLimited);
@@ -77,7 +78,7 @@ export function UserMenu() {
         <Menu.Item component="a" href={`${BASE_PATH}/api/docs`}>
           API documentation
         </Menu.Item>
-        <Menu.Item onClick={() => (hasUnsaved() ? setLeaving(true) : void logOut())}>Log out</Menu.Item>
+        <Menu.Item onClick={() => (hasUnsaved() ? setLeaving(true) : void leave())}>Log out</Menu.Item>
       </Menu.Dropdown>
       <Confirm
         open={isLeaving}
@@ -85,7 +86,7 @@ export function UserMenu() {
         text="What you have not saved on this page is lost."
         verb="Log out"
         onClose={() => setLeaving(false)}
-        onYes={logOut}
+        onYes={leave}
       />
       {token.data && <LoginToken login={token.data} onClose={token.reset} />}
       {changesPassword && <ChangePassword user={personOf(actor)} onClose={() => setChangesPassword(false)} />}
