@@ -97,10 +97,10 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         id: "disk-trend",
         title: "Disk full soon",
         description: "At the pace of the last hour, a file system that is half full will be full within 6 hours.",
-        // Below a tenth, `disk-filling` tells it, unless this has done so already.
+        // It leaves a disk to `disk-filling` only if that has an alert for the disk, and never ends a firing alert for it.
         expr: r#"floor(node_filesystem_avail_bytes / (-deriv(node_filesystem_avail_bytes[1h]) > 0)) < 6 * 3600
   and node_filesystem_avail_bytes < node_filesystem_size_bytes / 2
-  and on (node, mountpoint) (node_filesystem_avail_bytes > node_filesystem_size_bytes / 10 or ALERTS{alertname="$name", alertstate="firing"})"#,
+  unless on (node, mountpoint) (ALERTS{alertname=~"disk-filling(-.*)?"} unless on (node, mountpoint) ALERTS{alertname="$name", alertstate="firing"})"#,
         summary: concat!(
             "{{ $labels.mountpoint }} will be full in {{ $value | humanizeDuration }}",
             disk_left!()
@@ -274,17 +274,36 @@ mod tests {
     use super::*;
 
     /// Whether the offer has a result, given series of one host. Each is its labels, as in `__name__=up job=jvm`, and its value.
-    fn holds(id: &str, series: &[(&str, f64)]) -> bool {
+    /// With `fall`, the first series was higher by that much a minute before.
+    fn holds_after(id: &str, series: &[(&str, f64)], fall: f64) -> bool {
         let mut memory = Memory::default();
-        for (labels, value) in series {
+        for (at, (labels, value)) in series.iter().enumerate() {
             let labels = labels.split(' ').filter_map(|it| it.split_once('=')).chain([("node", "web01")]);
-            memory.add(rscaler_labels::Labels::new(labels), [(0, *value)]);
+            let before = if at == 0 { value + fall } else { *value };
+            memory.add(rscaler_labels::Labels::new(labels), [(-60_000, before), (0, *value)]);
         }
         OF_HOSTS.iter().chain(&OF_JVMS).filter(|it| it.id == id).any(|offer| {
             let expr = offer.expr.replace("$linux", "linux").replace("$jvm", "jvm").replace("$name", id);
             let answer = Query::parse(&expr).and_then(|it| it.instant(&memory, 0, &Options::default()));
             matches!(answer.map(|it| it.value), Ok(Value::Vector(_, found)) if !found.is_empty())
         })
+    }
+
+    fn holds(id: &str, series: &[(&str, f64)]) -> bool {
+        holds_after(id, series, 0.0)
+    }
+
+    #[test]
+    fn a_nearly_full_disk_is_told_once() {
+        let series = [
+            ("__name__=node_filesystem_avail_bytes mountpoint=/", 5.0),
+            ("__name__=node_filesystem_size_bytes mountpoint=/", 100.0),
+            ("__name__=ALERTS mountpoint=/ alertname=disk-filling alertstate=firing", 1.0),
+            ("__name__=ALERTS mountpoint=/ alertname=disk-trend alertstate=firing", 1.0),
+        ];
+        assert!(holds_after("disk-trend", &series[..2], 1.0), "no other trigger tells it");
+        assert!(!holds_after("disk-trend", &series[..3], 1.0), "`disk-filling` tells it");
+        assert!(holds_after("disk-trend", &series, 1.0), "it has fired already");
     }
 
     #[test]
