@@ -14,6 +14,13 @@ it("leaves what a script said in an event as it is", () => {
   expect(eventText({ type: "node-reachability", message })).toBe("host `a` cannot be reached: sh: node: not found");
 });
 
+it("says host in the steps that rscaler has named, and in no command", () => {
+  const message = "run 9 started on node `a`: `take the node out of service`, `which node`";
+  expect(eventText({ type: "run-started", message })).toBe(
+    "run 9 started on host `a`: `take the host out of service`, `which node`",
+  );
+});
+
 it("says what a decision did, and then the value that led to it", () => {
   expect([decisionText(4, 3, false), decisionText(1, 3, true)]).toEqual([
     "Ordered the removal of 1 host",

@@ -42,9 +42,12 @@ export function eventText({ type, message }: { type: string; message: string }):
   if (type === "trigger-fired") {
     return firingText(message);
   }
-  return type === "scaled"
-    ? reasonText(message)
-    : message.replace(/^[^:]*/, (head) => inPageWords(head).replace(/ on hosts `?\*`?$/, " on all hosts"));
+  if (type === "scaled") {
+    return reasonText(message);
+  }
+  return message
+    .replace(/^[^:]*/, (head) => inPageWords(head).replace(/ on hosts `?\*`?$/, " on all hosts"))
+    .replace(/`([^`]*)`/g, (_, quoted) => `\`${summaryText(quoted)}\``);
 }
 
 const BEYOND: Record<string, string> = { ">": "above", ">=": "at least", "<": "below", "<=": "at most", "!=": "not" };
