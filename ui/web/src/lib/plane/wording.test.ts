@@ -15,9 +15,10 @@ it("leaves what a script said in an event as it is", () => {
 });
 
 it("says host in the steps that rscaler has named, and in no command", () => {
-  const message = "run 9 started on node `a`: `take the node out of service`, `which node`";
+  const message =
+    "run 9 started on node `a`: `take the node out of service`, `b` (put the node into service), `which node`";
   expect(eventText({ type: "run-started", message })).toBe(
-    "run 9 started on host `a`: `take the host out of service`, `which node`",
+    "run 9 started on host `a`: `take the host out of service`, `b` (put the host into service), `which node`",
   );
 });
 
@@ -38,6 +39,7 @@ it.each([
     "cpu is 75.0512345678, >= 75 and free `/a is 1, > 2` is -1, < 0; run 3",
     "cpu 75.05 is at least 75 and free `/a is 1, > 2` -1 is below 0; run 3",
   ],
+  ["wait is 22.51234 ms, > 22; run 3", "wait 22.51 ms is above 22 ms; run 3"],
   ["load is 2.00001, > 2; run 3", "load 2.00001 is above 2; run 3"],
   ["up is 0, == 0; maintenance window `w` holds back its steps", "up is 0; mute `w` holds back its steps"],
 ])("words a firing: %s", (stored, shown) => {

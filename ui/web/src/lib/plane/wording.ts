@@ -47,23 +47,23 @@ export function eventText({ type, message }: { type: string; message: string }):
   }
   return message
     .replace(/^[^:]*/, (head) => inPageWords(head).replace(/ on hosts `?\*`?$/, " on all hosts"))
-    .replace(/`([^`]*)`/g, (_, quoted) => `\`${summaryText(quoted)}\``);
+    .replace(/(?<=[`(])[a-z ]+(?=[`)])/g, summaryText);
 }
 
 const BEYOND: Record<string, string> = { ">": "above", ">=": "at least", "<": "below", "<=": "at most", "!=": "not" };
-const QUOTE_OR_COMPARISON = /`[^`]*`| is (-?[\d.]+), ([<>]=?|[=!]=) (-?[\d.]+)/g;
+const QUOTE_OR_COMPARISON = /`[^`]*`| is (-?[\d.]+)( [^\s,`]+)?, ([<>]=?|[=!]=) (-?[\d.]+)/g;
 
 /** Such as `load 3 is above 2`. The value is rounded, unless that takes it to the threshold or past it. */
 function firingText(message: string): string {
   return inPageWords(message)
     .replace(/; it has no steps$/, "")
-    .replace(QUOTE_OR_COMPARISON, (quote, value, op, threshold) => {
+    .replace(QUOTE_OR_COMPARISON, (quote, value, unit = "", op, threshold) => {
       if (!op) {
         return quote;
       }
       const round = Math.abs(value) >= 1000 ? Math.round(value) : Number(Number(value).toPrecision(4));
       const shown = Math.sign(round - threshold) === Math.sign(value - threshold) ? round : value;
-      return op === "==" ? ` is ${value}` : ` ${shown} is ${BEYOND[op]} ${threshold}`;
+      return op === "==" ? ` is ${value}${unit}` : ` ${shown}${unit} is ${BEYOND[op]} ${threshold}${unit}`;
     });
 }
 

@@ -19,6 +19,10 @@ export function Subjects({ trigger, state }: { trigger: Trigger; state: Schemas[
   const units = unitsOf(useQuery(objects("counter")).data ?? []);
   const held = parseSpan(trigger.for ?? "0s") ?? 0;
   const more = state.more + Math.max(0, state.subjects.length - SHOWN_MAX);
+  const shown = state.subjects.slice(0, SHOWN_MAX);
+  const fine = shown
+    .filter((one) => one.state === "ok")
+    .sort((one, other) => (one.node ?? "").localeCompare(other.node ?? "", "en", { numeric: true }));
   if (state.subjects.length === 0) {
     return (
       <Empty
@@ -30,7 +34,7 @@ export function Subjects({ trigger, state }: { trigger: Trigger; state: Schemas[
     <>
       <Table
         label="State by series"
-        items={state.subjects.slice(0, SHOWN_MAX)}
+        items={[...shown.filter((one) => one.state !== "ok"), ...fine]}
         id={(one) => `${one.node}/${one.counter}/${one.jvm}/${one.instance}/${one.condition}/${one.no_data}`}
         columns={[
           { title: "Series", cell: (one) => <Series subject={one} cluster={clustersText(trigger)} /> },
