@@ -239,6 +239,12 @@ fn released_part(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     (shown.min, shown.max, shown.desired) = (Some(min), Some(max), Some(row.desired));
     (shown.policy, shown.dry_run) = (Some(name.clone()), policy.dry_run);
     shown.rules = inputs.into_iter().map(Into::into).collect();
+    let is_steady = size.coming == 0 && leaving == 0 && size.staying() >= row.desired;
+    let is_warned = scaling_notes::rule_without_data(state, cluster, &shown.rules).is_some();
+    if is_steady && is_warned && matches!(verdict.held, Some(scale::Held::NoData(_))) {
+        // The warning that follows gives the reason.
+        shown.explanation = "It keeps its size.".to_string();
+    }
     shown.forecast = Forecast::next_day(&row.demand, clock.wall);
     shown.renewal = row.renewal.map(|renewal| Renewal {
         left: u32::try_from(state.left_to_renew(cluster).len()).unwrap_or(u32::MAX),

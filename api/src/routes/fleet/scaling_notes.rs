@@ -10,6 +10,14 @@ use rscaler_types::RuleWant;
 /// How many of the newest runs are looked at, because the state is locked meanwhile.
 const RUNS_SEARCHED: usize = 2000;
 
+/// The position of the first rule that has no data, although all machines have warmed up.
+pub(super) fn rule_without_data(state: &State, cluster: &Name, rules: &[RuleWant]) -> Option<usize> {
+    let (_, policy) = state.policy_of(cluster)?;
+    let is_settled =
+        state.machines_of(cluster).all(|(_, it)| state.clock().wall.since(it.since) > policy.warm_up);
+    rules.iter().position(|rule| rule.no_data).filter(|_| is_settled)
+}
+
 /// What keeps the policy of a cluster from doing its work. `rules` are its rules as they are now.
 pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec<String> {
     let (Some((_, policy)), Some(options)) = (state.policy_of(cluster), state.options_of(cluster)) else {
@@ -32,9 +40,7 @@ pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec
             format!("{} finds no series of `{metric}` in this cluster{hint}", field(purpose))
         }));
     }
-    let is_settled =
-        state.machines_of(cluster).all(|(_, it)| state.clock().wall.since(it.since) > policy.warm_up);
-    if let Some(at) = rules.iter().position(|rule| rule.no_data).filter(|_| is_settled) {
+    if let Some(at) = rule_without_data(state, cluster, rules) {
         let effect = if size.staying() == 0 {
             "no rule can add its first host: give it `min: 1`"
         } else {

@@ -2,7 +2,7 @@
 
 use rscaler_access::Access;
 use rscaler_command::{Command, StartJob};
-use rscaler_model::{Kind, Name, Parameter, Scope};
+use rscaler_model::{ActionKind, Kind, Name, Parameter, Scope, Target};
 use rscaler_state::State;
 use rscaler_types::{
     Arguments, JobPlan, JobRequest, JobState, LastRun, List, Problem, ResourceRef, RunStarted,
@@ -52,10 +52,19 @@ async fn run(mut request: Request) -> Answer {
 async fn plan(mut request: Request) -> Answer {
     let start = read_start(&mut request).await?;
     let mut plan = JobPlan::default();
-    let steps = request.ctx.handle().read(|state| {
+    let mut steps = request.ctx.handle().read(|state| {
         plan.open_runs = open_runs(state, &start.job);
         state.preview_job(&start)
     })?;
+    // After a step that adds a host, `last-node` is the new host, which has no name yet.
+    let mut adds_host = false;
+    for preview in steps.iter_mut().filter(|preview| !preview.is_skipped) {
+        if adds_host && preview.step.target == Target::LastNode {
+            preview.nodes = Ok(Vec::new());
+        }
+        adds_host |=
+            matches!(preview.action.kind.plain(), ActionKind::AddNode(_) | ActionKind::DeployNode(_));
+    }
     plan.steps = steps.into_iter().map(Into::into).collect();
     reply::ok(&plan)
 }
