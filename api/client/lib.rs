@@ -137,6 +137,12 @@ impl Error {
         }
     }
 
+    /// Whether a peer can't be used because no trusted authority has signed its certificate.
+    #[doc(hidden)]
+    pub fn is_unknown_authority(&self) -> bool {
+        matches!(self, Error::Untrusted(peers) if peers.iter().any(|(_, why)| why == failure::UNTRUSTED))
+    }
+
     /// Decides which error is returned after several tries: the one with the highest weight. An error after which
     /// something may have changed outweighs a peer's refusal, and a refusal outweighs a peer that was not reached.
     fn weight(&self) -> u8 {

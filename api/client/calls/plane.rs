@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    AllSettings, BackupStatus, Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Login,
-    LoginAnswer, NewLeader, PasswordChange, Peer, SavedKeyring, Settings, Steadiness, Usage,
+    AllSettings, BackupStatus, Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Kind, Login,
+    LoginAnswer, Mark, Name, NewLeader, PasswordChange, Peer, SavedKeyring, Settings, Steadiness, Usage,
 };
 
 /// Which events are listed.
@@ -40,6 +40,13 @@ impl Client {
     /// Events, newest first, at most `most`.
     pub async fn events(&self, filter: &EventFilter, most: usize) -> Result<Vec<Event>, Error> {
         self.read_list(Call::get("/api/v1/events").filter(filter)?, most).await
+    }
+
+    /// The firings on a host or in a cluster, newest first, at most `most`.
+    #[doc(hidden)]
+    pub async fn firings(&self, kind: Kind, name: &Name, most: usize) -> Result<Vec<Mark>, Error> {
+        self.read_list(Call::get("/api/v1/marks").query("type", "firing").query(kind.as_str(), name), most)
+            .await
     }
 
     /// The audit trail as JSON lines, oldest first.
