@@ -20,6 +20,12 @@ pub enum FleetCommand {
     Get(objects::get::GetArgs),
     /// Show an object, its state, what uses it, and its events
     Describe(objects::describe::DescribeArgs),
+    /// Wait until objects are in a state, or a run has ended
+    Wait(objects::wait::WaitArgs),
+    /// Show the CPU, memory and disk usage of hosts
+    Top(objects::top::TopArgs),
+    /// Send a request to the HTTP API
+    Api(plane::api::ApiArgs),
     /// Create objects that do not exist yet
     Create(objects::change::CreateArgs),
     /// Change an object in $EDITOR
@@ -137,6 +143,11 @@ impl FleetCommand {
                 FleetCommand::Describe(args) => {
                     shown(&connect()?, async |to| objects::describe::describe(to, format, args).await).await
                 }
+                FleetCommand::Wait(args) => objects::wait::wait(&connect()?, format, args).await,
+                FleetCommand::Top(args) => {
+                    shown(&connect()?, async |to| objects::top::top(to, format, args).await).await
+                }
+                FleetCommand::Api(args) => plane::api::request(&connect()?, format, args).await,
                 FleetCommand::Diff(args) => objects::diff(&connect()?, format, args).await,
                 FleetCommand::Create(args) => objects::change::create(&connect()?, format, args).await,
                 FleetCommand::Patch(args) => objects::change::patch(&connect()?, format, args).await,

@@ -77,9 +77,7 @@ impl From<Error> for Failure {
         match error {
             Error::Problem(problem) => Failure::Refused(problem),
             Error::Config(text) => Failure::Usage(text),
-            Error::Untrusted(ref peers) if peers.iter().any(|(_, why)| why.contains("not trusted here")) => {
-                Failure::NoAnswer(format!("{error}\n  {TRUST}"))
-            }
+            _ if error.is_unknown_authority() => Failure::NoAnswer(format!("{error}\n  {TRUST}")),
             Error::Unexpected { .. } => Failure::Failed(error.to_string()),
             _ => Failure::NoAnswer(error.to_string()),
         }

@@ -3,12 +3,21 @@
 //! Start reading at [`FleetCommand`]. [`grammar`] has the other spellings of the commands.
 #![allow(missing_docs, reason = "clap would show the documentation of commands as their help")]
 
+/// Replaces the macro of `std`, which panics if standard error is closed, as in `rscaler logs 7 2>&1 | head`.
+macro_rules! eprintln {
+    ($($arguments:tt)*) => {{
+        use std::io::Write as _;
+        let _ = writeln!(std::io::stderr(), $($arguments)*);
+    }};
+}
+
 mod access;
 mod commands;
 pub mod complete;
 pub mod connection;
 pub mod context;
 pub mod failure;
+pub mod filter;
 mod fleet;
 pub mod grammar;
 pub mod list;
@@ -18,6 +27,7 @@ pub mod output;
 pub mod plane;
 pub mod prompt;
 mod runs;
+mod sort;
 mod suggest;
 mod values;
 

@@ -6,9 +6,12 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::failure::{Done, Failure};
+use crate::filter::{self, Header};
 use crate::output::{self, Column, Format};
+use crate::sort;
 
 /// The heading above these options in help texts.
 pub const HEADING: &str = "Lists";
@@ -16,7 +19,8 @@ pub const HEADING: &str = "Lists";
 /// The least time between two readings of a watched list.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Columns that change all the time. A change of these alone does not print a row again.
-const RESTLESS: [&str; 8] = ["age", "since", "changed", "synced", "last contact", "applied", "lag", "value"];
+const RESTLESS: [&str; 9] =
+    ["age", "since", "started", "changed", "synced", "last contact", "applied", "lag", "value"];
 
 /// The options of all lists.
 #[derive(Args, Debug)]
@@ -27,11 +31,18 @@ pub struct ListOptions {
     /// Leave out the titles of the columns
     #[arg(long, help_heading = HEADING)]
     pub(crate) no_headers: bool,
+    /// Sort by this column, such as `state` or `last-contact`; a `-` before it reverses the order
+    #[arg(long, value_name = "COLUMN", allow_hyphen_values = true, help_heading = HEADING)]
+    pub(crate) sort: Option<String>,
 }
 
 impl ListOptions {
     pub(crate) fn is_empty(&self) -> bool {
-        !self.watch && !self.no_headers
+        !self.watch && !self.no_headers && self.sort.is_none()
+    }
+
+    pub(crate) fn header(&self) -> Header {
+        if self.no_headers { Header::Hidden } else { Header::Shown }
     }
 }
 
@@ -42,11 +53,31 @@ pub(crate) struct List<'a, T> {
     name: Box<dyn Fn(&T) -> String + 'a>,
     /// If the list has only the newest items: how many. Older items leave it without being deleted.
     newest: Option<usize>,
+    /// How many items are printed, after they are sorted.
+    first: usize,
+    /// What JSON and YAML have of an item.
+    data: fn(&T) -> Value,
 }
 
 impl<'a, T: Serialize> List<'a, T> {
     pub(crate) fn new(columns: &'a [Column<T>], name: impl Fn(&T) -> String + 'a) -> Self {
-        List { columns, name: Box::new(name), newest: None }
+        let data: fn(&T) -> Value = |item| output::value(item).unwrap_or_default();
+        List { columns, name: Box::new(name), newest: None, first: usize::MAX, data }
+    }
+
+    pub(crate) fn first(self, count: Option<usize>) -> Self {
+        List { first: count.unwrap_or(usize::MAX), ..self }
+    }
+
+    pub(crate) fn with_data(self, data: fn(&T) -> Value) -> Self {
+        List { data, ..self }
+    }
+
+    /// Sorts the items, and keeps the first ones.
+    pub(crate) fn arrange(&self, options: &ListOptions, mut items: Vec<T>) -> Result<Vec<T>, Failure> {
+        options.sort.iter().try_for_each(|title| sort::by(title, self.columns, &mut items))?;
+        items.truncate(self.first);
+        Ok(items)
     }
 
     pub(crate) fn of_newest(self, limit: usize) -> Self {
@@ -63,11 +94,13 @@ impl<'a, T: Serialize> List<'a, T> {
         if options.watch {
             return self.watch(format, options, read).await;
         }
-        let items = read().await?;
-        if format == Format::Name || (format == Format::Table && options.no_headers) {
-            self.print_rows(format, &items, 0..items.len())?;
-        } else {
-            output::items(format, &items, self.columns)?;
+        let items = self.arrange(options, read().await?)?;
+        let data = || items.iter().map(self.data).collect::<Vec<_>>();
+        match format {
+            Format::Json => filter::print(&data().into(), options.header())?,
+            Format::Yaml => output::documents(&data())?,
+            Format::Table if !options.no_headers => output::items(format, &items, self.columns)?,
+            Format::Table | Format::Name => self.print_rows(format, &items, 0..items.len())?,
         }
         // Names are usually piped to another command, which would miss the older items.
         let is_told = format == Format::Name || std::io::stdout().is_terminal();
@@ -91,6 +124,7 @@ impl<'a, T: Serialize> List<'a, T> {
             if self.newest.is_some() {
                 items.reverse();
             }
+            let items = self.arrange(options, items)?;
             if std::mem::take(&mut needs_header) {
                 output::say(&output::lines(&items, self.columns)[0])?;
             }
@@ -136,8 +170,10 @@ impl<'a, T: Serialize> List<'a, T> {
                 output::say(&lines.get_or_insert_with(|| output::lines(items, self.columns))[row + 1])
             }
             Format::Name => output::say(&(self.name)(&items[row])),
-            Format::Json => output::object(format, &items[row]),
-            Format::Yaml => output::say("---").and_then(|()| output::object(format, &items[row])),
+            Format::Json => filter::print(&(self.data)(&items[row]), Header::Hidden),
+            Format::Yaml => {
+                output::say("---").and_then(|()| output::object(format, &(self.data)(&items[row])))
+            }
         })
     }
 }
@@ -154,7 +190,7 @@ struct Changes {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
     use crate::output::field;

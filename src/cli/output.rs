@@ -8,11 +8,12 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::failure::{Done, Failure};
+use super::filter::{self, Header};
 
 /// How data is printed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
 pub enum Format {
-    /// For people.
+    /// For people. As `wide`, tables of objects have more columns.
     #[default]
     #[value(alias = "wide")]
     Table,
@@ -35,7 +36,7 @@ pub(crate) fn items<T: Serialize>(format: Format, items: &[T], columns: &[Column
             Ok(())
         }
         Format::Table | Format::Name => say(&table(items, columns, width())),
-        Format::Json => json(&value(items)?),
+        Format::Json => filter::print(&value(items)?, Header::Shown),
         Format::Yaml => documents(&items.iter().map(value).collect::<Result<Vec<_>, _>>()?),
     }
 }
@@ -61,7 +62,7 @@ pub(crate) fn yaml(document: &impl Serialize) -> Result<String, Failure> {
 pub fn object(format: Format, object: &impl Serialize) -> Done {
     let object = value(object)?;
     match format {
-        Format::Json => json(&object),
+        Format::Json => filter::print(&object, Header::Shown),
         Format::Yaml => say(yaml(&object)?.trim_end()),
         Format::Table | Format::Name => {
             let mut table = plain();
@@ -75,15 +76,16 @@ pub fn object(format: Format, object: &impl Serialize) -> Done {
     }
 }
 
-fn json(value: &Value) -> Done {
-    say(&serde_json::to_string_pretty(value).map_err(|error| Failure::Failed(error.to_string()))?)
+/// Writes a line to standard output.
+pub fn say(text: &str) -> Done {
+    let text = if std::io::stdout().is_terminal() { printable_with_colours(text) } else { text.to_string() };
+    bytes((text + "\n").as_bytes())
 }
 
-/// Writes a line to standard output. If the pipe is closed, the program ends without a message, as other tools do.
-pub fn say(text: &str) -> Done {
+/// Writes to standard output. If the pipe is closed, the program ends without a message, as other tools do.
+pub(crate) fn bytes(bytes: &[u8]) -> Done {
     let mut out = std::io::stdout().lock();
-    let text = if out.is_terminal() { printable_with_colours(text) } else { text.to_string() };
-    match writeln!(out, "{text}").and_then(|()| out.flush()) {
+    match out.write_all(bytes).and_then(|()| out.flush()) {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Err(Failure::Status(0)),
         other => Ok(other?),
     }
@@ -113,7 +115,11 @@ pub(crate) fn rows(header: Vec<String>, rows: impl Iterator<Item = Vec<String>>)
     say(&grid(header, rows, width()))
 }
 
-fn grid(header: Vec<String>, rows: impl Iterator<Item = Vec<String>>, width: Option<u16>) -> String {
+pub(crate) fn grid(
+    header: Vec<String>,
+    rows: impl Iterator<Item = Vec<String>>,
+    width: Option<u16>,
+) -> String {
     let mut table = plain();
     if let Some(width) = width {
         table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width);

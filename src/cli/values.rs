@@ -51,6 +51,11 @@ pub(crate) fn check_selector(text: &str) -> Result<(), String> {
     }
 }
 
+/// A selector that has a condition.
+pub(crate) fn selector(text: &str) -> Result<rscaler_model::LabelSelector, String> {
+    check_selector(text).and_then(|()| text.parse())
+}
+
 /// The actor of an event.
 pub(crate) fn actor(text: &str) -> Result<String, String> {
     let is_one =

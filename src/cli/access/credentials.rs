@@ -4,7 +4,7 @@
 use std::io::{IsTerminal, Read};
 
 use clap::{Args, Subcommand, ValueEnum};
-use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_client::Client;
 use rscaler_model::LabelSelector;
 use rscaler_types::{Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Token, User};
 use serde_json::{Value, json};
@@ -12,9 +12,9 @@ use serde_json::{Value, json};
 use crate::complete;
 use crate::confirm;
 use crate::failure::{Done, Failure};
-use crate::objects::selection::KindListArgs;
+use crate::objects::get::KindListArgs;
 use crate::output;
-use crate::output::{Column, Format, ago, cell, field, moment};
+use crate::output::{Format, cell};
 use crate::prompt;
 use crate::values;
 
@@ -207,13 +207,6 @@ impl SecretArgs {
     }
 }
 
-const WITH_ROLE: &[Column<Value>] = &[
-    ("name", |i| field(i, "name")),
-    ("role", rights),
-    ("expires", |i| moment(&i["expires"])),
-    ("age", |i| ago(&i["created"])),
-];
-
 /// Reads a secret from standard input, without the line break that `echo` adds. On a terminal, asks for `what` and
 /// hides what is typed.
 pub(crate) fn read_secret(what: &str) -> Result<String, Failure> {
@@ -239,11 +232,6 @@ pub(crate) fn read_password(what: &str) -> Result<String, Failure> {
     Ok(password)
 }
 
-async fn list(client: &Client, format: Format, table: (Kind, &[Column<Value>]), args: KindListArgs) -> Done {
-    let read = async || client.list::<Value>(table.0, None, ITEMS_MAX).await;
-    args.print(client, format, table, |item| field(item, "name"), read).await.map(|_| ())
-}
-
 async fn delete(client: &Client, kind: Kind, names: &[Name], yes: bool) -> Done {
     let objects: Vec<(Kind, Name)> = names.iter().map(|name| (kind, name.clone())).collect();
     crate::objects::delete::check_all_exist(client, &objects).await?;
@@ -258,7 +246,7 @@ async fn delete(client: &Client, kind: Kind, names: &[Name], yes: bool) -> Done 
 
 pub(crate) async fn users(client: &Client, format: Format, command: UserCommand) -> Done {
     match command {
-        UserCommand::List(args) => list(client, format, (Kind::User, WITH_ROLE), args).await,
+        UserCommand::List(args) => args.print(client, format, Kind::User, Value::clone).await,
         UserCommand::Create { name, rights } => {
             let user = User::new(rights.into(), Some(read_password("password")?));
             client.create(Kind::User, &Resource::draft(name.clone(), user)).await?;
@@ -272,7 +260,7 @@ pub(crate) async fn users(client: &Client, format: Format, command: UserCommand)
 
 pub(crate) async fn tokens(client: &Client, format: Format, command: TokenCommand) -> Done {
     match command {
-        TokenCommand::List(args) => list(client, format, (Kind::Token, WITH_ROLE), args).await,
+        TokenCommand::List(args) => args.print(client, format, Kind::Token, Value::clone).await,
         TokenCommand::Create { name, rights, expires } => {
             let token = Token::new(rights.into(), expires);
             let made = client.create(Kind::Token, &Resource::draft(name, token)).await?;
@@ -288,14 +276,7 @@ pub(crate) async fn tokens(client: &Client, format: Format, command: TokenComman
 
 pub(crate) async fn secrets(client: &Client, format: Format, command: SecretCommand) -> Done {
     match command {
-        SecretCommand::List(args) => {
-            let columns: &[Column<Value>] = &[
-                ("name", |i| field(i, "name")),
-                ("version", |i| field(i, "version")),
-                ("changed", |i| ago(&i["updated"])),
-            ];
-            list(client, format, (Kind::Secret, columns), args).await
-        }
+        SecretCommand::List(args) => args.print(client, format, Kind::Secret, Value::clone).await,
         SecretCommand::Create(args) => {
             let mut secret = args.read()?;
             secret["name"] = json!(args.name);

@@ -1,43 +1,11 @@
 //! Errors for lines that can't be read. Each names a command that would work.
 
-use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command};
 
+use super::tips;
 use super::words::{Noun, PHRASES, VERBS};
 use crate::suggest;
-
-const USE_JQ: &str = "use `-o json` with jq, or `-o name`";
-const USE_STDIN: &str = "the value comes from standard input: rscaler secrets create NAME < FILE";
-
-/// Commands of other tools that have no counterpart of the same form.
-const COMMAND_TIPS: [(&[&str], &str); 9] = [
-    (&["top"], "ask with PromQL, as in `rscaler query 'topk(5, node_load1)'`"),
-    (&["port-forward"], "use `rscaler ssh web01 -N -L 8080:localhost:80`"),
-    (&["cordon", "silence"], "`rscaler mute host/web01 2h` holds back the alerts and steps of a host"),
-    (&["uncordon"], "`rscaler unmute host/web01` ends a mute"),
-    (&["set", "annotate", "update", "replace"], "change objects with `edit`, `patch`, `label` or `apply`"),
-    (&["auth"], "`rscaler whoami` shows your roles; `rscaler login` and `rscaler logout` change who you are"),
-    (&["config"], "use `rscaler contexts` for addresses and tokens, or `rscaler settings`"),
-    (&["workflow", "deploy"], "a release is a job: see `rscaler jobs --help`"),
-    (
-        &["rollout"],
-        "a release is a run of a job: `rscaler runs list --job NAME` lists them. To go back, run the job with the earlier version",
-    ),
-];
-
-/// The same for options.
-const OPTION_TIPS: [(&[&str], &str); 6] = [
-    (&["-n", "--namespace"], "there are no namespaces: choose objects with --cluster or --label"),
-    (&["-A", "--all-namespaces"], "there are no namespaces: a list has the objects of all clusters"),
-    (&["--jq", "-q", "--template"], USE_JQ),
-    (&["--json"], "--json takes no fields: put it last, and choose fields with jq"),
-    (&["--body", "--from-literal", "--from-file"], USE_STDIN),
-    (&["--log", "--log-failed"], "`rscaler logs NUMBER` prints the output of a run"),
-];
-
-fn tip(tips: &[(&[&str], &'static str)], word: &str) -> Option<&'static str> {
-    tips.iter().find(|(words, _)| words.contains(&word)).map(|(_, tip)| *tip)
-}
 
 fn error(message: String, tips: impl IntoIterator<Item = String>) -> clap::Error {
     let tips: String = tips.into_iter().map(|tip| format!("  tip: {tip}\n")).collect();
@@ -49,7 +17,7 @@ fn error(message: String, tips: impl IntoIterator<Item = String>) -> clap::Error
 
 /// For a first word that is neither a command nor a noun. `next` is the word after it.
 pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) -> clap::Error {
-    let known_tip = tip(&COMMAND_TIPS, word).map(str::to_string);
+    let known_tip = tips::of_command(word, next);
     let nouns: Vec<Noun> = Noun::all().filter(|noun| noun.meaning(tree, word, true).is_some()).collect();
     if !nouns.is_empty() && known_tip.is_none() {
         let similar =
@@ -86,50 +54,64 @@ pub(super) fn no_such_verb(tree: &Command, noun: Noun, word: &str, next: Option<
     error(format!("`{}` has no verb `{word}`", noun.plural()), first.into_iter().chain([all]))
 }
 
-/// Adds a tip to clap's error for an argument or a format that it did not expect.
-pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
-    if let Some(ContextValue::String(value)) = error.get(ContextKind::InvalidValue)
-        && ["jsonpath", "custom-columns", "go-template"].iter().any(|format| value.starts_with(format))
-    {
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![USE_JQ.into()]));
-        return error;
-    }
-    if let (Some(ContextValue::String(option)), Some(ContextValue::String(value))) =
-        (error.get(ContextKind::InvalidArg), error.get(ContextKind::InvalidValue))
-        && option.starts_with("--limit")
-        && value.starts_with(char::is_alphabetic)
-    {
-        let tip = "-L is short for --limit. `rscaler get KIND --show-labels` adds a column with the labels";
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
-        return error;
-    }
-    let (Some(ContextValue::String(word)), Some(ContextValue::StyledStr(usage)), ErrorKind::UnknownArgument) =
-        (error.get(ContextKind::InvalidArg), error.get(ContextKind::Usage), error.kind())
-    else {
-        return error;
+/// Refuses a verb that other tools have for this noun, and that would do nothing or something else here.
+pub(super) fn check_verb(verb: &str, noun: Noun, name: Option<&str>) -> Result<(), clap::Error> {
+    let Some(tip) = tips::of_verb(verb, noun.singular(), name) else { return Ok(()) };
+    Err(error(format!("`{}` has no verb `{verb}`", noun.plural()), [tip]))
+}
+
+/// Adds tips to an error of clap.
+pub(super) fn with_tip(tree: &Command, mut error: clap::Error) -> clap::Error {
+    let text = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
+    let argument = text(ContextKind::InvalidArg);
+    let value = text(ContextKind::InvalidValue);
+    let tips = match error.kind() {
+        ErrorKind::UnknownArgument => for_unknown_argument(tree, &text(ContextKind::Usage), &argument),
+        ErrorKind::MissingRequiredArgument if argument.contains("<KIND>") => {
+            vec!["name a kind, such as `hosts`; `rscaler explain` lists the kinds".to_string()]
+        }
+        _ if argument.starts_with("--output") => vec![tips::TEMPLATE.to_string()],
+        _ if argument.starts_with("--limit") && value.starts_with(char::is_alphabetic) => {
+            vec![
+                "-L is short for --limit. `rscaler get KIND --show-labels` adds a column with the labels"
+                    .to_string(),
+            ]
+        }
+        _ => Vec::new(),
     };
-    let usage = usage.to_string();
-    // clap advises to pass an unknown long option as a value, which nobody means.
-    let replaces_advice = word.starts_with("--");
-    let tips = if word.starts_with('-') {
-        tip(&OPTION_TIPS, word).map(str::to_string).into_iter().collect()
-    } else if usage.contains("rscaler run ") {
-        vec![
-            format!("a command comes last, after `--`: rscaler run --host web01 -- {word}"),
-            format!("to start a job or an action: rscaler run job {word}, rscaler run action {word}"),
-        ]
-    } else if usage.contains("rscaler ssh ") {
-        vec![format!("a command comes last, after `--`: rscaler ssh web01 -- {word}")]
-    } else if usage.contains("rscaler secrets create ") || usage.contains("rscaler secrets set ") {
-        vec![format!("a secret has a name and no type, and {USE_STDIN}")]
-    } else {
-        Vec::new()
-    };
-    if !tips.is_empty() || replaces_advice {
+    // This replaces clap's advice to pass an unknown option as a value, which nobody means.
+    if !tips.is_empty() {
         error.insert(
             ContextKind::Suggested,
             ContextValue::StyledStrs(tips.into_iter().map(Into::into).collect()),
         );
     }
     error
+}
+
+/// `usage` is such as `Usage: rscaler runs list [OPTIONS]`.
+fn for_unknown_argument(tree: &Command, usage: &str, word: &str) -> Vec<String> {
+    let names: Vec<&str> = usage.split_whitespace().skip(2).collect();
+    let command = names.iter().fold(tree, |command, name| command.find_subcommand(name).unwrap_or(command));
+    match names.as_slice() {
+        ["query", ..] if !word.starts_with("--") => Vec::new(),
+        [first, ..] if word.starts_with('-') => {
+            vec![tips::of_option(word, first).map_or_else(|| options_of(command), str::to_string)]
+        }
+        ["run", ..] => vec![
+            format!("a command comes last, after `--`: rscaler run --host web01 -- {word}"),
+            format!("to start a job or an action: rscaler run job {word}, rscaler run action {word}"),
+        ],
+        ["ssh", ..] => vec![format!("a command comes last, after `--`: rscaler ssh web01 -- {word}")],
+        ["secrets", "create" | "set", ..] => {
+            vec![format!("a secret has a name and no type, and {}", tips::STDIN)]
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn options_of(command: &Command) -> String {
+    let own = command.get_arguments().filter(|option| !option.is_global_set() && !option.is_hide_set());
+    let names = own.filter_map(Arg::get_long).filter(|name| *name != "version");
+    format!("its options are --{}", names.collect::<Vec<_>>().join(", --"))
 }

@@ -12,6 +12,7 @@ pub const FLAGS: &[&[&str]] = &[
     &["--limit", "-L"],
     &["--by", "--user", "--actor"],
     &["--object", "--for"],
+    &["--job", "--workflow"],
     &["--yes", "-y"],
     &["--output", "--format", "-o"],
 ];

@@ -8,13 +8,13 @@ use clap::{Arg, Command};
 /// The headings of the program's help, each with its commands.
 pub const GROUPS: &[(&str, &[&str])] = &[
     ("Set up", &["demo", "init", "join", "server", "hosts", "import"]),
-    ("Read objects of any kind", &["get", "describe", "explain", "history"]),
+    ("Read objects of any kind", &["get", "describe", "explain", "history", "wait"]),
     ("Change objects of any kind", &["apply", "diff", "create", "edit", "patch", "label", "delete", "undo"]),
     (
         "Monitor",
         &[
-            "status", "alerts", "checks", "query", "events", "triggers", "mute", "unmute", "counters", "jmx",
-            "samples",
+            "status", "top", "alerts", "checks", "query", "events", "triggers", "mute", "unmute", "counters",
+            "jmx", "samples",
         ],
     ),
     (
@@ -39,7 +39,10 @@ pub const GROUPS: &[(&str, &[&str])] = &[
         "Log in and give access",
         &["login", "logout", "whoami", "contexts", "users", "tokens", "secrets", "admin-token"],
     ),
-    ("Operate the control plane", &["peers", "doctor", "settings", "backup", "restore", "resume", "recover"]),
+    (
+        "Operate the control plane",
+        &["peers", "doctor", "settings", "backup", "restore", "resume", "recover", "api"],
+    ),
     ("About this program", &["version", "completions"]),
 ];
 
@@ -65,10 +68,18 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
             "get runs --state failed",
             "get hosts --watch",
             "get all -o yaml",
+            "get hosts -o custom-columns=NAME:.name,ZONE:.labels.zone",
+            "get hosts --json name,state --jq '.[] | select(.state != \"ok\") | .name'",
         ],
     ),
     ("describe", &["describe host web01", "describe trigger/web-busy job/release", "describe run 12"]),
     ("explain", &["explain", "explain trigger", "explain trigger.steps.target", "explain action.ansible"]),
+    (
+        "wait",
+        &["wait hosts --cluster web --timeout 5m", "wait trigger/web-busy --for state=firing", "wait run/12"],
+    ),
+    ("top", &["top hosts", "top hosts --cluster web --sort -memory"]),
+    ("api", &["api nodes --paginate --jq '.items[].name'", "api nodes/web01 -X PATCH -F port=2222"]),
     ("history", &["history", "history trigger/web-busy"]),
     ("apply", &["apply -f fleet.yaml --dry-run", "apply -f config/", "apply -f web.yaml --prune -l app=web"]),
     (
@@ -101,7 +112,7 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
         ],
     ),
     ("logs", &["logs 12", "logs job/release -f   # the newest run of the job", "logs task/40"]),
-    ("runs", &["runs list --state failed --since 2d", "runs watch 12", "runs retry 12 --failed"]),
+    ("runs", &["runs list --state failed --since 2d", "runs watch 12", "runs retry 12 --failed --wait"]),
     ("jobs", &["jobs list", "jobs run release --with version=1.4 --dry-run", "jobs logs release"]),
     ("schedules", &["schedules next nightly", "schedules run nightly --wait", "schedules disable nightly"]),
     (

@@ -8,6 +8,7 @@ mod expand;
 mod flags;
 mod help;
 mod rewrite;
+mod tips;
 mod words;
 
 use std::ffi::OsString;
@@ -31,9 +32,11 @@ pub fn complete_tree(tree: Command) -> Command {
 }
 
 /// Reads a command line, whose first word is the program.
-pub fn parse(tree: Command, line: Vec<OsString>) -> Result<ArgMatches, clap::Error> {
+pub fn parse(mut tree: Command, line: Vec<OsString>) -> Result<ArgMatches, clap::Error> {
     let matches = match rewrite::rewrite(&tree, line)? {
-        Rewritten::Line(line) => tree.try_get_matches_from(line).map_err(errors::with_tip)?,
+        Rewritten::Line(line) => {
+            tree.try_get_matches_from_mut(line).map_err(|error| errors::with_tip(&tree, error))?
+        }
         Rewritten::HelpOf(noun) => {
             expand::with_verbs(tree, noun).try_get_matches_from(["rscaler", noun.plural(), "--help"])?
         }

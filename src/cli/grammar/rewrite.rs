@@ -7,6 +7,9 @@ use clap::{Arg, Command};
 use super::errors;
 use super::words::{Meaning, Noun, PHRASES, is_for_all_kinds, synonyms};
 
+/// The formats of kubectl that are options here.
+const FILTERS: [&str; 2] = ["jsonpath=", "custom-columns="];
+
 pub(super) enum Rewritten {
     Line(Vec<OsString>),
     /// The line asks which verbs this noun has.
@@ -28,6 +31,14 @@ pub(super) fn rewrite(tree: &Command, line: Vec<OsString>) -> Result<Rewritten, 
         rest.push("--help".into());
         line = Line::read(tree, rest);
     }
+    // As in `logs 12`, a number alone is that of a run. Verbs that change something need the noun.
+    if let (Some(verb), Some(number)) = (line.word(0), line.word(1))
+        && matches!(synonyms(verb).first(), Some(&("get" | "show" | "describe" | "watch" | "wait")))
+        && number.parse::<u64>().is_ok()
+    {
+        line = Line::read(tree, line.replace(1, vec![verb.to_string(), "run".to_string()]));
+    }
+    check_verb(tree, &line)?;
     if let Some((typed, meant)) = PHRASES.iter().find(|(typed, _)| line.begins_with(typed)) {
         let meant = meant.split(' ').map(str::to_string).collect();
         return Ok(Rewritten::Line(line.replace(typed.split(' ').count(), meant)));
@@ -49,6 +60,18 @@ pub(super) fn rewrite(tree: &Command, line: Vec<OsString>) -> Result<Rewritten, 
         (_, Some(_)) => Ok(Rewritten::Line(line.all)),
         (_, None) => verb_alone(tree, &line).map(Rewritten::Line),
     }
+}
+
+fn check_verb(tree: &Command, line: &Line) -> Result<(), clap::Error> {
+    let (Some(first), Some(second)) = (line.word(0), line.word(1)) else { return Ok(()) };
+    if let Some(noun) =
+        first_noun(tree, line).filter(|_| first != "run" || line.begins_with(&format!("run {second}")))
+    {
+        errors::check_verb(second, noun, line.word(2))?;
+    }
+    let (noun, name) =
+        second.split_once('/').map_or((second, line.word(2)), |(noun, name)| (noun, Some(name)));
+    Noun::of(noun).map_or(Ok(()), |noun| errors::check_verb(first, noun, name))
 }
 
 /// The noun with which the line begins. `ssh` is a command, although it is also short for `ssh-profile`.
@@ -148,11 +171,18 @@ impl Line {
         let mut line = Line { all, words: Vec::new(), asks_for_help: false };
         let mut position = 1;
         while let Some(word) = line.all.get(position).map(|word| word.to_string_lossy().into_owned()) {
+            if line.rewrite_filter(position) {
+                continue;
+            }
             match word.as_str() {
                 "--" => break,
                 "-h" | "--help" => line.asks_for_help = true,
                 // The spellings of gh and kubectl.
-                "--json" if !line.has_fields_after(position) => line.all[position] = "--output=json".into(),
+                "--json" if line.has_fields_after(position) => {
+                    line.all[position] = "--json-fields".into();
+                    position += 1;
+                }
+                "--json" => line.all[position] = "--output=json".into(),
                 "--dry-run=client" | "--dry-run=server" => line.all[position] = "--dry-run".into(),
                 option if option.len() > 1 && option.starts_with('-') => {
                     let command = line.word(0).and_then(|first| tree.find_subcommand(first));
@@ -169,8 +199,31 @@ impl Line {
 
     /// Whether a word follows this option, although the command is complete. In gh, `--json` takes the names of fields.
     fn has_fields_after(&self, position: usize) -> bool {
-        let next = self.all.get(position + 1);
-        self.words.len() > 1 && next.is_some_and(|word| !word.to_string_lossy().starts_with('-'))
+        let next = self.all.get(position + 1).map(|word| word.to_string_lossy());
+        next.is_some_and(|word| !word.starts_with('-') && (self.words.len() > 1 || word.contains(',')))
+    }
+
+    /// Turns `-o jsonpath=TEMPLATE` into `--jsonpath=TEMPLATE`, and says whether it did.
+    fn rewrite_filter(&mut self, position: usize) -> bool {
+        let word = self.all[position].to_string_lossy();
+        if let Some(fields) = word.strip_prefix("--json=") {
+            self.all[position] = format!("--json-fields={fields}").into();
+            return true;
+        }
+        let (last, format) =
+            match ["--output", "--format", "-o"].iter().find_map(|name| word.strip_prefix(name)) {
+                Some("") => {
+                    (position + 1, self.all.get(position + 1).and_then(|it| it.to_str()).unwrap_or_default())
+                }
+                Some(joined) => (position, joined.trim_start_matches('=')),
+                None => return false,
+            };
+        let is_filter = FILTERS.iter().any(|name| format.starts_with(name));
+        if is_filter {
+            let option = OsString::from(format!("--{format}"));
+            self.all.splice(position..=last, [option]);
+        }
+        is_filter
     }
 
     /// `xargs` puts the objects last: `label zone=b host/web01`. clap needs one of them first.

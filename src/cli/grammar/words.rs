@@ -28,6 +28,7 @@ pub const VERBS: &[&[&str]] = &[
     &["show", "view", "status"],
     &["describe", "inspect", "info"],
     &["watch", "attach", "follow"],
+    &["wait"],
     &["create", "add", "new"],
     &["edit"],
     &["patch"],
@@ -67,9 +68,11 @@ const ELSEWHERE: [(Kind, &str, &str); 14] = [
 pub const PHRASES: &[(&str, &str)] = &[
     ("alerts ack", "triggers acknowledge"),
     ("api-resources", "explain"),
+    ("api-versions", "version"),
     ("auth login", "login"),
     ("auth logout", "logout"),
     ("auth status", "whoami"),
+    ("auth switch", "contexts use"),
     ("auth whoami", "whoami"),
     ("cluster-info", "status"),
     ("completion", "completions"),
@@ -83,9 +86,10 @@ pub const PHRASES: &[(&str, &str)] = &[
     ("get history", "history"),
     ("get kinds", "explain"),
     ("get status", "status"),
+    ("ping", "test-connection"),
+    ("ps", "runs list --state=running"),
+    ("rollout status", "wait"),
     ("tail", "logs --follow"),
-    ("workflow list", "jobs list"),
-    ("workflow run", "jobs run"),
 ];
 
 /// What a command works on.

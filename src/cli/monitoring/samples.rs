@@ -62,7 +62,13 @@ pub(crate) async fn run(client: &Client, format: Format, command: SamplesCommand
             output::items(format, &former, COLUMNS)
         }
         SamplesCommand::Usage => match client.sample_usage().await? {
-            usage if format == Format::Table => output::say(&usage_text(&usage)),
+            usage if format == Format::Table => {
+                output::say(&usage_text(&usage))?;
+                // A lowered limit holds only after a delay. Not everybody may read the settings.
+                let coming = client.all_settings().await.map(|(_, warnings)| warnings);
+                crate::objects::warn(&coming.unwrap_or_default());
+                Ok(())
+            }
             usage => output::object(format, &usage),
         },
     }

@@ -4,18 +4,18 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
-use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
+use rscaler_client::{Client, RunFilter, TaskFilter};
 use rscaler_types::{
     Acknowledge, Evidence, ExecuteTrigger, Kind, Name, RunState, Span, Standing, TestFiring, TestTrigger,
     TriggerFiring, TriggerState, TriggerStatus, TriggerSubject,
 };
-use serde::Serialize;
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::complete;
 use crate::failure::{Done, Failure};
+use crate::objects::get::KindListArgs;
 use crate::objects::kind;
-use crate::objects::selection::KindListArgs;
 use crate::output;
 use crate::output::{Column, Format, ago, cell, coloured, moment, printable};
 use crate::runs::run::Waiting;
@@ -81,24 +81,6 @@ const SUBJECTS: &[Column<TriggerSubject>] = &[
     ("value", |subject| cell(&subject.value)),
 ];
 
-/// A trigger in the list of triggers.
-#[derive(Serialize)]
-struct Listed {
-    name: Name,
-    cluster: Value,
-    #[serde(flatten)]
-    status: TriggerStatus,
-}
-
-const LISTED: &[Column<Listed>] = &[
-    ("name", |listed| cell(&listed.name)),
-    ("cluster", |listed| cell(&listed.cluster)),
-    ("state", |listed| state(&listed.status.state)),
-    ("since", |listed| ago(&listed.status.state.since)),
-    ("last run", |listed| last_run(&listed.status.state)),
-    ("enabled", |listed| cell(&listed.status.state.enabled)),
-];
-
 const TEST_FIRINGS: &[Column<TestFiring>] = &[
     ("would have fired", |firing| moment(&firing.at)),
     ("host", |firing| cell(&firing.node)),
@@ -106,7 +88,21 @@ const TEST_FIRINGS: &[Column<TestFiring>] = &[
     ("saw", |firing| saw(&firing.evidence)),
 ];
 
-fn state(trigger: &TriggerState) -> String {
+/// A cell for a trigger that has its live state.
+pub(crate) fn status_cell(trigger: &Value, cell: fn(&TriggerState) -> String) -> String {
+    let status = TriggerStatus::deserialize(&trigger["status"]);
+    status.map_or_else(|_| "-".to_string(), |status| cell(&status.state))
+}
+
+/// What `triggers list` prints of a trigger for programs.
+fn listed(trigger: &Value) -> Value {
+    let mut listed = trigger["status"].clone();
+    listed["name"] = trigger["name"].clone();
+    listed["cluster"] = kind::clusters(trigger).into();
+    listed
+}
+
+pub(crate) fn state(trigger: &TriggerState) -> String {
     if trigger.enabled { standing(trigger.state) } else { "disabled".to_string() }
 }
 
@@ -167,10 +163,10 @@ fn newest(state: &TriggerState, is_wanted: impl Fn(&&TriggerFiring) -> bool) -> 
 }
 
 /// The result of the run that followed the last firing. If there is a firing for each host, one whose run failed comes first.
-fn last_run(state: &TriggerState) -> String {
+pub(crate) fn last_run(state: &TriggerState) -> String {
     match failed_run(state) {
         Some(failed) => format!("{} {}", cell(&failed.run), coloured("failed", 31)),
-        None => newest(state, |_| true).map_or_else(String::new, |firing| cell(&firing.run_state)),
+        None => newest(state, |_| true).map_or_else(|| "-".to_string(), |firing| cell(&firing.run_state)),
     }
 }
 
@@ -200,27 +196,7 @@ pub(crate) fn summary(status: &TriggerStatus, trigger: &Value) -> Vec<String> {
 
 pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand) -> Done {
     match command {
-        TriggerCommand::List(args) => {
-            let read = async || {
-                let triggers: Vec<Value> = client.list(Kind::Trigger, None, ITEMS_MAX).await?;
-                let listed = |status: TriggerStatus| {
-                    let name = status.state.trigger.clone();
-                    let trigger = triggers.iter().find(|trigger| trigger["name"] == name.as_str());
-                    Listed {
-                        name,
-                        cluster: trigger.map_or(Value::Null, |it| kind::clusters(it).into()),
-                        status,
-                    }
-                };
-                Ok(client.trigger_statuses().await?.into_iter().map(listed).collect())
-            };
-            let items =
-                args.print(client, format, (Kind::Trigger, LISTED), |it| it.name.to_string(), read).await?;
-            for Listed { name, status, .. } in items.iter().filter(|_| format == Format::Table) {
-                status.problem.iter().for_each(|problem| eprintln!("{name}: {}", printable(problem)));
-            }
-            Ok(())
-        }
+        TriggerCommand::List(args) => args.print(client, format, Kind::Trigger, listed).await,
         TriggerCommand::Show { name } => {
             let status = client.trigger_status(name.as_str()).await?;
             if format != Format::Table {

@@ -112,6 +112,10 @@ pub(crate) async fn create(client: &Client, format: Format, args: CreateArgs) ->
             old.kind, old.name
         )));
     }
+    // As in kubectl, this makes the first draft of a file.
+    if let (Some(subject), true, Format::Yaml) = (&args.kind, args.dry_run, format) {
+        return output::documents(&[kind::document(subject.kind(), &documents[0])]);
+    }
     print_applied(format, &if args.dry_run { plan } else { apply(false).await? })
 }
 

@@ -127,10 +127,7 @@ async fn newest_firings(client: &Client, kind: Kind, name: &Name) -> Result<Opti
     if !matches!(kind, Kind::Node | Kind::Cluster) {
         return Ok(None);
     }
-    #[allow(deprecated, reason = "the client has no typed call for marks")]
-    let marks =
-        client.items(&["marks"], &[("type", "firing"), (kind.as_str(), name.as_str())], EVENTS_MAX).await?;
-    Ok(Some(marks.into_iter().filter_map(|mark| serde_json::from_value(mark).ok()).collect()))
+    client.firings(kind, name, EVENTS_MAX).await.map(Some)
 }
 
 fn optional<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
@@ -230,7 +227,7 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
         }
         Kind::Project => {
             let state = client.project_state(name.as_str()).await?;
-            (json!(state), table(std::slice::from_ref(&state), &super::projects::STATE_COLUMNS[1..]))
+            (json!(state), table(&[json!({"status": state})], &kind::columns(kind)[1..]))
         }
         Kind::BackupPlan => {
             let status = client.backup_status().await?;

@@ -1,20 +1,18 @@
 //! `get`: lists objects as a table, or prints their documents.
 
-use std::collections::HashMap;
-
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use rscaler_client::{Client, Error};
 use rscaler_types::{Kind, Name};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::kind::{self, document};
 use super::selection::{Selection, Subject, SubjectParser};
-use super::{export, sort, with_kind};
-use crate::complete;
+use super::{export, live, with_kind};
 use crate::failure::{Done, Failure};
-use crate::list::{List, ListOptions};
-use crate::output::{self, Column, Format, field};
+use crate::list::{HEADING, List, ListOptions};
+use crate::output::{self, Column, Format, field, printable};
+use crate::{complete, filter};
 
 #[derive(Args, Debug)]
 pub struct GetArgs {
@@ -24,33 +22,47 @@ pub struct GetArgs {
     /// The names of objects, whose documents are printed. Default: a table of all objects of the kind
     #[arg(value_name = "NAME", add = complete::objects())]
     names: Vec<String>,
-    /// Sort by this column of the table, such as `state` or `last-contact`. Default: by name
-    #[arg(long, value_name = "COLUMN", conflicts_with = "names")]
-    sort: Option<String>,
-    /// Only hosts in this state
-    #[arg(long, value_parser = ["ok", "failing", "unreachable", "not-read"], conflicts_with = "names")]
+    /// Do not fail if a named object does not exist
+    #[arg(long)]
+    ignore_not_found: bool,
+    #[command(flatten)]
+    list: KindListArgs,
+}
+
+// The options of `get KIND` and `KIND list`.
+#[derive(Args, Debug)]
+pub struct KindListArgs {
+    /// Only hosts or triggers in this state, or jobs or schedules whose last run is in this state
+    #[arg(long, help_heading = HEADING)]
     state: Option<String>,
     /// Show only the first objects of one kind. Default: all
-    #[arg(long, value_name = "COUNT")]
+    #[arg(long, value_name = "COUNT", help_heading = HEADING)]
     limit: Option<usize>,
-    /// Add a column with the labels
-    #[arg(long)]
+    /// Add a column with the labels. `-o wide` adds more columns
+    #[arg(long, help_heading = HEADING)]
     show_labels: bool,
     #[command(flatten)]
     selection: Selection,
     #[command(flatten)]
     options: ListOptions,
     #[command(flatten)]
-    is_format_given: IsFormatGiven,
+    given_format: GivenFormat,
 }
 
-/// Whether the line has `-o`. Without it, a named object is printed as a document, although the default format is a table.
+/// What [`Format`] does not tell of `-o`.
 #[derive(Debug)]
-struct IsFormatGiven(bool);
+struct GivenFormat {
+    /// Without `-o`, a named object is printed as a document, although the default format is a table.
+    is_given: bool,
+    is_wide: bool,
+}
 
-impl FromArgMatches for IsFormatGiven {
+impl FromArgMatches for GivenFormat {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        Ok(IsFormatGiven(matches.value_source("format") == Some(ValueSource::CommandLine)))
+        Ok(GivenFormat {
+            is_given: matches.value_source("format") == Some(ValueSource::CommandLine),
+            is_wide: matches.get_raw("format").into_iter().flatten().any(|format| format == "wide"),
+        })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -58,7 +70,7 @@ impl FromArgMatches for IsFormatGiven {
     }
 }
 
-impl Args for IsFormatGiven {
+impl Args for GivenFormat {
     fn augment_args(command: Command) -> Command {
         command
     }
@@ -68,83 +80,127 @@ impl Args for IsFormatGiven {
     }
 }
 
+impl KindListArgs {
+    /// Prints the table of `get KIND`. Programs get `data` of each object, which has its live state.
+    pub(crate) async fn print(
+        &self,
+        client: &Client,
+        format: Format,
+        kind: Kind,
+        data: fn(&Value) -> Value,
+    ) -> Done {
+        self.print_list(format, kind, data, async || self.read(client, kind, &[]).await).await
+    }
+
+    async fn print_list(
+        &self,
+        format: Format,
+        kind: Kind,
+        data: fn(&Value) -> Value,
+        read: impl AsyncFn() -> Result<Vec<Value>, Failure>,
+    ) -> Done {
+        let columns = self.columns(kind);
+        let objects = self.list(kind, &columns).with_data(data).print(format, &self.options, read).await?;
+        for object in objects.iter().filter(|_| format == Format::Table) {
+            if let Some(problem) = object["status"]["problem"].as_str() {
+                eprintln!("{}: {}", field(object, "name"), printable(problem));
+            }
+        }
+        Ok(())
+    }
+
+    /// The chosen objects with their live state. If some objects are `named`, the others are left out.
+    async fn read(&self, client: &Client, kind: Kind, named: &[(Kind, Name)]) -> Result<Vec<Value>, Failure> {
+        self.state.iter().try_for_each(|state| live::check_state(kind, state))?;
+        let mut objects = self.selection.list(client, kind).await?;
+        objects.retain(|it| named.is_empty() || named.iter().any(|(_, name)| it["name"] == name.as_str()));
+        live::add(client, kind, &mut objects).await?;
+        objects.retain(|it| self.state.as_ref().is_none_or(|state| it["state"] == *state));
+        Ok(objects)
+    }
+
+    fn columns(&self, kind: Kind) -> Vec<Column<Value>> {
+        let mut columns = kind::columns(kind).to_vec();
+        if self.given_format.is_wide {
+            columns.extend(kind::wide_columns(kind));
+        }
+        if self.given_format.is_wide || self.show_labels {
+            columns.push(("labels", kind::labels));
+        }
+        columns
+    }
+
+    fn list<'a>(&self, kind: Kind, columns: &'a [Column<Value>]) -> List<'a, Value> {
+        List::new(columns, move |item| format!("{kind}/{}", field(item, "name"))).first(self.limit)
+    }
+}
+
 /// Runs `rscaler get`. JSON and YAML are documents that `apply` takes.
 pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done {
     let named = args.kind.objects(&args.names)?;
     let kind = named.first().map_or(args.kind.kind(), |(kind, _)| *kind);
     let has_many_kinds = args.kind.kinds.len() > 1 || named.iter().any(|(other, _)| *other != kind);
-    let asks_for_table = format == Format::Table && args.is_format_given.0;
-    let is_table = asks_for_table || args.options.watch || args.options.no_headers || args.show_labels;
-    if has_many_kinds && (args.options.watch || args.sort.is_some() || args.limit.is_some()) {
-        return Err(Failure::Usage("--sort, --limit and --watch go with one kind".to_string()));
-    }
-    if args.state.is_some() && (has_many_kinds || kind != Kind::Node || !named.is_empty()) {
-        let message = "--state is for lists of hosts, runs and tasks. `rscaler alerts` lists what fires";
-        return Err(Failure::Usage(message.to_string()));
+    let KindListArgs { state, limit, show_labels, selection, options, given_format } = &args.list;
+    let asks_for_table = format == Format::Table && given_format.is_given;
+    let is_list = asks_for_table || !options.is_empty() || *show_labels || state.is_some();
+    if has_many_kinds && (options.watch || options.sort.is_some() || limit.is_some() || state.is_some()) {
+        return Err(Failure::Usage("--sort, --state, --limit and --watch go with one kind".to_string()));
     }
     if !named.is_empty() {
-        let objects = read_named(client, &named).await?;
-        check_chosen(client, &args.selection, &named).await?;
-        if has_many_kinds && is_table && format == Format::Table {
+        let objects = read_named(client, &named, args.ignore_not_found).await?;
+        if objects.is_empty() {
+            return Ok(());
+        }
+        check_chosen(client, selection, &named).await?;
+        if has_many_kinds && is_list && format == Format::Table {
             let groups = objects.chunk_by(|one, next| one.0 == next.0);
             let lists = groups.map(|group| (group[0].0, group.iter().map(|(_, it)| it.clone()).collect()));
-            return print_tables(client, format, &args, lists.collect()).await;
+            return print_tables(client, format, &args.list, lists.collect()).await;
         }
-        if has_many_kinds || !is_table {
+        if has_many_kinds || !is_list {
             return print_named(format, objects);
         }
     } else if has_many_kinds {
         return get_kinds(client, format, &args).await;
     }
-
-    let column = args.sort.as_deref().map(|title| sort::column(kind, title)).transpose()?;
-    let prints_documents = matches!(format, Format::Json | Format::Yaml) && !args.options.watch;
-    let needs_states = kind == Kind::Node && (!prints_documents || column.is_some() || args.state.is_some());
     let read = async || {
-        let mut items = args.selection.list(client, kind).await?;
-        items.retain(|item| named.is_empty() || named.iter().any(|(_, name)| item["name"] == name.as_str()));
-        if needs_states {
-            add_states(client, &mut items).await?;
-        }
-        items.retain(|item| args.state.as_ref().is_none_or(|state| item["state"] == *state));
-        if let Some(column) = column {
-            sort::by(column, &mut items);
-        }
-        items.truncate(args.limit.unwrap_or(usize::MAX));
-        Ok::<_, Failure>(items.into_iter().map(|item| with_kind(kind, item)).collect::<Vec<_>>())
+        let objects = args.list.read(client, kind, &named).await?;
+        Ok::<_, Failure>(objects.into_iter().map(|object| with_kind(kind, object)).collect::<Vec<_>>())
     };
-    if !prints_documents {
-        let columns = columns(kind, &args);
-        return list(kind, &columns).print(format, &args.options, read).await.map(|_| ());
+    if matches!(format, Format::Table | Format::Name) || options.watch {
+        return args.list.print_list(format, kind, Value::clone, read).await;
     }
-    let mut items = read().await?;
-    if needs_states {
-        remove_states(&mut items);
+    let columns = args.list.columns(kind);
+    let mut objects = args.list.list(kind, &columns).arrange(options, read().await?)?;
+    if !filter::is_installed() {
+        live::remove(&mut objects);
     }
     if kind::is_shortened_in_lists(kind) {
-        for item in &mut items {
-            *item = with_kind(kind, client.get(kind, &field(item, "name")).await?);
+        for object in &mut objects {
+            *object = with_kind(kind, client.get(kind, &field(object, "name")).await?);
         }
     }
     if format == Format::Json {
-        return output::items(format, &items, &[]);
+        return filter::print(&objects.into(), options.header());
     }
-    output::documents(&items.iter().map(|item| document(kind, item)).collect::<Vec<_>>())
+    output::documents(&objects.iter().map(|object| document(kind, object)).collect::<Vec<_>>())
 }
 
-fn columns(kind: Kind, args: &GetArgs) -> Vec<Column<Value>> {
-    let labels: Column<Value> = ("labels", kind::labels);
-    kind::columns(kind).iter().copied().chain(args.show_labels.then_some(labels)).collect()
-}
-
-fn list(kind: Kind, columns: &[Column<Value>]) -> List<'_, Value> {
-    List::new(columns, move |item| format!("{kind}/{}", field(item, "name")))
-}
-
-async fn read_named(client: &Client, named: &[(Kind, Name)]) -> Result<Vec<(Kind, Value)>, Failure> {
+async fn read_named(
+    client: &Client,
+    named: &[(Kind, Name)],
+    ignores_missing: bool,
+) -> Result<Vec<(Kind, Value)>, Failure> {
     let mut objects = Vec::new();
     for (kind, name) in named {
-        objects.push((*kind, with_kind(*kind, client.get(*kind, name.as_str()).await?)));
+        let mut object = match client.get(*kind, name.as_str()).await {
+            Err(error) if ignores_missing && error.status() == Some(404) => continue,
+            object => with_kind(*kind, object?),
+        };
+        if filter::is_installed() {
+            live::add(client, *kind, std::slice::from_mut(&mut object)).await?;
+        }
+        objects.push((*kind, object));
     }
     Ok(objects)
 }
@@ -176,10 +232,10 @@ fn print_named(format: Format, objects: Vec<(Kind, Value)>) -> Done {
 
 /// Prints a table for each kind that has objects, or an export.
 async fn get_kinds(client: &Client, format: Format, args: &GetArgs) -> Done {
-    args.selection.check(client).await?;
+    args.list.selection.check(client).await?;
     let mut lists = Vec::new();
     for kind in args.kind.kinds.iter().copied() {
-        match args.selection.try_list(client, kind).await {
+        match args.list.selection.try_list(client, kind).await {
             Ok(items) => lists.extend(items.map(|items| (kind, items))),
             // A peer that does not know a kind yet has no such objects.
             Err(Error::Problem(problem))
@@ -193,47 +249,27 @@ async fn get_kinds(client: &Client, format: Format, args: &GetArgs) -> Done {
     if matches!(format, Format::Json | Format::Yaml) {
         return export::print(client, format, lists).await;
     }
-    print_tables(client, format, args, lists).await
+    print_tables(client, format, &args.list, lists).await
 }
 
 async fn print_tables(
     client: &Client,
     format: Format,
-    args: &GetArgs,
+    args: &KindListArgs,
     lists: Vec<(Kind, Vec<Value>)>,
 ) -> Done {
     let has_headings = format == Format::Table && !args.options.no_headers;
     for (kind, mut items) in lists.into_iter().filter(|(_, items)| !items.is_empty()) {
-        if kind == Kind::Node {
-            add_states(client, &mut items).await?;
+        if format == Format::Table {
+            live::add(client, kind, &mut items).await?;
         }
         if has_headings {
             output::say(&format!("{}:", kind::plural(kind)))?;
         }
-        list(kind, &columns(kind, args)).print(format, &args.options, async || Ok(items.clone())).await?;
+        args.print_list(format, kind, Value::clone, async || Ok(items.clone())).await?;
         if has_headings {
             output::say("")?;
         }
     }
     Ok(())
-}
-
-/// Adds its state to the document of each host.
-async fn add_states(client: &Client, nodes: &mut [Value]) -> Done {
-    let states = client.node_states().await?;
-    let states: HashMap<_, _> = states.iter().map(|state| (state.node.as_str(), state)).collect();
-    for node in nodes {
-        let Some(state) = node["name"].as_str().and_then(|name| states.get(name)) else { continue };
-        node["state"] = json!(state.state);
-        node["last_contact"] = json!(state.last_contact);
-        node["failure"] = json!(state.failure);
-    }
-    Ok(())
-}
-
-/// Removes the fields of [`add_states`], because `apply` would refuse them.
-fn remove_states(nodes: &mut [Value]) {
-    for fields in nodes.iter_mut().filter_map(Value::as_object_mut) {
-        fields.retain(|name, _| !["state", "last_contact", "failure"].contains(&name.as_str()));
-    }
 }

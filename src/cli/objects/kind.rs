@@ -3,13 +3,17 @@
 use rscaler_types::Kind;
 use serde_json::Value;
 
+use crate::monitoring::triggers;
 use crate::output::{Column, ago, cell, coloured, field, moment, printable, shortened};
+use crate::runs;
 
 /// The most characters of a reason in the table of nodes.
 const REASON_SHOWN_MAX: usize = 48;
 
-/// The most characters of a query or a URL in the table of counters.
-const CONDITION_SHOWN_MAX: usize = 100;
+/// How many digits of a commit's hash are shown in tables.
+pub(super) const HASH_SHOWN: usize = 12;
+
+/// The most characters of a condition, a query or a failure in a table.
 const SOURCE_SHOWN_MAX: usize = 60;
 
 /// The fields that the control plane sets.
@@ -21,11 +25,15 @@ const HOST: [&str; 2] = ["host", "hosts"];
 /// A mute is stored as a maintenance window.
 const MUTE: [&str; 3] = ["mute", "mutes", "silences"];
 
+/// gh calls a job so.
+const WORKFLOW: [&str; 2] = ["workflow", "workflows"];
+
 /// The names of a kind on the command line: the singular, the plural, and then all others.
 pub(crate) fn names(kind: Kind) -> Vec<&'static str> {
     match kind {
         Kind::Node => [&HOST[..], kind.info().names].concat(),
         Kind::MaintenanceWindow => [kind.info().names, &MUTE[..]].concat(),
+        Kind::Job => [kind.info().names, &WORKFLOW[..]].concat(),
         _ => kind.info().names.to_vec(),
     }
 }
@@ -44,11 +52,12 @@ pub(crate) fn of(word: &str) -> Option<Kind> {
         _ if word.starts_with('-') => None,
         _ if HOST.iter().any(|host| host.eq_ignore_ascii_case(word)) => Some(Kind::Node),
         _ if MUTE.contains(&word) => Some(Kind::MaintenanceWindow),
+        _ if WORKFLOW.contains(&word) => Some(Kind::Job),
         _ => Kind::meant_by(word),
     }
 }
 
-/// The columns of a table of objects of this kind.
+/// The columns of a table of objects of this kind. The objects have their [live state](super::live).
 pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
     match kind {
         Kind::Cluster => &[("name", name), ("description", |i| field(i, "description")), ("age", age)],
@@ -56,7 +65,7 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("name", name),
             ("cluster", |i| field(i, "cluster")),
             ("state", node_state),
-            ("last contact", |i| ago(&i["last_contact"])),
+            ("last contact", |i| ago(&i["status"]["last_contact"])),
             ("hostname", |i| field(i, "hostname")),
             ("ssh profile", |i| field(i, "ssh_profile")),
             ("jvms", |i| cell(&i["jvms"])),
@@ -89,8 +98,10 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
         Kind::Trigger => &[
             ("name", name),
             ("cluster", |i| printable(&clusters(i))),
-            ("when", |i| shortened(&condition(i), CONDITION_SHOWN_MAX)),
-            ("enabled", |i| field(i, "enabled")),
+            ("state", |i| triggers::status_cell(i, triggers::state)),
+            ("since", |i| ago(&i["status"]["since"])),
+            ("last run", |i| triggers::status_cell(i, triggers::last_run)),
+            ("when", |i| shortened(&condition(i), SOURCE_SHOWN_MAX)),
         ],
         Kind::Dashboard => {
             &[("name", name), ("title", |i| field(i, "title")), ("cluster", |i| field(i, "cluster"))]
@@ -116,14 +127,21 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
                 let steps = i["steps"].as_array().into_iter().flatten();
                 steps.map(|step| field(step, "action")).collect::<Vec<_>>().join(" > ")
             }),
-            ("description", |i| field(i, "description")),
+            ("open runs", |i| cell(&i["status"]["open_runs"])),
+            ("last run", |i| cell(&i["status"]["last_run"]["id"])),
+            ("state", |i| runs::state(&i["state"])),
+            ("started", |i| ago(&i["status"]["last_run"]["created"])),
         ],
         Kind::Schedule => &[
             ("name", name),
-            ("cron", |i| field(i, "cron")),
-            ("time zone", |i| field(i, "time_zone")),
-            ("every", |i| field(i, "every")),
-            ("enabled", |i| field(i, "enabled")),
+            ("when", |i| i["every"].as_str().map_or_else(|| field(i, "cron"), |it| format!("every {it}"))),
+            ("next", |i| {
+                if i["enabled"] == false { "disabled".to_string() } else { moment(&i["status"]["times"][0]) }
+            }),
+            ("waiting", |i| cell(&i["status"]["waiting"])),
+            ("last run", |i| cell(&i["status"]["last_run"]["id"])),
+            ("state", |i| runs::state(&i["state"])),
+            ("started", |i| ago(&i["status"]["last_run"]["created"])),
         ],
         Kind::Action => &[
             ("name", name),
@@ -133,10 +151,12 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
         ],
         Kind::Project => &[
             ("name", name),
-            ("repository", |i| field(i, "repository")),
-            ("ref", |i| field(i, "ref")),
-            ("sync", |i| field(i, "sync")),
-            ("age", age),
+            ("version", |i| field(newest_version(i), "version")),
+            ("commit", |i| field(newest_version(i), "commit").chars().take(HASH_SHOWN).collect()),
+            ("files", |i| field(newest_version(i), "files")),
+            ("changed", |i| ago(&newest_version(i)["at"])),
+            ("synced", |i| ago(&i["status"]["synced"])),
+            ("failure", |i| shortened(&field(&i["status"], "sync_failure"), 80)),
         ],
         Kind::Ec2Profile => &[
             ("name", name),
@@ -189,8 +209,35 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("holds back", |i| i["only"].as_str().unwrap_or("messages,steps").to_string()),
             ("reason", |i| field(i, "reason")),
         ],
-        _ => &[("name", name), ("version", |i| field(i, "version")), ("age", age)],
+        _ => &[
+            ("name", name),
+            ("version", |i| field(i, "version")),
+            ("changed", |i| ago(&i["updated"])),
+            ("age", age),
+        ],
     }
+}
+
+/// The columns that `-o wide` adds.
+pub(crate) fn wide_columns(kind: Kind) -> impl Iterator<Item = Column<Value>> {
+    const OF_ALL: &[Column<Value>] = &[("age", age), ("description", |i| field(i, "description"))];
+    let own: &[Column<Value>] = match kind {
+        Kind::Node => &[("port", |i| field(i, "port"))],
+        Kind::Trigger => &[("enabled", |i| field(i, "enabled")), ("notify", |i| field(i, "notify"))],
+        Kind::Schedule => &[("time zone", |i| field(i, "time_zone")), ("job", |i| field(i, "job"))],
+        Kind::Project => &[
+            ("repository", |i| field(i, "repository")),
+            ("ref", |i| field(i, "ref")),
+            ("sync", |i| field(i, "sync")),
+        ],
+        _ => &[],
+    };
+    let is_new = move |(title, _): &Column<Value>| columns(kind).iter().all(|(other, _)| other != title);
+    own.iter().chain(OF_ALL).copied().filter(is_new)
+}
+
+fn newest_version(project: &Value) -> &Value {
+    &project["status"]["versions"][0]
 }
 
 fn name(item: &Value) -> String {
@@ -214,7 +261,7 @@ fn node_state(node: &Value) -> String {
         "failing" => coloured(&state, 33),
         _ => state,
     };
-    match node["failure"]["detail"].as_str() {
+    match node["status"]["failure"]["detail"].as_str() {
         // `rscaler checks` shows the whole reason.
         Some(why) => format!("{shown}: {}", shortened(&printable(why), REASON_SHOWN_MAX)),
         None => shown,

@@ -10,10 +10,12 @@ pub(super) mod files;
 pub(super) mod get;
 pub(super) mod history;
 pub(super) mod kind;
+pub(super) mod live;
 pub(super) mod projects;
 pub(super) mod selection;
-pub(super) mod sort;
 pub(super) mod sources;
+pub(super) mod top;
+pub(super) mod wait;
 
 use std::path::PathBuf;
 

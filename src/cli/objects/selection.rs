@@ -1,6 +1,5 @@
 //! Which objects a command is about: `KIND NAME...`, `KIND/NAME...`, or a kind with `--label` and `--cluster`.
 
-use std::collections::BTreeSet;
 use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
@@ -12,9 +11,18 @@ use serde_json::Value;
 use super::kind;
 use crate::failure::Failure;
 use crate::grammar::Noun;
-use crate::list::{self, List, ListOptions};
-use crate::output::{Column, Format, field};
+use crate::list;
+use crate::output::field;
 use crate::{complete, suggest, values};
+
+/// Kinds of Kubernetes without their last `s`, each with the closest noun of rscaler.
+const OF_KUBERNETES: [(&[&str], &str); 5] = [
+    (&["pod", "po"], "hosts"),
+    (&["namespace", "n", "deployment", "deploy", "service", "svc"], "clusters"),
+    (&["cronjob", "cj"], "schedules"),
+    (&["configmap", "cm"], "files"),
+    (&["hpa", "horizontalpodautoscaler"], "scaling-policies"),
+];
 
 /// The first argument of a command for all kinds: `KIND` or `KIND/NAME`. `get` also takes `KIND,KIND` and `all`.
 #[derive(Clone, Debug)]
@@ -63,9 +71,18 @@ pub(crate) fn kind_of(word: &str) -> Result<Kind, String> {
         if let Some(noun) = Noun::of(word) {
             return format!("{0} are not objects: see `rscaler {0} --help`", noun.plural());
         }
+        if let Some((_, ours)) =
+            OF_KUBERNETES.iter().find(|(theirs, _)| theirs.contains(&word.trim_end_matches('s')))
+        {
+            return format!(
+                "there is no such kind; the closest is `{ours}`, and `rscaler explain` lists the kinds"
+            );
+        }
         let similar = suggest::did_you_mean(word, Noun::all().flat_map(Noun::names));
-        let advice = "name the kind before the object, as in `host web01`. `rscaler explain` lists the kinds";
-        format!("there is no such kind; {}", similar.as_deref().unwrap_or(advice))
+        let advice = format!(
+            "name the kind before the object, as in `host {word}`. `rscaler explain` lists the kinds"
+        );
+        format!("there is no such kind; {}", similar.unwrap_or(advice))
     })
 }
 
@@ -251,38 +268,6 @@ async fn is_shared(client: &Client, kind: Kind, object: &Value, cluster: &Name) 
         (Kind::MaintenanceWindow, None) => object["cluster"].is_null() && object["node"].is_null(),
         _ => names_others(object),
     })
-}
-
-/// The options of a command that lists the objects of one kind.
-#[derive(Args, Debug)]
-pub struct KindListArgs {
-    #[command(flatten)]
-    selection: Selection,
-    #[command(flatten)]
-    options: ListOptions,
-}
-
-impl KindListArgs {
-    /// Prints those items of `read` whose objects are chosen, and returns them. `name` finds an item's object.
-    pub(crate) async fn print<T: serde::Serialize>(
-        &self,
-        client: &Client,
-        format: Format,
-        (kind, columns): (Kind, &[Column<T>]),
-        name: fn(&T) -> String,
-        read: impl AsyncFn() -> Result<Vec<T>, Error>,
-    ) -> Result<Vec<T>, Failure> {
-        let chosen = async || {
-            let mut items = read().await?;
-            if !self.selection.is_empty() {
-                let objects = self.selection.list(client, kind).await?;
-                let names: BTreeSet<String> = objects.iter().map(|object| field(object, "name")).collect();
-                items.retain(|item| names.contains(&name(item)));
-            }
-            Ok(items)
-        };
-        List::new(columns, |item| format!("{kind}/{}", name(item))).print(format, &self.options, chosen).await
-    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Prints the output of a run's tasks, as it is written or afterwards.
 
 use std::collections::BTreeSet;
-use std::io::{IsTerminal, Write};
+use std::io::IsTerminal;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 
 use super::questions::Questions;
 use crate::failure::{Done, Failure};
-use crate::output::{printable, printable_with_colours, value};
+use crate::output::{self, printable, printable_with_colours, value};
 
 /// How often to check whether more tasks have begun, or the run has ended. Most commands are short, so the first checks follow
 /// each other quickly.
@@ -219,7 +219,7 @@ impl Printer<'_> {
         self.bytes = output.bytes;
         let text = self.transcript.push(output);
         let text = self.tail.map_or(&text[..], |count| last_lines(&text, count));
-        let Some(prefix) = self.prefix else { return write_out(text) };
+        let Some(prefix) = self.prefix else { return output::bytes(text) };
         self.pending.extend_from_slice(text);
         let Some(end) = self.pending.iter().rposition(|byte| *byte == b'\n') else { return Ok(()) };
         let rest = self.pending.split_off(end + 1);
@@ -245,14 +245,14 @@ impl Printer<'_> {
 
 fn write_lines(prefix: &str, lines: &[u8]) -> Done {
     if std::io::stdout().is_terminal() {
-        return write_out(for_terminal(prefix, lines).as_bytes());
+        return output::bytes(for_terminal(prefix, lines).as_bytes());
     }
     let mut out = Vec::new();
     for line in lines.split_inclusive(|byte| *byte == b'\n') {
         out.extend_from_slice(format!("{prefix} | ").as_bytes());
         out.extend_from_slice(line);
     }
-    write_out(&out)
+    output::bytes(&out)
 }
 
 /// Adds the prefix to each line, and escapes control characters but those that set colours. Colours end with their line.
@@ -267,14 +267,6 @@ fn for_terminal(prefix: &str, lines: &[u8]) -> String {
         }
     }
     shown
-}
-
-fn write_out(bytes: &[u8]) -> Done {
-    let mut out = std::io::stdout().lock();
-    match out.write_all(bytes).and_then(|()| out.flush()) {
-        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Err(Failure::Status(0)),
-        other => Ok(other?),
-    }
 }
 
 #[cfg(test)]

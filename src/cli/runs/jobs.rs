@@ -1,21 +1,18 @@
-//! `jobs`: starts them, shows what they would do, and lists their last runs.
+//! `jobs`: starts them, and shows what they would do.
 
 use clap::{Args, Subcommand};
 use rscaler_client::Client;
 use rscaler_types::{
-    Argument, Job, JobPlan, JobRequest, JobState, Kind, Name, Parameter, PlannedStep, Resource, When,
+    Argument, Job, JobPlan, JobRequest, Kind, Name, Parameter, PlannedStep, Resource, Target, When,
 };
 
 use super::{arguments, run};
 use crate::failure::{Done, Failure};
-use crate::objects::selection::KindListArgs;
-use crate::output::{self, Column, Format, ago, cell, printable};
+use crate::output::{self, Format, cell, printable};
 use crate::{complete, values};
 
 #[derive(Subcommand, Debug)]
 pub enum JobsCommand {
-    /// List all jobs with their last run. `runs list --job NAME` has the earlier runs
-    List(KindListArgs),
     /// Start a job, print its output, and exit with its result
     Run(Box<StartArgs>),
 }
@@ -27,6 +24,7 @@ pub struct StartArgs {
     name: Name,
     /// A value for a parameter of the job. NAME alone takes the value from the environment, which is safer for secrets
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
+    #[arg(short_aliases = ['f', 'F'], aliases = ["field", "raw-field"])]
     with: Vec<(String, String)>,
     /// The cluster, for a job that has none of its own
     #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
@@ -57,25 +55,8 @@ pub struct StartArgs {
     _wait: bool,
 }
 
-const COLUMNS: &[Column<JobState>] = &[
-    ("name", |state| cell(&state.name)),
-    ("open runs", |state| cell(&state.open_runs)),
-    ("last run", |state| cell(&state.last_run.as_ref().map(|run| run.id))),
-    ("state", |state| super::state(&state.last_run.as_ref().map(|run| run.state))),
-    ("age", |state| ago(&state.last_run.as_ref().map(|run| run.created))),
-];
-
 pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) -> Done {
-    let args = match command {
-        JobsCommand::Run(args) => args,
-        JobsCommand::List(args) => {
-            let read = async || client.job_states().await;
-            return args
-                .print(client, format, (Kind::Job, COLUMNS), |it| it.name.to_string(), read)
-                .await
-                .map(|_| ());
-        }
-    };
+    let JobsCommand::Run(args) = command;
     let name = args.name.as_str();
     let mut request = JobRequest::default();
     request.with = arguments::complete(args.with, &parameters_of(client, name).await)?;
@@ -138,6 +119,9 @@ fn facts(step: &PlannedStep) -> Vec<String> {
         Some(problem) => facts.push(format!("would fail: {problem}")),
         None if step.script_chooses => facts.push("on the hosts that its script chooses".to_string()),
         None if step.count > 0 => facts.push(format!("on {}", run::in_a_row(&step.nodes, step.count))),
+        None if step.target == Some(Target::LastNode) => {
+            facts.push("on the host that an earlier step adds".to_string())
+        }
         None => {}
     }
     facts.extend(step.left_out.iter().map(|it| format!("not on {}: {}", it.node, it.reason)));

@@ -15,10 +15,11 @@ use clap::{Args, Subcommand};
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
 use rscaler_model::Timestamp;
 use rscaler_types::{
-    Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunDocument, RunOutput, RunState,
-    StepState, Stream, Target, Task, TaskFile, TaskState,
+    ActionDocument, Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunDocument,
+    RunOutput, RunState, StepState, Stream, Target, Task, TaskFile, TaskState,
 };
 use serde::Serialize;
+use serde_json::Value;
 
 use super::complete;
 use super::failure::{Done, Failure, for_each};
@@ -36,7 +37,7 @@ const SELECTOR_SHOWN_MAX: usize = 40;
 #[derive(Subcommand, Debug)]
 pub enum RunsCommand {
     /// List runs, newest first
-    List(ListArgs),
+    List(Box<ListArgs>),
     /// Show a run and its tasks
     Show {
         /// The numbers of the runs
@@ -49,6 +50,11 @@ pub enum RunsCommand {
         /// The run's number
         #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
+        #[command(flatten)]
+        timeout: run::Timeout,
+        // This is the default. The flag is taken because gh needs it.
+        #[arg(long = "exit-status", hide = true)]
+        _exit_status: bool,
     },
     /// Print the output of a run
     Output {
@@ -95,7 +101,7 @@ pub enum RunsCommand {
         #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
-    /// Repeat a run
+    /// Repeat a run, and print the number of the new run
     Retry {
         /// The run's number
         #[arg(value_parser = values::number_of("run"), add = complete::runs())]
@@ -106,6 +112,8 @@ pub enum RunsCommand {
         /// A value for a secret parameter, because a run does not keep secrets. NAME alone takes the value from the environment
         #[arg(long, value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
         with: Vec<(String, String)>,
+        #[command(flatten)]
+        waiting: run::Waiting,
     },
 }
 
@@ -265,7 +273,7 @@ const FILE_COLUMNS: &[Column<TaskFile>] =
     &[("file", |file| cell(&file.name)), ("bytes", |file| cell(&file.bytes))];
 
 /// The state of a run or a task, in its colour.
-pub(super) fn state(state: &impl Serialize) -> String {
+pub(crate) fn state(state: &impl Serialize) -> String {
     let text = cell(state);
     match text.as_str() {
         "succeeded" => coloured(&text, 32),
@@ -318,7 +326,19 @@ fn steps(run: &Run) -> String {
     steps.join(" > ")
 }
 
-/// Everything that each step of a run does.
+/// Leaves out the fields without which the document of an action means the same.
+fn without_defaults(action: Value) -> Value {
+    let Value::Object(all) = &action else { return action };
+    let is_default = |name: &str| {
+        let mut rest = all.clone();
+        rest.remove(name);
+        let read = serde_json::from_value::<ActionDocument>(rest.into());
+        read.is_ok_and(|read| output::value(&read).is_ok_and(|read| read == action))
+    };
+    all.clone().into_iter().filter(|(name, _)| !is_default(name)).collect()
+}
+
+/// What each step of a run does.
 fn details(RunDocument { base: run, later, .. }: &RunDocument) -> Result<String, Failure> {
     let mut text = String::new();
     for used in &run.projects {
@@ -356,8 +376,8 @@ fn details(RunDocument { base: run, later, .. }: &RunDocument) -> Result<String,
             text += &format!("  # {} by {by}\n", if approved { "approved" } else { "rejected" });
         }
         let more = later.more_details.get(number - 1).cloned().unwrap_or_default();
-        let action = step.details.clone().map(|action| rscaler_types::ActionDocument::new(action, more));
-        for line in output::yaml(&output::value(&action)?)?.lines() {
+        let action = step.details.clone().map(|action| ActionDocument::new(action, more));
+        for line in output::yaml(&without_defaults(output::value(&action)?))?.lines() {
             text += &format!("  {}\n", printable(line));
         }
         if let Some(bytes) = step.stdin_bytes {
@@ -504,7 +524,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             for_each(&ids, async |id| show(client, id).await).await
         }
         RunsCommand::Show { ids } => print_each(format, &ids, async |id| client.run_document(id).await).await,
-        RunsCommand::Attach { id } => run::show(client, format, id, true).await,
+        RunsCommand::Attach { id, timeout, .. } => timeout.limit(run::show(client, format, id, true)).await,
         RunsCommand::Output { id, group, search, .. } if group || search.is_some() => {
             let found = client.run_output(id, search.as_deref()).await?;
             if format == Format::Table { print_groups(&found) } else { output::object(format, &found) }
@@ -543,13 +563,13 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             );
             Ok(())
         }
-        RunsCommand::Retry { id, failed, with } => {
+        RunsCommand::Retry { id, failed, with, waiting } => {
             let with = arguments::complete(with, &erased_parameters(&client.run(id).await?))?;
             let started = client.retry_run(id, &RetryRequest { failed_only: failed, with }).await?;
-            if format == Format::Table {
-                output::say(&started.run.to_string())
+            if waiting.wait {
+                run::attend(client, format, started.run, true).await
             } else {
-                output::object(format, &started)
+                run::detached(format, started)
             }
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, Read};
 use std::pin::pin;
+use std::time::Duration;
 
 use clap::Args;
 use rscaler_client::{Client, ITEMS_MAX, TaskFilter};
@@ -36,7 +37,7 @@ pub struct RunArgs {
     #[arg(long, value_delimiter = ',', value_parser = values::host_pattern, add = complete::names(Kind::Node))]
     node: Vec<String>,
     /// Run on the hosts with these labels, such as role=db,zone!=b
-    #[arg(short, long, value_name = "LABELS")]
+    #[arg(short, long, value_name = "LABELS", value_parser = values::selector)]
     labels: Option<rscaler_model::LabelSelector>,
     /// Run this action instead of a command. A Fabric script or a playbook that chooses its own hosts needs no --host or --cluster
     #[arg(long, value_parser = values::name_of(Kind::Action), add = complete::names(Kind::Action))]
@@ -96,7 +97,7 @@ pub struct RunArgs {
 pub struct Waiting {
     /// Print the output of the run, and exit with its result
     #[arg(short, long, alias = "watch", alias = "follow", short_alias = 'f')]
-    wait: bool,
+    pub(super) wait: bool,
     // This is the default. The flag is taken because `jobs run` has it.
     #[arg(long = "detach", hide = true, conflicts_with = "wait")]
     _detach: bool,
@@ -107,9 +108,28 @@ impl Waiting {
     pub(crate) async fn finish(&self, client: &Client, format: Format, started: RunStarted) -> Done {
         match format {
             _ if self.wait => attend(client, format, started.run, true).await,
-            Format::Table => output::say(&format!("run {}", started.run)),
+            Format::Table => {
+                output::say(&format!("run {}", started.run)).map(|()| say_how_to_follow(started.run))
+            }
             _ => output::object(format, &started),
         }
+    }
+}
+
+#[derive(Args, Debug)]
+pub struct Timeout {
+    /// Stop waiting after this time, such as 5m, and exit with status 1. Default: no limit
+    #[arg(long, value_name = "DURATION", value_parser = values::duration)]
+    timeout: Option<Span>,
+}
+
+impl Timeout {
+    pub(crate) async fn limit(&self, waiting: impl Future<Output = Done>) -> Done {
+        let Some(timeout) = self.timeout else { return waiting.await };
+        let late = |_| Failure::Failed(format!("stopped waiting after {timeout}; nothing was cancelled"));
+        // With 0s, as in kubectl, the state is still read once.
+        let limit = Duration::from(timeout).max(Duration::from_secs(1));
+        tokio::time::timeout(limit, waiting).await.map_err(late)?
     }
 }
 
@@ -257,9 +277,15 @@ pub(super) fn in_a_row(nodes: &[Name], count: usize) -> String {
 /// Prints the number of a run that is not waited for.
 pub(super) fn detached(format: Format, started: RunStarted) -> Done {
     if format == Format::Table {
-        output::say(&started.run.to_string())
+        output::say(&started.run.to_string()).map(|()| say_how_to_follow(started.run))
     } else {
         output::object(format, &started)
+    }
+}
+
+fn say_how_to_follow(id: u64) {
+    if std::io::stdout().is_terminal() {
+        eprintln!("`rscaler runs watch {id}` shows its output and its result");
     }
 }
 

@@ -2,13 +2,13 @@
 
 use clap::Subcommand;
 use rscaler_client::Client;
-use rscaler_types::{Kind, Name, ScheduleState};
+use rscaler_types::{Kind, Name};
 
 use super::run::Waiting;
 use crate::failure::Done;
-use crate::objects::selection::KindListArgs;
+use crate::objects::get::KindListArgs;
 use crate::output;
-use crate::output::{Column, Format, ago, cell, moment};
+use crate::output::{Format, moment};
 use crate::{complete, values};
 
 #[derive(Subcommand, Debug)]
@@ -31,22 +31,10 @@ pub enum SchedulesCommand {
     },
 }
 
-const COLUMNS: &[Column<ScheduleState>] = &[
-    ("name", |state| cell(&state.name)),
-    ("next", |state| if state.enabled { moment(&state.times.first()) } else { "disabled".to_string() }),
-    ("waiting", |state| cell(&state.waiting)),
-    ("last run", |state| cell(&state.last_run.as_ref().map(|run| run.id))),
-    ("state", |state| super::state(&state.last_run.as_ref().map(|run| run.state))),
-    ("age", |state| ago(&state.last_run.as_ref().map(|run| run.created))),
-];
-
 pub(crate) async fn schedules(client: &Client, format: Format, command: SchedulesCommand) -> Done {
     match command {
         SchedulesCommand::List(args) => {
-            let read = async || client.schedule_states().await;
-            args.print(client, format, (Kind::Schedule, COLUMNS), |it| it.name.to_string(), read)
-                .await
-                .map(|_| ())
+            args.print(client, format, Kind::Schedule, |it| it["status"].clone()).await
         }
         SchedulesCommand::Run { name, waiting } => {
             waiting.finish(client, format, client.run_schedule(name.as_str()).await?).await

@@ -23,6 +23,7 @@ use rscaler_cli::{AdminCommand, FleetCommand, complete, grammar, output};
 
 use rscaler_cli::context::Where;
 use rscaler_cli::failure::{Done, Failure};
+use rscaler_cli::filter::Filter;
 use rscaler_cli::output::Format;
 use rscaler_cli::plane::version;
 use rscaler_executors::messages::template;
@@ -33,7 +34,7 @@ use rscaler_executors::messages::template;
 pub(crate) struct Cli {
     #[command(flatten)]
     at: Where,
-    /// The output format: table, json, yaml, or for lists also name
+    /// The output format: table, wide, json, yaml, name, jsonpath=TEMPLATE or custom-columns=TITLE:PATH,...
     #[arg(
         short = 'o',
         long = "output",
@@ -45,6 +46,8 @@ pub(crate) struct Cli {
         help_heading = "Output"
     )]
     format: Format,
+    #[command(flatten)]
+    filter: Filter,
     /// Exit with this status instead of 3 if no peer answers, to tell that from a script's own 3 [env: RSCALER_UNAVAILABLE_STATUS]
     #[arg(long, global = true, value_name = "STATUS", value_parser = exit_status, help_heading = "Output")]
     unavailable_status: Option<u8>,
@@ -253,7 +256,8 @@ fn exit_status(text: &str) -> Result<u8, String> {
 }
 
 async fn dispatch(cli: Cli) -> Done {
-    let Cli { at, format, command, .. } = cli;
+    let Cli { at, format, filter, command, .. } = cli;
+    let format = filter.install(format)?;
     match command {
         Command::Confined { .. } | Command::FillIn | Command::JvmWorker { .. } | Command::JvmShop { .. } => {
             Ok(())

@@ -42,6 +42,28 @@ async fn objects_are_listed_described_and_suggested() {
     }
     assert!(ok("get host web01 -o table").starts_with(" NAME "));
     assert!(ok("get host/web01 cluster/db -o wide").contains("clusters:\n NAME "));
+    for kind in ["triggers", "schedules", "projects", "users", "tokens", "secrets"] {
+        let header = |line: String| ok(&line).lines().next().map(|it| it.replace(' ', ""));
+        assert_eq!(header(format!("get {kind}")), header(format!("{kind} list")), "{kind}");
+    }
+    assert!(ok("triggers list -o wide").contains("LABELS") && !ok("triggers list").contains("LABELS"));
+    assert_eq!(ok("get hosts --sort -name -o jsonpath={.items[*].name}"), "web01 db01\n");
+    assert_eq!(ok("hosts list -o custom-columns=C:.cluster --no-headers"), " db\n web\n");
+    assert!(ok("top host/db01 --no-headers").trim_end().ends_with('-'), "no figure without a counter");
+
+    ok("api nodes/db01 -X PATCH -F port=2222");
+    assert_eq!(ok("api nodes -X GET -F limit=1 --paginate -o jsonpath={.items[0].name}"), "db01\nweb01\n");
+    assert_eq!(ok("wait host/db01 --for port=2222"), "node/db01 condition met\n");
+    assert!(failure(&plane, "wait host db01 --for delete --timeout 1s").1.contains("stopped waiting"));
+    plane.apply(
+        r#"
+- {kind: action, name: join, type: add-node, hostname_from: address, ssh_profile: ops}
+- {kind: action, name: greet, type: command, script: "true"}
+- {kind: job, name: grow, cluster: db, steps: [{action: greet, target: last-node}, {action: join}, {action: greet, target: last-node}]}
+"#,
+    );
+    let plan = ok("jobs run grow --dry-run");
+    assert!(plan.matches("on db01").count() == 1 && plan.ends_with("an earlier step adds\n"), "{plan}");
 
     let described = ok("describe cluster web");
     for part in ["app: shop", "hosts: web01", "triggers: web-busy", "Recent events:\n", "token/admin"] {

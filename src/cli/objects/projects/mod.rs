@@ -6,18 +6,16 @@ mod push;
 use std::io::Write;
 
 use clap::Subcommand;
-use rscaler_client::{Client, ITEMS_MAX};
-use rscaler_types::{Kind, Name, ProjectFile, ProjectState, ProjectVersion};
+use rscaler_client::Client;
+use rscaler_types::{Kind, Name, ProjectFile, ProjectVersion};
 
-use super::selection::KindListArgs;
+use super::get::KindListArgs;
+use super::kind::HASH_SHOWN;
 use crate::failure::Done;
 use crate::output;
 use crate::output::{Column, Format, ago, cell};
 use crate::runs::run;
 use crate::{complete, values};
-
-/// How many digits of a commit's hash are shown in tables.
-const HASH_SHOWN: usize = 12;
 
 /// What can be done with projects.
 #[derive(Subcommand, Debug)]
@@ -64,16 +62,6 @@ pub struct Which {
     project: Name,
 }
 
-pub(super) const STATE_COLUMNS: &[Column<ProjectState>] = &[
-    ("name", |it| cell(&it.project)),
-    ("version", |it| cell(&it.versions.first().map(|newest| newest.version))),
-    ("commit", |it| cell(&it.versions.first().and_then(commit))),
-    ("files", |it| cell(&it.versions.first().map(|newest| newest.files))),
-    ("changed", |it| ago(&it.versions.first().map(|newest| newest.at))),
-    ("synced", |it| ago(&it.synced)),
-    ("failure", |it| output::shortened(&cell(&it.sync_failure), 80)),
-];
-
 const VERSION_COLUMNS: &[Column<ProjectVersion>] = &[
     ("version", |it| cell(&it.version)),
     ("age", |it| ago(&it.at)),
@@ -96,10 +84,7 @@ const FILE_COLUMNS: &[Column<ProjectFile>] = &[
 pub(crate) async fn projects(client: &Client, format: Format, command: ProjectsCommand) -> Done {
     match command {
         ProjectsCommand::List(args) => {
-            let read = async || client.project_states(ITEMS_MAX).await;
-            args.print(client, format, (Kind::Project, STATE_COLUMNS), |it| it.project.to_string(), read)
-                .await
-                .map(|_| ())
+            args.print(client, format, Kind::Project, |it| it["status"].clone()).await
         }
         ProjectsCommand::Push(args) => push::push(client, format, args).await,
         ProjectsCommand::Sync(Which { project }) => {

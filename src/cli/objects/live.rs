@@ -1,0 +1,62 @@
+//! The live state of objects, which their documents don't have. Tables, filters and `wait` see it as two more fields:
+//! `state` is one word, and `status` is all that the API tells.
+
+use std::collections::HashMap;
+
+use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_types::Kind;
+use serde_json::Value;
+
+use super::kind;
+use crate::failure::{Done, Failure};
+use crate::output::value;
+
+/// Adds the live state to objects of one kind, if the kind has one.
+pub(crate) async fn add(client: &Client, kind: Kind, objects: &mut [Value]) -> Done {
+    let (name_field, statuses) = match kind {
+        Kind::Node => ("node", value(&client.node_states().await?)?),
+        Kind::Trigger => ("trigger", value(&client.trigger_statuses().await?)?),
+        Kind::Job => ("name", value(&client.job_states().await?)?),
+        Kind::Schedule => ("name", value(&client.schedule_states().await?)?),
+        Kind::Project => ("project", value(&client.project_states(ITEMS_MAX).await?)?),
+        _ => return Ok(()),
+    };
+    let statuses = statuses.as_array().into_iter().flatten();
+    let statuses: HashMap<&str, &Value> =
+        statuses.filter_map(|status| Some((status[name_field].as_str()?, status))).collect();
+    for object in objects {
+        let Some(&status) = object["name"].as_str().and_then(|name| statuses.get(name)) else { continue };
+        object["state"] = match kind {
+            Kind::Trigger if status["enabled"] == false => "disabled".into(),
+            Kind::Job | Kind::Schedule => status["last_run"]["state"].clone(),
+            _ => status["state"].clone(),
+        };
+        object["status"] = status.clone();
+    }
+    Ok(())
+}
+
+/// Removes the live state again, because `apply` would refuse it.
+pub(crate) fn remove(objects: &mut [Value]) {
+    for fields in objects.iter_mut().filter_map(Value::as_object_mut) {
+        fields.retain(|name, _| !["state", "status"].contains(&name.as_str()));
+    }
+}
+
+/// Fails if no object of this kind can ever be in this state.
+pub(crate) fn check_state(kind: Kind, state: &str) -> Done {
+    let states: &[&str] = match kind {
+        Kind::Node => &["ok", "failing", "unreachable", "not-read"],
+        Kind::Trigger => &["ok", "pending", "firing", "recovering", "waiting", "no-data", "disabled"],
+        Kind::Job | Kind::Schedule => &["running", "succeeded", "failed", "cancelled"],
+        _ => return Err(Failure::Usage(format!("{} have no state", kind::plural(kind)))),
+    };
+    if states.contains(&state) {
+        return Ok(());
+    }
+    Err(Failure::Usage(format!(
+        "{} have no state `{state}`: use one of {}",
+        kind::plural(kind),
+        states.join(", ")
+    )))
+}
