@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use rscaler_types::GrafanaImport;
 
 fn convert(source: &Value) -> Result<GrafanaImport, String> {
-    super::convert(source, &[]).map(|converted| converted.import)
+    super::convert(source, &[], None).map(|converted| converted.base)
 }
 
 /// The converted panel without its place, and all notes.
@@ -90,7 +90,7 @@ fn what_would_change_a_result_is_listed() {
         (json!({"type": "geomap"}), "the whole panel: there are no panels of the type `geomap`"),
         (json!({"type": "timeseries", "datasource": {"type": "loki"}}), "the data source `loki`"),
         (json!({"type": "table", "transformations": [{"id": "calculateField"}]}), "`calculateField`"),
-        (json!({"type": "stat", "timeShift": "1d"}), "a time range of its own"),
+        (json!({"type": "stat", "timeShift": "1M"}), "the time shift `1M`"),
         (json!({"type": "stat", "options": {"reduceOptions": {"calcs": ["delta"]}}}), "`delta`"),
         (json!({"type": "stat", "fieldConfig": {"defaults": {"unit": "lengthmi"}}}), "`lengthmi`"),
         (json!({"type": "stat", "targets": [{"expr": "up @ ${__to:date:seconds}"}]}), "`$__to`"),
@@ -114,7 +114,7 @@ fn variables_keep_their_choices_but_not_the_hosts_of_their_author() {
     ]);
     let source = json!({"panels": [], "templating": {"list": list}, "__inputs": [{"name": "VAR_JOB", "value": "linux"}]});
     let expected = json!([
-        {"name": "node", "label": "instance", "of": "up{a=\"1\",b=\"2\"}", "pattern": "(.*):"},
+        {"name": "node", "label": "instance", "of": "up{a=\"1\",b=\"2\"}", "pattern": "(.*):|^[^:]+$"},
         {"name": "size", "values": ["a,b", "c"], "default": ["c"]},
         {"name": "job", "default": ["linux"], "hidden": true},
     ]);
@@ -303,35 +303,6 @@ fn in_an_old_table_the_first_style_of_a_column_counts() {
 }
 
 #[test]
-fn a_job_is_offered_only_if_it_has_most_metrics_of_the_one_that_is_asked_for() {
-    let graph =
-        |title: &str, expr: &str| json!({"type": "timeseries", "title": title, "targets": [{"expr": expr}]});
-    let panels = [
-        graph("CPU", r#"rate(cpu{job="node", instance="${host}"}[$__rate_interval]) / load{job="$job"}"#),
-        graph("Store", r#"go_info{job="store"} + chunks{job="store"} + blocks{job="store"}"#),
-        graph("Fine", r#"load{job=~"lin.*"} + cpu{job="$host"}"#),
-    ];
-    let list = json!([
-        {"type": "query", "name": "host", "query": "label_values(cpu{job=\"node\"}, instance)"},
-        {"type": "constant", "name": "job", "query": "node"},
-    ]);
-    let source = json!({"panels": panels, "templating": {"list": list}});
-    let check = |jobs: &[(String, String)]| {
-        let dashboard = super::convert(&source, jobs).unwrap().dashboard;
-        let jobs_of =
-            |metric: &str| ["cpu", "load", "go_info"].contains(&metric).then(|| "linux".to_string());
-        let stored =
-            super::metrics(&dashboard).into_iter().map(|it| (it.clone(), jobs_of(&it).into_iter().collect()));
-        json!(super::check(&dashboard, &stored.collect()))
-    };
-    let before = check(&[]);
-    assert_eq!(before["jobs"], json!([{"asked": "node", "stored": "linux"}, {"asked": "store"}]));
-    let empty = json!([{"place": "panel \"Store\"", "what": "no series of `blocks`, `chunks`"}]);
-    assert_eq!(before["without_samples"], empty);
-    assert_eq!(check(&[("node".into(), "linux".into())])["jobs"], json!([{"asked": "store"}]));
-}
-
-#[test]
 fn a_calculated_column_becomes_a_query() {
     let targets = json!([{"expr": "size", "format": "table"}, {"expr": "free", "format": "table"}]);
     let calculate = |alias: &str, left: &str, operator: &str, right: Value| {
@@ -404,4 +375,69 @@ fn a_grouping_by_instance_still_matches_the_series_of_a_host() {
     let expr = "node_load1 / count by(job, instance)(a)";
     let (graph, _) = panel(json!({"type": "timeseries", "targets": [{"expr": expr}]}));
     assert_eq!(graph["queries"][0]["expr"], "node_load1 / count by(node, cluster, job, instance)(a)");
+}
+
+#[test]
+fn graphs_keep_their_style_axis_and_legend() {
+    let series =
+        |custom: Value| json!({"type": "timeseries", "fieldConfig": {"defaults": {"custom": custom}}});
+    let words = json!({"type": "value", "options": {"ok": {"text": "Fine"}}});
+    let rename = json!([{"id": "renameByRegex", "options": {"regex": "/_(.*)/", "renamePattern": " $1"}}]);
+    let dots = json!([{"alias": "max", "lines": false, "points": true}]);
+    for (source, field, expected) in [
+        (json!({"type": "graph", "legend": {"show": false}}), "legend", json!("hidden")),
+        (json!({"type": "graph", "legend": {"hideZero": true}}), "legend", json!("non-zero")),
+        (json!({"type": "graph", "lines": false, "bars": true}), "draw", json!("bars")),
+        (json!({"type": "graph", "lines": true, "points": true}), "draw", Value::Null),
+        (
+            json!({"type": "graph", "seriesOverrides": dots}),
+            "styles",
+            json!([{"series": "max", "draw": "points"}]),
+        ),
+        (json!({"type": "graph", "yaxes": [{"logBase": 2}]}), "log_axis", json!(true)),
+        (series(json!({"drawStyle": "points"})), "draw", json!("points")),
+        (json!({"type": "status-history"}), "draw", json!("states")),
+        (json!({"type": "barchart", "targets": [{"expr": "up", "instant": true}]}), "type", json!("bars")),
+        (json!({"type": "stat", "timeShift": "1d"}), "shift", json!("1d")),
+        (
+            json!({"type": "stat", "transformations": rename}),
+            "styles",
+            json!([{"pattern": "_(.*)", "replace": " $1"}]),
+        ),
+        (
+            json!({"type": "stat", "fieldConfig": {"defaults": {"mappings": [words]}}}),
+            "mappings",
+            json!([{"equals": "ok", "text": "Fine"}]),
+        ),
+    ] {
+        let (panel, notes) = panel(source.clone());
+        assert_eq!((&panel[field], notes.as_str()), (&expected, ""), "{source}");
+    }
+}
+
+#[test]
+fn a_table_groups_its_rows() {
+    let fields = json!({
+        "Value": {"operation": "aggregate", "aggregations": ["sum"]},
+        "device": {"operation": "groupby", "aggregations": []},
+        "mode": {"operation": null},
+    });
+    let (table, notes) = panel(
+        json!({"type": "table", "transformations": [{"id": "groupBy", "options": {"fields": fields}}]}),
+    );
+    let columns =
+        json!([{"label": "device"}, {"pattern": ".*", "hidden": true}, {"query": 1, "reduce": "sum"}]);
+    assert_eq!((&table["group_by"], &table["columns"], notes.as_str()), (&json!(["device"]), &columns, ""));
+}
+
+#[test]
+fn a_gauge_of_grafana_6_keeps_its_unit_limits_and_calculation() {
+    let defaults = json!({"unit": "percent", "max": 100, "thresholds": [{"color": "green"}, {"color": "red", "value": 90}]});
+    let options = json!({"fieldOptions": {"calcs": ["mean"], "defaults": defaults}});
+    let (gauge, _) = panel(json!({"type": "gauge", "options": options}));
+    assert_eq!(
+        [&gauge["unit"], &gauge["max"], &gauge["reduce"]],
+        [&json!("%"), &json!(100.0), &json!("mean")]
+    );
+    assert_eq!(gauge["thresholds"][1], json!({"from": 90.0, "color": "red"}));
 }

@@ -1,6 +1,6 @@
 //! Reads what Grafana calls the configuration of a field: how the values of a panel, a series or a column are written and coloured.
 
-use rscaler_types::{PanelThreshold, ValueMapping};
+use rscaler_types::{DrawStyle, PanelThreshold, ValueMapping};
 use serde_json::Value;
 
 use crate::json::{list, number, text};
@@ -13,7 +13,7 @@ const COSMETIC: &str = "fillOpacity fillBelowTo lineWidth lineInterpolation grad
     axisBorderShow axisGridShow fieldMinMax width minWidth align filterable inspect wrapText description";
 /// Properties that are converted.
 const KNOWN: &str = "unit decimals min max thresholds mappings color displayName hidden hideFrom transform lineStyle \
-    stacking axisPlacement cellOptions displayMode";
+    stacking axisPlacement cellOptions displayMode drawStyle";
 
 /// Sets the properties of an override in `fields`, which has the shape of a panel's `fieldConfig.defaults`.
 pub(crate) fn apply(fields: &mut Value, properties: &Value, notes: &mut Notes) {
@@ -31,9 +31,17 @@ pub(crate) fn apply(fields: &mut Value, properties: &Value, notes: &mut Notes) {
             _ if is_in(KNOWN) && id != name => fields["custom"][name] = property["value"].clone(),
             _ if is_in(KNOWN) => fields[name] = property["value"].clone(),
             "links" => notes.add_if(!list(&property["value"]).is_empty(), "links"),
-            "drawStyle" => notes.add_if(property["value"] != "line", "bars or points: lines are drawn"),
             _ => notes.add_if(!is_in(COSMETIC), format!("the override `{name}`")),
         }
+    }
+}
+
+pub(crate) fn draw_style(custom: &Value) -> Option<DrawStyle> {
+    match text(&custom["drawStyle"]) {
+        "line" => Some(DrawStyle::Lines),
+        "bars" => Some(DrawStyle::Bars),
+        "points" => Some(DrawStyle::Points),
+        _ => None,
     }
 }
 
@@ -87,19 +95,22 @@ pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
     let mapping = |from: Option<f64>, to: Option<f64>, result: &Value| ValueMapping {
         from,
         to,
+        equals: String::new(),
         text: text(&result["text"]).to_string(),
         color: color(text(&result["color"])).unwrap_or_default(),
     };
-    let single = |value: Option<f64>, result: &Value| mapping(value, value, result);
+    let single =
+        |value: &str, result: &Value| match value.trim().parse().ok().filter(|it: &f64| it.is_finite()) {
+            Some(number) => mapping(Some(number), Some(number), result),
+            None => ValueMapping { equals: value.to_string(), ..mapping(None, None, result) },
+        };
     let mut all = Vec::new();
     for source in list(&fields["mappings"]) {
         let options = &source["options"];
         match text(&source["type"]) {
             "value" => {
                 for (value, result) in options.as_object().into_iter().flatten() {
-                    let number = value.parse().ok().filter(|it: &f64| it.is_finite());
-                    notes.add_if(number.is_none(), "words for values that are texts");
-                    all.push(single(number, result));
+                    all.push(single(value, result));
                 }
             }
             "range" => {
@@ -110,14 +121,17 @@ pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
             "" if source["type"] == 2 => {
                 all.push(mapping(number(&source["from"]), number(&source["to"]), source))
             }
-            "" => all.push(single(number(&source["value"]), source)),
+            "" if source["value"].is_number() => all.push(single(&source["value"].to_string(), source)),
+            "" if source["value"] == "null" => {}
+            "" => all.push(single(text(&source["value"]), source)),
             other => notes.add(format!("words for values of the type `{other}`")),
         }
     }
-    for (value, word) in [0.0, 1.0].into_iter().zip(units::words(text(&fields["unit"]))) {
-        all.push(ValueMapping { text: (*word).to_string(), ..single(Some(value), &Value::Null) });
+    for (value, word) in ["0", "1"].into_iter().zip(units::words(text(&fields["unit"]))) {
+        all.push(ValueMapping { text: (*word).to_string(), ..single(value, &Value::Null) });
     }
-    all.retain(|it| it.from.or(it.to).is_some() && it.from.zip(it.to).is_none_or(|(from, to)| from <= to));
+    all.retain(|it| it.from.or(it.to).is_some() || !it.equals.is_empty());
+    all.retain(|it| it.from.zip(it.to).is_none_or(|(from, to)| from <= to));
     all.retain(|it| !it.text.is_empty() || !it.color.is_empty());
     all
 }

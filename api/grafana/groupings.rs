@@ -10,7 +10,7 @@ use regex_lite::Regex;
 
 use crate::variables::QUERY_BYTES_MAX;
 
-const HOST_LABELS: [&str; 2] = ["node", "cluster"];
+pub(crate) const HOST_LABELS: [&str; 2] = ["node", "cluster"];
 /// Their results have only the labels of their `by`.
 const REDUCERS: [&str; 13] = [
     "sum",

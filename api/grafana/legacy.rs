@@ -15,6 +15,9 @@ pub(crate) fn upgrade(old: &Value, notes: &mut Notes) -> Option<Value> {
         "table" if old["styles"].is_array() && old["fieldConfig"]["overrides"][0].is_null() => table(old),
         "heatmap" => heatmap::as_graph(old, notes),
         "grafana-piechart-panel" => pie(old),
+        _ if old["options"]["fieldOptions"].is_object() && old["options"]["reduceOptions"].is_null() => {
+            field_options(old)
+        }
         _ => return None,
     };
     let mut new = old.as_object()?.clone();
@@ -48,7 +51,7 @@ fn graph(old: &Value, notes: &mut Notes) -> Value {
         ["min", "max", "avg", "total"].into_iter().filter(has_statistic).map(calculation).collect();
     let custom = json!({
         "stacking": {"mode": stacking},
-        "drawStyle": if old["lines"] == false { "bars" } else { "line" },
+        "drawStyle": draw_style(old),
         "scaleDistribution": {"type": if number(&axis["logBase"]) > Some(1.0) { "log" } else { "linear" }},
         "thresholdsStyle": {"mode": if steps.len() > 1 { "line" } else { "off" }},
     });
@@ -62,9 +65,20 @@ fn graph(old: &Value, notes: &mut Notes) -> Value {
     });
     json!({
         "type": "timeseries",
-        "options": {"legend": {"calcs": statistics, "showLegend": old["legend"]["show"]}},
+        "options": {"legend": {"calcs": statistics, "showLegend": old["legend"]["show"], "hideZero": old["legend"]["hideZero"]}},
         "fieldConfig": {"defaults": defaults, "overrides": overrides},
     })
+}
+
+/// An old graph can draw several styles at once. A line with points is still a line.
+fn draw_style(old: &Value) -> Option<&'static str> {
+    if old["lines"] == true {
+        Some("line")
+    } else if old["bars"] == true {
+        Some("bars")
+    } else {
+        (old["lines"] == false && old["points"] == true).then_some("points")
+    }
 }
 
 fn series_override(old: &Value, graph: &Value) -> Value {
@@ -73,6 +87,7 @@ fn series_override(old: &Value, graph: &Value) -> Value {
     let properties = [
         (old["color"].is_string(), "color", json!({"fixedColor": old["color"]})),
         (old["transform"].is_string(), "custom.transform", old["transform"].clone()),
+        (draw_style(old).is_some(), "custom.drawStyle", json!(draw_style(old))),
         (old["dashes"] == true, "custom.lineStyle", json!({"fill": "dash"})),
         (old["stack"] == false, "custom.stacking", json!({"mode": "none"})),
         (old["stack"] == true || old["stack"].is_string(), "custom.stacking", json!({"mode": "normal"})),
@@ -120,6 +135,29 @@ fn singlestat(old: &Value, notes: &mut Notes) -> Value {
             "textMode": if old["valueName"] == "name" { "name" } else { "auto" },
         },
         "fieldConfig": {"defaults": defaults},
+    })
+}
+
+/// In Grafana 6, numbers and gauges had their unit, limits and calculation in `fieldOptions`.
+fn field_options(old: &Value) -> Value {
+    let given = &old["options"]["fieldOptions"];
+    let field = |name: &str| {
+        let places = [&old["fieldConfig"]["defaults"], &given["defaults"], given];
+        places.into_iter().find_map(|it| it.get(name)).unwrap_or(&Value::Null)
+    };
+    let thresholds = field("thresholds");
+    let defaults = json!({
+        "unit": field("unit"),
+        "decimals": field("decimals"),
+        "min": field("min"),
+        "max": field("max"),
+        "mappings": field("mappings"),
+        "thresholds": if thresholds.is_array() { json!({"steps": thresholds}) } else { thresholds.clone() },
+    });
+    let overrides = old["fieldConfig"].get("overrides").unwrap_or(&given["overrides"]);
+    json!({
+        "options": {"reduceOptions": {"calcs": given["calcs"]}, "colorMode": old["options"]["colorMode"]},
+        "fieldConfig": {"defaults": defaults, "overrides": overrides},
     })
 }
 

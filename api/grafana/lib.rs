@@ -6,26 +6,29 @@
 mod fields;
 mod groupings;
 mod heatmap;
-mod jobs;
 mod json;
 mod legacy;
 mod notes;
 mod panel;
+mod ports;
 mod queries;
 mod rows;
+mod stored;
 mod styles;
 mod table;
 mod units;
 mod variables;
 
-use rscaler_types::{Dashboard, GrafanaImport, Kind, Name, Span, lowercase_without_accents, sha256_hex};
+use rscaler_types::{
+    Dashboard, Extended, GrafanaImport, Kind, Name, SampleCheck, Span, lowercase_without_accents, sha256_hex,
+};
 use serde_json::{Value, json};
 
 pub use rscaler_rules::job_names;
 
-pub use self::jobs::{StoredJobs, check, metrics};
 use self::json::{list, text};
 use self::notes::Notes;
+pub use self::stored::Store;
 
 /// The largest file that is read.
 pub const BYTES_MAX: usize = 8 << 20;
@@ -33,20 +36,16 @@ pub const BYTES_MAX: usize = 8 << 20;
 const SEPARATORS: &str = "-_/\\|:;,.()[]'\"–—·‘’“”";
 const HASH_DIGITS: usize = 8;
 
-/// A converted dashboard.
-pub struct Converted {
-    /// The dashboard, for [`metrics`] and [`check`].
-    pub dashboard: Dashboard,
-    /// Its whole document, and what was left out.
-    pub import: GrafanaImport,
-}
-
 /// Takes an exported dashboard, or an answer of Grafana's API that contains one. Each pair in `jobs` is a job that the dashboard
-/// asks for, and the job that it shall read instead.
+/// asks for, and the job that it shall read instead. With a `store`, the queries are fitted to its series, and tried.
 ///
 /// # Errors
 /// Why it is no dashboard that can be converted.
-pub fn convert(file: &Value, jobs: &[(String, String)]) -> Result<Converted, String> {
+pub fn convert(
+    file: &Value,
+    jobs: &[(String, String)],
+    store: Option<&dyn Store>,
+) -> Result<Extended<GrafanaImport, SampleCheck>, String> {
     let source = [&file["dashboard"], &file["spec"]].into_iter().find(|it| it.is_object()).unwrap_or(file);
     if source["elements"].is_object() {
         return Err("this is Grafana's model V2: export the dashboard with the model \"Classic\"".to_string());
@@ -76,10 +75,7 @@ pub fn convert(file: &Value, jobs: &[(String, String)]) -> Result<Converted, Str
             errors.iter().map(|error| format!("{}: {}", error.pointer, error.detail)).collect();
         format!("the converted dashboard would be refused: {}", told.join("; "))
     })?;
-    variables::match_several(&mut dashboard);
-    for (from, to) in jobs {
-        jobs::replace(&mut dashboard, from, to);
-    }
+    let check = fit_queries(&mut dashboard, jobs, store, &mut notes);
     let mut document = json!(dashboard);
     document["kind"] = json!(Kind::Dashboard.as_str());
     document["name"] = json!(name(&dashboard.title, text(&source["uid"])));
@@ -89,7 +85,29 @@ pub fn convert(file: &Value, jobs: &[(String, String)]) -> Result<Converted, Str
     }
     let panels = dashboard.rows.iter().map(|row| row.panels.len()).sum();
     let import = GrafanaImport { dashboard: document, panels, left_out: notes.into_list() };
-    Ok(Converted { dashboard, import })
+    Ok(Extended::new(import, check))
+}
+
+/// Rewrites the queries for the labels that series have here.
+fn fit_queries(
+    dashboard: &mut Dashboard,
+    jobs: &[(String, String)],
+    store: Option<&dyn Store>,
+    notes: &mut Notes,
+) -> SampleCheck {
+    variables::match_several(dashboard);
+    ports::make_optional(dashboard);
+    for (from, to) in jobs {
+        stored::jobs::replace(dashboard, from, to);
+    }
+    if let Some(store) = store {
+        stored::read_exported_labels(dashboard, store, notes);
+    }
+    // From here on, `node` and `cluster` mean the labels of hosts.
+    for expr in queries::all_mut(dashboard) {
+        *expr = groupings::with_host_labels(expr);
+    }
+    store.map(|store| stored::check(dashboard, store)).unwrap_or_default()
 }
 
 fn range(time: &Value, notes: &mut Notes) -> Option<Span> {

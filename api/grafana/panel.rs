@@ -1,7 +1,8 @@
 //! Converts one panel.
 
 use rscaler_types::{
-    NumberContent, Panel, PanelPosition, PanelType, Reduction, Span, Stacking, ValueMapping,
+    DrawStyle, LegendContent, NumberContent, Panel, PanelPosition, PanelType, Reduction, Span, Stacking,
+    ValueMapping,
 };
 use serde_json::Value;
 
@@ -46,7 +47,8 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
     let (min, max) = fields::bounds(defaults);
     let mut panel = Panel {
         kind,
-        range: range(source, notes),
+        range: span(&source["timeFrom"], "time range", notes),
+        shift: span(&source["timeShift"], "time shift", notes),
         unit: units::convert(text(&defaults["unit"]), notes),
         decimals: fields::decimals(defaults),
         min,
@@ -67,8 +69,13 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
     } else {
         panel.styles = styles::convert(source, kind, &targets, notes);
         panel.shows = name_series(source, &mut targets, notes).filter(|_| kind == PanelType::Number);
-        let transformations = list(&source["transformations"]).iter().filter(|it| it["disabled"] != true);
-        transformations.for_each(|it| notes.add_transformation(text(&it["id"])));
+        for transformation in list(&source["transformations"]).iter().filter(|it| it["disabled"] != true) {
+            match text(&transformation["id"]) {
+                "renameByRegex" => panel.styles.extend(styles::renaming(&transformation["options"])),
+                "reduce" if kind != PanelType::Graph => {}
+                other => notes.add_transformation(other),
+            }
+        }
     }
     let sums_points = panel.statistics.iter().chain(&panel.reduce).any(|it| *it == Reduction::Sum);
     panel.step = queries::step(source, &targets, sums_points, notes);
@@ -91,13 +98,17 @@ fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, String> {
         "bargauge" => PanelType::Bars,
         "table" => PanelType::Table,
         "text" => PanelType::Text,
-        kind @ ("piechart" | "grafana-piechart-panel") => {
+        "state-timeline" | "status-history" => PanelType::Graph,
+        // Results without times have no place on a time axis.
+        "barchart" if list(&source["targets"]).iter().all(is_snapshot) => PanelType::Bars,
+        "barchart" => PanelType::Graph,
+        kind @ ("piechart" | "grafana-piechart-panel" | "marcusolsson-treemap-panel") => {
             notes.add(format!("the type `{kind}`: it is drawn as bars"));
             PanelType::Bars
         }
-        kind @ ("barchart" | "state-timeline" | "status-history") => {
-            notes.add(format!("the type `{kind}`: it is drawn as a graph"));
-            PanelType::Graph
+        kind @ "grafana-polystat-panel" => {
+            notes.add(format!("the type `{kind}`: it is drawn as numbers, without their colours and unit"));
+            PanelType::Number
         }
         _ if source["libraryPanel"].is_object() => {
             return Err("it is in Grafana's library; export the dashboard for another instance".to_string());
@@ -106,26 +117,47 @@ fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, String> {
     })
 }
 
-fn range(source: &Value, notes: &mut Notes) -> Option<Span> {
-    let written = text(&source["timeFrom"]);
+/// A panel's own time range, or its shift.
+fn span(written: &Value, what: &str, notes: &mut Notes) -> Option<Span> {
+    let written = text(written);
     // For Grafana, `M` is a month.
-    let range = written.trim_start_matches("now-").parse().ok().filter(|_| !written.ends_with('M'));
-    let range = range.map(|it: Span| it.clamp(Span::secs(10), Span::secs(RANGE_SECS_MAX)));
+    let span = written.trim_start_matches("now-").parse().ok().filter(|_| !written.ends_with('M'));
+    let span = span.map(|it: Span| it.clamp(Span::secs(10), Span::secs(RANGE_SECS_MAX)));
     notes.add_if(
-        range.is_none() && !written.is_empty() || !text(&source["timeShift"]).is_empty(),
-        "a time range of its own: it has the dashboard's",
+        span.is_none() && !written.is_empty(),
+        format!("the {what} `{written}`: the dashboard's time range is shown"),
     );
-    range
+    span
+}
+
+fn is_snapshot(target: &Value) -> bool {
+    target["format"] == "table" || target["instant"] == true && target["range"] != true
 }
 
 fn set_graph_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
-    panel.stack = match text(&source["fieldConfig"]["defaults"]["custom"]["stacking"]["mode"]) {
+    let custom = &source["fieldConfig"]["defaults"]["custom"];
+    panel.draw = match text(&source["type"]) {
+        _ if shows_states(source) => Some(DrawStyle::States),
+        "barchart" => Some(DrawStyle::Bars),
+        _ => fields::draw_style(custom).filter(|it| *it != DrawStyle::Lines),
+    };
+    if shows_states(source) {
+        return set_mappings(source, panel, notes);
+    }
+    panel.log_axis = custom["scaleDistribution"]["type"] == "log";
+    notes.add_if(custom["scaleDistribution"]["type"] == "symlog", "the axis `symlog`: it is linear");
+    panel.stack = match text(source["options"].get("stacking").unwrap_or(&custom["stacking"]["mode"])) {
         "normal" => Some(Stacking::Normal),
         "percent" => Some(Stacking::Percent),
         _ => None,
     };
     let legend = &source["options"]["legend"];
     let is_shown = legend["showLegend"] != false && legend["displayMode"] != "hidden";
+    panel.legend = if is_shown {
+        (legend["hideZero"] == true).then_some(LegendContent::NonZero)
+    } else {
+        Some(LegendContent::Hidden)
+    };
     for name in list(&legend["calcs"]).iter().map(text).filter(|_| is_shown) {
         match reduction(name) {
             // Every legend has the last value.
@@ -145,9 +177,16 @@ fn set_value_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     notes.add_if(reduction(name).is_none(), format!("the calculation `{name}`: the last value is shown"));
     notes.add_if(list(calculations).len() > 1, "further calculations: only the first is shown");
     panel.reduce = reduction(name).filter(|it| *it != Reduction::Last);
+    set_mappings(source, panel, notes);
+}
 
+fn shows_states(source: &Value) -> bool {
+    matches!(text(&source["type"]), "state-timeline" | "status-history")
+}
+
+fn set_mappings(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     let mappings = fields::mappings(&source["fieldConfig"]["defaults"], notes);
-    let is_word = |it: &ValueMapping| it.from == it.to && it.color.is_empty();
+    let is_word = |it: &ValueMapping| it.from.is_some() && it.from == it.to && it.color.is_empty();
     if mappings.iter().all(is_word) {
         // The first mapping of a value counts.
         panel.texts =
@@ -157,7 +196,7 @@ fn set_value_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     }
 }
 
-fn reduction(name: &str) -> Option<Reduction> {
+pub(crate) fn reduction(name: &str) -> Option<Reduction> {
     Some(match name {
         "" | "last" | "lastNotNull" => Reduction::Last,
         "first" | "firstNotNull" => Reduction::First,
@@ -212,25 +251,22 @@ fn note_unsupported(source: &Value, notes: &mut Notes) {
     let fields = &source["fieldConfig"]["defaults"];
     notes.add_if(!list(&source["links"]).is_empty() || !list(&fields["links"]).is_empty(), "links");
     notes.add_if(source["alert"].is_object(), "the alert: make it a trigger with \"Alert on this\"");
-    notes.add_if(
-        text(&fields["custom"]["scaleDistribution"]["type"]).contains("log"),
-        "the logarithmic axis: it is linear",
-    );
-    notes.add_if(
-        matches!(text(&fields["custom"]["drawStyle"]), "bars" | "points"),
-        "bars or points: lines are drawn",
-    );
 }
 
 /// Nearly every panel has Grafana's default "red from 80", whether it shows that or not.
 fn shows_thresholds(source: &Value, kind: PanelType) -> bool {
     let defaults = &source["fieldConfig"]["defaults"];
     match kind {
-        PanelType::Graph => !matches!(text(&defaults["custom"]["thresholdsStyle"]["mode"]), "" | "off"),
+        PanelType::Graph if !shows_states(source) => {
+            !matches!(text(&defaults["custom"]["thresholdsStyle"]["mode"]), "" | "off")
+        }
         PanelType::Table => fields::colors_cells(defaults),
         _ => {
             source["options"]["colorMode"] != "none"
-                && !text(&source["type"]).contains("piechart")
+                && matches!(
+                    text(&source["type"]),
+                    "stat" | "gauge" | "bargauge" | "state-timeline" | "status-history"
+                )
                 && matches!(text(&defaults["color"]["mode"]), "" | "thresholds")
         }
     }

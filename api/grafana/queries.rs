@@ -3,10 +3,9 @@
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
-use rscaler_types::{Panel, PanelQuery, Span};
+use rscaler_types::{Dashboard, Panel, PanelQuery, Span};
 use serde_json::Value;
 
-use crate::groupings::with_host_labels;
 use crate::json::{list, text};
 use crate::notes::Notes;
 use crate::variables;
@@ -50,7 +49,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
         } else if targets.len() == Panel::QUERIES_MAX {
             notes.add("the queries after the first 64");
         } else {
-            let expr = with_host_labels(&with_decimal_bounds(&with_rate_interval(expr)));
+            let expr = with_decimal_bounds(&with_rate_interval(expr));
             variables::note_unknown(&expr, notes);
             notes.add_if(
                 target["format"] == "heatmap",
@@ -75,6 +74,14 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
         _ => {}
     }
     Ok(targets)
+}
+
+/// The PromQL of all panels and variables, except queries that are too long to run.
+pub(crate) fn all_mut(dashboard: &mut Dashboard) -> impl Iterator<Item = &mut String> {
+    let panels = dashboard.rows.iter_mut().flat_map(|row| &mut row.panels);
+    let of_panels = panels.flat_map(|panel| &mut panel.queries).map(|query| &mut query.expr);
+    let of_variables = dashboard.variables.iter_mut().flat_map(|it| [&mut it.of, &mut it.query]);
+    of_panels.chain(of_variables).filter(|expr| expr.len() <= variables::QUERY_BYTES_MAX)
 }
 
 /// A step may hold only one reading, which gives no rate. A rate means the same over a longer window.

@@ -28,6 +28,13 @@ pub(crate) fn convert(
     styles
 }
 
+/// The style for the transformation `renameByRegex`.
+pub(crate) fn renaming(options: &Value) -> Option<SeriesStyle> {
+    let regex = Some(text(&options["regex"])).filter(|it| !it.is_empty())?;
+    let replace = Some(text(&options["renamePattern"]).to_string());
+    Some(SeriesStyle { pattern: pattern(regex), replace, ..SeriesStyle::default() })
+}
+
 /// Grafana saves an author's click on the legend as an override that hides all other series. If it names series of the author's
 /// own hosts, it would hide everything here.
 fn is_stale_click(source: &Value, targets: &[Target]) -> bool {
@@ -47,6 +54,7 @@ fn style(given: &Value, kind: PanelType, notes: &mut Notes) -> SeriesStyle {
     SeriesStyle {
         name: if name.contains("${__") { String::new() } else { name.to_string() },
         color: fields::color(text(&given["color"]["fixedColor"])).unwrap_or_default(),
+        draw: fields::draw_style(custom).filter(|_| !has_values),
         negative: custom["transform"] == "negative-Y",
         dashed: custom["lineStyle"].is_object() && custom["lineStyle"]["fill"] != "solid",
         // In the group `false`, a series is alone.

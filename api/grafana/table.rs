@@ -4,12 +4,13 @@
 //! panel mentions. Other labels are only known once the queries run.
 
 use regex_lite::Regex;
-use rscaler_types::{Panel, PanelQuery, SortOrder, TableColumn};
+use rscaler_types::{Panel, PanelQuery, Reduction, SortOrder, TableColumn};
 use serde_json::{Value, json};
 
 use crate::fields;
 use crate::json::{list, number, pattern, text};
 use crate::notes::Notes;
+use crate::panel::reduction;
 use crate::queries::Target;
 
 const COLUMNS_MAX: usize = 150;
@@ -30,6 +31,7 @@ struct Column {
     hidden: bool,
     place: Option<f64>,
     sort: Option<SortOrder>,
+    reduce: Option<Reduction>,
     /// Its overrides, in the shape of `fieldConfig.defaults`.
     fields: Value,
 }
@@ -60,11 +62,12 @@ struct Table {
     /// For the labels that the panel does not mention. The first entry that fits counts.
     patterns: Vec<TableColumn>,
     join: Vec<String>,
+    group_by: Vec<String>,
     /// The PromQL of each column of values. A calculated column adds a query.
     exprs: Vec<String>,
 }
 
-/// Gives the panel its `columns` and its `join`, and adds a target for each calculated column.
+/// Gives the panel its `columns`, `join` and `group_by`, and adds a target for each calculated column.
 pub(crate) fn convert(source: &Value, targets: &mut Vec<Target>, panel: &mut Panel, notes: &mut Notes) {
     let mut table = Table::of(targets);
     let overrides = list(&source["fieldConfig"]["overrides"]);
@@ -91,6 +94,7 @@ pub(crate) fn convert(source: &Value, targets: &mut Vec<Target>, panel: &mut Pan
         targets.push(Target { query, id: String::new(), is_table: true, value_name: String::new() });
     }
     panel.join = std::mem::take(&mut table.join);
+    panel.group_by = std::mem::take(&mut table.group_by);
     panel.columns = table.into_columns(&source["fieldConfig"]["defaults"], notes);
 }
 
@@ -201,14 +205,28 @@ impl Table {
                     notes.add_transformation(id);
                 }
             }
-            "groupBy" => {
-                let used = entries(&options["fields"]).filter(|(_, how)| how["operation"].is_string());
-                self.keep_only(&used.map(|(name, _)| name).collect::<Vec<_>>(), None);
-                notes.add(
-                    "the transformation `groupBy`: its columns are shown, but each series has its own row",
-                );
-            }
+            "groupBy" => self.group(&options["fields"], notes),
             other => notes.add_transformation(other),
+        }
+    }
+
+    fn group(&mut self, fields: &Value, notes: &mut Notes) {
+        let used = Vec::from_iter(entries(fields).filter(|(_, how)| how["operation"].is_string()));
+        self.keep_only(&Vec::from_iter(used.iter().map(|(name, _)| *name)), None);
+        self.group_by.clear();
+        for (name, how) in used {
+            let Some(column) = self.columns.iter_mut().find(|it| it.is_called(name)) else { continue };
+            let calculations = list(&how["aggregations"]);
+            let calculation = text(&how["aggregations"][0]);
+            if how["operation"] == "groupby" {
+                self.group_by.extend(column.query.is_none().then(|| column.label.clone()));
+            } else if calculations.is_empty() {
+                column.hidden = true;
+            } else {
+                column.reduce = reduction(calculation).filter(|it| *it != Reduction::Last);
+                let is_lost = reduction(calculation).is_none() || calculations.len() > 1;
+                notes.add_if(is_lost, format!("a calculation of `groupBy` for the column `{name}`"));
+            }
         }
     }
 
@@ -235,6 +253,10 @@ impl Table {
             (Some(left), None) => format!("{left} {operator} {}", constant(right)?),
             (None, right) => format!("{} {operator} {}", constant(left)?, right?),
         };
+        // PromQL would calculate before the rows are grouped.
+        if self.columns.iter().any(|it| it.reduce == Some(Reduction::Sum)) {
+            return None;
+        }
         let is_binary = options["mode"] == "binary" && matches!(operator, "+" | "-" | "*" | "/");
         if !is_binary || expr.len() > CALCULATED_BYTES_MAX || self.exprs.len() == Panel::QUERIES_MAX {
             return None;
@@ -348,8 +370,8 @@ impl Table {
 }
 
 fn finished(column: Column, defaults: &Value, notes: &mut Notes) -> TableColumn {
-    let Column { label, query, heading, hidden, sort, fields: own, .. } = column;
-    let plain = TableColumn { label, query, hidden, sort, ..TableColumn::default() };
+    let Column { label, query, heading, hidden, sort, reduce, fields: own, .. } = column;
+    let plain = TableColumn { label, query, hidden, sort, reduce, ..TableColumn::default() };
     if hidden {
         return plain;
     }

@@ -1,16 +1,35 @@
 //! Converts the variables of a dashboard.
 
-use regex_lite::Regex;
+use std::sync::LazyLock;
+
+use regex_lite::{Captures, Regex};
 use rscaler_types::{Dashboard, DashboardVariable};
 use serde_json::Value;
 
 use crate::json::{list, pattern, text};
 use crate::notes::Notes;
+use crate::queries;
 
 /// Longer queries are refused anyway.
 pub(crate) const QUERY_BYTES_MAX: usize = 128 << 10;
-/// The built-in variables that the page knows, after `$__`.
-const BUILT_IN: [&str; 6] = ["interval", "interval_ms", "rate_interval", "range", "range_s", "range_ms"];
+/// The built-in variables that the page knows, after `$__`, each with a usual value.
+pub(crate) const BUILT_IN: [(&str, &str); 6] = [
+    ("interval", "1m"),
+    ("interval_ms", "60000"),
+    ("rate_interval", "5m"),
+    ("range", "1h"),
+    ("range_s", "3600"),
+    ("range_ms", "3600000"),
+];
+
+/// A variable in a query.
+pub(crate) static REFERENCE: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r"\$(\w+)|\$\{(\w+)(?::\w+)?\}|\[\[(\w+)(?::\w+)?\]\]").ok());
+
+/// The name in a match of [`REFERENCE`].
+pub(crate) fn referenced<'a>(found: &Captures<'a>) -> &'a str {
+    found.iter().skip(1).flatten().next().map_or("", |it| it.as_str())
+}
 
 pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardVariable>, String> {
     let all = list(&source["templating"]["list"]);
@@ -118,16 +137,12 @@ pub(crate) fn forget_unknown_repeats(dashboard: &mut Dashboard) {
 
 /// A variable that may have several values becomes a regular expression, so `=` must become `=~`.
 pub(crate) fn match_several(dashboard: &mut Dashboard) {
-    for variable in dashboard.variables.iter().filter(|it| it.multi || it.all) {
-        let name = regex_lite::escape(&variable.name);
+    let several = dashboard.variables.iter().filter(|it| it.multi || it.all);
+    for name in Vec::from_iter(several.map(|it| it.name.clone())) {
         let compared = format!(r#"([^!=])=\s*(["'](?:\${name}|\$\{{{name}\}}|\[\[{name}\]\])["'])"#);
         let Ok(compared) = Regex::new(&compared) else { continue };
-        let queries =
-            dashboard.rows.iter_mut().flat_map(|row| &mut row.panels).flat_map(|it| &mut it.queries);
-        for query in
-            queries.filter(|query| query.expr.len() <= QUERY_BYTES_MAX && query.expr.contains(&variable.name))
-        {
-            query.expr = compared.replace_all(&query.expr, "$1=~$2").into_owned();
+        for expr in queries::all_mut(dashboard).filter(|expr| expr.contains(&name)) {
+            *expr = compared.replace_all(expr, "$1=~$2").into_owned();
         }
     }
 }
@@ -156,6 +171,7 @@ fn choices(query: &str) -> Vec<String> {
 pub(crate) fn note_unknown(expr: &str, notes: &mut Notes) {
     for rest in expr.split('$').skip(1).filter_map(|rest| rest.trim_start_matches('{').strip_prefix("__")) {
         let name = rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next().unwrap_or_default();
-        notes.add_if(!BUILT_IN.contains(&name), format!("the variable `$__{name}`: replace it in the query"));
+        let is_known = BUILT_IN.iter().any(|(known, _)| *known == name);
+        notes.add_if(!is_known, format!("the variable `$__{name}`: replace it in the query"));
     }
 }

@@ -45,6 +45,14 @@ impl Client {
         self.read_list(Call::get("/api/v1/references").filter(&filter)?, ITEMS_MAX).await
     }
 
+    /// Converts a dashboard of Grafana, and tries its queries. Each pair in `jobs` is a job, and the job that replaces it.
+    #[doc(hidden)]
+    pub async fn convert_grafana(&self, source: &Value, jobs: &[(String, String)]) -> Result<Value, Error> {
+        let pairs = Vec::from_iter(jobs.iter().map(|(from, to)| format!("{from}={to}")));
+        let filter = json!({"jobs": (!pairs.is_empty()).then(|| pairs.join(","))});
+        self.fetch(Call::post("/api/v1/dashboards/convert-grafana").filter(&filter)?.json(source)?).await
+    }
+
     /// An object. The error has status 404 if there is none of this name.
     pub async fn get<T: DeserializeOwned>(&self, kind: Kind, name: &str) -> Result<T, Error> {
         self.fetch(Call::get(object_path(kind, name))).await

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use rscaler_access::Access;
-use rscaler_grafana::{Converted, StoredJobs};
-use rscaler_labels::{Matcher, NAME};
+use rscaler_grafana::Store;
+use rscaler_labels::Matcher;
+use rscaler_promql::Query;
 use rscaler_querier::Querier;
 use rscaler_types::{Extended, GrafanaImport, Problem, SampleCheck};
 use serde_json::Value;
@@ -17,7 +18,9 @@ use crate::routes::reply;
 
 /// Series count if they have a sample in this time.
 const LOOKBACK_MS: i64 = 3_600_000;
-/// The most jobs of one metric, and in the parameter `jobs`.
+/// The most values of a label, as for a variable on the page.
+const VALUES_MAX: usize = 50_000;
+/// The most pairs in the parameter `jobs`.
 const JOBS_MAX: usize = 100;
 
 pub(super) fn endpoints() -> Vec<Endpoint> {
@@ -29,7 +32,7 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
             convert,
         )
         .describe(
-            "The body is Grafana's JSON, at most 8 MiB. Its queries are compared with the series of the last hour. Nothing is saved.",
+            "The body is Grafana's JSON, at most 8 MiB. Its queries are fitted to the series of the last hour, and tried. Nothing is saved.",
         )
         .query("jobs", "Replaces jobs in the queries: `FROM=TO`, such as `node=linux`, with commas between several.")
         .body::<GrafanaDashboard>()
@@ -48,17 +51,15 @@ async fn convert(mut request: Request) -> Answer {
     query.finish()?;
     let body = request.json_bytes(rscaler_grafana::BYTES_MAX).await?;
     let turn = request.ctx.queries().acquire(&request.caller()?.actor).await?;
-    let (querier, _cancel) = querier_for(&request, Instant::now() + TIMEOUT_MAX / 3)?;
-    let since = request.ctx.now_exactly().0 - LOOKBACK_MS;
+    let (querier, _cancel) = querier_for(&request, Instant::now() + TIMEOUT_MAX / 2)?;
+    let stored = Stored { querier, now_ms: request.ctx.now_exactly().0 };
     let converted = tokio::task::spawn_blocking(move || {
         let _turn = turn;
         // Published files may have a field twice. As in Grafana, the last one counts.
         let source = serde_json::from_slice(&body).map(GrafanaDashboard);
         let source = source.map_err(|error| Problem::malformed(format!("this is not JSON: {error}")))?;
-        let Converted { dashboard, import } =
-            rscaler_grafana::convert(&source.0, &jobs).map_err(|why| Problem::field("", why))?;
-        let stored = stored_jobs(&querier, rscaler_grafana::metrics(&dashboard), since);
-        reply::ok(&Extended::new(import, rscaler_grafana::check(&dashboard, &stored)))
+        let converted = rscaler_grafana::convert(&source.0, &jobs, Some(&stored));
+        reply::ok(&converted.map_err(|why| Problem::field("", why))?)
     });
     converted.await.map_err(|error| Problem::internal(&error))?
 }
@@ -73,20 +74,20 @@ fn replacements(text: &str) -> Result<Vec<(String, String)>, Problem> {
     }
 }
 
-/// Leaves out a metric that can't be looked up in time: the conversion is useful without the check.
-fn stored_jobs(querier: &Querier, metrics: BTreeSet<String>, since: i64) -> StoredJobs {
-    let values = |metric: &str, label: &str| {
+struct Stored {
+    querier: Querier,
+    now_ms: i64,
+}
+
+impl Store for Stored {
+    fn label_values(&self, matchers: &[Matcher], label: &str) -> Option<BTreeSet<String>> {
         let mut values = BTreeSet::new();
-        let matchers = [Matcher::equal(NAME, metric)];
-        querier.label_texts(&matchers, (since, i64::MAX), Some(label), JOBS_MAX, &mut values).ok()?;
+        let range = (self.now_ms - LOOKBACK_MS, i64::MAX);
+        self.querier.label_texts(matchers, range, Some(label), VALUES_MAX, &mut values).ok()?;
         Some(values)
-    };
-    let jobs_of = |metric: String| {
-        let mut jobs = values(&metric, "job")?;
-        if jobs.is_empty() && !values(&metric, NAME)?.is_empty() {
-            jobs.insert(String::new());
-        }
-        Some((metric, jobs))
-    };
-    metrics.into_iter().filter_map(jobs_of).collect()
+    }
+
+    fn evaluate(&self, query: &Query) -> Result<rscaler_promql::Value, rscaler_promql::Error> {
+        Ok(query.instant(&self.querier, self.now_ms, &self.querier.options())?.value)
+    }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use rscaler_model::{DAY, ValidationErrors};
 
 use super::{
-    Dashboard, DashboardVariable, Panel, PanelPosition, PanelThreshold, PanelType, SeriesStyle, TableColumn,
-    ValueMapping,
+    Dashboard, DashboardVariable, DrawStyle, Panel, PanelPosition, PanelThreshold, PanelType, SeriesStyle,
+    TableColumn, ValueMapping,
 };
 use crate::FieldError;
 
@@ -108,8 +108,12 @@ fn check_panel(panel: &Panel, at: &str, errors: &mut ValidationErrors) {
     require(panel.statistics.len() <= 6, "statistics", "at most 6 statistics");
     require(panel.columns.len() <= 200, "columns", "at most 200 columns");
     require(panel.join.len() <= 64, "join", "at most 64 labels");
+    require(panel.group_by.len() <= 200, "group_by", "at most 200 labels");
     if let Some(range) = panel.range {
         errors.duration(&format!("{at}/range"), range.into(), Duration::from_secs(10), DAY * 3660);
+    }
+    if let Some(shift) = panel.shift {
+        errors.duration(&format!("{at}/shift"), shift.into(), Duration::from_secs(1), DAY * 3660);
     }
     if let Some(step) = panel.step {
         errors.duration(&format!("{at}/step"), step.into(), Duration::from_secs(1), DAY * 366);
@@ -128,6 +132,8 @@ fn check_style(style: &SeriesStyle, panel: &Panel, at: &str, errors: &mut Valida
     let given = [!style.series.is_empty(), !style.pattern.is_empty(), style.query.is_some()];
     require(is_one(given), "series", "give one of `series`, `pattern` and `query`");
     require(is_query_of(panel, style.query), "query", NO_SUCH_QUERY);
+    require(style.replace.is_none() || !style.pattern.is_empty(), "replace", "it needs a `pattern`");
+    require(style.draw != Some(DrawStyle::States), "draw", "only a whole panel can draw `states`");
     require(style.color.is_empty() || is_color(&style.color), "color", COLOR);
     require(style.min.zip(style.max).is_none_or(|(min, max)| min < max), "max", ABOVE_MIN);
     check_format(style.decimals, &style.thresholds, &style.mappings, at, errors);
@@ -154,9 +160,11 @@ fn check_format(
     for (position, threshold) in thresholds.iter().enumerate() {
         require(is_color(&threshold.color), &format!("thresholds/{position}/color"), COLOR);
     }
-    for (position, ValueMapping { from, to, color, .. }) in mappings.iter().enumerate() {
+    for (position, ValueMapping { from, to, equals, color, .. }) in mappings.iter().enumerate() {
         let is_range = from.zip(*to).is_none_or(|(from, to)| from <= to);
         require(is_range, &format!("mappings/{position}/to"), "it must not be below `from`");
+        let is_clear = equals.is_empty() || from.or(*to).is_none();
+        require(is_clear, &format!("mappings/{position}/equals"), "give `equals`, or `from` and `to`");
         require(color.is_empty() || is_color(color), &format!("mappings/{position}/color"), COLOR);
     }
 }

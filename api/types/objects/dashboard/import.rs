@@ -32,7 +32,7 @@ pub struct SampleCheck {
     /// The jobs that the queries ask for, and that have none of their metrics.
     #[serde(default)]
     pub jobs: Vec<JobOffer>,
-    /// The panels whose metrics have no series.
+    /// The panels that lack series when the dashboard is opened with the offered jobs, and why.
     #[serde(default)]
     pub without_samples: Vec<LeftOut>,
 }

@@ -13,7 +13,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 pub use self::import::{GrafanaImport, JobOffer, LeftOut, SampleCheck};
-pub use self::panel::{NumberContent, Panel, PanelPosition, PanelQuery, PanelType, Reduction, Stacking};
+pub use self::panel::{
+    DrawStyle, LegendContent, NumberContent, Panel, PanelPosition, PanelQuery, PanelType, Reduction, Stacking,
+};
 pub use self::values::{PanelThreshold, SeriesStyle, SortOrder, TableColumn, ValueMapping};
 use crate::{Document, FieldError, Fields, Span};
 

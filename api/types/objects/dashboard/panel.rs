@@ -32,6 +32,9 @@ pub struct Panel {
     /// How far back it looks while the dashboard's range ends now. Default: the dashboard's range.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub range: Option<Span>,
+    /// Moves its time range so far into the past.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shift: Option<Span>,
     /// The shortest time between two points, and so the least `$__interval`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<Span>,
@@ -53,6 +56,15 @@ pub struct Panel {
     /// For a graph: draws the series on top of each other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stack: Option<Stacking>,
+    /// For a graph: how it draws its series. Default: `lines`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub draw: Option<DrawStyle>,
+    /// For a graph: whether its left axis is logarithmic. Values of 0 and below are then drawn at the lower end.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub log_axis: bool,
+    /// For a graph: which series its legend names. Default: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub legend: Option<LegendContent>,
     /// For a graph: what its legend tells about each series, beside the value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub statistics: Vec<Reduction>,
@@ -80,6 +92,9 @@ pub struct Panel {
     /// For a table: series share a row if they agree in these labels. Default: in all labels that both have.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub join: Vec<String>,
+    /// For a table: rows that agree in these labels become one row. A column's `reduce` says how its values are combined.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub group_by: Vec<String>,
     /// How single series are drawn. Later entries win.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub styles: Vec<SeriesStyle>,
@@ -114,6 +129,28 @@ pub enum PanelType {
 pub enum Stacking {
     Normal,
     Percent,
+}
+
+/// `lines`, `bars` or `points` above a time axis; or `states`: a strip for each series, in the colours of its values.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[allow(missing_docs, reason = "the type describes them")]
+#[non_exhaustive]
+pub enum DrawStyle {
+    Lines,
+    Bars,
+    Points,
+    States,
+}
+
+/// The legend is `hidden`, or names only the series that are `non-zero` at some time of the range.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[allow(missing_docs, reason = "the type describes them")]
+#[non_exhaustive]
+pub enum LegendContent {
+    Hidden,
+    NonZero,
 }
 
 /// The `name` of a series in place of its value, or `both`.

@@ -5,6 +5,8 @@ use std::ops::Not;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{DrawStyle, Reduction};
+
 /// The colour of the values from some value on.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -37,6 +39,12 @@ pub struct SeriesStyle {
     /// Another name for the legend.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub name: String,
+    /// With `pattern`: replaces what the pattern finds in the name, before other styles apply. `$1` is its first group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replace: Option<String>,
+    /// In a graph: `lines`, `bars` or `points`. Default: as in the panel.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub draw: Option<DrawStyle>,
     /// Their colour, as for thresholds.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub color: String,
@@ -85,6 +93,9 @@ pub struct ValueMapping {
     /// The highest value. Empty: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<f64>,
+    /// In place of `from` and `to`: this text in a table's column of a label, or as the name that a number shows.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub equals: String,
     /// The word in place of the value.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub text: String,
@@ -115,6 +126,9 @@ pub struct TableColumn {
     /// Sorts the rows by this column.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sort: Option<SortOrder>,
+    /// With the table's `group_by`: how the values of a group's rows become one. Default: `last`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reduce: Option<Reduction>,
     /// Their unit. Default: the panel's. `short` is a number without a unit.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,

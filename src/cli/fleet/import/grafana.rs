@@ -7,19 +7,20 @@ use std::time::Duration;
 
 use clap::Args;
 use rscaler_client::Client;
-use rscaler_grafana::{BYTES_MAX, Converted};
-use rscaler_types::{Dashboard, GrafanaImport, JobOffer, Kind, Name};
-use serde_json::json;
+use rscaler_grafana::BYTES_MAX;
+use rscaler_types::{Dashboard, Extended, GrafanaImport, JobOffer, Kind, Name, SampleCheck};
+use serde_json::{Value, json};
 
 use super::documents::{Import, Titles};
-use super::prometheus::stored::jobs_of;
 use crate::failure::{Done, Failure};
 use crate::output::{Format, field, printable};
 use crate::{complete, values};
 
 const TITLES: Titles = Titles { commands: "", differences: "Check this:" };
-/// The import works without a peer, so it does not wait long for one.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// The import works without a peer, so it waits little longer than a peer tries the queries.
+const PATIENCE: Duration = Duration::from_secs(20);
+
+type Converted = Extended<GrafanaImport, SampleCheck>;
 
 /// Options of `import grafana`.
 #[derive(Args, Debug)]
@@ -50,11 +51,20 @@ pub(super) async fn run(
         return Err(Failure::Usage("--name is for a single file".into()));
     }
     let mut import = Import::default();
-    let mut client = if args.offline { None } else { connect().ok() };
+    let client = if args.offline { None } else { connect().ok() };
+    let mut why_untried = client.is_none().then(|| "no control plane is known".to_string());
     for file in &args.files {
         let failed = |why: String| Failure::Failed(printable(&format!("{}: {why}", file.display())));
-        let converted = convert(file, &args.jobs).map_err(|why| failed(format!("{why:#}")))?;
-        let GrafanaImport { mut dashboard, left_out, .. } = converted.import;
+        let source = read(file).map_err(|why| failed(format!("{why:#}")))?;
+        let mut converted = rscaler_grafana::convert(&source, &args.jobs, None).map_err(failed)?;
+        if let Some(client) = client.as_ref().filter(|_| why_untried.is_none()) {
+            match convert_on_peer(client, &source, &args.jobs).await {
+                Ok(tried) => converted = tried,
+                Err(why) => why_untried = Some(why),
+            }
+        }
+        let GrafanaImport { mut dashboard, left_out, .. } = converted.base;
+        let SampleCheck { jobs, without_samples } = converted.later;
         let name = import.name(
             Kind::Dashboard,
             &args.name.as_ref().map_or_else(|| field(&dashboard, "name"), Name::to_string),
@@ -62,30 +72,29 @@ pub(super) async fn run(
         dashboard["cluster"] = json!(args.cluster);
         import.add_as::<Dashboard>(&name, dashboard).map_err(failed)?;
         import.left_out.extend(left_out.iter().map(|note| format!("{name}: {} ({})", note.what, note.place)));
-        match unmatched(client.as_ref(), &converted.dashboard).await {
-            Some(lines) => import.differences.extend(lines.iter().map(|line| format!("{name}: {line}"))),
-            None => client = None,
-        }
+        let empty = without_samples.iter().map(|note| format!("{} ({})", note.what, note.place));
+        import.differences.extend(jobs.iter().map(advice).chain(empty).map(|line| format!("{name}: {line}")));
     }
     import.print(format, &TITLES)?;
-    if client.is_none() && !args.offline {
-        eprintln!(
-            "No control plane has told which metrics and jobs it has, so the queries were not checked."
-        );
+    if let Some(why) = why_untried.filter(|_| !args.offline) {
+        eprintln!("The queries were not checked against the stored series: {}", printable(&why));
     }
     Ok(())
 }
 
-/// Lines about the metrics and jobs that the control plane lacks. `None` if it does not answer.
-async fn unmatched(client: Option<&Client>, dashboard: &Dashboard) -> Option<Vec<String>> {
-    let metrics = Vec::from_iter(rscaler_grafana::metrics(dashboard));
-    let stored = tokio::time::timeout(PATIENCE, jobs_of(client?, &metrics)).await.ok()?;
-    if stored.is_empty() && !metrics.is_empty() {
-        return None;
+/// Only a peer can fit the queries to the stored series, and try them.
+async fn convert_on_peer(
+    client: &Client,
+    source: &Value,
+    jobs: &[(String, String)],
+) -> Result<Converted, String> {
+    let answer = tokio::time::timeout(PATIENCE, client.convert_grafana(source, jobs)).await;
+    let answer =
+        answer.map_err(|_| "the control plane does not answer in time")?.map_err(|why| why.to_string())?;
+    if answer["without_samples"].is_null() {
+        return Err("the peer runs an earlier version".to_string());
     }
-    let check = rscaler_grafana::check(dashboard, &stored);
-    let empty = check.without_samples.iter().map(|note| format!("{} ({})", note.what, note.place));
-    Some(empty.chain(check.jobs.iter().map(advice)).collect())
+    serde_json::from_value(answer).map_err(|why| why.to_string())
 }
 
 fn advice(JobOffer { asked, stored }: &JobOffer) -> String {
@@ -99,12 +108,11 @@ fn advice(JobOffer { asked, stored }: &JobOffer) -> String {
     }
 }
 
-fn convert(file: &Path, jobs: &[(String, String)]) -> anyhow::Result<Converted> {
+fn read(file: &Path) -> anyhow::Result<Value> {
     let source: Box<dyn Read> = if file == "-" { Box::new(stdin()) } else { Box::new(File::open(file)?) };
     let mut bytes = Vec::new();
     source.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
     anyhow::ensure!(bytes.len() <= BYTES_MAX, "it has more than 8 MiB");
     let json = serde_json::from_str(&rscaler_documents::decode(&bytes)?);
-    let json = json.map_err(|why| anyhow::anyhow!("this is not JSON: {why}"))?;
-    rscaler_grafana::convert(&json, jobs).map_err(anyhow::Error::msg)
+    json.map_err(|why| anyhow::anyhow!("this is not JSON: {why}"))
 }

@@ -3,7 +3,7 @@
 
 mod convert;
 mod names;
-pub(super) mod stored;
+mod stored;
 
 use std::path::PathBuf;
 

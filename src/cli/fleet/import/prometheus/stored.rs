@@ -58,7 +58,7 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
     [report(rules, &jobs), lines].concat()
 }
 
-pub(in crate::fleet::import) async fn jobs_of(client: &Client, metrics: &[String]) -> Jobs {
+async fn jobs_of(client: &Client, metrics: &[String]) -> Jobs {
     let mut jobs = Jobs::new();
     for some in metrics.chunks(ASKED_AT_ONCE) {
         let Some(found) = stored(client, some, "").await else { continue };

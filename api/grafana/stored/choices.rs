@@ -1,0 +1,173 @@
+//! Finds the values that the variables have when the page opens the dashboard. It follows `lib/dashboards/variables.ts`.
+
+use std::collections::BTreeMap;
+
+use regex_lite::{Captures, RegexBuilder};
+use rscaler_labels::{Labels, Matcher, NAME};
+use rscaler_promql::{Query, Value, parse_selector};
+use rscaler_types::{Dashboard, DashboardVariable};
+
+use super::{Store, jobs};
+use crate::variables::{BUILT_IN, QUERY_BYTES_MAX, REFERENCE, referenced};
+
+/// How many metrics decide which value of a variable fits the dashboard.
+const VOTERS_MAX: usize = 100;
+/// The signs that mean something in a regular expression.
+const ESCAPED: &str = r".+*?()|[]{}^$";
+
+#[derive(Default)]
+struct Choice {
+    /// What stands for the variable in a query. `None` if its values can't be looked up.
+    text: Option<String>,
+    is_empty: bool,
+    better_default: Option<String>,
+}
+
+pub(super) struct Choices(BTreeMap<String, Choice>);
+
+impl Choices {
+    pub(super) fn at_opening(dashboard: &Dashboard, store: &dyn Store) -> Choices {
+        let voters = Vec::from_iter(jobs::metrics(dashboard).into_iter().take(VOTERS_MAX));
+        let mut choices = Choices(BTreeMap::new());
+        let mut open = Vec::from_iter(&dashboard.variables);
+        while !open.is_empty() {
+            let waits = |variable: &&DashboardVariable| {
+                let parents = names_in(&format!("{} {} {}", variable.of, variable.query, variable.pattern));
+                open.iter().any(|other| parents.contains(&other.name))
+            };
+            let next = open.iter().position(|it| !waits(it)).unwrap_or(0);
+            let variable = open.remove(next);
+            let choice = choices.choose(variable, &voters, store).unwrap_or_default();
+            choices.0.insert(variable.name.clone(), choice);
+        }
+        choices
+    }
+
+    pub(super) fn better_default(&self, name: &str) -> Option<String> {
+        self.0.get(name)?.better_default.clone()
+    }
+
+    /// The variables of a query that have nothing to choose from.
+    pub(super) fn empty_in(&self, expr: &str) -> Vec<String> {
+        names_in(expr).into_iter().filter(|name| self.0.get(name).is_some_and(|it| it.is_empty)).collect()
+    }
+
+    /// The query with the values of its variables. `None` if a value is not known, or the query gets too long.
+    pub(super) fn expand(&self, expr: &str) -> Option<String> {
+        let (mut is_known, mut bytes) = (true, expr.len());
+        let value = |found: &Captures<'_>| {
+            let name = referenced(found);
+            let text = match self.0.get(name) {
+                Some(choice) => choice.text.as_deref().filter(|it| bytes + it.len() <= QUERY_BYTES_MAX),
+                None => Some(built_in(name).unwrap_or(&found[0])),
+            };
+            is_known &= text.is_some();
+            bytes += text.map_or(0, str::len);
+            text.unwrap_or_default().to_string()
+        };
+        let expanded = REFERENCE.as_ref()?.replace_all(expr, value).into_owned();
+        is_known.then_some(expanded)
+    }
+
+    fn choose(&self, variable: &DashboardVariable, voters: &[String], store: &dyn Store) -> Option<Choice> {
+        if variable.label.is_empty() && variable.query.is_empty() && variable.values.is_empty() {
+            return Some(Choice { text: Some(written(variable, &variable.default)), ..Choice::default() });
+        }
+        let options = self.options(variable, store)?;
+        let is_empty = options.is_empty();
+        let mut chosen = Vec::from_iter(variable.default.iter().filter(|it| options.contains(it)).cloned());
+        let mut better_default = None;
+        if chosen.is_empty() && variable.all {
+            chosen = options;
+            if !variable.all_value.is_empty() {
+                return Some(Choice { text: Some(variable.all_value.clone()), ..Choice::default() });
+            }
+        } else if chosen.is_empty() {
+            better_default = better_than_first(variable, &options, voters, store);
+            chosen.extend(better_default.clone().or(options.into_iter().next()));
+        }
+        Some(Choice { text: Some(written(variable, &chosen)), is_empty, better_default })
+    }
+
+    fn options(&self, variable: &DashboardVariable, store: &dyn Store) -> Option<Vec<String>> {
+        let found = if !variable.query.is_empty() {
+            let query = Query::parse(&self.expand(&variable.query)?);
+            match query.and_then(|query| store.evaluate(&query)).ok()? {
+                Value::Vector(at, series) => series.iter().map(|(it, value)| line(it, *value, at)).collect(),
+                Value::Scalar(at, value) => vec![format!("{value} {at}")],
+                _ => return None,
+            }
+        } else if variable.label.is_empty() {
+            return Some(variable.values.clone());
+        } else {
+            let of = self.expand(&variable.of)?;
+            let matchers = if of.is_empty() { Vec::new() } else { parse_selector(&of).ok()? };
+            Vec::from_iter(store.label_values(&matchers, &variable.label)?)
+        };
+        // The browser knows more syntax, such as `(?!a)`. Then all values are tried.
+        let pattern = RegexBuilder::new(&self.expand(&variable.pattern)?).size_limit(1 << 16).build();
+        let Ok(pattern) = pattern else { return variable.query.is_empty().then_some(found) };
+        let part = |value: &String| {
+            let groups = pattern.captures(value)?;
+            Some(groups.name("value").or(groups.get(1)).map_or(value.as_str(), |it| it.as_str()).to_string())
+        };
+        let mut options = Vec::from_iter(found.iter().filter_map(part));
+        options.sort();
+        options.dedup();
+        Some(options)
+    }
+}
+
+/// `label_values(job)` offers the jobs of all exporters. This finds the value that has most metrics of the dashboard, if the first
+/// value has less than half as many.
+fn better_than_first(
+    variable: &DashboardVariable,
+    options: &[String],
+    voters: &[String],
+    store: &dyn Store,
+) -> Option<String> {
+    if variable.label.is_empty() || !variable.default.is_empty() || options.len() < 2 {
+        return None;
+    }
+    let values_of = |metric: &String| store.label_values(&[Matcher::equal(NAME, metric)], &variable.label);
+    let votes: Vec<_> = voters.iter().map(values_of).collect::<Option<_>>()?;
+    let count = |option: &&String| votes.iter().filter(|values| values.contains(*option)).count();
+    let best = options.iter().rev().max_by_key(count)?;
+    (2 * count(&options.first()?) < count(&best)).then(|| best.clone())
+}
+
+/// A series as Grafana's `query_result` writes it.
+fn line(labels: &Labels, value: f64, at: i64) -> String {
+    let pairs =
+        labels.iter().filter(|(name, _)| *name != NAME).map(|(name, text)| format!("{name}=\"{text}\""));
+    format!("{}{{{}}} {value} {at}", labels.name(), Vec::from_iter(pairs).join(","))
+}
+
+/// The values as they stand between the quotes of a matcher.
+fn written(variable: &DashboardVariable, values: &[String]) -> String {
+    let is_pattern = variable.multi || variable.all;
+    let escape = |value: &String| {
+        if let Some(window) = value.strip_prefix('$').and_then(built_in) {
+            return window.to_string();
+        }
+        let backslashes = |c: char| match c {
+            '\\' if is_pattern => 3,
+            '\\' | '"' => 1,
+            _ if is_pattern && ESCAPED.contains(c) => 2,
+            _ => 0,
+        };
+        value.chars().flat_map(|c| std::iter::repeat_n('\\', backslashes(c)).chain([c])).collect()
+    };
+    let joined = Vec::from_iter(values.iter().map(escape)).join("|");
+    if values.len() > 1 { format!("({joined})") } else { joined }
+}
+
+fn built_in(name: &str) -> Option<&'static str> {
+    let name = name.strip_prefix("__")?;
+    BUILT_IN.iter().find(|(known, _)| *known == name).map(|(_, value)| *value)
+}
+
+fn names_in(text: &str) -> Vec<String> {
+    let references = REFERENCE.iter().flat_map(|it| it.captures_iter(text));
+    references.map(|found| referenced(&found).to_string()).collect()
+}
