@@ -5,7 +5,8 @@ import { type Expanded, expandPanel, titleAlone } from "../../lib/dashboards/exp
 import { copiesOf } from "../../lib/dashboards/repeat";
 import { PANEL_TYPES } from "../../lib/dashboards/shape";
 import type { Panel } from "../../lib/dashboards/types";
-import { isRelative, rangeText } from "../../lib/graphs/range";
+import { earlier, isRelative, rangeText } from "../../lib/graphs/range";
+import { parseSpan, spanText } from "../../lib/time";
 import { GraphMenu } from "../graph/GraphMenu";
 import { Trouble, Wait } from "../parts";
 import "./dashboard.css";
@@ -35,7 +36,8 @@ export function PanelCard({ panel: written, board, isCovered, tools, children }:
   );
   const { panel } = expanded;
   const ownRange = panel.range && isRelative(board.view.range) ? { from: `-${panel.range}`, to: "now" } : undefined;
-  const view = ownRange ? { ...board.view, range: ownRange } : board.view;
+  const shift = parseSpan(panel.shift ?? "");
+  const view = shifted(ownRange ? { ...board.view, range: ownRange } : board.view, shift);
   const { ref, entry } = useIntersection({ rootMargin: "150px" });
   const isInSight = entry?.isIntersecting === true && !isCovered;
   const [wasSeen, setSeen] = useState(false);
@@ -60,6 +62,7 @@ export function PanelCard({ panel: written, board, isCovered, tools, children }:
           </Tooltip>
         )}
         {ownRange && <span className="board-range">{rangeText(ownRange, Date.now(), "utc")}</span>}
+        {shift ? <span className="board-range">{spanText(shift)} earlier</span> : null}
         <div className="board-tools">
           {tools ?? (
             <GraphMenu
@@ -78,6 +81,19 @@ export function PanelCard({ panel: written, board, isCovered, tools, children }:
       <div className="board-body">{wasSeen && <Body {...expanded} view={view} enabled={isInSight} />}</div>
     </section>
   );
+}
+
+/** The view of a panel that shows an earlier time. Zooming and panning in it still move the dashboard's own range. */
+function shifted(view: View, ms: number | null): View {
+  if (!ms) {
+    return view;
+  }
+  return {
+    ...view,
+    range: earlier(view.range, ms),
+    zoom: (range) => view.zoom(earlier(range, -ms)),
+    change: ({ from, to }) => from && to && view.change({ ...earlier({ from: String(from), to: String(to) }, -ms) }),
+  };
 }
 
 function Body({ isReady, problem, ...props }: Expanded & { view: View; enabled: boolean }) {

@@ -37,7 +37,7 @@ export function Graph(props: GraphProps) {
         {box && marks.length > 0 && <Marks marks={marks} from={from} to={to} box={box} />}
       </div>
       {pointer && cursor && <CursorTip graph={graph} cursor={cursor} pointer={pointer} />}
-      {!isEmpty && (
+      {!isEmpty && props.legend !== "hidden" && (
         <Legend graph={graph} index={cursor?.index ?? (props.hasEnded ? -1 : data.times.length - 1)} onFocus={focus} />
       )}
     </div>

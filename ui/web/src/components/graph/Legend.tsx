@@ -1,7 +1,7 @@
 import { type CSSProperties, useEffect, useMemo, useRef, useState } from "react";
 import { usePrefs } from "../../app/prefs";
 import type { Stroke } from "../../lib/graphs/colours";
-import { hiddenAfter, roomFor, zerosLast } from "../../lib/graphs/legend";
+import { hiddenAfter, roomFor, withoutZeros, zerosLast } from "../../lib/graphs/legend";
 import { namedRows, REDUCTIONS, reduced, valueBefore } from "../../lib/graphs/series";
 import { valueText } from "../../lib/graphs/value";
 import { momentText, type Zone } from "../../lib/time";
@@ -29,8 +29,11 @@ export function Legend({
   // Neither the entries nor their widths depend on the cursor, so nothing moves under the mouse.
   const rows = useMemo(() => {
     const named = namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX);
+    if (legend === "non-zero") {
+      return withoutZeros(named, data.values);
+    }
     return isTable ? zerosLast(named, data.values) : named;
-  }, [labels, data, isTable]);
+  }, [labels, data, isTable, legend]);
   const widths = useMemo(
     () => data.values.map((line, row) => roomFor(line, axisOfRow[row]?.unit ?? "", strokes[row]?.decimals ?? decimals)),
     [data, axisOfRow, strokes, decimals],

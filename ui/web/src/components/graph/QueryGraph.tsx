@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { useMemo } from "react";
+import { type ReactNode, useMemo } from "react";
 import { graphQuery } from "../../api/promql";
 import type { Range } from "../../lib/graphs/range";
 import type { Query } from "../../lib/promql/address";
@@ -25,6 +25,8 @@ interface Source {
 
 type Look = Omit<GraphProps, "data" | "labels" | "strokes" | "from" | "to" | "unit"> & {
   unit?: string | null | undefined;
+  /** Draws the series in place of the usual graph. */
+  render?: ((graph: GraphProps) => ReactNode) | undefined;
 };
 
 /** The graph of PromQL queries, without a card or a heading. */
@@ -49,6 +51,7 @@ export function useQueryLines({ queries, range, refresh, ago, step, styles, enab
 export function QueryPlot({
   read: { query, lines, errors, notes, retention },
   unit,
+  render = (graph) => <Graph {...graph} />,
   ...look
 }: Look & { read: ReturnType<typeof useQueryLines> }) {
   const { data, error } = query;
@@ -79,16 +82,16 @@ export function QueryPlot({
           <Words text={text} />
         </p>
       ))}
-      <Graph
-        marks={board?.marks}
-        {...look}
-        {...lines}
-        {...(errors.length > 0 ? { nothing: "" } : {})}
-        unit={unit ?? ""}
-        hasEnded={(lines.data.times.at(-1) ?? 0) * 1000 + 2 * data.step < data.to}
-        from={data.from}
-        to={data.to}
-      />
+      {render({
+        marks: board?.marks,
+        ...look,
+        ...lines,
+        ...(errors.length > 0 ? { nothing: "" } : {}),
+        unit: unit ?? "",
+        hasEnded: (lines.data.times.at(-1) ?? 0) * 1000 + 2 * data.step < data.to,
+        from: data.from,
+        to: data.to,
+      })}
       {windows.length > 0 && <p className="plot-note plot-window">{windowsText(windows)}</p>}
     </div>
   );

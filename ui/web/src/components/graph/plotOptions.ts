@@ -1,8 +1,8 @@
 import uPlot from "uplot";
-import { type Axis, valueRange } from "../../lib/graphs/axis";
+import { type Axis, logRange, logSteps, valueRange } from "../../lib/graphs/axis";
 import { lonePoints } from "../../lib/graphs/series";
 import type { Cursor } from "../../lib/graphs/tooltip";
-import { axisSteps, axisTexts } from "../../lib/graphs/value";
+import { axisSteps, axisTexts, valueText } from "../../lib/graphs/value";
 import type { Zone } from "../../lib/time";
 import { axisTime, css, drawBands, drawThresholds } from "./drawing";
 import type { Drawn, GraphProps } from "./props";
@@ -35,7 +35,7 @@ const AXES_MAX = 3;
 
 /** The options of uPlot. `latest` gives the present properties: what changes often is read when it is needed. */
 export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEvents): uPlot.Options {
-  const { placed, strokes, stack, axes } = latest();
+  const { placed, strokes, stack, axes, isLog } = latest();
   const shown = axes
     .slice(0, AXES_MAX)
     .map((axis) => (stack === "percent" && !axis.isRight ? { ...axis, unit: "%" } : axis));
@@ -50,8 +50,9 @@ export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEve
     scales: {
       x: { time: true, range: () => [latest().from / 1000, latest().to / 1000] },
       ...Object.fromEntries(axes.map(({ scale }, index) => [scale, valueScale(index, latest)])),
+      ...(isLog ? { y: logScale(latest) } : {}),
     },
-    axes: [timeAxis(look), ...shown.map((axis) => valueAxis(axis, look))],
+    axes: [timeAxis(look), ...shown.map((axis) => (isLog && !axis.isRight ? logAxis : valueAxis)(axis, look))],
     bands: placed.layers.map(([row, below]) => ({
       series: [row + 1, below + 1],
       dir: strokes[row]?.isNegative ? 1 : -1,
@@ -85,6 +86,15 @@ function valueScale(index: number, latest: () => Drawn): uPlot.Scale {
       const levels = thresholds.map((one) => one.value);
       return valueRange(low, high, levels, stack === "percent" ? shares : axes[0]);
     },
+  };
+}
+
+function logScale(latest: () => Drawn): uPlot.Scale {
+  return {
+    distr: 3,
+    // 0 has no logarithm, so it is drawn at the lower end.
+    clamp: (_self, _value, bottom) => bottom,
+    range: (_self, low, high) => logRange(low, high, latest().axes[0]),
   };
 }
 
@@ -168,9 +178,19 @@ function valueAxis({ scale, unit, isRight }: Axis, { isCount, zone }: PlotLook):
   };
 }
 
+function logAxis(axis: Axis, look: PlotLook): uPlot.Axis {
+  return {
+    ...valueAxis(axis, look),
+    splits: (self, _axis, low, high) => logSteps(low, high, Math.floor(self.height / 28), axis.unit),
+    filter: (_self, splits) => splits,
+    values: (self, splits) => splits.map((one) => (self.data[0].length > 0 ? valueText(one, axis.unit) : "")),
+  };
+}
+
 function line(label: string, index: number, { labels, isCount }: PlotLook, latest: () => Drawn): uPlot.Series {
   const { strokes, stack, axisOfRow } = latest();
   const { colour, dash, isPast, isUnstacked } = strokes[index] ?? { colour: css("--quiet") };
+  const draw = strokes[index]?.draw ?? latest().draw;
   const isLayer = stack && !isUnstacked && !isPast;
   return {
     label,
@@ -188,6 +208,8 @@ function line(label: string, index: number, { labels, isCount }: PlotLook, lates
       size: 4,
       fill: colour,
     },
+    ...(draw === "bars" ? { paths: uPlot.paths.bars?.({ size: [0.85, 60] }), fill: `${colour}b3`, width: 0 } : {}),
+    ...(draw === "points" ? { paths: () => null, points: { show: true, size: 4, fill: colour } } : {}),
   };
 }
 

@@ -44,7 +44,12 @@ export interface GraphProps extends Bounds {
   onHide?: (hidden: ReadonlySet<string>) => void;
   /** Why there is nothing to see. */
   nothing?: string;
-  legend?: "short" | "tall";
+  /** `non-zero` leaves out the series that are 0 all the time. */
+  legend?: "short" | "tall" | "hidden" | "non-zero" | undefined;
+  /** For the lines whose strokes don't say it. */
+  draw?: Stroke["draw"];
+  /** Whether the left axis is logarithmic. */
+  isLog?: boolean | undefined;
   /** With any of these, the legend is a table. */
   statistics?: readonly Reduction[] | undefined;
 }

@@ -45,6 +45,8 @@ export function usePlot(props: Drawn) {
     strokes,
     stack,
     placed.layers,
+    props.draw,
+    props.isLog,
     fill,
   ]);
 

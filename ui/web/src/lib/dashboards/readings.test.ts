@@ -50,3 +50,18 @@ it("tells series with the same legend apart by their labels", () => {
   const used = [reading("a", 1), reading("b", 1), reading("b", 1)].map((one) => ({ ...one, name: "used" }));
   expect(styled(used, { type: "bars" }).map(({ name }) => name)).toEqual(["used · a", "used · b", "used · b (2)"]);
 });
+
+it("replaces a part of a name, and gives a shown name its word", () => {
+  const styles = [{ pattern: "^state_(.*)", replace: "$1" }];
+  const mappings = [{ equals: "ok", text: "Fine", color: "green" }];
+  const shown = styled([reading("state_ok", 1), reading("other", 1)], {
+    type: "number",
+    shows: "name",
+    styles,
+    mappings,
+  });
+  expect(shown.map(({ name, color }) => [name, color])).toEqual([
+    ["Fine", "green"],
+    ["other", undefined],
+  ]);
+});

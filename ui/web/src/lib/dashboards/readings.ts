@@ -1,7 +1,7 @@
 /** One value for each series: what numbers, gauges, bars and tables show. */
 
-import { valueText } from "../graphs/value";
-import { styleOf } from "../promql/lines";
+import { numberIn, valueText } from "../graphs/value";
+import { renamed, styleOf } from "../promql/lines";
 import { distinct } from "../promql/names";
 import type { Zone } from "../time";
 import type { Panel } from "./types";
@@ -23,7 +23,15 @@ export interface Reading {
 }
 
 function mappingOf(value: number | null, { mappings = [] }: Format) {
-  return mappings.find(({ from, to }) => value !== null && value >= (from ?? value) && value <= (to ?? value));
+  return mappings.find(
+    ({ from, to, equals }) => !equals && value !== null && value >= (from ?? value) && value <= (to ?? value),
+  );
+}
+
+/** The word and the colour for the value of a label, or for a name that a number shows. */
+export function mappedText(text: string, format: Format): { text: string; color: string | undefined } {
+  const mapping = format.mappings?.find(({ equals }) => equals && equals === text) ?? mappingOf(numberIn(text), format);
+  return { text: mapping?.text || text, color: mapping?.color || undefined };
 }
 
 export function readingColor(value: number | null, format: Format): string | undefined {
@@ -35,7 +43,7 @@ export function readingColor(value: number | null, format: Format): string | und
 }
 
 /** The word that stands for a value, if there is one. */
-export function wordFor(value: number | null, format: Format): string | undefined {
+function wordFor(value: number | null, format: Format): string | undefined {
   return (
     Object.entries(format.texts ?? {}).find(([key]) => Number(key) === value)?.[1] ??
     (mappingOf(value, format)?.text || undefined)
@@ -62,10 +70,12 @@ export function formatWith(format: Format, own: { [Field in keyof Format]?: Form
 /** The readings with the names, formats and colours that the panel gives them, and without those that it hides. */
 export function styled(readings: Reading[], panel: Panel): Reading[] {
   const shown = readings.flatMap((one) => {
-    const style = styleOf(one.name, panel.styles ?? [], one.query);
+    const name = renamed(one.name, panel.styles ?? []);
+    const style = styleOf(name, panel.styles ?? [], one.query);
     const format = formatWith(panel, style);
-    const color = style.color ?? readingColor(one.value, format);
-    return style.hidden ? [] : [{ ...one, name: style.name ?? one.name, color, format }];
+    const word = panel.shows === "name" ? mappedText(name, format) : undefined;
+    const color = style.color ?? word?.color ?? readingColor(one.value, format);
+    return style.hidden ? [] : [{ ...one, name: style.name ?? word?.text ?? name, color, format }];
   });
   // A table shows no names, and may have thousands of series.
   const names =

@@ -58,7 +58,7 @@ const format = {
   unit: text,
   decimals: whole(0, 20),
   thresholds: list(fields(texts("color"), { from: number })),
-  mappings: list(fields({}, { ...texts("text", "color"), from: number, to: number })),
+  mappings: list(fields({}, { ...texts("equals", "text", "color"), from: number, to: number })),
 };
 const query = whole(1, 64);
 
@@ -66,6 +66,7 @@ const panel = fields(
   { type: is(`one of ${TYPES.join(", ")}`, (value) => TYPES.includes(value as string)) },
   {
     ...texts("title", "description", "text", "stack", "reduce", "repeat", "range", "step", "no_data", "shows"),
+    ...texts("shift", "draw", "legend"),
     ...format,
     at: fields({ x: whole(0, COLUMNS - 1), y: whole(0, 65_535), w: whole(1, COLUMNS), h: whole(1, HEIGHT_MAX) }),
     queries: list(fields(texts("expr"), texts("legend"))),
@@ -74,10 +75,20 @@ const panel = fields(
     max: number,
     statistics: list(text),
     styles: list(
-      fields({}, { ...texts("series", "pattern", "name", "color"), ...format, query, min: number, max: number }),
+      fields(
+        {},
+        {
+          ...texts("series", "pattern", "name", "replace", "draw", "color"),
+          ...format,
+          query,
+          min: number,
+          max: number,
+        },
+      ),
     ),
-    columns: list(fields({}, { ...texts("label", "pattern", "name", "sort"), ...format, query })),
+    columns: list(fields({}, { ...texts("label", "pattern", "name", "sort", "reduce"), ...format, query })),
     join: list(text),
+    group_by: list(text),
     texts: words,
   },
 );

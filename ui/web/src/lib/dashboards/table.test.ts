@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Reading } from "./readings";
-import { columnsOf, tableOf } from "./table";
+import { columnsOf, groupedRows, tableOf } from "./table";
 
 function reading(query: number, value: number, labels: Record<string, string>): Reading {
   return { query, labels: { __name__: `m${query}`, ...labels }, name: "", value };
@@ -44,4 +44,16 @@ it("names, orders and hides columns", () => {
     { label: "zone", name: "Zone" },
   ];
   expect(names(given)).toEqual(["disk", "Free", "Zone", "Value", "Third"]);
+});
+
+it("combines the rows of a group as their column says", () => {
+  const sizes = ["a", "a", "b"].map((node, at) => reading(0, at + 1, { node, disk: `d${at}` }));
+  const columns = [{ query: 1, reduce: "sum" as const }];
+  const rows = groupedRows(tableOf(sizes).rows, {
+    type: "table",
+    queries: [{ expr: "a" }],
+    columns,
+    group_by: ["node"],
+  });
+  expect(rows.map(({ labels, cells }) => `${labels["node"]} ${cells[0]?.value}`)).toEqual(["a 3", "b 3"]);
 });

@@ -1,7 +1,8 @@
 /** The rows and columns of a table. */
 
+import { reduced } from "../graphs/series";
 import { distinct } from "../promql/names";
-import type { Reading } from "./readings";
+import { type Reading, readingColor } from "./readings";
 import type { Panel, TableColumn } from "./types";
 import { regexOf } from "./variables";
 
@@ -60,6 +61,25 @@ export function tableOf(readings: Reading[], join: string[] = []): { labels: str
     (one, other) => Number(other === "node") - Number(one === "node") || one.localeCompare(other),
   );
   return { labels, rows };
+}
+
+/** One row for all rows that agree in the labels of `group_by`. It has the other labels of the last row. */
+export function groupedRows(rows: TableRow[], { group_by = [], columns = [], queries = [] }: Panel): TableRow[] {
+  if (group_by.length === 0) {
+    return rows;
+  }
+  const groups = grouped(rows, ({ labels }) => JSON.stringify(group_by.map((label) => labels[label])));
+  const cellOf = (group: TableRow[], query: number) => {
+    const cells = group.flatMap((row) => row.cells[query] ?? []);
+    const values = cells.map((cell) => cell.value);
+    const value = reduced(values, columns.find((column) => column.query === query + 1)?.reduce);
+    return cells[0] && { ...cells[0], value, color: readingColor(value, cells[0].format ?? {}) };
+  };
+  return [...groups.values()].map((group, key) => ({
+    key,
+    labels: Object.fromEntries(group.flatMap(({ labels }) => Object.entries(labels))),
+    cells: queries.map((_, query) => cellOf(group, query)),
+  }));
 }
 
 /** The columns that a table shows, in their order. Each has its `label` or its `query`, and a `name` that no other has. */

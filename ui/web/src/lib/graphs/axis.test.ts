@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { axesOf, valueRange } from "./axis";
+import { axesOf, logRange, logSteps, valueRange } from "./axis";
 
 it("shows a threshold near the samples, and none that would press the lines flat", () => {
   expect(valueRange(2, 4, [5])).toEqual([0, 5.4]);
@@ -29,4 +29,15 @@ it("gives lines with another unit an axis on the right, unless all lines have th
   expect(ofRows.map(({ scale }) => scale)).toEqual(["y1", "y", "y1"]);
   expect(axesOf([time], { unit: "bytes/s" }).axes).toEqual([{ scale: "y", unit: "ms", isRight: false, max: 9 }]);
   expect(axesOf([usual, { colour: "", axis: { isRight: true } }], { unit: "" }).axes).toHaveLength(2);
+});
+
+it("gives a logarithmic axis whole powers of ten, also if no value is above 0", () => {
+  expect(logRange(0.3, 120, { min: 0 })).toEqual([0.1, 1000]);
+  expect(logRange(Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY)).toEqual([1, 10]);
+  expect(logSteps(1, 1e6, 4)).toEqual([1, 100, 1e4, 1e6]);
+});
+
+it("ignores an upper end that all samples exceed", () => {
+  expect(valueRange(30, 50, [], { max: 16 })).toEqual([0, 54]);
+  expect(valueRange(10, 50, [], { max: 16 })).toEqual([0, 16]);
 });

@@ -1,4 +1,5 @@
 import type { Stroke } from "./colours";
+import { isBytes } from "./value";
 
 /** Thresholds further away than this many times the range of the samples are left out of the axis. */
 const REACH = 3;
@@ -31,11 +32,45 @@ export function valueRange(
   const near = thresholds.filter((one) => showsThresholds || within.includes(one) || (one > high && one < above));
   const bottom = min ?? Math.min(0, low, ...near);
   const highest = Math.max(high, ...near);
-  const top = max ?? highest + (highest - bottom) * 0.08;
+  // An author may have typed the size of their own disk. An upper end below all samples would leave the graph blank.
+  const top = typeof max === "number" && max >= low ? max : highest + (highest - bottom) * 0.08;
   if (top > bottom) {
     return [bottom, top];
   }
   return top === max ? [top - 1, top] : [bottom, bottom + 1];
+}
+
+/** Powers of 32 are round numbers of bytes. */
+function baseOf(unit: string): number {
+  return isBytes(unit.replace(/\/s$/, "")) ? 32 : 10;
+}
+
+/** The power to which the base must be raised, without the noise of floating point. */
+function logOf(value: number, base: number): number {
+  return Number((Math.log(value) / Math.log(base)).toFixed(9));
+}
+
+/** The ends of a logarithmic axis are whole powers. `low` is the lowest value above 0. */
+export function logRange(
+  low: number | null,
+  high: number | null,
+  { min, max, unit = "" }: Partial<Axis> = {},
+): [number, number] {
+  const base = baseOf(unit);
+  const positive = (...values: (number | null | undefined)[]) =>
+    values.find((one) => Number.isFinite(one) && Number(one) > 0) ?? 1;
+  const bottom = Math.floor(logOf(positive(min, low), base));
+  const top = Math.max(bottom + 1, Math.ceil(logOf(positive(max, high), base)));
+  return [base ** bottom, base ** top];
+}
+
+/** The whole powers from `low` to `high`, or as many of them as there is room for. */
+export function logSteps(low: number, high: number, most: number, unit = ""): number[] {
+  const base = baseOf(unit);
+  const first = Math.round(logOf(low, base));
+  const powers = Math.round(logOf(high, base)) - first;
+  const every = Math.ceil(powers / Math.max(1, most - 1)) || 1;
+  return Array.from({ length: Math.floor(powers / every) + 1 }, (_, at) => base ** (first + at * every));
 }
 
 /** What the style of a line may say about its axis. */

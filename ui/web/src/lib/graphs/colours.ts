@@ -10,6 +10,8 @@ export interface Stroke {
   /** It is mirrored below the axis, like sent beside received bytes. */
   isNegative?: boolean | undefined;
   isUnstacked?: boolean | undefined;
+  /** Anything but `bars` and `points` is a line. */
+  draw?: string | null | undefined;
   axis?: AxisWish | undefined;
   /** How many digits of its values follow the decimal point. */
   decimals?: number | null | undefined;

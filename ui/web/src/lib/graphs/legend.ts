@@ -53,3 +53,9 @@ export function zerosLast(
   const isZero = (row: number) => Number(!values[row]?.some(Boolean));
   return rows.toSorted((one, other) => isZero(one) - isZero(other));
 }
+
+/** Leaves out the lines that are 0 all the time, unless all are: an empty legend would not tell what the graph shows. */
+export function withoutZeros(rows: number[], values: readonly (readonly (number | null | undefined)[])[]): number[] {
+  const others = rows.filter((row) => values[row]?.some(Boolean));
+  return others.length > 0 ? others : rows;
+}

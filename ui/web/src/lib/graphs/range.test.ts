@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { absolute, fitting, pan, rangeIn, rangeText, refreshOf, resolve, stepFor } from "./range";
+import { absolute, earlier, fitting, pan, rangeIn, rangeText, refreshOf, resolve, stepFor } from "./range";
 
 const now = 10_000_000;
 
@@ -48,4 +48,11 @@ it("offers a shorter range only for a sliver of samples", () => {
   expect(fitting(hour - 60_000, 0, hour)?.from).toBe("-5m");
   expect(fitting(hour / 2, 0, hour)).toBeUndefined();
   expect(fitting(hour - 1000, hour - 300_000, hour)).toBeUndefined();
+});
+
+it("moves a range into the past, where it is still read again", () => {
+  const range = earlier({ from: "-1h", to: "now" }, 60_000);
+  expect(resolve(range, 10_000_000)).toEqual({ from: 6_340_000, to: 9_940_000 });
+  expect(refreshOf({ range, refresh: "10s" })).toBe(10_000);
+  expect(earlier({ from: "5000", to: "7000" }, -1000)).toEqual({ from: "6000", to: "8000" });
 });

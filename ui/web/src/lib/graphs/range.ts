@@ -93,6 +93,13 @@ export function absolute(from: number, to: number): Range {
   return { from: String(Math.round(from)), to: String(Math.round(Math.max(to, from + 1000))) };
 }
 
+/** The same range `ms` earlier. Ends that move with the clock go on moving. */
+export function earlier({ from, to }: Range, ms: number): Range {
+  const moved = (end: string) =>
+    /^\d/.test(end) ? String(Number(end) - ms) : `-${Math.round(((parseSpan(end.slice(1)) ?? 0) + ms) / 1000)}s`;
+  return { from: moved(from), to: moved(to) };
+}
+
 /** How much time is shown before and after an event, in ms. */
 const AROUND_MS = 10 * 60_000;
 
@@ -127,7 +134,8 @@ export function stepFor(length: number, points: number, interval: number): numbe
 
 /** How often a graph of this range is read again, in ms. */
 export function refreshOf({ range, refresh }: { range: Range; refresh: string }): number | false {
-  return !isRelative(range) || refresh === "off" ? false : (parseSpan(refresh) ?? 10_000);
+  const moves = isRelative(range) || range.to.startsWith("-");
+  return !moves || refresh === "off" ? false : (parseSpan(refresh) ?? 10_000);
 }
 
 /** A shorter range for samples that begin at `first`, if they are only a sliver at the end of the graph. */

@@ -11,7 +11,13 @@ function format(place: string): Hints {
   return {
     ...within(place, { unit: "", decimals: "", thresholds: { label: "Threshold" }, mappings: { label: "Range" } }),
     ...within(`${place}.thresholds`, { from: "", color: COLOUR }),
-    ...within(`${place}.mappings`, { from: "", to: "", text: { label: "Word" }, color: COLOUR }),
+    ...within(`${place}.mappings`, {
+      from: "",
+      to: "",
+      equals: { label: "Text" },
+      text: { label: "Word" },
+      color: COLOUR,
+    }),
   };
 }
 
@@ -46,6 +52,11 @@ export const dashboard: Hints = {
     repeat: "",
     per_row: { label: "Copies side by side" },
     range: { label: "Own time range" },
+    shift: { label: "Earlier by" },
+    draw: { label: "Draw as" },
+    log_axis: { label: "Logarithmic axis" },
+    legend: { label: "Names of series" },
+    group_by: { label: "Group rows by these labels" },
     step: { label: "Shortest step" },
     min: "",
     max: "",
@@ -71,6 +82,7 @@ export const dashboard: Hints = {
     pattern: "",
     name: { label: "Heading" },
     hidden: "",
+    reduce: { label: "Value of a group" },
     sort: { label: "Order of the rows" },
   }),
   ...within("rows.panels.styles", {
@@ -79,6 +91,8 @@ export const dashboard: Hints = {
     name: "",
     color: COLOUR,
     query: "",
+    replace: { label: "Replace with" },
+    draw: { label: "Draw as" },
     right_axis: "",
     min: "",
     max: "",

@@ -22,12 +22,23 @@ export interface Outcomes {
   step: number;
 }
 
+/** Each replacement may double the length of a name. */
+const NAME_MAX = 1000;
+
 function regexOf(pattern: string): RegExp | null {
   try {
     return pattern.startsWith("(?i)") ? new RegExp(pattern.slice(4), "i") : new RegExp(pattern);
   } catch {
     return null;
   }
+}
+
+/** The name of a series after the styles with `replace`. */
+export function renamed(name: string, styles: readonly SeriesStyle[]): string {
+  return styles.reduce((text, { pattern, replace }) => {
+    const regex = pattern && regexOf(pattern);
+    return regex && typeof replace === "string" ? text.replace(regex, replace).slice(0, NAME_MAX) : text;
+  }, name);
 }
 
 /** All styles that apply to a series, as one. Later ones win. `index` is that of its query. */
@@ -78,6 +89,7 @@ function paired(queries: readonly Query[], { present, past, ago }: Outcomes) {
 
 export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles: readonly SeriesStyle[] = []) {
   const series = paired(queries, outcomes)
+    .map((one) => ({ ...one, name: renamed(one.name, styles) }))
     .map((one) => ({ ...one, style: styleOf(one.name, styles, one.index) }))
     .filter(({ style }) => !style.hidden);
   const names = distinct(
@@ -91,6 +103,7 @@ export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles
       ...(style.dashed ? { dash: [6, 4] } : {}),
       isNegative: style.negative,
       isUnstacked: style.unstacked,
+      draw: style.draw,
       axis: { unit: style.unit, isRight: style.right_axis, min: style.min, max: style.max },
       decimals: style.decimals,
     };

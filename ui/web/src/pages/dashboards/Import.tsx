@@ -171,7 +171,7 @@ function Result({ source, result, taken, onBack }: Props) {
         </div>
         {save.error && <Trouble error={save.error} />}
       </form>
-      <Notes title="Panels with metrics that are not collected" label="Without samples" notes={without_samples} />
+      <Notes title="Panels that lack series" label="Without samples" notes={without_samples} />
       <Notes title="Left out, or drawn in another way" label="Left out" notes={left_out} />
     </>
   );

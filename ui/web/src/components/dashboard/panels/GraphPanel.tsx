@@ -4,6 +4,7 @@ import { valueText } from "../../../lib/graphs/value";
 import { QueryGraph } from "../../graph/QueryGraph";
 import { movesOf } from "../../graph/view";
 import type { PanelProps } from "./props";
+import { States } from "./States";
 
 export function GraphPanel({ panel, view, enabled }: PanelProps) {
   const lines = (panel.thresholds ?? []).flatMap(({ from, color }) =>
@@ -22,6 +23,10 @@ export function GraphPanel({ panel, view, enabled }: PanelProps) {
       min={panel.min ?? undefined}
       max={panel.max ?? undefined}
       decimals={panel.decimals ?? undefined}
+      draw={panel.draw}
+      render={panel.draw === "states" ? (graph) => <States {...graph} format={panel} /> : undefined}
+      isLog={panel.log_axis}
+      legend={panel.legend ?? undefined}
       styles={panel.styles}
       statistics={panel.statistics}
       step={stepOf(panel, view.range)}

@@ -1,7 +1,7 @@
-import { formatWith, readingColor, readingText, wordFor } from "../../../lib/dashboards/readings";
-import { columnsOf, type TableRow, tableOf } from "../../../lib/dashboards/table";
+import { formatWith, mappedText, readingColor, readingText } from "../../../lib/dashboards/readings";
+import { columnsOf, groupedRows, type TableRow, tableOf } from "../../../lib/dashboards/table";
 import type { Panel, TableColumn } from "../../../lib/dashboards/types";
-import { countText, numberIn } from "../../../lib/graphs/value";
+import { countText } from "../../../lib/graphs/value";
 import { sorted } from "../../../lib/sort";
 import type { Zone } from "../../../lib/time";
 import { type Column, Table } from "../../Table";
@@ -12,7 +12,8 @@ const ROWS_MAX = 200;
 
 /** A column for each label, and one for the values of each query. */
 export function ValueTable({ panel, readings, zone }: ReadingsProps) {
-  const { labels, rows } = tableOf(readings, panel.join);
+  const { labels, rows: joined } = tableOf(readings, panel.join);
+  const rows = groupedRows(joined, panel);
   const shown = columnsOf(labels, panel);
   const columns = shown.map((one) => ({ title: one.name, ...(one.query ? ofValues(one, panel, zone) : ofLabel(one)) }));
   const sorting = shown.findIndex(({ sort }) => sort);
@@ -33,8 +34,19 @@ export function ValueTable({ panel, readings, zone }: ReadingsProps) {
 function ofLabel({ label = "", mappings }: TableColumn): Omit<Column<TableRow>, "title"> {
   return {
     sort: (row) => row.labels[label],
-    cell: ({ labels: { [label]: value = "" } }) =>
-      label === "node" && value ? <HostLink name={value} /> : (wordFor(numberIn(value), { mappings }) ?? value),
+    cell: ({ labels: { [label]: value = "" } }) => {
+      if (label === "node" && value) {
+        return <HostLink name={value} />;
+      }
+      const { text, color } = mappedText(value, { mappings });
+      return color ? (
+        <span className="board-value" style={tint(color)}>
+          {text}
+        </span>
+      ) : (
+        text
+      );
+    },
   };
 }
 

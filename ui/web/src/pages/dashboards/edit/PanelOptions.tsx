@@ -1,4 +1,4 @@
-import { MultiSelect, Select, TagsInput, TextInput } from "@mantine/core";
+import { Checkbox, MultiSelect, Select, TagsInput, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { Fold } from "../../../components/form/Fold";
 import { NumberField } from "../../../components/form/NumberField";
@@ -11,6 +11,8 @@ import { bind, choices, counted, ListOf } from "./inputs";
 import { ColumnFields, StyleFields } from "./parts";
 
 const STACKS = { "": "No", normal: "On top of each other", percent: "As shares of 100 %" };
+const DRAW_STYLES = { "": "Lines", bars: "Bars", points: "Points", states: "Strips of states" };
+const LEGENDS = { "": "All series", "non-zero": "Without series that are always 0", hidden: "Hidden" };
 const CONTENTS = { "": "The value", name: "The name in the legend", both: "The name and the value" };
 const REDUCTIONS = {
   last: "At the end of the time range",
@@ -30,6 +32,7 @@ interface Props {
 export function PanelOptions({ panel, onChange }: Props) {
   const field = bind(panel, onChange);
   const isGraph = panel.type === "graph";
+  const hasAxes = isGraph && panel.draw !== "states";
   // An instant query has one point, so its mean would be its last value.
   const reduce = (how: string | null) =>
     onChange({
@@ -45,16 +48,23 @@ export function PanelOptions({ panel, onChange }: Props) {
         <NumberField label="Max" unit={panel.unit ?? ""} placeholder="auto" {...field.value("max", undefined)} />
       </div>
       {isGraph ? (
-        <Select key="stack" label="Stack" data={choices(STACKS)} {...field.value("stack", "")} />
+        <Select key="draw" label="Draw as" data={choices(DRAW_STYLES)} {...field.value("draw", "")} />
       ) : (
         <Select key="value" label="Value" data={choices(REDUCTIONS)} value={panel.reduce ?? "last"} onChange={reduce} />
       )}
-      {isGraph && (
-        <MultiSelect label="Statistics in the legend" data={choices(STATISTICS)} {...field.value("statistics", [])} />
+      {hasAxes && (
+        <>
+          <div className="board-pair">
+            <Select label="Stack" data={choices(STACKS)} {...field.value("stack", "")} />
+            <Select label="Names of series" data={choices(LEGENDS)} {...field.value("legend", "")} />
+          </div>
+          <MultiSelect label="Statistics in the legend" data={choices(STATISTICS)} {...field.value("statistics", [])} />
+          <Checkbox label="Logarithmic axis" {...field.flag("log_axis")} />
+        </>
       )}
       {panel.type === "number" && <Select label="Shows" data={choices(CONTENTS)} {...field.value("shows", "")} />}
-      <ColorsByValue format={panel} unit={panel.unit} hasMappings={!isGraph} onChange={onChange} />
-      {!isGraph && (
+      <ColorsByValue format={panel} unit={panel.unit} hasMappings={!hasAxes} onChange={onChange} />
+      {!hasAxes && (
         <Fold title={counted("Words for values", panel.texts)}>
           <Words panel={panel} onChange={onChange} />
         </Fold>
@@ -77,12 +87,14 @@ export function PanelOptions({ panel, onChange }: Props) {
               placeholder="Default: those that they share"
               {...field.value("join", [])}
             />
+            <TagsInput size="xs" label="Group rows by these labels" {...field.value("group_by", [])} />
           </div>
         </Fold>
       )}
-      <Fold title="Time and missing data" isNeeded={Boolean(panel.range || panel.step || panel.no_data)}>
+      <Fold title="Time and missing data" isNeeded={Boolean(panel.range || panel.shift || panel.step || panel.no_data)}>
         <div className="board-pair">
           <SpanField label="Own time range" placeholder="The dashboard's" {...field.value("range", "")} />
+          <SpanField label="Earlier by" placeholder="No shift" {...field.value("shift", "")} />
           <SpanField label="Shortest step" placeholder="auto" {...field.value("step", "")} />
           <TextInput label="Text without data" placeholder="No data" {...field.text("no_data")} />
         </div>

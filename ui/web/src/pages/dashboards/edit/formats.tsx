@@ -93,6 +93,7 @@ export function ColorsByValue<T extends Format>(props: Props<T> & { unit: string
                     placeholder="To any value"
                     {...own.value("to", undefined)}
                   />
+                  {mapping.equals !== undefined && <TextInput size="xs" aria-label="Text" {...own.text("equals")} />}
                   <TextInput size="xs" aria-label="Word" placeholder="Word" {...own.text("text")} />
                   <Colour {...own.value("color", "")} />
                 </div>

@@ -6,10 +6,12 @@ import { NumberField } from "../../../components/form/NumberField";
 import { patched } from "../../../lib/dashboards/edit";
 import type { Panel, Style, TableColumn } from "../../../lib/dashboards/types";
 import { regexOf } from "../../../lib/dashboards/variables";
+import { REDUCTIONS } from "../../../lib/graphs/series";
 import { ColorsByValue, Colour, UnitFields } from "./formats";
 import { bind, choices } from "./inputs";
 
 const SORTS = { "": "Not sorted by it", ascending: "Lowest first", descending: "Highest first" };
+const DRAW_STYLES = { "": "Drawn like the others", lines: "Lines", bars: "Bars", points: "Points" };
 
 interface Props<T> {
   item: T;
@@ -69,6 +71,15 @@ export function StyleFields(props: Props<Style>) {
         <Subject {...props} byName="series" />
         <TextInput size="xs" aria-label="Other name" placeholder="Other name" {...field.text("name")} />
         <Colour {...field.value("color", "")} />
+        {style.pattern && (
+          <TextInput
+            size="xs"
+            aria-label="Replace with"
+            placeholder="Replace with, such as $1"
+            {...field.text("replace")}
+          />
+        )}
+        {isGraph && <Select size="xs" aria-label="Draw as" data={choices(DRAW_STYLES)} {...field.value("draw", "")} />}
         <UnitFields size="xs" format={style} onChange={onChange} />
         <NumberField size="xs" label="Min" unit={unit} placeholder="auto" {...field.value("min", undefined)} />
         <NumberField size="xs" label="Max" unit={unit} placeholder="auto" {...field.value("max", undefined)} />
@@ -92,6 +103,9 @@ export function ColumnFields(props: Props<TableColumn>) {
         <Subject {...props} byName="label" />
         <TextInput size="xs" aria-label="Heading" placeholder="Heading" {...field.text("name")} />
         <Select size="xs" aria-label="Order of the rows" data={choices(SORTS)} {...field.value("sort", "")} />
+        {column.query && panel.group_by && (
+          <Select size="xs" label="Value of a group" data={choices(REDUCTIONS)} {...field.value("reduce", "last")} />
+        )}
         {column.query && <UnitFields size="xs" format={column} onChange={onChange} />}
         <Checkbox size="xs" label="Hidden" {...field.flag("hidden")} />
       </div>
