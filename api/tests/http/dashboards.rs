@@ -10,7 +10,7 @@ use crate::support::{OPERATOR, start};
 #[tokio::test]
 async fn a_converted_dashboard_is_saved_and_read_back_as_it_was() {
     let fixture = start().await;
-    let panel = json!({"type": "stat", "title": "Up", "targets": [{"expr": "up"}], "timeShift": "1d"});
+    let panel = json!({"type": "stat", "title": "Up", "targets": [{"expr": "up"}], "timeShift": "1M"});
     let import = fixture
         .post("/api/v1/dashboards/convert-grafana", json!({"title": "My Shop", "panels": [panel]}))
         .await
