@@ -241,6 +241,20 @@ pub fn coloured(text: &str, code: u8) -> String {
     }
 }
 
+/// A sentence of the API as people read it. The API says node, as its documents do, and its stored texts must not change.
+pub(crate) fn in_host_words(sentence: &str) -> String {
+    // Every second part is quoted, and may be anybody's text.
+    let parts = sentence.split_inclusive('`').enumerate().map(|(at, part)| {
+        let before_name = part.strip_suffix("node `").filter(|it| it.is_empty() || it.ends_with(' '));
+        match before_name {
+            _ if at % 2 == 1 => part.to_string(),
+            Some(before) => format!("{before}host `"),
+            None => part.replace(" no nodes", " no hosts"),
+        }
+    });
+    parts.collect()
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -278,5 +292,12 @@ mod tests {
         ] {
             assert_eq!(printable_with_colours(text), shown);
         }
+    }
+
+    #[test]
+    fn sentences_say_host_outside_of_quotes() {
+        let said = "node `a` in `b` has no nodes: `which node `, inode `c`, sh: node: not found";
+        let shown = "host `a` in `b` has no hosts: `which node `, inode `c`, sh: node: not found";
+        assert_eq!(in_host_words(said), shown);
     }
 }

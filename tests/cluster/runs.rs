@@ -50,7 +50,7 @@ async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
     assert_eq!(chosen, ["db01 | db01", "db11 | db11"]);
     assert_eq!(plane.get("tasks/1").await.unwrap()["node"], "db11");
     assert!(
-        failure(&plane, &["run", "-l", "zone=c", "--", "true"]).contains("there are no nodes with `zone=c`")
+        failure(&plane, &["run", "-l", "zone=c", "--", "true"]).contains("there are no hosts with `zone=c`")
     );
     assert!(failure(&plane, &["run", "--node", "db01,db99", "--", "true"]).contains("db99"));
     assert!(

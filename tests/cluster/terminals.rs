@@ -94,7 +94,7 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
     for (failed, why) in [
         (as_viewer, "this needs the right `terminals`; token/eve has role viewer"),
         (no_peer, "no peer answers"),
-        (plane.cli(&["ssh", "none"]), "there is no node `none`"),
+        (plane.cli(&["ssh", "none"]), "there is no host `none`"),
         (plane.cli(&["ssh", "gone"]), "gone can't be reached"),
     ] {
         let (code, _, error) = said(&failed);

@@ -1,5 +1,7 @@
 //! Errors for lines that can't be read. Each names a command that would work.
 
+use std::ffi::OsString;
+
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
 
@@ -61,12 +63,12 @@ pub(super) fn check_verb(verb: &str, noun: Noun, name: Option<&str>) -> Result<(
 }
 
 /// Adds tips to an error of clap.
-pub(super) fn with_tip(tree: &Command, mut error: clap::Error) -> clap::Error {
+pub(super) fn with_tip(tree: &Command, line: &[OsString], mut error: clap::Error) -> clap::Error {
     let text = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
     let argument = text(ContextKind::InvalidArg);
     let value = text(ContextKind::InvalidValue);
     let tips = match error.kind() {
-        ErrorKind::UnknownArgument => for_unknown_argument(tree, &text(ContextKind::Usage), &argument),
+        ErrorKind::UnknownArgument => for_unknown_argument(tree, line, &text(ContextKind::Usage), &argument),
         ErrorKind::MissingRequiredArgument if argument.contains("<KIND>") => {
             vec!["name a kind, such as `hosts`; `rscaler explain` lists the kinds".to_string()]
         }
@@ -90,19 +92,37 @@ pub(super) fn with_tip(tree: &Command, mut error: clap::Error) -> clap::Error {
 }
 
 /// `usage` is such as `Usage: rscaler runs list [OPTIONS]`.
-fn for_unknown_argument(tree: &Command, usage: &str, word: &str) -> Vec<String> {
+fn for_unknown_argument(tree: &Command, line: &[OsString], usage: &str, word: &str) -> Vec<String> {
     let names: Vec<&str> = usage.split_whitespace().skip(2).collect();
     let command = names.iter().fold(tree, |command, name| command.find_subcommand(name).unwrap_or(command));
+    let line: Vec<&str> = line.iter().filter_map(|it| it.to_str()).collect();
+    let (before, rest) =
+        line.split_at(line.iter().skip(2).position(|it| *it == word).map_or(line.len(), |at| at + 2));
+    // A token must not be repeated into a log.
+    let joined = |words: &[&str]| {
+        shlex::try_join(words.iter().copied().take_while(|it| !it.starts_with("--token"))).unwrap_or_default()
+    };
+    let has_option = before.iter().any(|it| it.starts_with('-'));
     match names.as_slice() {
         ["query", ..] if !word.starts_with("--") => Vec::new(),
         [first, ..] if word.starts_with('-') => {
             vec![tips::of_option(word, first).map_or_else(|| options_of(command), str::to_string)]
         }
+        _ if word.contains('=') && command.get_arguments().any(|it| it.get_id() == "with") => {
+            vec![format!("give a parameter with `--with {word}`")]
+        }
+        [first @ ("run" | "ssh"), ..] if *first == "ssh" || has_option => {
+            vec![format!("a command comes last, after `--`: rscaler {first} ... -- {}", joined(rest))]
+        }
         ["run", ..] => vec![
-            format!("a command comes last, after `--`: rscaler run --host web01 -- {word}"),
+            match rest {
+                [host, command @ ..] if !command.is_empty() => {
+                    format!("to run a command on a host: rscaler run --host {host} -- {}", joined(command))
+                }
+                _ => format!("a command comes last, after `--`: rscaler run --host HOST -- {word}"),
+            },
             format!("to start a job or an action: rscaler run job {word}, rscaler run action {word}"),
         ],
-        ["ssh", ..] => vec![format!("a command comes last, after `--`: rscaler ssh web01 -- {word}")],
         ["secrets", "create" | "set", ..] => {
             vec![format!("a secret has a name and no type, and {}", tips::STDIN)]
         }

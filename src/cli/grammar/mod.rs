@@ -35,7 +35,7 @@ pub fn complete_tree(tree: Command) -> Command {
 pub fn parse(mut tree: Command, line: Vec<OsString>) -> Result<ArgMatches, clap::Error> {
     let matches = match rewrite::rewrite(&tree, line)? {
         Rewritten::Line(line) => {
-            tree.try_get_matches_from_mut(line).map_err(|error| errors::with_tip(&tree, error))?
+            tree.try_get_matches_from_mut(&line).map_err(|error| errors::with_tip(&tree, &line, error))?
         }
         Rewritten::HelpOf(noun) => {
             expand::with_verbs(tree, noun).try_get_matches_from(["rscaler", noun.plural(), "--help"])?

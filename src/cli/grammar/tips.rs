@@ -94,7 +94,17 @@ const OPTIONS: &[(&[&str], &[&str], &str)] = &[
     (&["--web"], &[], WEB),
     (&["--field-selector"], &[], "use --state, --cluster or --label, or `--jq '.[] | select(.port == 22)'`"),
     (&["--body", "-b", "--from-literal", "--from-file"], &["secrets"], STDIN),
-    (&["--log", "--log-failed"], &[], "`rscaler logs NUMBER` prints the output of a run"),
+    (
+        &["--log", "--log-failed"],
+        &[],
+        "`rscaler logs NUMBER` prints the output of a run, and --failed only that of its failed tasks",
+    ),
+    (&["--for", "--duration"], &["mute"], "the duration follows the name: rscaler mute host/web01 1h"),
+    (
+        &["--cluster", "--host", "--hostname", "--label", "--port"],
+        &["create"],
+        "write fields as FIELD=VALUE: rscaler create host web03 cluster=web hostname=10.0.0.13 labels.zone=b",
+    ),
     (&["--force"], &["delete"], "--yes deletes without asking. An object that is in use is never deleted"),
     (
         &["-f", "--file", "--filename"],

@@ -279,7 +279,7 @@ fn event_rows(description: &Description) -> Option<Vec<EventRow>> {
         id,
         age: ago(at),
         by: by.to_string(),
-        message: message.to_string(),
+        message: output::in_host_words(message),
     };
     let events = description.events.as_ref()?.iter().map(|it| row(it.id, &it.at, &it.actor, &it.message));
     let firings = description.firings.iter().flatten().map(|it| row(it.id, &it.at, "system", &it.message));

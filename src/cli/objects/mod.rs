@@ -58,8 +58,15 @@ pub struct DiffArgs {
     files: Vec<PathBuf>,
 }
 
-/// Runs `rscaler diff`. Like the program `diff`, it has exit status 1 if something differs.
+/// Runs `rscaler diff`. Like the program `diff`, it has exit status 1 only if something differs.
 pub(crate) async fn diff(client: &Client, format: Format, args: DiffArgs) -> Done {
+    compare(client, format, args).await.map_err(|failure| match failure.message() {
+        Some(message) if failure.exit_status() == 1 => Failure::Usage(message),
+        _ => failure,
+    })
+}
+
+async fn compare(client: &Client, format: Format, args: DiffArgs) -> Done {
     let sources = Sources::read(&args.files)?;
     let options = ApplyOptions { dry_run: true, ..ApplyOptions::default() };
     let answer = client.apply_values(&sources.documents(), &options).await;

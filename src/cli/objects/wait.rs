@@ -11,11 +11,11 @@ use serde_json::Value;
 use super::describe::newest_runs;
 use super::selection::{Selection, Subject, SubjectParser};
 use super::{kind, live};
-use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::filter::jsonpath::Path;
 use crate::output::{self, Format, field, printable};
 use crate::runs::run::{self, Timeout};
+use crate::{complete, suggest};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -79,7 +79,8 @@ pub(crate) async fn wait(client: &Client, format: Format, args: WaitArgs) -> Don
     let objects = args.selection.objects(client, &args.kind, &args.names).await?;
     let kind = args.kind.kind();
     if objects.is_empty() {
-        return Err(Failure::Status(1));
+        let is_met = matches!(args.condition, Some(Condition::Deleted));
+        return if is_met { Ok(()) } else { Err(Failure::Status(1)) };
     }
     if objects.iter().any(|(other, _)| *other != kind) {
         return Err(Failure::Usage("wait for objects of one kind at a time".to_string()));
@@ -126,6 +127,7 @@ async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Conditio
             if name == "state" {
                 live::check_state(kind, value)?;
             }
+            check_field(name, objects.values().copied())?;
             // A mistyped name must not be waited for.
             for missing in names.iter().filter(|name| !objects.contains_key(name.as_str())) {
                 client.get::<Value>(kind, missing.as_str()).await?;
@@ -143,5 +145,18 @@ async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Conditio
             told = why;
         }
         tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+/// Refuses a field that no object has, if one has a similar field. Any other field may be empty now, and get its value later.
+fn check_field<'a>(path: &str, objects: impl Iterator<Item = &'a Value>) -> Done {
+    let field = path.trim_start_matches(['{', '.']).split(['.', '[', '}']).next().unwrap_or_default();
+    let known: Vec<&str> =
+        objects.filter_map(Value::as_object).flat_map(|it| it.keys()).map(String::as_str).collect();
+    // `cluster` is no slip for `clusters`, because a kind may have both.
+    let is_known = known.iter().any(|it| it.trim_end_matches('s') == field.trim_end_matches('s'));
+    match suggest::did_you_mean(field, known) {
+        Some(similar) if !is_known => Err(Failure::Usage(format!("there is no field `{field}`: {similar}"))),
+        _ => Ok(()),
     }
 }

@@ -1,15 +1,15 @@
 //! `logs`: the output of a run or a task, or of the newest run of an object.
 
 use clap::Args;
-use rscaler_client::{Client, RunFilter, TaskFilter};
-use rscaler_types::{Kind, Name};
+use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
+use rscaler_types::{Kind, Name, Task, TaskState};
 use serde_json::Value;
 
 use super::{SESSION, follow, is_session, say_where_session_is};
 use crate::failure::{Done, Failure};
 use crate::grammar::Noun;
 use crate::objects::describe::newest_runs;
-use crate::output::{self, Format};
+use crate::output::{self, Format, cell};
 use crate::{complete, suggest, values};
 
 const RUNS: Noun = Noun::Record("runs");
@@ -42,6 +42,12 @@ pub struct LogsArgs {
     /// Print only the last lines of each task
     #[arg(long, value_name = "LINES", conflicts_with = "follow")]
     tail: Option<usize>,
+    /// Print only the tasks that have failed, timed out or were lost, each with its reason
+    #[arg(long, conflicts_with = "follow")]
+    failed: bool,
+    /// Print only the tasks on this host
+    #[arg(long, conflicts_with = "follow", value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
+    node: Option<Name>,
 }
 
 enum Source {
@@ -50,8 +56,11 @@ enum Source {
 }
 
 pub(crate) async fn logs(client: &Client, format: Format, args: LogsArgs) -> Done {
-    if args.tail.is_some() && format != Format::Table {
-        return Err(Failure::Usage("--tail is for text, not for JSON or YAML".to_string()));
+    let is_filtered = args.failed || args.node.is_some();
+    if (args.tail.is_some() || is_filtered) && format != Format::Table {
+        return Err(Failure::Usage(
+            "--tail, --failed and --host are for text, not for JSON or YAML".to_string(),
+        ));
     }
     let source = match (args.kind.as_deref(), args.name.as_deref()) {
         (None, _) => newest_run(client).await?,
@@ -70,6 +79,10 @@ pub(crate) async fn logs(client: &Client, format: Format, args: LogsArgs) -> Don
         },
     };
     match source {
+        Source::Run(id) if is_filtered => print_chosen(client, id, &args).await,
+        Source::Task(_) if is_filtered => Err(Failure::Usage(
+            "--failed and --host choose among the tasks of a run: name a run or a job".to_string(),
+        )),
         Source::Run(id) => super::print_output(client, format, id, args.follow, args.tail).await,
         Source::Task(id) if format != Format::Table => output::object(format, &client.output(id, 0).await?),
         Source::Task(id) => {
@@ -83,6 +96,31 @@ pub(crate) async fn logs(client: &Client, format: Format, args: LogsArgs) -> Don
             follow::print_task(client, id, None, args.tail).await
         }
     }
+}
+
+/// Prints the tasks of a run that `--failed` and `--host` choose.
+async fn print_chosen(client: &Client, id: u64, args: &LogsArgs) -> Done {
+    client.run(id).await?;
+    let mut tasks =
+        client.tasks(&TaskFilter { node: args.node.clone(), ..TaskFilter::of_run(id) }, ITEMS_MAX).await?;
+    if let Some(host) = args.node.as_ref().filter(|_| tasks.is_empty()) {
+        return Err(Failure::Failed(format!("run {id} has no task on host `{host}`")));
+    }
+    let has_failed =
+        |task: &Task| matches!(task.state, TaskState::Failed | TaskState::TimedOut | TaskState::Lost);
+    tasks.retain(|task| !args.failed || has_failed(task));
+    if tasks.is_empty() {
+        eprintln!("run {id} has no failed task to show");
+    }
+    for task in tasks.iter().rev() {
+        let subject = follow::subject(task);
+        follow::print_task(client, task.id, args.node.is_none().then_some(subject.as_str()), args.tail)
+            .await?;
+        if has_failed(task) {
+            eprintln!("{subject}: {} {}", cell(&task.state), cell(&task.reason));
+        }
+    }
+    Ok(())
 }
 
 fn noun_of(word: &str) -> Result<Noun, Failure> {
@@ -113,8 +151,7 @@ async fn only_kind_with(client: &Client, text: &str) -> Result<Noun, Failure> {
     match found.as_slice() {
         [only] => Ok(*only),
         [] => {
-            let jobs: Vec<Value> =
-                client.list(Kind::Job, None, rscaler_client::ITEMS_MAX).await.unwrap_or_default();
+            let jobs: Vec<Value> = client.list(Kind::Job, None, ITEMS_MAX).await.unwrap_or_default();
             let similar = suggest::did_you_mean(text, jobs.iter().filter_map(|job| job["name"].as_str()));
             let similar = similar.map(|it| format!("\n  {it}")).unwrap_or_default();
             Err(Failure::Failed(format!(

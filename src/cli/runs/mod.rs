@@ -47,11 +47,14 @@ pub enum RunsCommand {
     /// Follow a run's output until it ends; exit with the highest status of its tasks
     #[command(alias = "wait")]
     Attach {
-        /// The run's number
-        #[arg(value_parser = values::number_of("run"), add = complete::runs())]
-        id: u64,
+        /// The numbers of the runs, which are followed one after the other
+        #[arg(required = true, value_name = "ID", value_parser = values::number_of("run"), add = complete::runs())]
+        ids: Vec<u64>,
         #[command(flatten)]
         timeout: run::Timeout,
+        // This is the default. The option is taken because `wait` has it for other nouns.
+        #[arg(long = "for", hide = true, value_parser = ["state=succeeded", "condition=complete"], ignore_case = true)]
+        _condition: Option<String>,
         // This is the default. The flag is taken because gh needs it.
         #[arg(long = "exit-status", hide = true)]
         _exit_status: bool,
@@ -475,6 +478,18 @@ fn print_groups(found: &RunOutput) -> Done {
     Ok(())
 }
 
+/// Fails with the highest exit status of all runs.
+async fn attach(client: &Client, format: Format, ids: &[u64]) -> Done {
+    let mut worst = 0;
+    for id in ids {
+        match run::show(client, format, *id, true).await {
+            Err(Failure::Status(status)) => worst = worst.max(status),
+            shown => shown?,
+        }
+    }
+    if worst == 0 { Ok(()) } else { Err(Failure::Status(worst)) }
+}
+
 async fn show(client: &Client, id: u64) -> Done {
     let run = client.run_document(id).await?;
     output::items(Format::Table, std::slice::from_ref(&run), RUN_COLUMNS)?;
@@ -524,7 +539,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             for_each(&ids, async |id| show(client, id).await).await
         }
         RunsCommand::Show { ids } => print_each(format, &ids, async |id| client.run_document(id).await).await,
-        RunsCommand::Attach { id, timeout, .. } => timeout.limit(run::show(client, format, id, true)).await,
+        RunsCommand::Attach { ids, timeout, .. } => timeout.limit(attach(client, format, &ids)).await,
         RunsCommand::Output { id, group, search, .. } if group || search.is_some() => {
             let found = client.run_output(id, search.as_deref()).await?;
             if format == Format::Table { print_groups(&found) } else { output::object(format, &found) }

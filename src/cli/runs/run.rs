@@ -191,6 +191,8 @@ impl RunArgs {
             let mut text = String::new();
             std::io::stdin().read_to_string(&mut text)?;
             stdin = Some(Text::Inline(text));
+        } else if has_unread_input() {
+            eprintln!("warning: the command does not get standard input: add --stdin to pass it");
         }
         Ok(RunRequest {
             command: Some(Text::from(command)),
@@ -208,6 +210,13 @@ impl RunArgs {
             ..RunRequest::default()
         })
     }
+}
+
+/// Whether a file or a pipe has bytes on standard input. A file that is read in part belongs to a loop around this command.
+fn has_unread_input() -> bool {
+    let input = std::io::stdin();
+    let is_at_start = rustix::fs::tell(&input).unwrap_or(0) == 0;
+    !input.is_terminal() && is_at_start && rustix::io::ioctl_fionread(&input).is_ok_and(|bytes| bytes > 0)
 }
 
 /// The parameters of an action and of its inner steps. If one can't be read, the request to run it says why.

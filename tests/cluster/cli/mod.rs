@@ -405,9 +405,23 @@ async fn a_run_is_shown_whole_to_programs_and_says_what_is_missing() {
     let task = &shown["tasks"][0];
     assert_eq!((&shown["state"], &task["exit_code"]), (&json!("failed"), &json!(3)), "{shown}");
     assert_eq!((&task["stdout"], &task["stderr"]), (&json!("out\n"), &json!("err\n")), "{shown}");
-    for logs in [&["logs"][..], &["logs", "host/web00"], &["logs", "-f", "run", &shown["id"].to_string()]] {
+    let failed = shown["id"].to_string();
+    for logs in
+        [&["logs"][..], &["logs", "host/web00"], &["logs", "-f", "run", &failed], &["logs", "--failed"]]
+    {
         assert!(plane.cli_ok(logs).contains("out\n"), "{logs:?}");
     }
+
+    let mut echo = plane.cli_command(&["run", "--host", "web00", "--detach", "--", "echo fine"]);
+    let echo = echo.stdin(std::fs::File::open("Cargo.toml").unwrap()).output().unwrap();
+    assert!(stderr(&echo).contains("add --stdin"), "{}", stderr(&echo));
+    let fine = stdout(&echo).trim().to_string();
+    assert_eq!(
+        plane.cli(&["wait", "run", &failed, &fine, "--for", "state=succeeded"]).status.code(),
+        Some(3)
+    );
+    assert_eq!(plane.cli_ok(&["logs", &fine, "--host", "web00"]), "fine\n");
+    assert_eq!(plane.cli_ok(&["logs", &fine, "--failed"]), "");
 
     let much = "head -c 6000000 /dev/zero | tr '\\0' x";
     let run = plane.cli(&["run", "--node", "web00", "--", "sh", "-c", much]);

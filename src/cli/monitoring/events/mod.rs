@@ -121,7 +121,7 @@ const COLUMNS: &[Column<Event>] = &[
     ("at", |event| moment(&event.at)),
     ("by", |event| cell(&event.actor)),
     ("from", |event| cell(&event.address)),
-    ("event", |event| cell(&event.message)),
+    ("event", |event| cell(&output::in_host_words(&event.message))),
     ("session", |event| cell(&event.token)),
     ("changes", changes),
 ];
