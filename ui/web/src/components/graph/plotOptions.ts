@@ -1,6 +1,7 @@
 import uPlot from "uplot";
 import { type Axis, logRange, logSteps, valueRange } from "../../lib/graphs/axis";
 import { lonePoints } from "../../lib/graphs/series";
+import { isFlatLayer } from "../../lib/graphs/stack";
 import type { Cursor } from "../../lib/graphs/tooltip";
 import { axisSteps, axisTexts, valueText } from "../../lib/graphs/value";
 import type { Zone } from "../../lib/time";
@@ -195,7 +196,7 @@ function line(label: string, index: number, { labels, isCount }: PlotLook, lates
   return {
     label,
     scale: axisOfRow[index]?.scale ?? "y",
-    stroke: colour,
+    stroke: isLayer ? () => (isFlatLayer(latest().placed, index) ? `${colour}00` : colour) : colour,
     ...(dash ? { dash: dash.map((length) => length * devicePixelRatio) } : {}),
     ...(isLayer ? { fill: `${colour}59` } : {}),
     width: isLayer || labels.length > 40 ? 1 : 1.4,

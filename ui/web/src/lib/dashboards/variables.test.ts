@@ -43,7 +43,17 @@ it("filters options by a pattern, and takes its group", () => {
 
 it("tells a panel why its variable has no value", () => {
   expect(expandPanel(PANEL, resolved(CHAIN, { cluster: new Error("too slow") })).problem).toBe("too slow");
-  expect(expandPanel(PANEL, resolved([{ ...NODE, of: "$node" }], {})).problem).toBe("node depends on itself.");
+  const circle = [
+    { ...NODE, of: "$other" },
+    { name: "other", label: "other", of: "$node" },
+  ];
+  expect(expandPanel(PANEL, resolved(circle, {})).problem).toBe("node depends on itself.");
+});
+
+it("offers all values of a variable that names itself in its selector", () => {
+  const { lookups, bindings } = resolved([{ ...NODE, of: 'up{node=~"$node"}' }], { node: ["a"] });
+  expect(lookups).toEqual([{ label: "node", selector: 'up{node=~".*"}' }]);
+  expect(bindings.get("node")?.values).toEqual(["a"]);
 });
 
 it("says what to do if All is too long for a query", () => {

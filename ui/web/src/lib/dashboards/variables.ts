@@ -51,8 +51,8 @@ export function optionsIn(series: Series[], label: string): string[] {
   });
 }
 
-function parentsOf({ of, query, pattern }: Variable): string[] {
-  return namesIn([of, query, pattern].join(" "));
+function parentsOf({ name, of, query, pattern }: Variable): string[] {
+  return namesIn([of, query, pattern].join(" ")).filter((one) => one !== name);
 }
 
 /** The variables whose options depend on this one, also through others. */
@@ -130,7 +130,9 @@ export function resolveVariables(
       const problem = blocked.find((state) => state.problem)?.problem;
       return problem ? new Error(problem) : undefined;
     }
-    const pattern = regexOf(expandPattern(variable.pattern ?? "", bindings));
+    // Grafana lets a variable name itself. It has no value yet, so it stands for any.
+    const known = new Map(bindings).set(variable.name, { values: [], isPattern: true, verbatim: ".*" });
+    const pattern = regexOf(expandPattern(variable.pattern ?? "", known));
     if (!pattern) {
       return new Error(`The pattern of ${variable.name} is not a regular expression.`);
     }
@@ -139,8 +141,8 @@ export function resolveVariables(
     }
     const lookup = {
       label: variable.label ?? "",
-      selector: expandQuery(variable.of ?? "", bindings),
-      ...(variable.query && { query: expandQuery(variable.query, bindings) }),
+      selector: expandQuery(variable.of ?? "", known),
+      ...(variable.query && { query: expandQuery(variable.query, known) }),
     };
     if (!lookups.some((one) => isSameLookup(one, lookup))) {
       lookups.push(lookup);

@@ -33,12 +33,14 @@ it("leads from a mark to its trigger, run or cluster, and does not show a failed
     markFrom({ ...base, type: "release", run: 7, state: "succeeded" }),
     markFrom({ ...base, type: "release", run: 8, state: "failed" }),
     markFrom({ ...base, type: "scaling" }),
+    markFrom({ ...base, type: "release", run: 9, state: "running" }),
   ];
   expect(marks.map(({ to, tone }) => [to, tone])).toEqual([
     [expect.stringMatching(/^\/triggers\/web\?from=-?\d+&to=\d+$/), "firing"],
     ["/runs/7", "ok"],
     ["/runs/8", "pending"],
     ["/clusters/web?view=scaling", "busy"],
+    ["/runs/9", "idle"],
   ]);
   expect(marks[2]?.title).toBe("Release of ship: failed");
 });

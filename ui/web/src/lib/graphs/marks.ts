@@ -53,6 +53,9 @@ export function scalingMarks(runs: readonly Schemas["Run"][]): Mark[] {
   );
 }
 
+/** Only a release that has succeeded is green. */
+const UNFINISHED: Partial<Record<string, Tone>> = { running: "idle", failed: "pending", cancelled: "pending" };
+
 export function markFrom({ id, at, type, name, message, run, state }: Schemas["Mark"]): Mark {
   // Stored events may say `node`.
   const sentence = tidied(message)
@@ -70,7 +73,7 @@ export function markFrom({ id, at, type, name, message, run, state }: Schemas["M
     at: time,
     to: pages[type],
     title: sentence.charAt(0).toUpperCase() + sentence.slice(1) + (state ? `: ${state}` : ""),
-    tone: state === "failed" || state === "cancelled" ? "pending" : MARK_TYPES[type].tone,
+    tone: (state && UNFINISHED[state]) ?? MARK_TYPES[type].tone,
   };
 }
 

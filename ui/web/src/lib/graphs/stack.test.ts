@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { placed } from "./stack";
+import { isFlatLayer, placed } from "./stack";
 
 const data = {
   times: [1, 2, 3],
@@ -24,4 +24,17 @@ it("leaves hidden lines out of the shares", () => {
 it("keeps mirrored, unstacked and past lines out of the stack", () => {
   const second = (more: object) => placed(data, [plain, { ...plain, ...more }], "normal", () => false).values[1]?.[0];
   expect([{}, { isNegative: true }, { isUnstacked: true }, { isPast: true }].map(second)).toEqual([4, -3, 3, 3]);
+});
+
+it("tells which layers are too thin to have an outline", () => {
+  const values = [
+    [50, null],
+    [50.1, null],
+    [70, null],
+  ];
+  const layers: [number, number][] = [
+    [1, 0],
+    [2, 1],
+  ];
+  expect([0, 1, 2].map((row) => isFlatLayer({ values, layers }, row))).toEqual([false, true, false]);
 });

@@ -45,3 +45,11 @@ export function placed(
   }
   return { values, layers };
 }
+
+/** Whether a stacked line is too thin to see. Its outline would give its colour to the layer below. */
+export function isFlatLayer({ values, layers }: Placed, row: number): boolean {
+  const below = values[layers.find(([upper]) => upper === row)?.[1] ?? -1];
+  const isThin = (top: number | null | undefined, at: number) =>
+    Math.abs((top ?? 0) - (below?.[at] ?? 0)) <= Math.abs(top ?? 0) / 100;
+  return below !== undefined && (values[row] ?? []).every(isThin);
+}

@@ -17,8 +17,8 @@ export const job: Hints = {
   },
   overlap: { label: "If an earlier run has not ended", hint: "If empty, the new run waits.", options: JOB_OVERLAP },
   refs: {
-    label: "Refs that a start may choose",
-    hint: "Branches or tags of git projects, such as main or v*. If empty, any ref can be chosen, and so any code can run.",
+    label: "Allowed git branches and tags",
+    hint: "For git projects, such as main or v*. If empty, any branch or tag can be chosen, and so any code can run.",
   },
   notify: {
     label: "Notify",

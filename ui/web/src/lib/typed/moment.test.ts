@@ -16,6 +16,10 @@ it.each([
   ["now-1d/d", "2026-12-29T00:00Z"],
   ["Yesterday", "2026-12-29T00:00Z"],
   ["yesterday 22:00", "2026-12-29T22:00Z"],
+  ["28 Dec 22:00:05", "2026-12-28T22:00:05Z"],
+  ["3 September 2025", "2025-09-03T00:00Z"],
+  ["Dec 28, 10 pm", "2026-12-28T22:00Z"],
+  ["yesterday 12:30am", "2026-12-29T00:30Z"],
   ["9:30", "2026-12-30T09:30Z"],
   ["2026-12-28", "2026-12-28T00:00Z"],
   [" 2026-12-28 22:00 ", "2026-12-28T22:00Z"],
@@ -27,12 +31,22 @@ it.each([
   expect(momentIn(text, now, "utc")).toBe(Date.parse(meant));
 });
 
-it.each(["", "soon", "2026", "1/2/2026", "2026-02-30", "25:00", "22:61", "now-1M", "now-99999999999w"])(
-  "refuses %j",
-  (text) => {
-    expect(momentIn(text, now, "utc")).toBeNull();
-  },
-);
+it.each([
+  "",
+  "soon",
+  "2026",
+  "1/2/2026",
+  "2026-02-30",
+  "25:00",
+  "13pm",
+  "30 Feb",
+  "2 marks",
+  "22:61",
+  "now-1M",
+  "now-99999999999w",
+])("refuses %j", (text) => {
+  expect(momentIn(text, now, "utc")).toBeNull();
+});
 
 it("takes days from the local calendar, also one of 23 hours", () => {
   vi.stubEnv("TZ", "Europe/Berlin");

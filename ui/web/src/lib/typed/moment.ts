@@ -44,6 +44,23 @@ function aheadBy(zone: string): number {
   return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
 }
 
+const MONTHS = "january february march april may june july august september october november december".split(" ");
+
+/** Rewrites `28 dec`, `dec 28` and `28 december 2025`. The page itself writes dates like that. */
+function withIsoDate(text: string, thisYear: number): string {
+  return text.replace(/^(?:(\d\d?) ([a-z]{3,})|([a-z]{3,}) (\d\d?))\b,?(?: (\d{4}),?)?/, (all, ...parts) => {
+    const [day, name, nameFirst, dayLast, year = thisYear] = parts;
+    const month = MONTHS.findIndex((one) => one.startsWith(name ?? nameFirst)) + 1;
+    return month > 0 ? `${year}-${month}-${day ?? dayLast}` : all;
+  });
+}
+
+function with24Hours(text: string): string {
+  return text.replace(/(?<=^|\s)(0?[1-9]|1[0-2])((?::\d\d){0,2}) ?([ap])m\b/, (_, hour, rest, half) => {
+    return `${(hour % 12) + (half === "p" ? 12 : 0)}${rest || ":00"}`;
+  });
+}
+
 function writtenIn(text: string, now: number, zone: Zone, isEnd: boolean): number | null {
   const [whole, year, month, date, word = "today", hour, minute, second = 0, own] = WRITTEN.exec(text) ?? [];
   const day: Day = year ? [Number(year), Number(month) - 1, Number(date)] : dayOf(now, own ? "utc" : zone, DAYS[word]);
@@ -75,5 +92,6 @@ export function momentIn(typed: string, now: number, zone: Zone, isEnd = false):
     return Number.isNaN(new Date(at).getTime()) ? null : at;
   }
   // In a link, the plus of a zone has become a space.
-  return writtenIn(text.replace(/(T[\d:.]+) (?=\d)/, "$1+").toLowerCase(), now, zone, isEnd);
+  const written = text.replace(/(T[\d:.]+) (?=\d)/, "$1+").toLowerCase();
+  return writtenIn(with24Hours(withIsoDate(written, dayOf(now, zone)[0])), now, zone, isEnd);
 }

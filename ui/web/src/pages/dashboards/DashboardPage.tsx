@@ -12,6 +12,7 @@ import { Rows } from "../../components/dashboard/Rows";
 import { useBoard, useValuesInAddress } from "../../components/dashboard/useBoard";
 import { Icon } from "../../components/Icon";
 import { download, Empty, Head } from "../../components/parts";
+import { UnreachableHost } from "../../components/Unreachable";
 import { BUILT_IN } from "../../lib/dashboards/builtIn";
 import { copyOf, panelCount, titleOf } from "../../lib/dashboards/edit";
 import { type BuiltInName, dashboardPath, NEW_DASHBOARD } from "../../lib/dashboards/paths";
@@ -135,6 +136,7 @@ function OneBuiltIn({ name }: { name: BuiltInName }) {
         }
       />
       <Controls board={board} />
+      {subject["node"] && <UnreachableHost host={subject["node"]} />}
       <Collected name={name} subject={subject} range={board.view.range}>
         <Rows dashboard={dashboard} board={board} />
       </Collected>

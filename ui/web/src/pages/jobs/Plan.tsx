@@ -1,6 +1,7 @@
 import type { Schemas } from "../../api/client";
 import { Words } from "../../components/parts";
 import { LeftOut } from "../../components/runs/LeftOut";
+import { UnreachableHosts } from "../../components/Unreachable";
 import { listText, plural } from "../../lib/graphs/value";
 import type { Job } from "../../lib/jobs/jobs";
 import { inPageWords } from "../../lib/plane/wording";
@@ -35,6 +36,7 @@ export function Plan({ job, plan: { steps, open_runs: open } }: { job: Job; plan
           </li>
         ))}
       </ol>
+      <UnreachableHosts hosts={steps.flatMap((step) => (step.skipped ? [] : step.nodes))} />
       {open.length > 0 && (
         <p className="notice">
           {IF_OPEN[job.overlap ?? "queue"]} {open.length > 1 ? "runs" : "run"} <RunLinks ids={open} />.
