@@ -6,7 +6,7 @@
 import { expect, test } from "@playwright/test";
 import type { BuiltInName } from "../src/lib/dashboards/paths";
 import { ask, peer, plan } from "./fixture";
-import { controlPlanePeer, FULL_LOAD, GIB, linuxHost, SUDDEN_LOAD, seriesOf, tomcat } from "./knownFleet";
+import { controlPlanePeer, FULL_LOAD, GIB, INTERVAL_S, linuxHost, SUDDEN_LOAD, seriesOf, tomcat } from "./knownFleet";
 import { remoteWrite } from "./remoteWrite";
 
 const HOSTS = ["steady", "sudden", "new", "dead", "removed"];
@@ -15,6 +15,7 @@ const HOSTS = ["steady", "sudden", "new", "dead", "removed"];
 const OBJECTS: [string, object][] = [
   ["clusters/zoo", {}],
   ["clusters/zoo-empty", {}],
+  ["clusters/zoo-jitter", {}],
   ["counters/zoo-agents", { type: "remote-write" }],
   ["counters/zoo-linux", { type: "linux", interval: "15s", clusters: ["zoo-empty"] }],
   ["counters/zoo-jvm", { type: "jvm", interval: "15s", clusters: ["zoo-empty"] }],
@@ -23,6 +24,10 @@ const OBJECTS: [string, object][] = [
     { type: "scrape", url: "http://{host}/", probe: true, interval: "1h", clusters: ["zoo-empty"] },
   ],
   ...HOSTS.map((name): [string, object] => [`nodes/${name}`, { cluster: "zoo", hostname: `${name}.invalid` }]),
+  ...["late", "early"].map((name): [string, object] => [
+    `nodes/${name}`,
+    { cluster: "zoo-jitter", hostname: `${name}.invalid` },
+  ]),
 ];
 
 /** The peers' series lie in the past, apart from those that the real peer may store. */
@@ -31,6 +36,9 @@ const PEERS_AGO_MS = 3 * 3_600_000;
 const RANGE_MS = 24 * 3_600_000;
 const NEW = { first: -30 };
 const DEAD = { last: -30, fails: true };
+/** A busy peer stamps the last reading, or the one before, 5 s after the host has answered. */
+const LATE = { lag: (seconds: number) => (seconds === 0 ? 5 : 0) };
+const EARLY = { lag: (seconds: number) => (seconds === -INTERVAL_S ? 5 : 0) };
 
 const plainFetch = globalThis.fetch;
 let page: Awaited<ReturnType<typeof loadPage>>;
@@ -53,6 +61,7 @@ async function loadPage() {
     ...(await import("../src/lib/dashboards/builtIn")),
     ...(await import("../src/lib/dashboards/expand")),
     ...(await import("../src/lib/dashboards/variables")),
+    ...(await import("../src/lib/fleet/usage")),
     ...(await import("../src/lib/promql/lines")),
     ...(await import("../src/lib/promql/names")),
   };
@@ -80,6 +89,10 @@ test.beforeAll(async () => {
     ...seriesOf(linuxHost(end, { user: SUDDEN_LOAD, memory: 70, disk: 70 }), on("sudden", "linux"), end),
     ...seriesOf(linuxHost(end), on("new", "linux"), end, NEW),
     ...seriesOf(linuxHost(end, overloaded), on("dead", "linux"), end, DEAD),
+    ...seriesOf(linuxHost(end), on("late", "linux"), end, LATE),
+    ...seriesOf(linuxHost(end), on("early", "linux"), end, EARLY),
+    // A second counter for the same host, such as a node exporter.
+    ...seriesOf(linuxHost(end), on("early", "exporter"), end),
     // The hourly probe has reached all hosts a minute ago.
     ...["steady", "sudden", "dead"].flatMap((node) =>
       seriesOf({ up: 1 }, on(node, "hourly"), end, { first: -60, last: -60 }),
@@ -145,6 +158,13 @@ async function figuresOf(name: BuiltInName, chosen: Record<string, string>, only
     }
   }
   return figures;
+}
+
+/** The column CPU in the list of hosts. */
+async function listedCpu() {
+  const range = { from: String(end - RANGE_MS), to: String(end) };
+  const { series } = await page.client.fetchQuery(page.instantQuery(page.cpuNow('cluster=~"zoo.*"'), { range }));
+  return Object.fromEntries(series.map(({ labels, points }) => [labels["node"], Number(points[0]?.[1]?.toFixed(2))]));
 }
 
 const HOST: Figures = {
@@ -252,6 +272,11 @@ test("each panel of the built-in dashboards shows the known values", async () =>
   expect.soft(await host("dead"), "a dead host").toEqual({});
   expect.soft(await host("removed"), "a removed host").toEqual({});
   expect.soft(await figuresOf("cluster", { cluster: "zoo" }), "a cluster that has shrunk").toEqual(CLUSTER);
+  expect.soft(await figuresOf("cluster", { cluster: "zoo-jitter" }, "By CPU"), "timestamps that jitter").toEqual({
+    "By CPU": { late: 30, early: 30 },
+  });
+  expect.soft(await figuresOf("host", { cluster: "zoo-jitter", node: "late" }, "CPU used")).toEqual({ "CPU used": 30 });
+  expect.soft(await listedCpu(), "the list of hosts").toEqual({ steady: 30, sudden: 90, new: 30, late: 30, early: 30 });
   expect.soft(await jvm("steady", "shop"), "a steady JVM").toEqual(JVM);
   expect.soft(await jvm("new", "shop"), "a JVM that was added 30 s ago").toEqual(JVM);
   expect.soft(await jvm("steady", "dead"), "a dead JVM").toEqual({});

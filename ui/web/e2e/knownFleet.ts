@@ -22,15 +22,17 @@ interface Life {
   first?: number;
   last?: number;
   fails?: boolean;
+  /** By how many seconds the values of a reading are older than its timestamp. */
+  lag?: Course;
 }
 
 export function seriesOf(metrics: Metrics, labels: Series["labels"], end: number, life: Life = {}): Series[] {
-  const { first = -1200, last = 0, fails = false } = life;
+  const { first = -1200, last = 0, fails = false, lag = () => 0 } = life;
   return Object.entries(metrics).map(([text, course]) => {
     const [name = "", ...pairs] = text.split(" ");
     const samples: Series["samples"] = [];
     for (let seconds = first; seconds <= last; seconds += INTERVAL_S) {
-      samples.push([end + 1000 * seconds, typeof course === "number" ? course : course(seconds)]);
+      samples.push([end + 1000 * seconds, typeof course === "number" ? course : course(seconds - lag(seconds))]);
     }
     if (fails) {
       samples.push([end + 1000 * (last + INTERVAL_S), name === "up" ? 0 : null]);

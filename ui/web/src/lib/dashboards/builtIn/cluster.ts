@@ -1,16 +1,10 @@
 import type { Dashboard } from "../types";
-import { diskUsed, LOWEST_DISKS, LOWEST_NETWORK_DEVICES, memoryUsed, stillRead, whileRead } from "./linux";
+import { cpuOfMany, diskUsed, LOWEST_DISKS, LOWEST_NETWORK_DEVICES, memoryUsed, whileRead } from "./linux";
 import { bars, graph, HOW_FULL, meanRate, NONE_IS_GOOD, number, PERCENT, row } from "./panels";
 
 const CLUSTER = 'cluster="$cluster"';
 const IDLE = `node_cpu_seconds_total{${CLUSTER}, mode="idle"}`;
-
-/**
- * Over a range, all modes of all processors would be too many series for a large cluster. With the idle time alone it takes
- * `irate`, because `rate` is too low on a host that has just joined. The window still holds the samples of a removed or
- * dead host, so only hosts with a present sample count.
- */
-const BUSY = `100 * clamp_min(1 - avg by (cluster, node) (irate(${IDLE}[$__rate_interval])) and on (cluster, node) ${stillRead(CLUSTER)}, 0)`;
+const BUSY = cpuOfMany(CLUSTER, "$__rate_interval", "cluster, node");
 
 const READ = `group by (cluster, node) (node_memory_MemTotal_bytes{${CLUSTER}})`;
 

@@ -23,6 +23,19 @@ export function cpuUsed(hosts: string): string {
   return `100 * (1 - ${sum(', mode="idle"')} / ${sum("")}) and on (node) ${stillRead(hosts)}`;
 }
 
+/**
+ * Like `cpuUsed`, for many hosts and between their last two readings. All modes of all processors would be more series than a query
+ * may read, so the modes of the first processor tell how much time has passed. Timestamps can't tell: a reading that is stamped
+ * late would show as load.
+ */
+export function cpuOfMany(hosts: string, window: string, by = "node"): string {
+  const perSecond = (matcher: string) => `irate(node_cpu_seconds_total{${hosts}, ${matcher}}[${window}])`;
+  const idle = `avg by (${by}) (${perSecond('mode="idle"')})`;
+  // Two counters may read the same host.
+  const all = `sum by (${by}) (avg by (${by}, mode) (${perSecond('cpu="0"')}))`;
+  return `100 * clamp_min(1 - ${idle} / ${all} and on (${by}) ${stillRead(hosts)}, 0)`;
+}
+
 export function memoryUsed(hosts: string, by = "node"): string {
   const sum = (what: string) => `sum by (${by}) (node_memory_${what}_bytes{${hosts}})`;
   return `100 * (1 - ${sum("MemAvailable")} / ${sum("MemTotal")})`;
