@@ -53,3 +53,9 @@ it("makes one of marks that are close together, and leaves out those beyond the 
     [900, 1],
   ]);
 });
+
+it("keeps each colour of the marks in a group, in the order of time", () => {
+  const tones = ["busy", "ok", "firing", "ok"];
+  const marks = tones.map((tone, at) => ({ at, id: at, tone }) as Mark).toReversed();
+  expect(groupMarks(marks, 0, 1000, 1000).map((group) => group.tones)).toEqual([["busy", "ok", "firing"]]);
+});

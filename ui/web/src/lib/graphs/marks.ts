@@ -84,11 +84,13 @@ const DISTANCE_PX = 24;
 export interface MarkGroup {
   left: number;
   marks: [Mark, ...Mark[]];
+  /** Each colour of the marks once. */
+  tones: Tone[];
 }
 
 /** Places the marks that lie within `from` and `to` on a graph of this width. */
 export function groupMarks(marks: readonly Mark[], from: number, to: number, width: number): MarkGroup[] {
-  const groups: MarkGroup[] = [];
+  const groups: Omit<MarkGroup, "tones">[] = [];
   const shown = marks.filter((mark) => mark.at >= from && mark.at <= to).sort((a, b) => a.at - b.at);
   for (const mark of shown) {
     const left = ((mark.at - from) / (to - from)) * width;
@@ -99,5 +101,5 @@ export function groupMarks(marks: readonly Mark[], from: number, to: number, wid
       groups.push({ left, marks: [mark] });
     }
   }
-  return groups;
+  return groups.map((group) => ({ ...group, tones: [...new Set(group.marks.map((mark) => mark.tone))] }));
 }
