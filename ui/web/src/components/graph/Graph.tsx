@@ -1,3 +1,4 @@
+import { useElementSize } from "@mantine/hooks";
 import { type KeyboardEvent, useMemo, useState } from "react";
 import "uplot/dist/uPlot.min.css";
 import { axesOf } from "../../lib/graphs/axis";
@@ -18,9 +19,10 @@ export function Graph(props: GraphProps) {
   const { place, box, cursor, focus } = usePlot(graph);
   // All graphs of a group have a cursor, but only one has the pointer.
   const [pointer, setPointer] = useState<{ x: number; y: number } | null>(null);
+  const { ref: whole, ...room } = useElementSize();
   const isEmpty = data.times.length === 0;
   return (
-    <div className={fill ? "plot-fill" : undefined}>
+    <div className={fill ? "plot-fill" : undefined} ref={fill ? whole : undefined}>
       <div
         className="plot"
         ref={place}
@@ -38,7 +40,12 @@ export function Graph(props: GraphProps) {
       </div>
       {pointer && cursor && <CursorTip graph={graph} cursor={cursor} pointer={pointer} />}
       {!isEmpty && props.legend !== "hidden" && (
-        <Legend graph={graph} index={cursor?.index ?? (props.hasEnded ? -1 : data.times.length - 1)} onFocus={focus} />
+        <Legend
+          graph={graph}
+          room={room.height > 0 ? room : undefined}
+          index={cursor?.index ?? (props.hasEnded ? -1 : data.times.length - 1)}
+          onFocus={focus}
+        />
       )}
     </div>
   );

@@ -2,6 +2,7 @@ import { type CSSProperties, useEffect, useMemo, useRef, useState } from "react"
 import { usePrefs } from "../../app/prefs";
 import type { Stroke } from "../../lib/graphs/colours";
 import { hiddenAfter, roomFor, withoutZeros, zerosLast } from "../../lib/graphs/legend";
+import { entryWidth, legendLayout, type Room } from "../../lib/graphs/legendLayout";
 import { namedRows, REDUCTIONS, reduced, valueBefore } from "../../lib/graphs/series";
 import { valueText } from "../../lib/graphs/value";
 import { momentText, type Zone } from "../../lib/time";
@@ -11,46 +12,66 @@ import type { Drawn } from "./props";
 const SERIES_MAX = 210;
 /** With more characters of figures in a line, a narrow panel has no room for a name beside them. */
 const FIGURES_CHARS_MAX = 38;
+/** About how many digits wide a statistic is. */
+const STATISTIC_DIGITS = 6;
 
 /** The series of a graph with their values at one point of the time axis. A click shows a series alone. */
 export function Legend({
   graph,
+  room,
   index,
   onFocus,
 }: {
   graph: Drawn;
+  /** The size of the panel, if the plot and the legend have to share one. */
+  room: Room | undefined;
   index: number;
   onFocus: (row: number | null) => void;
 }) {
-  const { data, labels, strokes, axisOfRow, decimals, legend, fill, hidden, onHide, statistics = [] } = graph;
+  const { data, labels, strokes, axisOfRow, decimals, legend, fill, hidden, onHide, statistics: wanted = [] } = graph;
   const { zone } = usePrefs();
   const at = data.times[index];
-  const isTable = statistics.length > 0;
+  const hasStatistics = wanted.length > 0;
   // Neither the entries nor their widths depend on the cursor, so nothing moves under the mouse.
   const rows = useMemo(() => {
     const named = namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX);
     if (legend === "non-zero") {
       return withoutZeros(named, data.values);
     }
-    return isTable ? zerosLast(named, data.values) : named;
-  }, [labels, data, isTable, legend]);
+    return hasStatistics ? zerosLast(named, data.values) : named;
+  }, [labels, data, hasStatistics, legend]);
   const widths = useMemo(
     () => data.values.map((line, row) => roomFor(line, axisOfRow[row]?.unit ?? "", strokes[row]?.decimals ?? decimals)),
     [data, axisOfRow, strokes, decimals],
   );
   // biome-ignore lint/correctness/useExhaustiveDependencies: callers make equal lists anew at each render
   const figures = useMemo(
-    () => data.values.map((line) => statistics.map((how) => reduced(line, how))),
-    [data, statistics.join()],
+    () => data.values.map((line) => wanted.map((how) => reduced(line, how))),
+    [data, wanted.join()],
   );
+  const layoutWith = (columns: readonly unknown[]) => {
+    const digits = (row: number) => [...columns.map(() => STATISTIC_DIGITS), widths[row] ?? 0];
+    const entries = rows.map((row) => entryWidth(labels[row] ?? "", digits(row)));
+    return room && legendLayout(room, entries, columns.length > 0);
+  };
+  // If a table has no room, the names may still have some.
+  const statistics = hasStatistics && layoutWith(wanted)?.place !== "nowhere" ? wanted : [];
+  const layout = layoutWith(statistics);
+  const isTable = statistics.length > 0;
   const isWide = widths.some((width) => width * (statistics.length + 1) > FIGURES_CHARS_MAX);
   const { list, below, count, turn } = usePages(labels);
   return (
     <div
       className={isTable ? `legend-box legend-table${isWide ? " legend-wide" : ""}` : "legend-box"}
+      data-place={layout?.place}
       style={{ "--figures": statistics.length + 1 } as CSSProperties}
     >
-      <div className={legend === "tall" ? "legend tall" : "legend"} ref={list} onScroll={count}>
+      <div
+        className={legend === "tall" ? "legend tall" : "legend"}
+        style={{ maxHeight: layout?.height }}
+        ref={list}
+        onScroll={count}
+      >
         {isTable && (
           <div className="legend-head">
             {statistics.map((how) => (
