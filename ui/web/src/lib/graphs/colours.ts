@@ -56,13 +56,18 @@ function shaded(colour: string, turn: number): string {
   });
 }
 
+interface LineWish {
+  host?: string | null | undefined;
+  colour?: string | null | undefined;
+  /** Whether a shade of `colour` will do, if an earlier line has the same. */
+  mayShade?: boolean;
+}
+
 /**
  * A line has the colour of its host, and further lines of that host have shades of it. If all lines are of one host, colours tell
  * the lines apart instead. Lines that would still look alike get dashes.
  */
-export function strokesOf(
-  lines: readonly { host?: string | null | undefined; colour?: string | null | undefined }[],
-): Stroke[] {
+export function strokesOf(lines: readonly LineWish[]): Stroke[] {
   const hosts = lines.flatMap(({ host }) => host || []);
   const isByHost = hosts.length === 1 || new Set(hosts).size > 1;
   const taken = new Set([...(isByHost ? hosts.map(hostColour) : []), ...lines.map((one) => one.colour)]);
@@ -71,9 +76,9 @@ export function strokesOf(
   const turns = new Map<string, number>();
   const turnOf = (key: string) => turns.set(key, (turns.get(key) ?? -1) + 1).get(key) ?? 0;
   const nextFree = (turn: number) => shaded(free[turn % free.length] ?? GRAY, Math.floor(turn / free.length));
-  return lines.map(({ host, colour: given }) => {
+  return lines.map(({ host, colour: given, mayShade }) => {
     if (given) {
-      return { colour: given };
+      return { colour: mayShade ? shaded(given, turnOf(`given ${given}`)) : given };
     }
     const colour = host && isByHost ? shaded(hostColour(host), turnOf(`host ${host}`)) : nextFree(turnOf("free"));
     return { colour, dash: lines.length > DASHED_MAX ? undefined : DASHES[turnOf(colour) % DASHES.length] };

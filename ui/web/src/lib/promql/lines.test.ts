@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { namedColour } from "../graphs/colours";
 import { continued, resultOf } from "./answer";
 import { queryLines, remarksOf } from "./lines";
 import type { Labels } from "./quote";
@@ -97,8 +98,24 @@ it("styles the lines of one query, and tells lines with the same legend apart", 
   ]);
 });
 
-it("takes the words of a legend whose labels a series lacks", () => {
-  const sum = { series: [{ labels: {}, points: [] }], isCut: false, warnings: [] };
-  const outcomes = { present: [sum], past: [], ago: 0, step: 1000 };
-  expect(queryLines([{ expr: "sum(a)", legend: "{{ input }}" }], outcomes).labels).toEqual(["input"]);
+it("leaves a missing label out of a legend, and names the line as usual if nothing is left", () => {
+  const name = (legend: string, labels: Labels) =>
+    queryLines([{ expr: "sum(a)", legend }], { ...now, present: [result([labels])] }).labels[0];
+  expect(name("read {{ missing }}", {})).toBe("read");
+  expect(name("{{ missing }}", host("web01"))).toBe("web01");
+  expect(name("{{ missing }}", {})).toBe("sum(a)");
+});
+
+it("gives shades to lines of one named colour, unless they differ otherwise or the colour is exact", () => {
+  const colours = (color: string, more = {}) =>
+    queryLines([{ expr: "up" }], { ...now, present: [result([host("a"), host("b")])] }, [
+      { series: "a", color },
+      { series: "b", color, ...more },
+    ]).strokes.map(({ colour }) => colour);
+  const blue = namedColour("blue");
+  expect(colours("blue")[0]).toBe(blue);
+  expect(colours("blue")[1]).not.toBe(blue);
+  expect(colours("blue", { negative: true })).toEqual([blue, blue]);
+  expect(colours("blue", { dashed: true })).toEqual([blue, blue]);
+  expect(colours("#112233")).toEqual(["#112233", "#112233"]);
 });

@@ -96,7 +96,14 @@ export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles
     series.map(({ name, style }) => style.name ?? name),
     series.map(({ labels }) => labels),
   );
-  const usual = strokesOf(series.map(({ host, style }) => ({ host, colour: style.color && namedColour(style.color) })));
+  const usual = strokesOf(
+    series.map(({ host, style }) => ({
+      host,
+      colour: style.color && namedColour(style.color),
+      // A dashed or mirrored line often has the colour of its counterpart on purpose.
+      mayShade: !style.color?.startsWith("#") && !style.dashed && !style.negative,
+    })),
+  );
   const lines = series.flatMap(({ now, before, style, node, index, labels }, at) => {
     const stroke: Stroke = {
       ...(usual[at] as Stroke),

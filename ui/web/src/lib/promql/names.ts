@@ -7,6 +7,7 @@ export interface Named {
   expr: string;
 }
 
+/** A label that the series lacks gives no text, as in Grafana. */
 export function legendText(template: string, labels: Labels): string {
   return template.replace(/\{\{([^{}]*)\}\}/g, (_, name: string) =>
     Object.hasOwn(labels, name.trim()) ? (labels[name.trim()] ?? "") : "",
@@ -60,12 +61,10 @@ export function plainNames(series: readonly Named[]): string[] {
   for (const expr of new Set(series.map((one) => one.expr))) {
     shown.set(expr, telling(series.filter((one) => one.expr === expr).map((one) => one.labels)));
   }
-  return series.map(({ labels, legend, expr }) => {
-    const template = legend ?? "";
-    // Old versions of Grafana show `{{input}}` as "input" if there is no such label, and dashboards rely on that.
-    const words = template.replace(/[{}]/g, "").trim();
-    return legendText(template, labels).trim() || valuesText(shown.get(expr) ?? [], labels) || words || expr;
-  });
+  return series.map(
+    ({ labels, legend, expr }) =>
+      legendText(legend ?? "", labels).trim() || valuesText(shown.get(expr) ?? [], labels) || expr,
+  );
 }
 
 /** Adds to the names that repeat the values that tell their series apart: `used · Eden`. */
