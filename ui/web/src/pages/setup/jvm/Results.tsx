@@ -1,8 +1,10 @@
 import { useEffect, useRef } from "react";
 import { Link } from "react-router";
+import { Fold } from "../../../components/form/Fold";
 import { Badge, Meter, Words } from "../../../components/parts";
 import { plural } from "../../../lib/graphs/value";
 import { jvmPath } from "../../../lib/navigation/paths";
+import { wrongPortText } from "../../../lib/setup/wrongPort";
 import type { Row } from "./useJvmTest";
 
 /** For each stage: the state whose colour it has, and its words. */
@@ -85,10 +87,25 @@ function Outcome({ row, first }: { row: Row; first: string | undefined }) {
       if (first !== row.node.name) {
         return <p className="quiet small">The same error as on {first}.</p>;
       }
-      return row.tries.map(({ profile: { transport = "rmi" }, test }) => (
-        <p key={transport} className="quiet small">
-          Tried {WAYS[transport]}: <Words text={test.detail} />
-        </p>
-      ));
+      return <Failure tries={row.tries} />;
   }
+}
+
+function Failure({ tries }: Pick<Extract<Row, { stage: "failed" }>, "tries">) {
+  const advice = wrongPortText(tries);
+  const details = tries.map(({ profile: { transport = "rmi" }, test }) => (
+    <p key={transport} className="quiet small">
+      Tried {WAYS[transport]}: <Words text={test.detail} />
+    </p>
+  ));
+  return advice ? (
+    <>
+      <p className="small">
+        <Words text={advice} />
+      </p>
+      <Fold title="Details">{details}</Fold>
+    </>
+  ) : (
+    details
+  );
 }
