@@ -3,32 +3,26 @@
 use std::fs::Permissions;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
-use std::path::PathBuf;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_command::{Ending, EndingResult};
-use rscaler_model::Stream;
-use rustix::fs::{CWD, Mode, mkfifoat};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::io::AsyncReadExt;
-use tokio::net::unix::pipe::{OpenOptions, Receiver};
 use tokio::task::JoinSet;
 use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 
+use super::pipes::Pipes;
 use super::script::Script;
 use crate::control::{close_gateway, open_gateway, talk};
-use crate::{OutputSink, Work, ending};
+use crate::{Work, ending};
 use rscaler_gateway::Gateway;
 use rscaler_inventory::Targets;
 use rscaler_lease::awake::timeout;
 use rscaler_ssh::Pool;
 
-/// How many bytes of output are read at once.
-const READ_BYTES: usize = 16 << 10;
 /// How long the result may take to arrive after the job's process has ended, and how long the process may take to end.
 const LAST_WORDS: Duration = Duration::from_secs(2);
 
@@ -55,19 +49,15 @@ impl Job<'_> {
         let own = gateway_directory(self.script).map_err(failed)?;
         let gateway = open_gateway(own.path(), self.targets, self.pool, work).map_err(failed)?;
         let programs = self.script.write_programs(&gateway).map_err(failed)?;
-        let pipes = [Stream::Stdout, Stream::Stderr].map(|stream| Pipe::new(self.script, &name, stream));
-        let [stdout, stderr] = pipes;
-        let (stdout, stderr) = (stdout.map_err(failed)?, stderr.map_err(failed)?);
-        let paths = [&*stdout.path, &*stderr.path];
+        let pipes = Pipes::new(&self.script.files.work(), &name).map_err(failed)?;
         let mut running = self
             .script
-            .start_job(&name, gateway.env(), [&tree.directory, &programs], paths)
+            .start_job(&name, gateway.env(), [&tree.directory, &programs], pipes.paths())
             .map_err(failed)?;
 
         let over = CancellationToken::new();
         let mut followers = JoinSet::new();
-        followers.spawn(stdout.forward(work.output.clone(), over.clone()));
-        followers.spawn(stderr.forward(work.output.clone(), over.clone()));
+        followers.spawn(pipes.forward(work.output.clone(), over.clone()));
         followers.spawn({
             let (ended, over) = (running.ended(), over.clone());
             async move {
@@ -116,45 +106,4 @@ fn gateway_directory(script: &Script) -> io::Result<TempDir> {
     let directory = tempfile::Builder::new().prefix("").tempdir_in(script.files.gateways())?;
     std::fs::set_permissions(directory.path(), Permissions::from_mode(0o711))?;
     Ok(directory)
-}
-
-/// A named pipe to which a job writes its output.
-struct Pipe {
-    path: PathBuf,
-    stream: Stream,
-    output: Receiver,
-}
-
-impl Pipe {
-    fn new(script: &Script, job: &str, stream: Stream) -> io::Result<Pipe> {
-        let path = script.files.work().join(format!("{job}.{stream:?}"));
-        mkfifoat(CWD, &path, Mode::from_raw_mode(0o622))?;
-        std::fs::set_permissions(&path, Permissions::from_mode(0o622))?;
-        // Without a writer, it would be at its end. So this process is one, too.
-        let output = OpenOptions::new().read_write(true).open_receiver(&path)?;
-        Ok(Pipe { path, stream, output })
-    }
-
-    /// Passes on the output until the job is `over`.
-    async fn forward(self, output: OutputSink, over: CancellationToken) {
-        let Pipe { stream, output: mut pipe, path } = self;
-        let mut buffer = vec![0; READ_BYTES];
-        loop {
-            let read = tokio::select! {
-                biased;
-                read = pipe.read(&mut buffer) => read,
-                // The runtime may not have noticed the last output yet, so ask the pipe itself. This fails if it is empty.
-                () = over.cancelled() => rustix::io::read(&pipe, &mut buffer[..]).map_err(io::Error::from),
-            };
-            match read {
-                Ok(count @ 1..) => output.write(stream, &buffer[..count]),
-                _ => break,
-            }
-            // What is left in the pipe of a job that is over fits in any case.
-            over.run_until_cancelled(output.room()).await;
-            // Another job of the script could write to the pipe forever.
-            tokio::task::coop::consume_budget().await;
-        }
-        let _ = std::fs::remove_file(path);
-    }
 }

@@ -16,6 +16,7 @@ mod idle;
 mod job;
 mod listing;
 mod package;
+mod pipes;
 mod script;
 mod step;
 
