@@ -231,7 +231,11 @@ impl Engine for RaftEngine {
             let Ok(Ok(then @ Leadership { leader: Some(leader), .. })) = known else {
                 return Err(EngineError::Unavailable("no leader is known".to_string()));
             };
-            let result = self.transfer_from(leader, to, deadline).await;
+            let mut result = self.transfer_from(leader, to, deadline).await;
+            // A peer that has just started closes its first connections. To ask twice does no harm.
+            if matches!(result, Err(EngineError::Unknown(_))) && Instant::now() < deadline {
+                result = self.transfer_from(leader, to, deadline).await;
+            }
             if !matches!(result, Err(EngineError::Unavailable(_))) {
                 return result;
             }

@@ -83,7 +83,7 @@ impl Connection {
                 biased;
                 () = dialer.stop.cancelled() => "this peer is stopping".into(),
                 () = this.closed.cancelled() => "closed".into(),
-                () = refused => "the peer's certificate is refused".into(),
+                () = refused => "the other peer has to be checked again, or is no longer trusted".into(),
                 reason = this.read(input) => reason,
                 reason = write(output, queued) => reason,
                 reason = this.watch(lane) => reason,
