@@ -1,6 +1,7 @@
-//! Finds the values that the variables have when the page opens the dashboard. It follows `lib/dashboards/variables.ts`.
+//! Finds the values that the variables have when the page opens the dashboard. It follows `lib/dashboards/variables.ts`, but
+//! prefers series that have not ended.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use regex_lite::{Captures, RegexBuilder};
 use rscaler_labels::{Labels, Matcher, NAME};
@@ -33,10 +34,14 @@ impl Choices {
         while !open.is_empty() {
             let waits = |variable: &&DashboardVariable| {
                 let parents = names_in(&format!("{} {} {}", variable.of, variable.query, variable.pattern));
-                open.iter().any(|other| parents.contains(&other.name))
+                open.iter().any(|other| other.name != variable.name && parents.contains(&other.name))
             };
             let next = open.iter().position(|it| !waits(it)).unwrap_or(0);
             let variable = open.remove(next);
+            // Grafana lets a variable name itself. It has no value yet, so it stands for any.
+            choices
+                .0
+                .insert(variable.name.clone(), Choice { text: Some(".*".to_string()), ..Choice::default() });
             let choice = choices.choose(variable, &voters, store).unwrap_or_default();
             choices.0.insert(variable.name.clone(), choice);
         }
@@ -102,7 +107,8 @@ impl Choices {
         } else {
             let of = self.expand(&variable.of)?;
             let matchers = if of.is_empty() { Vec::new() } else { parse_selector(&of).ok()? };
-            Vec::from_iter(store.label_values(&matchers, &variable.label)?)
+            let recent = || store.label_values(&matchers, &variable.label);
+            Vec::from_iter(present_values(&of, &variable.label, store).or_else(recent)?)
         };
         // The browser knows more syntax, such as `(?!a)`. Then all values are tried.
         let pattern = RegexBuilder::new(&self.expand(&variable.pattern)?).size_limit(1 << 16).build();
@@ -116,6 +122,14 @@ impl Choices {
         options.dedup();
         Some(options)
     }
+}
+
+/// The values of a label among the series that have not ended. On a removed host, all panels would seem empty.
+fn present_values(selector: &str, label: &str, store: &dyn Store) -> Option<BTreeSet<String>> {
+    let query = Query::parse(&format!("group by ({label}) ({selector})")).ok()?;
+    let Value::Vector(_, series) = store.evaluate(&query).ok()? else { return None };
+    let values = series.iter().map(|(labels, _)| labels.get(label).to_string()).filter(|it| !it.is_empty());
+    Some(BTreeSet::from_iter(values)).filter(|it| !it.is_empty())
 }
 
 /// `label_values(job)` offers the jobs of all exporters. This finds the value that has most metrics of the dashboard, if the first

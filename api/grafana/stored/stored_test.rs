@@ -6,9 +6,11 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 
+const HOUR_AGO: i64 = -3_600_000;
+
 impl Store for Memory {
     fn label_values(&self, matchers: &[Matcher], label: &str) -> Option<BTreeSet<String>> {
-        let series = self.select(matchers, 0, 0, usize::MAX).ok()?;
+        let series = self.select(matchers, HOUR_AGO, 0, usize::MAX).ok()?;
         let values = series.labels().iter().map(|labels| labels.get(label).to_string());
         Some(values.filter(|it| !it.is_empty()).collect())
     }
@@ -18,12 +20,14 @@ impl Store for Memory {
     }
 }
 
-/// The answer for a dashboard with a panel for each query, if each of `series` is stored with the value 1.
+/// The answer for a dashboard with a panel for each query, if each of `series` is stored with the value 1. A series of the
+/// host `gone` has ended an hour ago.
 fn import(series: &[&str], variables: &Json, queries: &[&str]) -> Json {
     let mut store = Memory::default();
     for selector in series {
         let matchers = parse_selector(selector).unwrap();
-        store.add(Labels::new(matchers.iter().map(|it| (it.name(), it.value()))), [(0, 1.0)]);
+        let at = if selector.contains("gone") { HOUR_AGO } else { 0 };
+        store.add(Labels::new(matchers.iter().map(|it| (it.name(), it.value()))), [(at, 1.0)]);
     }
     let panel =
         |expr: &&str| json!({"type": "timeseries", "targets": [{"expr": expr, "legendFormat": "{{node}}"}]});
@@ -58,8 +62,10 @@ fn a_job_is_offered_only_if_it_has_most_metrics_of_the_one_that_is_asked_for() {
         answer["jobs"],
         json!([{"asked": "exporter"}, {"asked": "node", "stored": "linux"}, {"asked": "store"}])
     );
-    let empty = json!([{"place": "a panel without a title", "what": "no series of `blocks`, `chunks`"}]);
-    assert_eq!(answer["without_samples"], empty);
+    let fallback = r#"no series of a query fits `job="exporter"`, so it may show only its fallback"#;
+    let empty = ["no series of `blocks`, `chunks`", fallback];
+    let empty = empty.map(|what| json!({"place": "a panel without a title", "what": what}));
+    assert_eq!(answer["without_samples"], json!(empty));
 }
 
 #[test]
@@ -73,12 +79,41 @@ fn each_query_without_a_value_is_named_with_its_cause() {
         ("(size - 1) / 0", "only NaN"),
         ("rate(size[$window])", "a query fails"),
         ("sum(gone) or vector(0)", "no series of `gone`"),
+        (r#"count(load{instance=~".*:9100"} == 0) or vector(0)"#, r#"fits `instance=~".*:9100"`"#),
     ] {
         let answer = import(&series, &variables, &[query]);
         let notes = &answer["without_samples"];
         assert!(notes[0]["what"].as_str().is_some_and(|it| it.contains(told)), "{query}: {notes}");
     }
     assert_eq!(import(&series, &variables, &[r#"size{env="$env"}"#])["without_samples"], json!([]));
+}
+
+#[test]
+fn a_query_for_several_versions_of_an_exporter_needs_only_one() {
+    let series = [r#"free_bytes{instance="a"}"#];
+    let notes = |query| import(&series, &json!([]), &[query])["without_samples"].take();
+    assert_eq!(notes("free or free_bytes"), json!([]));
+    for query in ["free or unused", "free_bytes + free", "sum(free_bytes) + (sum(free) or vector (0))"] {
+        assert!(notes(query)[0]["what"].as_str().unwrap().starts_with("no series of `free`"), "{query}");
+    }
+}
+
+#[test]
+fn a_variable_that_names_itself_stands_for_any_value() {
+    let variables = json!([
+        variable("disk", r#"label_values(size{instance=~"$host"}, device)"#, ""),
+        variable("host", r#"label_values(size{instance=~"$host"}, instance)"#, ""),
+    ]);
+    let query = r#"size{instance="$host", device="$disk"}"#;
+    let answer = import(&[r#"size{instance="a", device="sda"}"#], &variables, &[query]);
+    assert_eq!(answer["without_samples"], json!([]));
+}
+
+#[test]
+fn queries_are_not_tried_on_a_removed_host() {
+    let variables = json!([variable("host", "label_values(load, instance)", "")]);
+    let series = [r#"load{instance="gone"}"#, r#"load{instance="web01"}"#];
+    assert_eq!(import(&series, &variables, &[r#"load{instance="$host"}"#])["without_samples"], json!([]));
 }
 
 #[test]

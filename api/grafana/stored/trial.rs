@@ -21,12 +21,15 @@ pub(super) fn run(dashboard: &Dashboard, choices: &Choices, store: &dyn Store) -
         let mut missing = BTreeSet::new();
         for query in &panel.queries {
             let lacks = |metric: &String| has_series(store, &[Matcher::equal(NAME, metric)]) == Some(false);
-            let lacking = Vec::from_iter(jobs::metrics_in(&query.expr).filter(lacks));
-            // With `or vector(0)`, such a query has a result, but not a true one.
-            if !lacking.is_empty() {
+            let (lacking, stored): (Vec<_>, Vec<_>) = jobs::metrics_in(&query.expr).partition(lacks);
+            let why = || why_empty(&query.expr, choices, store);
+            if lacking.is_empty() {
+                why().into_iter().for_each(|why| notes.add(why));
+                continue;
+            }
+            // `old_name or new_name` needs only one of its metrics.
+            if stored.is_empty() || has_fallback(&query.expr) || why().is_some() {
                 missing.extend(lacking);
-            } else if let Some(why) = why_empty(&query.expr, choices, store) {
-                notes.add(why);
             }
         }
         let missing = Vec::from_iter(missing.iter().map(|metric| format!("`{metric}`")));
@@ -37,14 +40,22 @@ pub(super) fn run(dashboard: &Dashboard, choices: &Choices, store: &dyn Store) -
     notes.into_list()
 }
 
-/// `None` if the query has a value.
+/// With `or vector(0)`, a query has a result even if it selects nothing, but not a true one.
+fn has_fallback(expr: &str) -> bool {
+    expr.split_whitespace().collect::<String>().contains("vector(")
+}
+
+/// `None` if the query has a true value.
 fn why_empty(written: &str, choices: &Choices, store: &dyn Store) -> Option<String> {
     let Some(expr) = choices.expand(written) else { return Some(NOT_TRIED.to_string()) };
     let result = Query::parse(&expr).and_then(|query| store.evaluate(&query));
     let why = match result {
         Err(Error::Timeout | Error::Cancelled) => return Some(NOT_TRIED.to_string()),
         Err(why) => format!("a query fails: {why}"),
-        Ok(Value::Vector(_, series)) if series.iter().any(|(_, value)| value.is_finite()) => return None,
+        Ok(Value::Vector(_, series)) if series.iter().any(|(_, value)| value.is_finite()) => {
+            let matcher = has_fallback(&expr).then(|| unmet_matcher(&expr, store))??;
+            format!("no series of a query fits `{matcher}`, so it may show only its fallback")
+        }
         Ok(Value::Vector(_, series)) if series.is_empty() => match unmet_matcher(&expr, store) {
             Some(matcher) => format!("no series of a query fits `{matcher}`"),
             None => {

@@ -56,13 +56,16 @@ pub(super) async fn run(
     for file in &args.files {
         let failed = |why: String| Failure::Failed(printable(&format!("{}: {why}", file.display())));
         let source = read(file).map_err(|why| failed(format!("{why:#}")))?;
-        let mut converted = rscaler_grafana::convert(&source, &args.jobs, None).map_err(failed)?;
-        if let Some(client) = client.as_ref().filter(|_| why_untried.is_none()) {
-            match convert_on_peer(client, &source, &args.jobs).await {
-                Ok(tried) => converted = tried,
-                Err(why) => why_untried = Some(why),
+        let tried = match client.as_ref().filter(|_| why_untried.is_none()) {
+            Some(client) => {
+                convert_on_peer(client, &source, &args.jobs).await.map_err(|why| why_untried = Some(why)).ok()
             }
-        }
+            None => None,
+        };
+        let converted = match tried {
+            Some(converted) => converted,
+            None => rscaler_grafana::convert(&source, &args.jobs, None).map_err(failed)?,
+        };
         let GrafanaImport { mut dashboard, left_out, .. } = converted.base;
         let SampleCheck { jobs, without_samples } = converted.later;
         let name = import.name(
