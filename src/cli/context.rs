@@ -1,4 +1,5 @@
-//! Contexts: which control plane a command talks to, and as whom. Flags and environment variables come before the context file.
+//! Contexts: which control plane a command talks to, and as whom. Flags come before environment variables, and these before
+//! the context file.
 //!
 //! The file is `~/.config/rscaler/contexts.yaml` or `$XDG_CONFIG_HOME/rscaler/contexts.yaml`, with mode 0600. It holds
 //! named contexts, and the name of the current one.
@@ -137,7 +138,13 @@ impl Where {
             Some(name) => Some(file.contexts.get(&name).cloned().ok_or_else(|| no_context(&name))?),
             None => None,
         };
-        self.over(named.unwrap_or_default())
+        let own_token = named.as_ref().and_then(|context| context.token.clone());
+        let context = self.over(named.unwrap_or_default())?;
+        let is_replaced = self.token.is_none() && own_token.is_some() && own_token != context.token;
+        if let Some(name) = self.context.as_ref().filter(|_| is_replaced) {
+            eprintln!("RSCALER_TOKEN takes precedence over the token of context `{name}`");
+        }
+        Ok(context)
     }
 
     /// The context for a login, still without a token, and the name under which it is to be kept. The name may be new.
@@ -161,21 +168,30 @@ impl Where {
 
     /// The token from flag or environment, which is used instead of that of a context.
     pub(crate) fn token(&self) -> Option<String> {
-        given(&self.token, "RSCALER_TOKEN")
+        self.flag_or_variable(&self.token, "RSCALER_TOKEN")
     }
 
     fn api(&self) -> Option<String> {
-        given(&self.api, "RSCALER_API")
+        self.flag_or_variable(&self.api, "RSCALER_API")
     }
 
     /// The certificates that flag or environment name.
     pub fn ca(&self) -> Option<String> {
-        given(&self.ca, "RSCALER_CA")
+        self.flag_or_variable(&self.ca, "RSCALER_CA")
     }
 
     /// The context that flag or environment name.
     pub(crate) fn context(&self) -> Option<String> {
         given(&self.context, "RSCALER_CONTEXT")
+    }
+
+    /// The variables don't count if they are for another control plane than that of `--context`.
+    fn flag_or_variable(&self, flag: &Option<String>, variable: &str) -> Option<String> {
+        let chosen = self.context.as_ref().and_then(|name| read().ok()?.contexts.remove(name));
+        let are_for_another = chosen
+            .zip(given(&None, "RSCALER_API").filter(|_| self.api.is_none()))
+            .is_some_and(|(context, api)| !have_common_peer(&context.api, &api));
+        if are_for_another { flag.clone() } else { given(flag, variable) }
     }
 
     /// Replaces the values of a context by those from flags and environment.
@@ -315,6 +331,13 @@ pub(crate) fn run(at: &Where, format: Format, command: &ContextCommand) -> Done 
         ContextCommand::Use { name } => {
             if !file.contexts.contains_key(name) {
                 return Err(no_context(name));
+            }
+            for variable in ["RSCALER_API", "RSCALER_TOKEN", "RSCALER_CONTEXT"] {
+                if given(&None, variable).is_some() {
+                    eprintln!(
+                        "{variable} takes precedence over the current context: unset it to use `{name}`"
+                    );
+                }
             }
             file.current = Some(name.clone());
         }
