@@ -44,7 +44,7 @@ pub use monitoring::jvm_check::{HostTest, JvmTest, JvmTestQuestion};
 pub use monitoring::mbean::{
     JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans,
 };
-pub use monitoring::node_state::NodeState;
+pub use monitoring::node_state::{NodeNotes, NodeState, NodeStateDocument};
 pub use monitoring::promql::{PromqlAnswer, PromqlPoint, PromqlResult, PromqlSeries, PromqlValue};
 pub use monitoring::sample::{
     Agg, LabelledSample, LabelledSamples, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer,

@@ -12,7 +12,7 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
 use rscaler_access::Access;
-use rscaler_types::{CheckFailure, List, NodeState, PluginAlert};
+use rscaler_types::{CheckFailure, List, NodeState, NodeStateDocument, PluginAlert};
 
 /// Successful readings are reported at least this often.
 const REPORTED_WITHIN: Duration = Duration::from_secs(90);
@@ -29,7 +29,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .pages()
         .query("cluster", "Only hosts of this cluster.")
         .query("node", "Only this host.")
-        .answers::<List<NodeState>>(200, "Sorted by name."),
+        .answers::<List<NodeStateDocument>>(200, "Sorted by name."),
     ]
 }
 
@@ -55,10 +55,10 @@ async fn states(request: Request) -> Answer {
     });
     // Locks the state for each node separately, because the state cannot change while it is locked.
     let items = names.into_iter().filter_map(|name| request.ctx.handle().read(|state| stand(state, name)));
-    reply::page(items.collect(), limit, |last| last.node.to_string())
+    reply::page(items.collect(), limit, |last| last.base.node.to_string())
 }
 
-fn stand(state: &State, name: Name) -> Option<NodeState> {
+fn stand(state: &State, name: Name) -> Option<NodeStateDocument> {
     let node = state.node(&name)?;
     let now = state.clock().wall;
     let checks: Vec<&CheckStatus> = state.checks_of(&name).map(|(_, status)| &**status).collect();
@@ -83,7 +83,8 @@ fn stand(state: &State, name: Name) -> Option<NodeState> {
     // A query has results also while the node is silent.
     let heard = state.counters_of(&node.cluster).filter(|(_, counter)| !counter.is_read_on_clusters());
     let samples = heard.filter_map(|(counter, _)| newest_sample(state, counter, &name));
-    Some(NodeState {
+    let notes = state.machine(&name).map(|machine| (&**machine).into()).unwrap_or_default();
+    let health = NodeState {
         state: stands.to_string(),
         counters: checks.len() as u32,
         failing: failures.len() as u32,
@@ -91,7 +92,8 @@ fn stand(state: &State, name: Name) -> Option<NodeState> {
         last_contact: answered.chain(samples).max().map(Into::into),
         failure: refused.or(failures.first()).cloned().or(worst.filter(|_| stands == "failing")),
         node: name,
-    })
+    };
+    Some(NodeStateDocument::new(health, notes))
 }
 
 /// Whether anything was read within three intervals. If no peer reads the node, there are no failures either. A node without
