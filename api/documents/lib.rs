@@ -18,7 +18,7 @@ mod tree;
 
 pub use encoding::decode;
 pub use libyaml::Events;
-pub use shape::parse_flag;
+pub use shape::{Form, form_of, parse_flag};
 pub use tree::{Event, Node, Position, Style, Token};
 
 use rscaler_types::Problem;

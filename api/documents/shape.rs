@@ -65,6 +65,23 @@ impl Node {
     }
 }
 
+/// What a field takes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Form {
+    /// A text.
+    Text,
+    /// A text or a map, such as a script or the name of its file.
+    TextOrMap,
+    /// A list.
+    List,
+}
+
+/// The form of the field at `path` in the documents of a kind. Of a kind with types, the first type that has a form for it counts.
+pub fn form_of(kind: Kind, path: &[&str]) -> Option<Form> {
+    KINDS[&kind].form_at(path)
+}
+
 /// Reads `true` and `false`, `yes` and `no`, `y` and `n`, `on` and `off`, in any case.
 pub fn parse_flag(text: &str) -> Option<bool> {
     let is_among = |words: [&str; 4]| words.iter().any(|word| text.eq_ignore_ascii_case(word));
@@ -146,6 +163,19 @@ impl Shape {
 
     fn of_type(&self, name: Option<&str>) -> &Shape {
         name.and_then(|name| self.types.get(name)).unwrap_or(self)
+    }
+
+    fn form_at(&self, path: &[&str]) -> Option<Form> {
+        let Some((name, rest)) = path.split_first() else {
+            let takes_map = self.entries.is_some() || self.fields.len() + self.types.len() > 0;
+            return match (self.takes_text, self.items.is_some()) {
+                (true, false) => Some(if takes_map { Form::TextOrMap } else { Form::Text }),
+                (false, true) => Some(Form::List),
+                _ => None,
+            };
+        };
+        let own = self.fields.get(*name).or(self.entries.as_deref()).and_then(|field| field.form_at(rest));
+        own.or_else(|| self.types.values().find_map(|shape| shape.form_at(path)))
     }
 
     fn field(&self, name: &str) -> &Shape {

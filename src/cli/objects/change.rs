@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use rscaler_client::Client;
+use rscaler_documents::{Form, form_of};
 use rscaler_types::{ApplyOptions, Kind, Name};
 use serde_json::{Map, Value, json};
 
@@ -280,6 +281,13 @@ fn object_and_fields(
     };
     let mut fields = Value::Null;
     for (path, text) in words.iter().filter_map(|word| word.split_once('=')) {
+        let keys: Vec<&str> = path.split(['.', '[']).collect();
+        if let Some(end) = (1..keys.len()).find(|end| form_of(kind, &keys[..*end]) == Some(Form::List)) {
+            let list = keys[..end].join(".");
+            return Err(Failure::Usage(format!(
+                "`{path}`: `{list}` is a list. Give the whole list, as in '{list}=[...]', or use `rscaler edit`"
+            )));
+        }
         let mut place = &mut fields;
         for key in path.split('.') {
             if !place.is_object() && !place.is_null() {
@@ -289,9 +297,14 @@ fn object_and_fields(
             }
             place = &mut place[key];
         }
+        let openers: &[char] = match form_of(kind, &keys) {
+            Some(Form::Text) => &[],
+            Some(Form::TextOrMap) => &['{'],
+            _ => &['[', '{'],
+        };
         *place = match text {
             "" => Value::Null,
-            _ if text.starts_with(['[', '{']) && text.ends_with([']', '}']) => {
+            _ if text.starts_with(openers) && text.ends_with([']', '}']) => {
                 parse(&format!("value: {text}"))?.to_texts()["value"].take()
             }
             _ => text.into(),
@@ -309,4 +322,27 @@ fn parse(text: &str) -> Result<rscaler_documents::Node, Failure> {
     let wrong = |why: String| Failure::Usage(format!("`{}`: {why}", output::shortened(text, 60)));
     let mut nodes = rscaler_documents::parse(text).map_err(|error| wrong(error.to_string()))?;
     nodes.pop().filter(|_| nodes.is_empty()).ok_or_else(|| wrong("one value is needed".to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    fn fields(object: &str, word: &str) -> Result<Value, String> {
+        let subject = SubjectParser::OneKind.read(object)?;
+        let read = object_and_fields(&subject, &[word.to_string()]);
+        read.map(|(_, _, fields)| fields.into()).map_err(|failure| failure.message().unwrap())
+    }
+
+    #[test]
+    fn brackets_are_a_list_only_where_the_field_takes_one() {
+        assert_eq!(fields("action/a", "script=[ -f /x ]"), Ok(json!({"script": "[ -f /x ]"})));
+        assert_eq!(fields("host/a", "labels.rack=[a]"), Ok(json!({"labels": {"rack": "[a]"}})));
+        assert_eq!(fields("host/a", "labels={rack: a}"), Ok(json!({"labels": {"rack": "a"}})));
+        assert_eq!(fields("job/a", "steps=[{action: b}]"), Ok(json!({"steps": [{"action": "b"}]})));
+        for word in ["steps.0.action=b", "steps[0].action=b"] {
+            assert!(fields("trigger/a", word).unwrap_err().contains("`steps` is a list"), "{word}");
+        }
+    }
 }
