@@ -2,7 +2,7 @@
 
 use clap::Args;
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
-use rscaler_types::{Kind, Name, Task, TaskState};
+use rscaler_types::{Kind, Name, Run, Task, TaskState};
 use serde_json::Value;
 
 use super::{SESSION, follow, is_session, say_where_session_is};
@@ -14,7 +14,7 @@ use crate::{complete, suggest, values};
 
 const RUNS: Noun = Noun::Record("runs");
 const TASKS: Noun = Noun::Record("tasks");
-/// How many runs or tasks of an object are searched for one that is not a session.
+/// How many runs or tasks of an object are searched for one that is not a session, and fits `--failed` and `--host`.
 const SEARCHED_MAX: usize = 100;
 /// The nouns that have output.
 pub(crate) const SOURCES: [Noun; 8] = [
@@ -42,7 +42,7 @@ pub struct LogsArgs {
     /// Print only the last lines of each task
     #[arg(long, value_name = "LINES", conflicts_with = "follow")]
     tail: Option<usize>,
-    /// Print only the tasks that have failed, timed out or were lost, each with its reason
+    /// Print only the tasks that have failed, timed out or were lost, each with its reason. Finds the newest run that has one
     #[arg(long, conflicts_with = "follow")]
     failed: bool,
     /// Print only the tasks on this host
@@ -55,72 +55,97 @@ enum Source {
     Task(u64),
 }
 
+impl LogsArgs {
+    fn is_filtered(&self) -> bool {
+        self.failed || self.node.is_some()
+    }
+
+    fn chooses(&self, task: &Task) -> bool {
+        (!self.failed || has_failed(task)) && (self.node.is_none() || task.node == self.node)
+    }
+}
+
+fn has_failed(task: &Task) -> bool {
+    matches!(task.state, TaskState::Failed | TaskState::TimedOut | TaskState::Lost)
+}
+
 pub(crate) async fn logs(client: &Client, format: Format, args: LogsArgs) -> Done {
-    let is_filtered = args.failed || args.node.is_some();
-    if (args.tail.is_some() || is_filtered) && format != Format::Table {
+    if (args.tail.is_some() || args.is_filtered()) && format != Format::Table {
         return Err(Failure::Usage(
             "--tail, --failed and --host are for text, not for JSON or YAML".to_string(),
         ));
     }
     let source = match (args.kind.as_deref(), args.name.as_deref()) {
-        (None, _) => newest_run(client).await?,
-        (Some(noun), Some(name)) => find(client, noun_of(noun)?, name).await?,
+        (None, _) => newest_run(client, &args).await?,
+        (Some(noun), Some(name)) => find(client, noun_of(noun)?, name, &args).await?,
         (Some(what), None) => match (what.split_once('/'), Noun::of(what)) {
-            (Some((noun, name)), _) => find(client, noun_of(noun)?, name).await?,
-            (None, Some(RUNS)) => newest_run(client).await?,
+            (Some((noun, name)), _) => find(client, noun_of(noun)?, name, &args).await?,
+            (None, Some(RUNS)) => newest_run(client, &args).await?,
             (None, Some(noun)) => {
                 return Err(Failure::Usage(format!(
                     "name the {0}: `rscaler logs {0}/NAME`",
                     noun.singular()
                 )));
             }
-            (None, None) if what.parse::<u64>().is_ok() => find(client, RUNS, what).await?,
-            (None, None) => find(client, only_kind_with(client, what).await?, what).await?,
+            (None, None) if what.parse::<u64>().is_ok() => find(client, RUNS, what, &args).await?,
+            (None, None) => find(client, only_kind_with(client, what).await?, what, &args).await?,
         },
     };
     match source {
-        Source::Run(id) if is_filtered => print_chosen(client, id, &args).await,
-        Source::Task(_) if is_filtered => Err(Failure::Usage(
-            "--failed and --host choose among the tasks of a run: name a run or a job".to_string(),
-        )),
+        Source::Run(id) if args.is_filtered() => print_chosen(client, id, &args).await,
         Source::Run(id) => super::print_output(client, format, id, args.follow, args.tail).await,
         Source::Task(id) if format != Format::Table => output::object(format, &client.output(id, 0).await?),
-        Source::Task(id) => {
-            let task = client.task(id).await?;
-            if task.kind == SESSION {
-                say_where_session_is(task.run);
-            }
-            if args.follow {
-                return follow::follow_task(client, id, None).await;
-            }
-            follow::print_task(client, id, None, args.tail).await
-        }
+        Source::Task(id) => print_task(client, id, &args).await,
     }
+}
+
+async fn print_task(client: &Client, id: u64, args: &LogsArgs) -> Done {
+    let mut task = client.task(id).await?;
+    if !args.chooses(&task) {
+        eprintln!("task {id} does not match --failed or --host");
+        return Ok(());
+    }
+    if task.kind == SESSION {
+        say_where_session_is(task.run);
+    }
+    if args.follow {
+        follow::follow_task(client, id, None).await?;
+        task = client.task(id).await?;
+    } else {
+        follow::print_task(client, id, None, args.tail).await?;
+    }
+    say_if_failed(&task);
+    Ok(())
 }
 
 /// Prints the tasks of a run that `--failed` and `--host` choose.
 async fn print_chosen(client: &Client, id: u64, args: &LogsArgs) -> Done {
     client.run(id).await?;
-    let mut tasks =
-        client.tasks(&TaskFilter { node: args.node.clone(), ..TaskFilter::of_run(id) }, ITEMS_MAX).await?;
+    let tasks = tasks_of(client, id, args).await?;
     if let Some(host) = args.node.as_ref().filter(|_| tasks.is_empty()) {
         return Err(Failure::Failed(format!("run {id} has no task on host `{host}`")));
     }
-    let has_failed =
-        |task: &Task| matches!(task.state, TaskState::Failed | TaskState::TimedOut | TaskState::Lost);
-    tasks.retain(|task| !args.failed || has_failed(task));
-    if tasks.is_empty() {
+    if !tasks.iter().any(|task| args.chooses(task)) {
         eprintln!("run {id} has no failed task to show");
     }
-    for task in tasks.iter().rev() {
-        let subject = follow::subject(task);
-        follow::print_task(client, task.id, args.node.is_none().then_some(subject.as_str()), args.tail)
-            .await?;
-        if has_failed(task) {
-            eprintln!("{subject}: {} {}", cell(&task.state), cell(&task.reason));
-        }
+    for task in tasks.iter().rev().filter(|task| args.chooses(task)) {
+        let prefix = args.node.is_none().then(|| follow::subject(task));
+        follow::print_task(client, task.id, prefix.as_deref(), args.tail).await?;
+        say_if_failed(task);
     }
     Ok(())
+}
+
+/// The tasks of a run, or those on `--host`.
+async fn tasks_of(client: &Client, run: u64, args: &LogsArgs) -> Result<Vec<Task>, Failure> {
+    Ok(client.tasks(&TaskFilter { node: args.node.clone(), ..TaskFilter::of_run(run) }, ITEMS_MAX).await?)
+}
+
+/// A task that could not reach its host has no output, and must not look like a quiet success.
+fn say_if_failed(task: &Task) {
+    if has_failed(task) {
+        eprintln!("{}: {} {}", follow::subject(task), cell(&task.state), cell(&task.reason));
+    }
 }
 
 fn noun_of(word: &str) -> Result<Noun, Failure> {
@@ -166,14 +191,27 @@ async fn only_kind_with(client: &Client, text: &str) -> Result<Noun, Failure> {
     }
 }
 
-async fn newest_run(client: &Client) -> Result<Source, Failure> {
-    let newest = client.runs(&RunFilter::default(), 1).await?.pop();
-    let run = newest.ok_or_else(|| Failure::Failed("there are no runs".to_string()))?;
-    eprintln!("run {}", run.id);
-    Ok(Source::Run(run.id))
+async fn newest_run(client: &Client, args: &LogsArgs) -> Result<Source, Failure> {
+    let runs = client.runs(&RunFilter::default(), if args.is_filtered() { SEARCHED_MAX } else { 1 }).await?;
+    first_fitting(client, runs.iter().collect(), args)
+        .await?
+        .ok_or_else(|| Failure::Failed("there are no runs".to_string()))
 }
 
-async fn find(client: &Client, noun: Noun, text: &str) -> Result<Source, Failure> {
+/// The first of these runs that has a task to print, or else the first one.
+async fn first_fitting(client: &Client, runs: Vec<&Run>, args: &LogsArgs) -> Result<Option<Source>, Failure> {
+    let mut found = runs.first();
+    for run in runs.iter().filter(|run| !is_session(run)) {
+        if !args.is_filtered() || tasks_of(client, run.id, args).await?.iter().any(|task| args.chooses(task))
+        {
+            found = Some(run);
+            break;
+        }
+    }
+    Ok(found.inspect(|run| eprintln!("run {}", run.id)).map(|run| Source::Run(run.id)))
+}
+
+async fn find(client: &Client, noun: Noun, text: &str, args: &LogsArgs) -> Result<Source, Failure> {
     let Noun::Kind(kind) = noun else {
         let number = values::number_of(noun.singular())(text)
             .map_err(|why| Failure::Usage(format!("`{text}`: {why}")))?;
@@ -186,12 +224,14 @@ async fn find(client: &Client, noun: Noun, text: &str) -> Result<Source, Failure
         // A run for a whole cluster has a task for this host, too.
         let filter = TaskFilter { node: Some(name.clone()), ..TaskFilter::default() };
         let tasks = client.tasks(&filter, SEARCHED_MAX).await?;
-        let task = tasks.iter().find(|task| task.kind != SESSION).or(tasks.first()).ok_or_else(none)?;
+        let task = tasks
+            .iter()
+            .find(|task| task.kind != SESSION && args.chooses(task))
+            .or(tasks.first())
+            .ok_or_else(none)?;
         eprintln!("task {} of run {}", task.id, task.run);
         return Ok(Source::Task(task.id));
     }
     let runs = newest_runs(client, kind, &name, SEARCHED_MAX).await?.unwrap_or_default();
-    let run = runs.iter().find(|run| !is_session(&run.base)).or(runs.first()).ok_or_else(none)?;
-    eprintln!("run {}", run.base.id);
-    Ok(Source::Run(run.base.id))
+    first_fitting(client, runs.iter().map(|run| &run.base).collect(), args).await?.ok_or_else(none)
 }

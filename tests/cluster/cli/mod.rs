@@ -211,6 +211,15 @@ async fn a_login_is_kept_in_a_context_until_logout() {
     // `--api` and a token are no longer needed.
     let who = as_ada(&["whoami", "-o", "json"]).output().unwrap();
     assert!(stdout(&who).contains("user/ada"), "{}{}", stdout(&who), stderr(&who));
+    let context = stdout(&as_ada(&["contexts", "current"]).output().unwrap());
+    let whoami_with = |api: &str| {
+        let mut command = as_ada(&["whoami", "-o", "json", "--context", context.trim()]);
+        command.env("RSCALER_API", api).env("RSCALER_TOKEN", &plane.token).output().unwrap()
+    };
+    let beside_another = whoami_with(&format!("http://{}", free_address()));
+    assert!(stdout(&beside_another).contains("user/ada"), "{}", stderr(&beside_another));
+    let with_token = whoami_with(&api);
+    assert!(stdout(&with_token).contains("token/admin") && stderr(&with_token).contains("RSCALER_TOKEN"));
     let file = home.join(".config/rscaler/contexts.yaml");
     assert_eq!(std::fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     assert!(as_ada(&["logout"]).output().unwrap().status.success());
@@ -422,6 +431,10 @@ async fn a_run_is_shown_whole_to_programs_and_says_what_is_missing() {
     );
     assert_eq!(plane.cli_ok(&["logs", &fine, "--host", "web00"]), "fine\n");
     assert_eq!(plane.cli_ok(&["logs", &fine, "--failed"]), "");
+    for logs in [&["logs", "--failed"][..], &["logs", "host/web00", "--failed"]] {
+        let older = plane.cli(logs);
+        assert!(stdout(&older).contains("out\n") && stderr(&older).contains("web00: failed"), "{logs:?}");
+    }
 
     let much = "head -c 6000000 /dev/zero | tr '\\0' x";
     let run = plane.cli(&["run", "--node", "web00", "--", "sh", "-c", much]);
