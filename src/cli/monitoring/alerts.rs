@@ -1,8 +1,11 @@
 //! `alerts`: what is wrong now, and where.
 
+use std::cell::RefCell;
+use std::collections::HashSet;
+
 use clap::Args;
 use rscaler_client::{Client, Error};
-use rscaler_types::{Alert, Kind, Name};
+use rscaler_types::{Alert, Kind, Name, Standing};
 use serde::Serialize;
 
 use super::triggers::standing;
@@ -94,6 +97,7 @@ pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Do
         // A mistyped name must not read as "all is well".
         client.trigger_status(trigger.as_str()).await?;
     }
+    let hint = args.selector.as_deref().and_then(hint_on_columns);
     let mut selectors = Vec::from_iter(args.selector);
     for (kind, name) in [(Kind::Cluster, args.cluster), (Kind::Node, args.node)] {
         let Some(name) = name else { continue };
@@ -101,16 +105,53 @@ pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Do
         selectors.push(format!("{kind}={name}"));
     }
     let selector = (!selectors.is_empty()).then(|| selectors.join(","));
+    let last = RefCell::new(Vec::new());
     let chosen = async || {
-        let mut alerts = read(client, args.trigger.as_ref(), selector.as_deref()).await?;
-        alerts.retain(|it| args.state.as_ref().is_none_or(|state| cell(&it.alert.state) == *state));
-        Ok::<_, Failure>(alerts)
+        let alerts = read(client, args.trigger.as_ref(), selector.as_deref()).await?;
+        Ok::<_, Failure>(choose(alerts, args.state.as_deref(), &mut last.borrow_mut()))
     };
-    if format == Format::Table && args.options.is_empty() {
-        return print(format, &chosen().await?);
+    let listed = if format == Format::Table && args.options.is_empty() {
+        let alerts = chosen().await?;
+        print(format, &alerts)?;
+        alerts
+    } else {
+        List::new(COLUMNS, |it| name(&it.alert)).print(format, &args.options, chosen).await?
+    };
+    if let Some(hint) = hint.filter(|_| listed.is_empty()) {
+        eprintln!("{hint}");
     }
-    let name = |it: &ListedAlert| format!("{}{}", it.alert.trigger, cell(&it.alert.labels));
-    List::new(COLUMNS, name).print(format, &args.options, chosen).await.map(|_| ())
+    Ok(())
+}
+
+fn name(alert: &Alert) -> String {
+    format!("{}{}", alert.trigger, cell(&alert.labels))
+}
+
+/// Two columns have other titles than their labels.
+fn hint_on_columns(selector: &str) -> Option<&'static str> {
+    let mut keys = selector.split(',').filter_map(|part| Some(part.split_once('=')?.0.trim()));
+    keys.find_map(|key| match key {
+        "host" => Some("the host of an alert is its label `node`: use --host"),
+        "trigger" => Some("the trigger of an alert is no label: use `rscaler alerts TRIGGER`"),
+        _ => None,
+    })
+}
+
+/// The alerts in this state. Those that were `shown` before and have ended follow once as `ok`, so that a watch reports their end.
+fn choose(mut alerts: Vec<ListedAlert>, state: Option<&str>, shown: &mut Vec<Alert>) -> Vec<ListedAlert> {
+    let present: HashSet<String> = alerts.iter().map(|it| name(&it.alert)).collect();
+    let (lasting, ended): (Vec<_>, Vec<_>) = shown.drain(..).partition(|it| present.contains(&name(it)));
+    let was_shown: HashSet<String> = lasting.iter().map(name).collect();
+    // An alert that was shown stays in the watch until it ends.
+    alerts.retain(|it| {
+        state.is_none_or(|state| cell(&it.alert.state) == state) || was_shown.contains(&name(&it.alert))
+    });
+    shown.extend(alerts.iter().map(|it| it.alert.clone()));
+    let end = |mut alert: Alert| {
+        (alert.state, alert.value) = (Standing::Ok, None);
+        ListedAlert { alert, acknowledged_by: None }
+    };
+    alerts.into_iter().chain(ended.into_iter().map(end)).collect()
 }
 
 pub(super) fn print(format: Format, alerts: &[ListedAlert]) -> Done {
@@ -118,4 +159,31 @@ pub(super) fn print(format: Format, alerts: &[ListedAlert]) -> Done {
         return output::say("no alerts");
     }
     output::items(format, alerts, COLUMNS)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_watch_follows_an_alert_to_its_end() {
+        let mut shown = Vec::new();
+        let mut look = |states: &[&str]| {
+            let alert = |state| {
+                let alert = json!({"trigger": "disk", "state": state, "summary": "", "labels": {}, "annotations": {},
+                                   "since": "2026-02-03T04:05:06Z"});
+                ListedAlert { alert: serde_json::from_value(alert).unwrap(), acknowledged_by: None }
+            };
+            let chosen = choose(states.iter().map(alert).collect(), Some("firing"), &mut shown);
+            chosen.iter().map(|it| it.alert.state).collect::<Vec<_>>()
+        };
+        assert_eq!(look(&["pending"]), []);
+        assert_eq!(look(&["firing"]), [Standing::Firing]);
+        assert_eq!(look(&["recovering"]), [Standing::Recovering]);
+        assert_eq!(look(&[]), [Standing::Ok]);
+        assert_eq!(look(&[]), []);
+    }
 }
