@@ -18,7 +18,9 @@ use crate::output::{Column, Format, field};
 const USAGES: [(&str, &str); 3] = [
     (
         "cpu",
-        r#"100 * clamp_min(1 - avg by (node) (irate(node_cpu_seconds_total{mode="idle"}[3m])) and on (node) node_cpu_seconds_total{mode="idle", cpu="0"}, 0)"#,
+        r#"100 * clamp_min(1 - avg by (node) (irate(node_cpu_seconds_total{mode="idle"}[3m]))
+           / sum by (node) (avg by (node, mode) (irate(node_cpu_seconds_total{cpu="0"}[3m])))
+           and on (node) node_cpu_seconds_total{mode="idle", cpu="0"}, 0)"#,
     ),
     (
         "memory",
@@ -34,7 +36,7 @@ const USAGES: [(&str, &str); 3] = [
 const COLUMNS: &[Column<Value>] = &[
     ("name", |it| field(it, "name")),
     ("cluster", |it| field(it, "cluster")),
-    ("state", |it| field(it, "state")),
+    ("state", |it| field(it, "state") + &live::remark(&it["stage"])),
     ("cpu", |it| percent(&it["cpu"])),
     ("memory", |it| percent(&it["memory"])),
     ("disk", |it| percent(&it["disk"])),
@@ -73,7 +75,7 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         let mut hosts = args.selection.list(client, Kind::Node).await?;
         hosts.retain(|host| named.is_empty() || named.iter().any(|(_, name)| host["name"] == name.as_str()));
         live::add(client, Kind::Node, &mut hosts).await?;
-        let row = |it: &Value| json!({"name": it["name"], "cluster": it["cluster"], "state": it["state"]});
+        let row = |it: &Value| json!({"name": it["name"], "cluster": it["cluster"], "state": it["state"], "stage": it["status"]["stage"]});
         let mut rows: Vec<Value> = hosts.iter().map(row).collect();
         for (usage, expression) in USAGES {
             let values = by_host(client, expression).await?;
