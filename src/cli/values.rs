@@ -4,6 +4,7 @@ use std::str::FromStr;
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use rscaler_model::LabelCondition;
 use rscaler_types::{Expiry, Kind, Name, Percent, Span, Stream};
 
 use crate::objects::kind;
@@ -49,6 +50,22 @@ pub(crate) fn check_selector(text: &str) -> Result<(), String> {
         }
         _ => Ok(()),
     }
+}
+
+/// What is probably wrong with a selector. Values of labels may have any characters, so it is valid all the same.
+pub(crate) fn slip_in_selector(text: &str) -> Option<String> {
+    let slip = |(key, condition): &(String, LabelCondition)| {
+        let (LabelCondition::Is(value) | LabelCondition::IsNot(value)) = condition else { return None };
+        let advice = if value.contains('=') && value.contains(' ') {
+            "put commas between conditions"
+        } else if value.starts_with('~') || value.contains(['|', '*']) {
+            "selectors have no patterns"
+        } else {
+            return None;
+        };
+        Some(format!("--label compares `{key}` with the exact text `{value}`: {advice}"))
+    };
+    text.parse::<rscaler_model::LabelSelector>().ok()?.0.iter().find_map(slip)
 }
 
 /// A selector that has a condition.
@@ -140,6 +157,14 @@ mod tests {
             Date::constant(2026, 2, 3).to_zoned(TimeZone::system()).map(|it| it.timestamp().to_string());
         assert_eq!(past("2026-02-03"), Ok(past(&midnight.unwrap_or_default()).expect("it is a time")));
         assert!(past("2026-02-03T04:05").is_err(), "its hours must not be dropped");
+    }
+
+    #[test]
+    fn a_missing_comma_and_a_pattern_are_slips() {
+        for (selector, says) in [("a!=1 b=2", "commas"), ("a!=1|2", "patterns"), ("b,a=~1", "patterns")] {
+            assert!(slip_in_selector(selector).is_some_and(|it| it.contains(says)), "{selector}");
+        }
+        assert_eq!(slip_in_selector("team=web shop, a != 1,!old"), None);
     }
 
     #[test]

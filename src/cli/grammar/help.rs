@@ -76,7 +76,12 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
     ("explain", &["explain", "explain trigger", "explain trigger.steps.target", "explain action.ansible"]),
     (
         "wait",
-        &["wait hosts --cluster web --timeout 5m", "wait trigger/web-busy --for state=firing", "wait run/12"],
+        &[
+            "wait hosts --cluster web --timeout 5m",
+            "wait cluster/web",
+            "wait trigger/web-busy --for state=firing",
+            "wait run/12",
+        ],
     ),
     ("top", &["top hosts", "top hosts --cluster web --sort -memory"]),
     ("api", &["api nodes --paginate --jq '.items[].name'", "api nodes/web01 -X PATCH -F port=2222"]),

@@ -8,9 +8,9 @@ use rscaler_client::{Client, Error};
 use rscaler_types::{Kind, Name};
 use serde_json::Value;
 
-use super::kind;
 use super::selection::{Selection, Subject, SubjectParser};
 use super::sources::Sources;
+use super::{kind, live};
 use crate::failure::{Done, Failure};
 use crate::output::{self, Format};
 use crate::{complete, confirm};
@@ -61,6 +61,7 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
     if are_named && !args.ignore_not_found {
         check_all_exist(client, &objects).await?;
     }
+    check_none_is_launched(client, &objects).await?;
     if !args.dry_run {
         confirm(args.yes, &format!("delete {}", in_words(&objects)))?;
     }
@@ -163,6 +164,20 @@ pub(crate) async fn check_all_exist(client: &Client, objects: &[(Kind, Name)]) -
         }
     }
     Ok(())
+}
+
+/// A peer refuses to delete a host without its machine. A dry run has to say so, too.
+async fn check_none_is_launched(client: &Client, objects: &[(Kind, Name)]) -> Done {
+    let mut hosts = objects.iter().filter(|(kind, _)| *kind == Kind::Node).map(|(_, name)| name).peekable();
+    if hosts.peek().is_none() {
+        return Ok(());
+    }
+    let launched = live::launched_hosts(client).await?;
+    let Some(name) = hosts.find(|name| launched.contains(*name)) else { return Ok(()) };
+    Err(Failure::Failed(format!(
+        "host `{name}` has a machine that rscaler has made, so nothing was deleted. To remove both, lower the number of hosts with \
+         `rscaler scale`, or use `rscaler run --host {name} --action ACTION` with an action of type remove-node"
+    )))
 }
 
 /// The objects of some documents, the last one first: documents usually come after the objects that they use.

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
-use rscaler_types::{Event, Kind, Mark, Name, Reference, RunDocument, Standing, Time};
+use rscaler_types::{Event, Kind, Mark, Name, NodeStateDocument, Reference, RunDocument, Standing, Time};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::kind::{self, document};
 use super::selection::{Selection, Subject, SubjectParser};
-use super::with_kind;
+use super::{live, with_kind};
 use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::monitoring::alerts::{self, ListedAlert};
@@ -170,12 +170,12 @@ async fn newest_tasks(client: &Client, kind: Kind, name: &Name) -> Result<Option
 async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Result<Option<State>, Error> {
     let (data, lines) = match kind {
         Kind::Node => {
-            let health = client.node_states().await?.into_iter().find(|state| state.node == *name);
+            let health = client.node_state_documents().await?.into_iter().find(|it| it.base.node == *name);
             let readings = client.checks(name.as_str()).await?;
             let mut lines = Vec::new();
             if let Some(health) = &health {
-                let contact = health.last_contact.map(|at| format!(", last contact {} ago", ago(&at)));
-                lines.push(format!("{}{}", cell(&health.state), contact.unwrap_or_default()));
+                let contact = health.base.last_contact.map(|at| format!(", last contact {} ago", ago(&at)));
+                lines.push(format!("{}{}", state_of_host(health), contact.unwrap_or_default()));
             }
             lines.extend(table(&readings, &checks::COLUMNS[1..]));
             (json!({"health": health, "checks": readings}), lines)
@@ -184,14 +184,13 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
             let hosts: Vec<Value> = client.list_of_cluster(Kind::Node, None, name, ITEMS_MAX).await?;
             let hosts: Vec<&str> = hosts.iter().filter_map(|host| host["name"].as_str()).collect();
             let mut counts = BTreeMap::<String, usize>::new();
-            for state in client.node_states().await? {
+            for state in client.node_state_documents().await? {
                 // Lists are sorted by name.
-                if hosts.binary_search(&state.node.as_str()).is_ok() {
-                    *counts.entry(state.state).or_default() += 1;
+                if hosts.binary_search(&state.base.node.as_str()).is_ok() {
+                    *counts.entry(state_of_host(&state)).or_default() += 1;
                 }
             }
-            let parts: Vec<String> =
-                counts.iter().map(|(state, count)| format!("{count} {}", cell(state))).collect();
+            let parts: Vec<String> = counts.iter().map(|(state, count)| format!("{count} {state}")).collect();
             let line = if parts.is_empty() {
                 "no hosts".to_string()
             } else {
@@ -237,6 +236,10 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
         _ => return Ok(None),
     };
     Ok(Some(State { data, lines }))
+}
+
+fn state_of_host(state: &NodeStateDocument) -> String {
+    cell(&state.base.state) + &live::remark(&json!(state.later.stage))
 }
 
 /// The lines of a table without its margin, and none if it has no rows.

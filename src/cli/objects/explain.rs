@@ -106,6 +106,13 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
     output::say(&text)
 }
 
+/// The fields that the documents of a kind can have, whatever their type.
+pub(crate) fn field_names(api: &Value, kind: Kind) -> Vec<&str> {
+    let objects = Place::of(api, kind).objects().into_iter();
+    let fields = objects.filter_map(|it| it.schema["properties"].as_object()).flat_map(|it| it.keys());
+    fields.map(String::as_str).collect()
+}
+
 fn find<'a>(api: &'a Value, path: &str) -> Result<Place<'a>, String> {
     let mut parts = path.split('.');
     let mut walked = parts.next().unwrap_or_default().to_string();

@@ -3,12 +3,14 @@
 //! No API returns a secret, so an export has the objects without them. In the control plane that it came from, such a document
 //! keeps the stored value. Any other refuses it until the value is given.
 
+use std::collections::BTreeSet;
+
 use rscaler_client::Client;
 use rscaler_types::{Kind, Time};
 use serde_json::{Value, json};
 
 use super::kind::{self, document};
-use super::with_kind;
+use super::{live, with_kind};
 use crate::failure::Done;
 use crate::output;
 use crate::output::{Format, field};
@@ -20,6 +22,7 @@ const OWN_LABELS: &str = "rscaler/";
 pub(crate) async fn print(client: &Client, format: Format, lists: Vec<(Kind, Vec<Value>)>) -> Done {
     let mut objects = Vec::new();
     for (kind, items) in lists {
+        let launched = if kind == Kind::Node { live::launched_hosts(client).await? } else { BTreeSet::new() };
         for mut object in items {
             let name = field(&object, "name");
             if kind == Kind::Token && is_made_by_rscaler(&object) {
@@ -27,6 +30,11 @@ pub(crate) async fn print(client: &Client, format: Format, lists: Vec<(Kind, Vec
             }
             if kind == Kind::Token && has_expired(&object) {
                 eprintln!("left out: token/{name}, which has expired");
+                continue;
+            }
+            // Its document would bring the host back after scaling has removed the machine.
+            if launched.iter().any(|host| host.as_str() == name) {
+                eprintln!("left out: {kind}/{name}, whose machine rscaler has made");
                 continue;
             }
             if kind::is_shortened_in_lists(kind) {

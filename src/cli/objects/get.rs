@@ -101,6 +101,9 @@ impl KindListArgs {
     ) -> Done {
         let columns = self.columns(kind);
         let objects = self.list(kind, &columns).with_data(data).print(format, &self.options, read).await?;
+        if let Some(hint) = self.selection.hint(objects.is_empty()) {
+            eprintln!("{}", printable(&hint));
+        }
         for object in objects.iter().filter(|_| format == Format::Table) {
             if let Some(problem) = object["status"]["problem"].as_str() {
                 eprintln!("{}: {}", field(object, "name"), printable(problem));

@@ -3,6 +3,7 @@
 use rscaler_types::Kind;
 use serde_json::Value;
 
+use super::live;
 use crate::monitoring::triggers;
 use crate::output::{Column, ago, cell, coloured, field, moment, printable, shortened};
 use crate::runs;
@@ -261,6 +262,7 @@ fn node_state(node: &Value) -> String {
         "failing" => coloured(&state, 33),
         _ => state,
     };
+    let shown = shown + &live::remark(&node["status"]["stage"]);
     match node["status"]["failure"]["detail"].as_str() {
         // `rscaler checks` shows the whole reason.
         Some(why) => format!("{shown}: {}", shortened(&printable(why), REASON_SHOWN_MAX)),

@@ -1,20 +1,22 @@
 //! The live state of objects, which their documents don't have. Tables, filters and `wait` see it as two more fields:
 //! `state` is one word, and `status` is all that the API tells.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use rscaler_client::{Client, ITEMS_MAX};
-use rscaler_types::Kind;
+use rscaler_types::{Kind, MachineStage, Name};
 use serde_json::Value;
 
 use super::kind;
 use crate::failure::{Done, Failure};
 use crate::output::value;
 
+pub(crate) const FIELDS: [&str; 2] = ["state", "status"];
+
 /// Adds the live state to objects of one kind, if the kind has one.
 pub(crate) async fn add(client: &Client, kind: Kind, objects: &mut [Value]) -> Done {
     let (name_field, statuses) = match kind {
-        Kind::Node => ("node", value(&client.node_states().await?)?),
+        Kind::Node => ("node", value(&client.node_state_documents().await?)?),
         Kind::Trigger => ("trigger", value(&client.trigger_statuses().await?)?),
         Kind::Job => ("name", value(&client.job_states().await?)?),
         Kind::Schedule => ("name", value(&client.schedule_states().await?)?),
@@ -36,10 +38,30 @@ pub(crate) async fn add(client: &Client, kind: Kind, objects: &mut [Value]) -> D
     Ok(())
 }
 
+/// What keeps a host out of service at this stage of its machine.
+pub(crate) fn transition(stage: &Value) -> Option<&'static str> {
+    match serde_json::from_value(stage.clone()).ok()? {
+        MachineStage::InService => None,
+        MachineStage::Leaving => Some("leaving"),
+        _ => Some("being set up"),
+    }
+}
+
+/// The same as an addition to the state of the host.
+pub(crate) fn remark(stage: &Value) -> String {
+    transition(stage).map(|it| format!(" ({it})")).unwrap_or_default()
+}
+
+/// The hosts whose machines rscaler has made.
+pub(crate) async fn launched_hosts(client: &Client) -> Result<BTreeSet<Name>, Failure> {
+    let states = client.node_state_documents().await?.into_iter();
+    Ok(states.filter(|state| state.later.stage.is_some()).map(|state| state.base.node).collect())
+}
+
 /// Removes the live state again, because `apply` would refuse it.
 pub(crate) fn remove(objects: &mut [Value]) {
     for fields in objects.iter_mut().filter_map(Value::as_object_mut) {
-        fields.retain(|name, _| !["state", "status"].contains(&name.as_str()));
+        fields.retain(|name, _| !FIELDS.contains(&name.as_str()));
     }
 }
 

@@ -145,6 +145,16 @@ impl Selection {
         self.label.is_none() && self.cluster.is_none()
     }
 
+    /// Why a list may not be what the person has meant.
+    pub(crate) fn hint(&self, is_list_empty: bool) -> Option<String> {
+        let label = self.label.as_deref()?;
+        let asks_for_cluster =
+            is_list_empty && label.split(',').any(|part| part.trim().starts_with("cluster="));
+        let cluster =
+            asks_for_cluster.then(|| "`cluster` is a field, not a label: use --cluster".to_string());
+        values::slip_in_selector(label).or(cluster)
+    }
+
     /// Fails if the cluster does not exist, so that a mistyped name does not look like an empty cluster.
     pub(crate) async fn check(&self, client: &Client) -> Result<(), Error> {
         let Some(cluster) = &self.cluster else { return Ok(()) };
@@ -215,6 +225,9 @@ impl Selection {
             return Err(subject.lacks_name().and(". Or choose them with --label, --cluster or --all"));
         }
         self.label.as_deref().map_or(Ok(()), values::check_selector).map_err(Failure::Usage)?;
+        if let Some(slip) = self.label.as_deref().and_then(values::slip_in_selector) {
+            return Err(Failure::Usage(format!("{slip}. Nothing was changed")));
+        }
         let kind = subject.kind();
         let mut chosen = Vec::new();
         for object in self.list(client, kind).await? {

@@ -1,25 +1,28 @@
-//! `wait`: returns when objects are in a state, or when the newest run of a job has ended.
+//! `wait`: returns when objects are in a state, when a cluster has its size, or when the newest run of a job has ended.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use clap::Args;
 use rscaler_client::{Client, ITEMS_MAX};
-use rscaler_types::{Kind, Name};
+use rscaler_types::{ClusterScaling, Kind, Name};
 use serde_json::Value;
 
 use super::describe::newest_runs;
 use super::selection::{Selection, Subject, SubjectParser};
-use super::{kind, live};
+use super::{explain, kind, live};
 use crate::failure::{Done, Failure};
 use crate::filter::jsonpath::Path;
 use crate::output::{self, Format, field, printable};
-use crate::runs::run::{self, Timeout};
-use crate::{complete, suggest};
+use crate::runs::run::Timeout;
+use crate::{complete, runs, suggest};
 
 const INTERVAL: Duration = Duration::from_secs(1);
+/// The default limit for a condition. A run has timeouts of its own, but a condition may never hold.
+const CONDITION_TIMEOUT: Duration = Duration::from_mins(10);
 
 #[derive(Args, Debug)]
+#[command(mut_arg("timeout", |arg| arg.help("Stop waiting after this time, and exit with status 1. Default: 10m, and no limit for a run")))]
 pub struct WaitArgs {
     /// The kind of the objects, or KIND/NAME. `wait run/12` waits for a run
     #[arg(value_parser = SubjectParser::OneKind, add = complete::objects())]
@@ -27,7 +30,8 @@ pub struct WaitArgs {
     /// The names of the objects. Default: all objects of the kind
     #[arg(value_name = "NAME", add = complete::objects())]
     names: Vec<String>,
-    /// FIELD=VALUE, `create` or `delete`. Default: state=ok, and for a job or a schedule the end of its newest run
+    /// FIELD=VALUE, `create` or `delete`. Default: state=ok; for a cluster, the size that its scaling policy wants; for a
+    /// job or a schedule, the end of its newest run
     #[arg(long = "for", value_name = "CONDITION", value_parser = Condition::parse)]
     condition: Option<Condition>,
     // This is the default. The flag is taken because kubectl needs it.
@@ -67,6 +71,10 @@ impl Condition {
             (Condition::Deleted, Some(_)) => Some("still exists".to_string()),
             (_, None) => Some("does not exist".to_string()),
             (Condition::Field { name, path, value }, Some(object)) => match path.text(object) {
+                // A host answers before it is set up, and while it is drained.
+                found if found == *value && found == "ok" => {
+                    live::transition(&object["status"]["stage"]).map(|it| format!("is {it}"))
+                }
                 found if found == *value => None,
                 found if found.is_empty() => Some(format!("has no field {name}")),
                 found => Some(format!("has {name}={found}")),
@@ -86,18 +94,21 @@ pub(crate) async fn wait(client: &Client, format: Format, args: WaitArgs) -> Don
         return Err(Failure::Usage("wait for objects of one kind at a time".to_string()));
     }
     let names: Vec<Name> = objects.into_iter().map(|(_, name)| name).collect();
-    let condition = match (args.condition, kind) {
-        (Some(condition), _) => condition,
+    let timeout = args.timeout.or(CONDITION_TIMEOUT);
+    match (args.condition, kind) {
+        (Some(condition), _) => timeout.limit(holds(client, kind, &names, &condition)).await?,
         (None, Kind::Job | Kind::Schedule) => {
             return args.timeout.limit(newest_runs_end(client, format, kind, &names)).await;
         }
-        (None, Kind::Node | Kind::Trigger) => Condition::parse("state=ok").map_err(Failure::Usage)?,
-        (None, _) => {
-            let hosts = "For the hosts of a cluster, use `rscaler wait hosts --cluster NAME`";
-            return Err(Failure::Usage(format!("{} have no state: give --for. {hosts}", kind::plural(kind))));
+        (None, Kind::Cluster | Kind::ScalingPolicy) => {
+            timeout.limit(have_their_size(client, kind, &names)).await?
         }
-    };
-    args.timeout.limit(holds(client, kind, &names, &condition)).await?;
+        (None, Kind::Node | Kind::Trigger) => {
+            let condition = Condition::parse("state=ok").map_err(Failure::Usage)?;
+            timeout.limit(holds(client, kind, &names, &condition)).await?;
+        }
+        (None, _) => return Err(Failure::Usage(format!("{} have no state: give --for", kind::plural(kind)))),
+    }
     if format != Format::Table {
         return output::items(format, &names, &[]);
     }
@@ -105,29 +116,27 @@ pub(crate) async fn wait(client: &Client, format: Format, args: WaitArgs) -> Don
 }
 
 async fn newest_runs_end(client: &Client, format: Format, kind: Kind, names: &[Name]) -> Done {
+    let mut ids = Vec::new();
     for name in names {
         client.get::<Value>(kind, name.as_str()).await?;
         let newest = newest_runs(client, kind, name, 1).await?.unwrap_or_default().pop();
         let id =
             newest.ok_or_else(|| Failure::Failed(format!("{kind}/{name} has no run to wait for")))?.base.id;
         eprintln!("run {id}");
-        run::show(client, format, id, true).await?;
+        ids.push(id);
     }
-    Ok(())
+    runs::attach(client, format, &ids).await
 }
 
 /// Returns when the condition holds for all objects at once. Meanwhile it tells of the first object that it waits for.
 async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Condition) -> Done {
+    check(client, kind, condition).await?;
     let mut told = String::new();
     loop {
         let mut objects: Vec<Value> = client.list(kind, None, ITEMS_MAX).await?;
         live::add(client, kind, &mut objects).await?;
         let objects: HashMap<String, &Value> = objects.iter().map(|it| (field(it, "name"), it)).collect();
-        if let Condition::Field { name, value, .. } = condition {
-            if name == "state" {
-                live::check_state(kind, value)?;
-            }
-            check_field(name, objects.values().copied())?;
+        if let Condition::Field { .. } = condition {
             // A mistyped name must not be waited for.
             for missing in names.iter().filter(|name| !objects.contains_key(name.as_str())) {
                 client.get::<Value>(kind, missing.as_str()).await?;
@@ -140,23 +149,70 @@ async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Conditio
             ))
         };
         let Some(why) = names.iter().find_map(why_not) else { return Ok(()) };
-        if why != told {
-            eprintln!("{}", printable(&why));
-            told = why;
-        }
-        tokio::time::sleep(INTERVAL).await;
+        pause(why, &mut told).await;
     }
 }
 
-/// Refuses a field that no object has, if one has a similar field. Any other field may be empty now, and get its value later.
-fn check_field<'a>(path: &str, objects: impl Iterator<Item = &'a Value>) -> Done {
-    let field = path.trim_start_matches(['{', '.']).split(['.', '[', '}']).next().unwrap_or_default();
-    let known: Vec<&str> =
-        objects.filter_map(Value::as_object).flat_map(|it| it.keys()).map(String::as_str).collect();
-    // `cluster` is no slip for `clusters`, because a kind may have both.
-    let is_known = known.iter().any(|it| it.trim_end_matches('s') == field.trim_end_matches('s'));
-    match suggest::did_you_mean(field, known) {
-        Some(similar) if !is_known => Err(Failure::Usage(format!("there is no field `{field}`: {similar}"))),
-        _ => Ok(()),
+/// Returns when each of the clusters, or the cluster of each policy, has had the hosts in service that it should have.
+async fn have_their_size(client: &Client, kind: Kind, names: &[Name]) -> Done {
+    let mut told = String::new();
+    for name in names {
+        let object: Value = client.get(kind, name.as_str()).await?;
+        let cluster = object["cluster"].as_str().unwrap_or(name.as_str());
+        while let Some(why) = why_not_at_size(&client.scaling(cluster).await?)? {
+            pause(why, &mut told).await;
+        }
     }
+    Ok(())
+}
+
+fn why_not_at_size(scaling: &ClusterScaling) -> Result<Option<String>, Failure> {
+    let ClusterScaling { cluster, actual, explanation, .. } = scaling;
+    let Some(desired) = scaling.desired.filter(|_| !scaling.dry_run) else {
+        return Err(Failure::Usage(format!(
+            "no scaling policy sets the size of cluster `{cluster}`. To wait for its hosts, use `rscaler wait hosts --cluster {cluster}`"
+        )));
+    };
+    if let Some(run) = scaling.failed_run {
+        return Err(Failure::Failed(format!(
+            "a new host of cluster `{cluster}` has failed: `rscaler logs {run} --failed` shows why. The policy tries again"
+        )));
+    }
+    // A policy that was just saved has not applied its bounds yet.
+    let desired = desired.max(scaling.min.unwrap_or(0)).min(scaling.max.unwrap_or(u32::MAX));
+    let is_settled = *actual == desired && scaling.in_flight == 0 && scaling.renewal.is_none();
+    let held =
+        scaling.machines.iter().find_map(|it| Some(format!("{}: {}", it.node, it.waiting.as_ref()?.reason)));
+    let why = held.as_ref().unwrap_or(explanation);
+    Ok((!is_settled)
+        .then(|| format!("waiting: cluster/{cluster} has {actual} of {desired} hosts in service. {why}")))
+}
+
+/// Waits for the next look, and says why unless that was `told` already.
+async fn pause(why: String, told: &mut String) {
+    if why != *told {
+        eprintln!("{}", printable(&why));
+        *told = why;
+    }
+    tokio::time::sleep(INTERVAL).await;
+}
+
+/// Refuses what would be waited for in vain: a mistyped state or field.
+async fn check(client: &Client, kind: Kind, condition: &Condition) -> Done {
+    let Condition::Field { name, value, .. } = condition else { return Ok(()) };
+    match name.trim_start_matches(['{', '.']).split(['.', '[', '}']).next().unwrap_or_default() {
+        "state" => live::check_state(kind, value)?,
+        field => {
+            let api = client.openapi().await?;
+            let mut known = explain::field_names(&api, kind);
+            known.extend(live::FIELDS);
+            if !known.contains(&field) {
+                let kinds = kind::plural(kind);
+                let advice = suggest::did_you_mean(field, known);
+                let advice = advice.unwrap_or_else(|| format!("`rscaler explain {kinds}` lists the fields"));
+                return Err(Failure::Usage(format!("{kinds} have no field `{field}`; {advice}")));
+            }
+        }
+    }
+    Ok(())
 }

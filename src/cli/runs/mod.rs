@@ -421,6 +421,9 @@ async fn print_output(client: &Client, format: Format, id: u64, follows: bool, t
         let prefix = (tasks.len() > 1).then_some(subject.as_str());
         follow::print_task(client, task.id, prefix, tail).await?;
     }
+    if let Some(why) = follow::why_held(&run) {
+        eprintln!("{why}");
+    }
     say_why_failed(&run);
     Ok(())
 }
@@ -478,8 +481,8 @@ fn print_groups(found: &RunOutput) -> Done {
     Ok(())
 }
 
-/// Fails with the highest exit status of all runs.
-async fn attach(client: &Client, format: Format, ids: &[u64]) -> Done {
+/// Follows runs one after the other. Fails with the highest exit status of all.
+pub(crate) async fn attach(client: &Client, format: Format, ids: &[u64]) -> Done {
     let mut worst = 0;
     for id in ids {
         match run::show(client, format, *id, true).await {

@@ -124,6 +124,10 @@ pub struct Timeout {
 }
 
 impl Timeout {
+    pub(crate) fn or(&self, default: Duration) -> Timeout {
+        Timeout { timeout: self.timeout.or(Some(Span(default))) }
+    }
+
     pub(crate) async fn limit(&self, waiting: impl Future<Output = Done>) -> Done {
         let Some(timeout) = self.timeout else { return waiting.await };
         let late = |_| Failure::Failed(format!("stopped waiting after {timeout}; nothing was cancelled"));
@@ -246,6 +250,10 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
+    if let Some(slip) = args.labels.as_ref().and_then(|labels| values::slip_in_selector(&labels.to_string()))
+    {
+        eprintln!("warning: {}", printable(&slip));
+    }
     if args.dry_run {
         return dry_run(client, format, &args).await;
     }

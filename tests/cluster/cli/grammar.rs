@@ -55,6 +55,10 @@ async fn objects_are_listed_described_and_suggested() {
     assert_eq!(ok("api nodes -X GET -F limit=1 --paginate -o jsonpath={.items[0].name}"), "db01\nweb01\n");
     assert_eq!(ok("wait host/db01 --for port=2222"), "node/db01 condition met\n");
     assert!(failure(&plane, "wait host/db01 --for stat=ok --timeout 5s").1.contains("did you mean `state`?"));
+    assert!(
+        failure(&plane, "wait host/db01 --for zone=b --timeout 5s").1.contains("hosts have no field `zone`")
+    );
+    assert!(failure(&plane, "delete hosts -l env!=a|b --dry-run").1.contains("no patterns"));
     ok("wait hosts -l env=none --for delete");
     assert_eq!(failure(&plane, "diff -f /no/such/file").0, 2);
     assert!(failure(&plane, "get host web1").1.contains("there is no host `web1`"));

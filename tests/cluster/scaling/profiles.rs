@@ -109,6 +109,42 @@ async fn a_pool_follows_a_queue_and_its_hosts_get_the_release_and_reach_the_bala
 }
 
 #[tokio::test]
+async fn the_command_line_tells_a_host_in_service_from_one_that_is_being_set_up() {
+    let (plane, _host) = start(1).await;
+    let script = r#"cd "$RSCALER_DIR"; until test -s status; do sleep 0.2; done; exit "$(cat status)""#;
+    apply(
+        &plane,
+        json!([
+            {"kind": "machine-profile", "name": "spare", "pool": ["127.0.9.1", "127.0.9.2"]},
+            {"kind": "action", "name": "set-up", "type": "command", "script": script},
+            {"kind": "action", "name": "add", "type": "deploy-node", "machine_profile": "spare", "ssh_profile": "ops",
+             "steps": [{"action": "set-up"}]},
+            {"kind": "scaling-policy", "name": "web", "cluster": "web", "min": 1, "max": 2, "deploy": "add"},
+        ]),
+    );
+    let refusal = |line: &str| {
+        let output = plane.cli(&line.split(' ').collect::<Vec<_>>());
+        assert!(!output.status.success(), "{line}");
+        String::from_utf8_lossy(&output.stderr).into_owned()
+    };
+    assert!(refusal("wait cluster/web --timeout 2s").contains("stopped waiting"));
+    plane.cli_ok(&["wait", "host/web-1", "--for", "create", "--timeout", "1m"]);
+    assert!(plane.cli_ok(&["get", "hosts"]).contains("(being set up)"));
+
+    plane.cli_ok(&["run", "--host", "lb", "--", r#"echo 0 >"$RSCALER_DIR/status""#]);
+    plane.cli_ok(&["wait", "cluster/web", "--timeout", "1m"]);
+    assert!(!plane.cli_ok(&["get", "hosts"]).contains("(being set up)"));
+    assert!(refusal("delete host web-1 --dry-run").contains("has a machine"));
+    let export = plane.cli_ok(&["get", "all", "-o", "yaml"]);
+    assert!(export.contains("name: lb") && !export.contains("web-1"), "{export}");
+
+    plane.cli_ok(&["run", "--host", "lb", "--", r#"echo 9 >"$RSCALER_DIR/status""#]);
+    plane.cli_ok(&["scale", "web", "2"]);
+    assert!(refusal("wait cluster/web --timeout 1m").contains("has failed"));
+    assert!(refusal("wait cluster/edge").contains("no scaling policy"));
+}
+
+#[tokio::test]
 async fn a_script_on_a_peer_gets_its_secret_and_its_failure_does_not_show_that() {
     let (plane, _host) = start(1).await;
     let profile = |list: &str| {
