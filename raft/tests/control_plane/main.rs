@@ -826,14 +826,8 @@ async fn a_peer_whose_disk_is_nearly_full_does_not_lead() {
     fleet.change = |config| config.space_threshold_bytes = u64::MAX / 2;
     fleet.open(full).await;
     fleet.change = |_| {};
-    // The others may not have reconnected yet.
-    wait_for("a refusal", || async {
-        match fleet.peer(full).engine().transfer_leader(PeerId(full), Instant::now() + TIMEOUT).await {
-            Err(EngineError::Refused(why)) if why.contains("nearly full") => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
-    })
-    .await;
+    let refused = fleet.peer(full).engine().transfer_leader(PeerId(full), Instant::now() + TIMEOUT).await;
+    assert!(matches!(&refused, Err(EngineError::Refused(why)) if why.contains("nearly full")), "{refused:?}");
     // It still stores what others write, and forwards requests.
     fleet.put(full, "through-the-full-one").await.unwrap();
     assert!(fleet.has(full, "through-the-full-one").await);
