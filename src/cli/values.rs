@@ -68,6 +68,13 @@ pub(crate) fn slip_in_selector(text: &str) -> Option<String> {
     text.parse::<rscaler_model::LabelSelector>().ok()?.0.iter().find_map(slip)
 }
 
+/// For commands that scripts may rely on to take such a selector.
+pub(crate) fn warn_of_slip(selector: &str) {
+    if let Some(slip) = slip_in_selector(selector) {
+        eprintln!("warning: {}", crate::output::printable(&slip));
+    }
+}
+
 /// A selector that has a condition.
 pub(crate) fn selector(text: &str) -> Result<rscaler_model::LabelSelector, String> {
     check_selector(text).and_then(|()| text.parse())

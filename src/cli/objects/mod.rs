@@ -79,7 +79,10 @@ async fn compare(client: &Client, format: Format, args: DiffArgs) -> Done {
 }
 
 pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> Done {
-    args.label.as_deref().map_or(Ok(()), crate::values::check_selector).map_err(Failure::Usage)?;
+    if let Some(selector) = &args.label {
+        crate::values::check_selector(selector).map_err(Failure::Usage)?;
+        crate::values::warn_of_slip(selector);
+    }
     let sources = Sources::read(&args.files)?;
     if sources.count() == 0 {
         if args.prune {

@@ -250,9 +250,8 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
-    if let Some(slip) = args.labels.as_ref().and_then(|labels| values::slip_in_selector(&labels.to_string()))
-    {
-        eprintln!("warning: {}", printable(&slip));
+    if let Some(labels) = &args.labels {
+        values::warn_of_slip(&labels.to_string());
     }
     if args.dry_run {
         return dry_run(client, format, &args).await;
