@@ -173,7 +173,7 @@ async fn check_none_is_launched(client: &Client, objects: &[(Kind, Name)]) -> Do
         return Ok(());
     }
     let launched = live::launched_hosts(client).await?;
-    let Some(name) = hosts.find(|name| launched.contains(*name)) else { return Ok(()) };
+    let Some(name) = hosts.find(|name| launched.contains(name.as_str())) else { return Ok(()) };
     Err(Failure::Failed(format!(
         "host `{name}` has a machine that rscaler has made, so nothing was deleted. To remove both, lower the number of hosts with \
          `rscaler scale`, or use `rscaler run --host {name} --action ACTION` with an action of type remove-node"

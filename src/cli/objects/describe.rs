@@ -184,13 +184,15 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
             let hosts: Vec<Value> = client.list_of_cluster(Kind::Node, None, name, ITEMS_MAX).await?;
             let hosts: Vec<&str> = hosts.iter().filter_map(|host| host["name"].as_str()).collect();
             let mut counts = BTreeMap::<String, usize>::new();
+            let mut shown = counts.clone();
             for state in client.node_state_documents().await? {
                 // Lists are sorted by name.
                 if hosts.binary_search(&state.base.node.as_str()).is_ok() {
-                    *counts.entry(state_of_host(&state)).or_default() += 1;
+                    *shown.entry(state_of_host(&state)).or_default() += 1;
+                    *counts.entry(state.base.state).or_default() += 1;
                 }
             }
-            let parts: Vec<String> = counts.iter().map(|(state, count)| format!("{count} {state}")).collect();
+            let parts: Vec<String> = shown.iter().map(|(state, count)| format!("{count} {state}")).collect();
             let line = if parts.is_empty() {
                 "no hosts".to_string()
             } else {

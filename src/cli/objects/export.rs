@@ -19,10 +19,21 @@ use crate::output::{Format, field};
 const OWN_LABELS: &str = "rscaler/";
 
 /// Prints the objects of these lists as YAML or JSON, and says on standard error what is missing.
-pub(crate) async fn print(client: &Client, format: Format, lists: Vec<(Kind, Vec<Value>)>) -> Done {
+pub(crate) async fn print(
+    client: &Client,
+    format: Format,
+    lists: Vec<(Kind, Vec<Value>)>,
+    omits_launched: bool,
+) -> Done {
     let mut objects = Vec::new();
     for (kind, items) in lists {
         let launched = if kind == Kind::Node { live::launched_hosts(client).await? } else { BTreeSet::new() };
+        if !omits_launched && items.iter().any(|host| launched.contains(&field(host, "name"))) {
+            eprintln!(
+                "warning: the export has hosts that rscaler has launched. Applied here later, it brings back those that scaling \
+                 has removed: add --omit-launched to leave them out"
+            );
+        }
         for mut object in items {
             let name = field(&object, "name");
             if kind == Kind::Token && is_made_by_rscaler(&object) {
@@ -32,9 +43,7 @@ pub(crate) async fn print(client: &Client, format: Format, lists: Vec<(Kind, Vec
                 eprintln!("left out: token/{name}, which has expired");
                 continue;
             }
-            // Its document would bring the host back after scaling has removed the machine.
-            if launched.iter().any(|host| host.as_str() == name) {
-                eprintln!("left out: {kind}/{name}, whose machine rscaler has made");
+            if omits_launched && launched.contains(&name) {
                 continue;
             }
             if kind::is_shortened_in_lists(kind) {

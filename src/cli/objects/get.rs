@@ -25,6 +25,9 @@ pub struct GetArgs {
     /// Do not fail if a named object does not exist
     #[arg(long)]
     ignore_not_found: bool,
+    /// In an export, leave out the hosts that rscaler has launched, because scaling adds and removes them
+    #[arg(long)]
+    omit_launched: bool,
     #[command(flatten)]
     list: KindListArgs,
 }
@@ -149,6 +152,12 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
     if has_many_kinds && (options.watch || options.sort.is_some() || limit.is_some() || state.is_some()) {
         return Err(Failure::Usage("--sort, --state, --limit and --watch go with one kind".to_string()));
     }
+    let is_export = has_many_kinds && named.is_empty() && matches!(format, Format::Json | Format::Yaml);
+    if args.omit_launched && !is_export {
+        return Err(Failure::Usage(
+            "--omit-launched goes with an export: `rscaler get all -o yaml`".to_string(),
+        ));
+    }
     if !named.is_empty() {
         let objects = read_named(client, &named, args.ignore_not_found).await?;
         if objects.is_empty() {
@@ -250,7 +259,7 @@ async fn get_kinds(client: &Client, format: Format, args: &GetArgs) -> Done {
         }
     }
     if matches!(format, Format::Json | Format::Yaml) {
-        return export::print(client, format, lists).await;
+        return export::print(client, format, lists, args.omit_launched).await;
     }
     print_tables(client, format, &args.list, lists).await
 }

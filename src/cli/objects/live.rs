@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use rscaler_client::{Client, ITEMS_MAX};
-use rscaler_types::{Kind, MachineStage, Name};
+use rscaler_types::{Kind, MachineStage};
 use serde_json::Value;
 
 use super::kind;
@@ -42,8 +42,8 @@ pub(crate) async fn add(client: &Client, kind: Kind, objects: &mut [Value]) -> D
 pub(crate) fn transition(stage: &Value) -> Option<&'static str> {
     match serde_json::from_value(stage.clone()).ok()? {
         MachineStage::InService => None,
-        MachineStage::Leaving => Some("leaving"),
-        _ => Some("being set up"),
+        MachineStage::Leaving => Some("being removed"),
+        _ => Some("being added"),
     }
 }
 
@@ -53,9 +53,9 @@ pub(crate) fn remark(stage: &Value) -> String {
 }
 
 /// The hosts whose machines rscaler has made.
-pub(crate) async fn launched_hosts(client: &Client) -> Result<BTreeSet<Name>, Failure> {
+pub(crate) async fn launched_hosts(client: &Client) -> Result<BTreeSet<String>, Failure> {
     let states = client.node_state_documents().await?.into_iter();
-    Ok(states.filter(|state| state.later.stage.is_some()).map(|state| state.base.node).collect())
+    Ok(states.filter(|state| state.later.stage.is_some()).map(|state| state.base.node.to_string()).collect())
 }
 
 /// Removes the live state again, because `apply` would refuse it.

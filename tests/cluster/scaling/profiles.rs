@@ -129,13 +129,18 @@ async fn the_command_line_tells_a_host_in_service_from_one_that_is_being_set_up(
     };
     assert!(refusal("wait cluster/web --timeout 2s").contains("stopped waiting"));
     plane.cli_ok(&["wait", "host/web-1", "--for", "create", "--timeout", "1m"]);
-    assert!(plane.cli_ok(&["get", "hosts"]).contains("(being set up)"));
+    assert!(plane.cli_ok(&["get", "hosts"]).contains("(being added)"));
+    let counts = plane.cli_json(&["describe", "cluster/web"])["state"]["hosts"].take();
+    assert_eq!(counts, json!({"not-read": 1}), "programs get the bare state");
 
     plane.cli_ok(&["run", "--host", "lb", "--", r#"echo 0 >"$RSCALER_DIR/status""#]);
     plane.cli_ok(&["wait", "cluster/web", "--timeout", "1m"]);
-    assert!(!plane.cli_ok(&["get", "hosts"]).contains("(being set up)"));
+    assert!(!plane.cli_ok(&["get", "hosts"]).contains("(being added)"));
     assert!(refusal("delete host web-1 --dry-run").contains("has a machine"));
-    let export = plane.cli_ok(&["get", "all", "-o", "yaml"]);
+    let whole = plane.cli(&["get", "all", "-o", "yaml"]);
+    assert!(String::from_utf8_lossy(&whole.stdout).contains("name: web-1"), "{whole:?}");
+    assert!(String::from_utf8_lossy(&whole.stderr).contains("--omit-launched"), "{whole:?}");
+    let export = plane.cli_ok(&["get", "all", "-o", "yaml", "--omit-launched"]);
     assert!(export.contains("name: lb") && !export.contains("web-1"), "{export}");
 
     plane.cli_ok(&["run", "--host", "lb", "--", r#"echo 9 >"$RSCALER_DIR/status""#]);
