@@ -13,6 +13,8 @@ async function names(kinds: string): Promise<string[]> {
 }
 
 test.describe.configure({ mode: "serial" });
+// Most people see the animations, which the other tests turn off.
+test.use({ contextOptions: { reducedMotion: "no-preference" } });
 
 test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async ({ page }) => {
   test.slow();
