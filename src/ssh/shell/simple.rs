@@ -211,7 +211,8 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(60))]
         #[test]
         fn a_plain_command_does_the_same_after_exec(
-            name in "(env|ls|/bin/cat|head|expr|no-such-program|date|tr)",
+            // No argument may make one of them change the machine: `date -s` sets its clock, and `env` starts any program.
+            name in "(basename|ls|/bin/cat|head|expr|no-such-program|uname|tr)",
             rest in "( (-[a-z1-9]|'[ -~]{0,6}'|[a-z./=,:@%+-]{1,6}|/proc/self/limits|2>&1|</proc/self/stat|2>/dev/null|>/no/where)){0,4}",
         ) {
             let script = format!("{name}{rest}");
