@@ -94,6 +94,14 @@ async fn until_begun(world: &World, task: TaskId, file: &Path) -> u32 {
     pids(file)[0]
 }
 
+/// Waits for the end of a process while no other work connects to its host.
+async fn until_ended_by_the_pool(world: &World, pid: u32) {
+    tokio::select! {
+        () = world.pool.maintain() => panic!("the pool was shut down"),
+        () = until("the process is gone", || !is_alive(pid), || pid) => {}
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_gets_its_data_as_data_and_its_result_is_told() {
     let (_host, world, _dispatching) = world().await;
@@ -323,8 +331,7 @@ async fn a_command_on_a_node_out_of_reach_is_cancelled_at_once_and_ended_when_th
     assert!(is_alive(pid));
 
     host.listen();
-    world.ended(world.run("web01", command("echo")).await).await;
-    until("the process is gone", || !is_alive(pid), || pid).await;
+    until_ended_by_the_pool(&world, pid).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -383,6 +390,23 @@ async fn a_command_that_is_cancelled_after_its_executor_died_is_ended_on_its_nod
     let _second = dispatch(&world);
     assert_eq!(world.ended(task).await.state, TaskState::Cancelled);
     until("the process is gone", || !is_alive(pid), || world.task(task)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cancelled_command_that_lost_its_executor_and_its_node_is_ended_when_the_node_is_back() {
+    let (mut host, world, dispatching) = world().await;
+    let file = host.dir().join("orphan-out-of-reach");
+    let task = world.run("web01", command(&long(&file, 900))).await;
+    let pid = until_begun(&world, task, &file).await;
+    die(&host, &world, dispatching).await;
+    host.cut_off();
+    world.handle.submit(Actor::System, Command::CancelTask(task)).await.unwrap();
+
+    let _second = dispatch(&world);
+    assert_eq!(world.ended(task).await.state, TaskState::Cancelled);
+    assert!(is_alive(pid));
+    host.listen();
+    until_ended_by_the_pool(&world, pid).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -267,9 +267,15 @@ impl Pool {
         self.connection(node, endpoint, Urgency::Now).await?.exec(request).await
     }
 
-    /// [`Connection::probe`] on the connection of `node`.
+    /// [`Connection::probe`] on the connection of `node`. A broken connection may only be noticed when it is used. The probe
+    /// changes nothing, so it is then repeated on a new one.
     pub async fn probe(&self, node: &str, endpoint: &Arc<Endpoint>, token: &str) -> Result<Probe, Error> {
-        self.connection(node, endpoint, Urgency::Now).await?.probe(token).await
+        match self.connection(node, endpoint, Urgency::Now).await?.probe(token).await {
+            Err(Error::Unreachable { .. } | Error::ConnectionLost { .. }) => {
+                self.connection(node, endpoint, Urgency::Now).await?.probe(token).await
+            }
+            answer => answer,
+        }
     }
 
     /// Ends a command whose original connection was lost, using the current one. Returns whether the command has ended. After
@@ -288,7 +294,8 @@ impl Pool {
         })
     }
 
-    /// Ends a command whose connection was lost as soon as any caller opens a new connection to the node. Does not wait.
+    /// Ends a command whose connection was lost as soon as there is a new connection to the node. [`Pool::maintain`] dials
+    /// until then. Does not wait.
     pub fn end_when_back(&self, node: &str, endpoint: &Arc<Endpoint>, command: Marked) {
         let mut slots = self.0.slots.lock();
         let slot = slots.entry(Key::Node(node.to_owned())).or_insert_with(|| Slot::new(endpoint));
@@ -334,7 +341,7 @@ impl Pool {
         slots.values().filter(|slot| slot.ready.as_ref().is_some_and(|(inner, _)| inner.is_usable())).count()
     }
 
-    /// Closes idle connections and removes dead ones, until the pool is shut down.
+    /// Closes idle connections, removes dead ones, and dials nodes on which a command must be ended, until the pool is shut down.
     pub async fn maintain(&self) {
         let options = &self.0.dialer.options;
         let mut tick =
@@ -344,7 +351,10 @@ impl Pool {
             tokio::select! {
                 biased;
                 () = self.0.shut_down.cancelled() => return,
-                _ = tick.tick() => self.0.sweep(),
+                _ = tick.tick() => {
+                    self.0.sweep();
+                    self.0.dial_for_orphans();
+                }
             }
         }
     }
@@ -509,6 +519,18 @@ impl Shared {
         };
         let dialled = self.dialer.dial(endpoint, via.as_ref().map(Connection::dialled)).await?;
         Ok(Inner::new(endpoint.clone(), self.dialer.clone(), dialled, via, dial.orphans.clone()))
+    }
+
+    /// Dials the nodes that have orphaned commands. Nobody else may do so: the counters of a node may be read by another peer.
+    fn dial_for_orphans(self: &Arc<Self>) {
+        let waiting: Vec<(Key, Arc<Endpoint>)> = (self.slots.lock().iter())
+            .filter(|(_, slot)| slot.ready.is_none() && slot.orphans.has_commands())
+            .map(|(key, slot)| (key.clone(), Arc::clone(&slot.endpoint)))
+            .collect();
+        for (key, endpoint) in waiting {
+            // A dial that succeeds ends the orphans. After one that fails, the backoff decides when to try again.
+            let _ = self.find_or_dial(&key, &endpoint, Urgency::Background, 0);
+        }
     }
 
     fn sweep(&self) {

@@ -9,7 +9,7 @@ use super::super::exec::{CommandEnd, Request};
 use super::super::testing::{pool, quick_options};
 use super::super::{
     Auth, CheckLimits, Connection, Endpoint, Error, HostKeyError, HostKeyPolicy, HostKeys,
-    HostKeysUnavailable, HostPath, MemoryHostKeys, Options, Pool, Urgency,
+    HostKeysUnavailable, HostPath, MemoryHostKeys, Options, Pool, Probe, Urgency,
 };
 use crate::testing::SshdExt;
 use rscaler_test_support::sshd::{KeyKind, OWN_PASSWORD, Setup, Sshd, with_own_user};
@@ -213,6 +213,23 @@ async fn killed_connection_is_reported_at_once_and_redialled() {
 
     let again = connect(&pool, sshd.endpoint()).await.unwrap();
     assert_ne!(echo(&again).await.unwrap(), before);
+    pool.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_probe_is_repeated_if_its_connection_turns_out_to_be_dead() {
+    let sshd = Sshd::start(Setup::default());
+    let (pool, _) = pool(quick_options());
+    let endpoint = Arc::new(sshd.endpoint());
+    drop(pool.connection("n", &endpoint, Urgency::Now).await.unwrap());
+    sshd.freeze();
+
+    // The probe takes the connection when it is first polled, and gets no answer on it.
+    let (probe, ()) = tokio::join!(biased; pool.probe("n", &endpoint, "test/never-used"), async {
+        sshd.kill_connections();
+        sshd.thaw();
+    });
+    assert_eq!(probe.unwrap(), Probe::NeverStarted);
     pool.shutdown().await;
 }
 

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::debug;
 
 use super::history::Next;
-use super::{GRACE, PROBE_EVERY, ScriptAttempt, VOLATILE_MARKER, cancelled, judge};
+use super::{GRACE, PROBE_EVERY, STARTS_MAX, ScriptAttempt, VOLATILE_MARKER, cancelled, judge};
 use crate::ending;
 use rscaler_lease::awake;
 use rscaler_ssh::exec::CommandEnd;
@@ -165,11 +165,8 @@ impl ScriptAttempt<'_> {
         }
         Err(match runs {
             Some(epoch) if is_cancelled && is_reachable => self.end_by_marker(epoch).await,
-            Some(epoch) if is_cancelled => self.end_when_back(epoch),
             None if is_cancelled && is_reachable => cancelled(),
-            None if is_cancelled => {
-                ending(EndingResult::Cancelled, None, self.work.task.why_cancelled_early())
-            }
+            _ if is_cancelled => self.end_when_back(runs.unwrap_or_else(|| self.history.epoch(STARTS_MAX))),
             Some(epoch) if is_reachable => {
                 self.end_when_back(epoch);
                 ending(EndingResult::TimedOut, None, "it was still running at its time limit")

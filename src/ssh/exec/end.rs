@@ -43,7 +43,7 @@ pub(crate) async fn end(inner: &Arc<Inner>, command: &Marked) -> Result<bool, Er
 /// The process group of the command. `Some(None)` if the script has not started yet, `None` if the command does not run.
 async fn running(inner: &Arc<Inner>, command: &Marked) -> Result<Option<Option<u32>>, Error> {
     match probe::probe_aside(inner, &command.token).await? {
-        Probe::Running { epoch, group } if epoch == command.epoch => Ok(Some(group)),
+        Probe::Running { epoch, group } if epoch <= command.epoch => Ok(Some(group)),
         _ => Ok(None),
     }
 }

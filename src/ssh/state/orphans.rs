@@ -20,7 +20,7 @@ const ORPHANS_MAX: usize = 64;
 pub struct Marked {
     /// The token of its marker.
     pub token: String,
-    /// The epoch of its marker.
+    /// The epoch of its marker, or a later one if it is not known. A command with a still later marker is never ended.
     pub epoch: u64,
     /// The same as when the command was started.
     pub sudo: Option<Sudo>,
