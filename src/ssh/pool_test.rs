@@ -3,12 +3,12 @@
 #![allow(clippy::unwrap_used)]
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::super::exec::{CommandEnd, Request};
 use super::super::testing::{pool, quick_options};
 use super::super::{
-    Auth, CheckLimits, Connection, Endpoint, Error, HostKeyError, HostKeyPolicy, HostKeys,
+    Auth, CheckEnd, CheckLimits, Connection, Endpoint, Error, HostKeyError, HostKeyPolicy, HostKeys,
     HostKeysUnavailable, HostPath, MemoryHostKeys, Options, Pool, Probe, Urgency,
 };
 use crate::testing::SshdExt;
@@ -203,12 +203,12 @@ async fn killed_connection_is_reported_at_once_and_redialled() {
     });
     eventually("both run", Duration::from_secs(5), || sshd.processes().len() >= 7).await;
 
-    let started = Instant::now();
     sshd.kill_connections();
     let (ran, checked) = (running.wait().await, check.await.unwrap());
     assert!(matches!(ran, Err(Error::ConnectionLost { .. })), "{ran:?}");
     assert!(matches!(checked, Err(Error::ConnectionLost { .. })), "{checked:?}");
-    assert!(started.elapsed() < Duration::from_secs(3));
+    let said = ran.unwrap_err().to_string();
+    assert!(!said.contains("stopped answering"), "only the keepalive noticed it: {said}");
     assert!(!connection.is_open());
 
     let again = connect(&pool, sshd.endpoint()).await.unwrap();
@@ -246,13 +246,11 @@ async fn frozen_node_costs_its_time_limits_and_is_found_out() {
     let running = connection.exec(request).await.unwrap();
 
     sshd.freeze();
-    let started = Instant::now();
     let result = connection.run_check("echo 1", Duration::from_millis(300), CheckLimits::default()).await;
-    assert!(started.elapsed() < Duration::from_secs(1), "a check takes no longer than its time: {result:?}");
+    assert_eq!(result.unwrap().end, CheckEnd::TimedOut, "it ends although the host can't confirm the kill");
     connection.close();
-    let result = running.wait().await;
+    let result = tokio::time::timeout(Duration::from_secs(30), running.wait()).await.unwrap();
     assert!(matches!(result, Err(Error::ConnectionLost { .. })), "{result:?}");
-    assert!(started.elapsed() < Duration::from_secs(12), "{:?}", started.elapsed());
 
     let error = connect(&pool, sshd.endpoint()).await.unwrap_err();
     assert!(matches!(error, Error::Timeout { .. } | Error::Unreachable { .. }), "{error:?}");

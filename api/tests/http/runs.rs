@@ -13,7 +13,7 @@ use rscaler_types::{
 };
 use serde_json::{Value, json};
 
-use crate::support::{ADMIN, Answer, Fixture, OPERATOR, TIMEOUT, VIEWER, name, serve, start};
+use crate::support::{ADMIN, Answer, Fixture, OPERATOR, TIMEOUT, VIEWER, name, serve, start, start_with};
 
 /// Reports the progress of a task, as the peer that runs it does.
 async fn report(fixture: &Fixture, task: u64, progress: Progress) {
@@ -406,16 +406,15 @@ async fn followed_output_goes_on_at_another_peer() {
 
 #[tokio::test]
 async fn a_shutdown_ends_what_is_followed() {
-    let fixture = start().await;
+    // If the server waited for the stream, it would not stop during this test.
+    let fixture = start_with(Limits { grace: Duration::from_secs(3600), ..Limits::default() }).await;
     fixture.seed().await;
     let client = fixture.client(OPERATOR);
     let request = RunRequest { command: Some(Text::from("x")), ..Default::default() };
     let run = client.run_on_node("web01", &request).await.unwrap().run;
     let task = only_task(&fixture, run).await;
     let mut text = open(&fixture, &format!("/api/v1/tasks/{task}/output?follow=true")).await;
-    let begun = tokio::time::Instant::now();
     fixture.stop().await;
-    assert!(begun.elapsed() < Duration::from_secs(5), "streams do not hold it up");
     let mut is_broken = false;
     while let Some(piece) = next(&mut text).await {
         is_broken = piece.is_err();

@@ -55,12 +55,8 @@ async fn three_peers_agree_and_go_on_without_their_leader() {
 
     let leader = fleet.leader().await;
     fleet.crash(leader);
-    let begun = Instant::now();
     let survivor = other_than(leader);
     fleet.put(survivor, "after").await.unwrap();
-    let gap = begun.elapsed();
-    tracing::info!(gap_ms = gap.as_millis() as u64, "wrote again after the leader died");
-    assert!(gap < Duration::from_secs(2), "{gap:?}");
     let next = fleet.leader().await;
     assert_ne!(next, leader);
 

@@ -100,7 +100,7 @@ pub(crate) struct Fleet {
     /// Stops single hosts.
     cancels: HashMap<String, CancellationToken>,
     cancel: CancellationToken,
-    futures: TaskTracker,
+    pub(super) futures: TaskTracker,
 }
 
 /// The directories and models of the hosts. Locked for each update.

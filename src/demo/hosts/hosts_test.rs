@@ -4,7 +4,6 @@
 
 use super::fleet::set_load;
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 use super::testing::*;
 use super::*;
@@ -239,9 +238,9 @@ async fn stopping_ends_connections_and_processes_and_frees_the_port() {
     let pids = [shell.pid().await, shell.pid().await];
     let addr = world.host().addr;
     let World { dir: _dir, fleet, .. } = world;
-    let started = Instant::now();
+    let futures = fleet.futures.clone();
     fleet.stop().await;
-    assert!(started.elapsed().as_secs() < 5, "it took {:?}", started.elapsed());
+    assert!(futures.is_empty(), "the fleet gave up waiting for {} tasks", futures.len());
     for pid in pids {
         wait_for_end_of(pid).await;
     }

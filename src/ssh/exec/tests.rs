@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use tokio::time::timeout;
 
 use super::super::testing::{pool, quick_options};
-use super::super::{Connection, Error, Pool, Urgency};
+use super::super::{CheckEnd, Connection, Error, Pool, Urgency};
 use super::probe::Probe;
 use super::*;
 use crate::testing::SshdExt;
@@ -221,14 +222,14 @@ async fn output_that_is_not_taken_is_cut_and_the_connection_goes_on() {
     while after < 20 {
         let output =
             node.connection.run_check("echo 1", Duration::from_secs(5), Default::default()).await.unwrap();
-        assert!(output.duration < Duration::from_secs(2), "{:?}", output.duration);
+        assert_eq!(output.end, CheckEnd::Exited(0));
         assert!(Instant::now() < deadline, "the output is held up");
         after += u32::from(gate.exists());
     }
 
     let (mut kept, mut gaps) = (0, 0);
     while kept + gaps < 50_000_005 {
-        match tokio::time::timeout(Duration::from_secs(20), running.next()).await.unwrap().unwrap() {
+        match timeout(Duration::from_secs(20), running.next()).await.unwrap().unwrap() {
             OutputPiece::Stdout(data) | OutputPiece::Stderr(data) => kept += data.len() as u64,
             OutputPiece::Gap(bytes) => gaps += bytes,
         }
@@ -259,10 +260,9 @@ async fn time_limit_ends_the_whole_group_even_if_it_ignores_term() {
                 "trap '' TERM HUP; sh -c 'trap \"\" TERM; sleep {mark}; :' & (trap '' TERM; sleep {mark}; :); sleep {mark}"
             ))
         };
-        let started = Instant::now();
-        let finished = node.connection.exec(request).await.unwrap().wait().await.unwrap();
+        let running = node.connection.exec(request).await.unwrap();
+        let finished = timeout(Duration::from_secs(30), running.wait()).await.unwrap().unwrap();
         assert_eq!(finished.outcome, CommandEnd::TimedOut);
-        assert!(started.elapsed() < Duration::from_secs(8), "{:?}", started.elapsed());
         eventually("the group is gone", Duration::from_secs(5), || sleepers(&mark).is_empty()).await;
         node.end().await;
     }
@@ -316,11 +316,11 @@ async fn dropped_command_is_ended() {
 async fn process_left_behind_is_reported_and_does_not_hold_up_the_end() {
     let mark = odd_seconds();
     let node = Node::start("/bin/dash").await;
-    let started = Instant::now();
-    let (finished, stdout, _) = node.run(Request::new(format!("sleep {mark} & echo done"))).await;
+    let ran = node.run(Request::new(format!("sleep {mark} & echo done")));
+    let (finished, stdout, _) = timeout(Duration::from_secs(30), ran).await.unwrap();
     assert_eq!((finished.outcome, stdout.as_str()), (CommandEnd::Exited(0), "done\n"));
     assert!(finished.left_processes);
-    assert!(started.elapsed() < Duration::from_secs(6));
+    assert!(!sleepers(&mark).is_empty(), "the process still runs");
     for pid in sleepers(&mark) {
         send_signal(pid, "KILL");
     }

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use std::fs;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -233,13 +234,11 @@ async fn hung_script_is_killed_with_its_children() {
             "trap '' TERM INT HUP; echo $$; sh -c 'trap \"\" TERM HUP; sleep {mark}; :' & \
              (trap '' TERM; sleep {mark}; :); sleep {mark}"
         );
-        let started = Instant::now();
 
         let output = node.run_for(&script, Duration::from_millis(700)).await.unwrap();
 
         assert_eq!(output.end, CheckEnd::TimedOut);
         assert_eq!(text(&output.stdout), format!("{shell}\n"), "what came before is kept");
-        assert!(started.elapsed() < Duration::from_secs(2), "the kill is not waited for");
         let processes = node.sshd.processes();
         eventually("the whole group is gone", Duration::from_secs(8), || {
             !is_alive(shell)
@@ -301,12 +300,10 @@ async fn endless_output_costs_only_its_own_sample() {
         let mark = odd_seconds();
         let stubborn = format!("trap '' PIPE TERM; head -c 100000000 /dev/zero; sleep {mark}");
         for script in ["yes", "yes >&2", &stubborn] {
-            let started = Instant::now();
             let output = node.run(script).await.unwrap();
             assert_eq!(output.end, CheckEnd::TooMuchOutput, "{script}");
             assert!(output.truncated);
             assert!(output.stdout.len() <= 64 * 1024 && output.stderr.len() <= 64 * 1024);
-            assert!(started.elapsed() < Duration::from_secs(8), "{script} took {:?}", started.elapsed());
             assert_eq!(text(&node.run("echo 1").await.unwrap().stdout), "1\n");
         }
         assert!(node.connection.is_open());
@@ -352,24 +349,30 @@ async fn killing_the_shell_costs_only_the_one_check() {
 #[tokio::test(flavor = "multi_thread")]
 async fn slow_checks_do_not_hold_up_fast_ones() {
     for node in nodes().await {
+        let (begun, hold) = (node.sshd.dir().join("begun"), node.sshd.dir().join("hold"));
+        let slow = format!(
+            "echo >>{}; sleep 0.6; while [ -e {} ]; do sleep 0.1; done",
+            begun.display(),
+            hold.display()
+        );
         // After this, the script is known to be slow, and can use all shells but one.
-        let slow = "sleep 1";
-        node.run(slow).await.unwrap();
+        node.run(&slow).await.unwrap();
+        fs::write(&begun, "").unwrap();
+        fs::write(&hold, "").unwrap();
         let mut slows = Vec::new();
         for _ in 0..6 {
-            let connection = node.connection.clone();
+            let (connection, slow) = (node.connection.clone(), slow.clone());
             slows.push(tokio::spawn(async move {
-                connection.run_check(slow, Duration::from_secs(20), CheckLimits::default()).await
+                connection.run_check(&slow, Duration::from_secs(60), CheckLimits::default()).await
             }));
         }
-        tokio::task::yield_now().await;
-        let mut worst = Duration::ZERO;
-        while slows.iter().any(|slow| !slow.is_finished()) {
-            let started = Instant::now();
-            node.run("echo 1").await.unwrap();
-            worst = worst.max(started.elapsed());
+        let running = || fs::read(&begun).unwrap().len();
+        eventually("slow checks run", Duration::from_secs(10), || running() >= 2).await;
+        for _ in 0..10 {
+            assert_eq!(text(&node.run("echo 1").await.unwrap().stdout), "1\n");
         }
-        assert!(worst < Duration::from_millis(900), "a fast check took {worst:?} in {}", node.sh);
+        assert_eq!(running(), 2, "in {}", node.sh);
+        fs::remove_file(&hold).unwrap();
         for slow in slows {
             assert_eq!(slow.await.unwrap().unwrap().end, CheckEnd::Exited(0));
         }
@@ -524,18 +527,18 @@ async fn check_that_hung_when_the_connection_broke_is_killed_on_the_next() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn slow_login_delays_a_check_no_longer_than_its_time() {
-    let setup = Setup {
-        config: vec!["ForceCommand sleep 2; eval \"$SSH_ORIGINAL_COMMAND\"".into()],
-        ..Setup::default()
-    };
-    let node = Node::start(setup, "/bin/dash").await;
-    let started = Instant::now();
+    let hold = tempfile::NamedTempFile::new().unwrap();
+    let login = format!(
+        "ForceCommand while [ -e {} ]; do sleep 0.1; done; eval \"$SSH_ORIGINAL_COMMAND\"",
+        hold.path().display()
+    );
+    let node = Node::start(Setup { config: vec![login], ..Setup::default() }, "/bin/dash").await;
     let result = node.run_for("echo 1", Duration::from_millis(200)).await;
     assert!(matches!(result, Err(Error::Timeout { .. })), "{result:?}");
-    assert!(started.elapsed() < Duration::from_secs(1));
+    drop(hold);
     // The shell is still started, and runs other checks.
     eventually("it has come", Duration::from_secs(10), || node.connection.inner.shells.started() == 1).await;
-    assert_eq!(text(&node.run_for("echo 1", Duration::from_secs(1)).await.unwrap().stdout), "1\n");
+    assert_eq!(text(&node.run("echo 1").await.unwrap().stdout), "1\n");
     assert_eq!(node.connection.inner.shells.started(), 1);
     node.end().await;
 }

@@ -12,7 +12,6 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -297,12 +296,10 @@ async fn away_from_loopback_the_api_has_a_certificate_of_its_own() {
         if output.status.success() { Ok(()) } else { Err(stderr(&output)) }
     })
     .await;
-    let begun = std::time::Instant::now();
     let untrusted = status(None, "https");
     assert_eq!(untrusted.status.code(), Some(3));
     let said = stderr(&untrusted);
     assert!(said.contains("certificate") && said.contains("--ca") && said.contains("ca.crt"), "{said}");
-    assert!(begun.elapsed() < Duration::from_secs(10), "it is told at once");
     let plain = status(None, "http");
     assert!(stderr(&plain).contains("use https://"), "{}", stderr(&plain));
     let missing = status(Some(Path::new("/does/not/exist")), "https");

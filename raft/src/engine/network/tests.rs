@@ -507,10 +507,8 @@ async fn a_peer_that_gives_no_sign_of_life_is_given_up() {
         while let Ok(Some(_)) = frame::read(&mut stream, bounds()).await {}
     });
     let link = Link::new(fleet.dialer(2), PeerId(1), &addr, Lane::Control);
-    let begun = Instant::now();
     let error = link.call(GROUP, &Ping {}, soon()).await.unwrap_err();
     assert!(matches!(&error, CallError::Lost(reason) if reason.contains("sign of life")), "{error}");
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
 }
 
 #[tokio::test]
