@@ -77,9 +77,18 @@ pub enum Form {
     List,
 }
 
-/// The form of the field at `path` in the documents of a kind. Of a kind with types, the first type that has a form for it counts.
+/// The form of the field at `path` in the documents of a kind. `None` if it is a list for one type of the kind, and not for another.
 pub fn form_of(kind: Kind, path: &[&str]) -> Option<Form> {
-    KINDS[&kind].form_at(path)
+    let shapes = KINDS[&kind].at(path);
+    let takes_text = shapes.iter().any(|shape| shape.takes_text);
+    let takes_list = shapes.iter().any(|shape| shape.items.is_some());
+    let takes_map = shapes.iter().any(|shape| shape.takes_map());
+    match (takes_text, takes_list, takes_map) {
+        (true, false, false) => Some(Form::Text),
+        (true, false, true) => Some(Form::TextOrMap),
+        (false, true, false) => Some(Form::List),
+        _ => None,
+    }
 }
 
 /// Reads `true` and `false`, `yes` and `no`, `y` and `n`, `on` and `off`, in any case.
@@ -98,6 +107,8 @@ struct Shape {
     takes_text: bool,
     takes_flag: bool,
     takes_number: bool,
+    /// Conditions on labels are a text in the schema, but may be written as a map.
+    is_about_labels: bool,
     /// The value for a parameter. `True` is the text `true` there, and an empty value might mean the default.
     is_argument: bool,
     /// Variables of Ansible, at any depth. For Ansible, `yes` and `off` are booleans.
@@ -157,7 +168,8 @@ impl Shape {
             self.entries = Some(Box::new(Shape::new(&schema["additionalProperties"], named)));
         }
         for (name, field) in schema["properties"].as_object().into_iter().flatten() {
-            self.fields.insert(name.clone(), Shape::new(field, named));
+            let is_about_labels = name.ends_with("labels");
+            self.fields.insert(name.clone(), Shape { is_about_labels, ..Shape::new(field, named) });
         }
     }
 
@@ -165,17 +177,16 @@ impl Shape {
         name.and_then(|name| self.types.get(name)).unwrap_or(self)
     }
 
-    fn form_at(&self, path: &[&str]) -> Option<Form> {
-        let Some((name, rest)) = path.split_first() else {
-            let takes_map = self.entries.is_some() || self.fields.len() + self.types.len() > 0;
-            return match (self.takes_text, self.items.is_some()) {
-                (true, false) => Some(if takes_map { Form::TextOrMap } else { Form::Text }),
-                (false, true) => Some(Form::List),
-                _ => None,
-            };
-        };
-        let own = self.fields.get(*name).or(self.entries.as_deref()).and_then(|field| field.form_at(rest));
-        own.or_else(|| self.types.values().find_map(|shape| shape.form_at(path)))
+    fn takes_map(&self) -> bool {
+        self.is_about_labels || self.entries.is_some() || self.fields.len() + self.types.len() > 0
+    }
+
+    /// The shapes of the field at `path`: one for each type that has it.
+    fn at(&self, path: &[&str]) -> Vec<&Shape> {
+        let Some((name, rest)) = path.split_first() else { return vec![self] };
+        let own = self.fields.get(*name).or(self.entries.as_deref());
+        let of_types = self.types.values().flat_map(|shape| shape.at(path));
+        own.into_iter().flat_map(|field| field.at(rest)).chain(of_types).collect()
     }
 
     fn field(&self, name: &str) -> &Shape {

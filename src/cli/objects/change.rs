@@ -345,4 +345,18 @@ mod tests {
             assert!(fields("trigger/a", word).unwrap_err().contains("`steps` is a list"), "{word}");
         }
     }
+
+    #[test]
+    fn a_field_that_is_text_for_another_type_can_be_a_list() {
+        assert_eq!(fields("action/a", "to=[ops@example.com]"), Ok(json!({"to": ["ops@example.com"]})));
+        assert_eq!(fields("action/a", "to=/etc/motd"), Ok(json!({"to": "/etc/motd"})));
+    }
+
+    #[test]
+    fn conditions_on_labels_can_be_a_map() {
+        for field in ["node_labels", "alert_labels"] {
+            let read = fields("maintenance-window/a", &format!("{field}={{zone: b}}"));
+            assert_eq!(read, Ok(json!({field: {"zone": "b"}})));
+        }
+    }
 }
