@@ -19,7 +19,9 @@ const USAGES: [(&str, &str); 3] = [
     (
         "cpu",
         r#"100 * clamp_min(1 - avg by (node) (irate(node_cpu_seconds_total{mode="idle"}[3m]))
-           / sum by (node) (avg by (node, mode) (irate(node_cpu_seconds_total{cpu="0"}[3m])))
+           / (sum by (node) (avg by (node, mode) (irate(node_cpu_seconds_total{cpu="0"}[3m])))
+              and on (node) node_cpu_seconds_total{mode="user", cpu="0"}
+              or group by (node) (node_cpu_seconds_total{mode="idle", cpu="0"}))
            and on (node) node_cpu_seconds_total{mode="idle", cpu="0"}, 0)"#,
     ),
     (

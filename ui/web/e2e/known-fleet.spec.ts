@@ -24,7 +24,7 @@ const OBJECTS: [string, object][] = [
     { type: "scrape", url: "http://{host}/", probe: true, interval: "1h", clusters: ["zoo-empty"] },
   ],
   ...HOSTS.map((name): [string, object] => [`nodes/${name}`, { cluster: "zoo", hostname: `${name}.invalid` }]),
-  ...["late", "early"].map((name): [string, object] => [
+  ...["late", "early", "idle-only"].map((name): [string, object] => [
     `nodes/${name}`,
     { cluster: "zoo-jitter", hostname: `${name}.invalid` },
   ]),
@@ -39,6 +39,11 @@ const DEAD = { last: -30, fails: true };
 /** A busy peer stamps the last reading, or the one before, 5 s after the host has answered. */
 const LATE = { lag: (seconds: number) => (seconds === 0 ? 5 : 0) };
 const EARLY = { lag: (seconds: number) => (seconds === -INTERVAL_S ? 5 : 0) };
+
+/** What is left if an agent drops the other modes of the processors. */
+function withIdleOnly<T>(metrics: Record<string, T>): Record<string, T> {
+  return Object.fromEntries(Object.entries(metrics).filter(([name]) => !/ mode=(?!idle)/.test(name)));
+}
 
 const plainFetch = globalThis.fetch;
 let page: Awaited<ReturnType<typeof loadPage>>;
@@ -91,6 +96,7 @@ test.beforeAll(async () => {
     ...seriesOf(linuxHost(end, overloaded), on("dead", "linux"), end, DEAD),
     ...seriesOf(linuxHost(end), on("late", "linux"), end, LATE),
     ...seriesOf(linuxHost(end), on("early", "linux"), end, EARLY),
+    ...seriesOf(withIdleOnly(linuxHost(end)), on("idle-only", "linux"), end),
     // A second counter for the same host, such as a node exporter.
     ...seriesOf(linuxHost(end), on("early", "exporter"), end),
     // The hourly probe has reached all hosts a minute ago.
@@ -273,10 +279,12 @@ test("each panel of the built-in dashboards shows the known values", async () =>
   expect.soft(await host("removed"), "a removed host").toEqual({});
   expect.soft(await figuresOf("cluster", { cluster: "zoo" }), "a cluster that has shrunk").toEqual(CLUSTER);
   expect.soft(await figuresOf("cluster", { cluster: "zoo-jitter" }, "By CPU"), "timestamps that jitter").toEqual({
-    "By CPU": { late: 30, early: 30 },
+    "By CPU": { late: 30, early: 30, "idle-only": 30 },
   });
   expect.soft(await figuresOf("host", { cluster: "zoo-jitter", node: "late" }, "CPU used")).toEqual({ "CPU used": 30 });
-  expect.soft(await listedCpu(), "the list of hosts").toEqual({ steady: 30, sudden: 90, new: 30, late: 30, early: 30 });
+  expect.soft(await figuresOf("host", { cluster: "zoo-jitter", node: "idle-only" }, "CPU used")).toEqual({});
+  const listed = { steady: 30, sudden: 90, new: 30, late: 30, early: 30, "idle-only": 30 };
+  expect.soft(await listedCpu(), "the list of hosts").toEqual(listed);
   expect.soft(await jvm("steady", "shop"), "a steady JVM").toEqual(JVM);
   expect.soft(await jvm("new", "shop"), "a JVM that was added 30 s ago").toEqual(JVM);
   expect.soft(await jvm("steady", "dead"), "a dead JVM").toEqual({});

@@ -9,11 +9,11 @@ const busy = [cpuNow('cluster="web"'), ...exprs.filter((expr) => expr.includes("
 it("counts the CPU only of hosts that are still read", () => {
   expect(busy).toHaveLength(5);
   // A range still holds the samples of a removed host. A selector without a range does not.
-  expect(busy.filter((expr) => !/and on \([^)]*node\) node_\w+\{[^}]*\}(?!\[)/.test(expr))).toEqual([]);
+  expect(busy.filter((expr) => !/and on \([^)]*node\) node_\w+\{[^}]*\}, 0\)/.test(expr))).toEqual([]);
 });
 
 // The values are tested against a peer, in e2e/known-fleet.spec.ts.
 it("divides idle time by the time that the host has counted, and reads all modes of one processor only", () => {
-  const divisor = /\/ sum .*irate\(node_cpu_seconds_total\{cluster="[^"]*", cpu="0"\}/;
+  const divisor = /\/ \(sum .*irate\(node_cpu_seconds_total\{cluster="[^"]*", cpu="0"\}/;
   expect(busy.filter((expr) => !divisor.test(expr))).toEqual([]);
 });

@@ -20,20 +20,26 @@ export const REAL_DISKS = 'fstype!~"tmpfs|ramfs|squashfs|iso9660|erofs"';
  */
 export function cpuUsed(hosts: string): string {
   const sum = (modes: string) => `sum by (node) (${meanRate(`node_cpu_seconds_total{${hosts}${modes}}`)})`;
-  return `100 * (1 - ${sum(', mode="idle"')} / ${sum("")}) and on (node) ${stillRead(hosts)}`;
+  return `100 * (1 - ${sum(', mode="idle"')} / ${sum("")}) and on (node) ${hasBusyModes(hosts)}`;
 }
 
 /**
  * Like `cpuUsed`, for many hosts and between their last two readings. All modes of all processors would be more series than a query
  * may read, so the modes of the first processor tell how much time has passed. Timestamps can't tell: a reading that is stamped
- * late would show as load.
+ * late would show as load. They are used only for a host that stores nothing but idle time.
  */
 export function cpuOfMany(hosts: string, window: string, by = "node"): string {
   const perSecond = (matcher: string) => `irate(node_cpu_seconds_total{${hosts}, ${matcher}}[${window}])`;
   const idle = `avg by (${by}) (${perSecond('mode="idle"')})`;
   // Two counters may read the same host.
   const all = `sum by (${by}) (avg by (${by}, mode) (${perSecond('cpu="0"')}))`;
-  return `100 * clamp_min(1 - ${idle} / ${all} and on (${by}) ${stillRead(hosts)}, 0)`;
+  const passed = `(${all} and on (${by}) ${hasBusyModes(hosts)} or group by (${by}) (${stillRead(hosts)}))`;
+  return `100 * clamp_min(1 - ${idle} / ${passed} and on (${by}) ${stillRead(hosts)}, 0)`;
+}
+
+/** Like `stillRead`, without the hosts whose agents drop all modes but idle to save series. */
+function hasBusyModes(hosts: string): string {
+  return `node_cpu_seconds_total{${hosts}, mode="user", cpu="0"}`;
 }
 
 export function memoryUsed(hosts: string, by = "node"): string {
