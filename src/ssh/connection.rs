@@ -20,7 +20,7 @@ use super::state::{Orphans, Shells, Spare, Tools};
 use rscaler_lease::awake::timeout;
 
 /// How long the server may take to open a channel or to answer a request.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a session is opened again that the server has closed unasked. Dropbear 2022.82 to 2024.85 does that to a new
 /// session whenever the program of another one ends.
 const SESSION_TRIES_MAX: usize = 20;

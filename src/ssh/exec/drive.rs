@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::super::channel::{Event, Session};
-use super::super::connection::{Connection, Inner};
+use super::super::connection::{ANSWER_TIMEOUT, Connection, Inner};
 use super::super::error::Error;
 use super::start::Ready;
 use super::{CommandEnd, Finished, OutputPiece, Request, Running, Sudo, script, spare, start};
@@ -34,6 +34,9 @@ const PIECES_MAX: usize = 16;
 const LINGER: Duration = Duration::from_secs(2);
 /// How long a command may take to disappear after SIGKILL.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long it may take to send a signal with sudo. The connection to a silent node is closed before that, so that the caller learns
+/// of the loss, and can end the command later.
+const SUDO_SIGNAL_TIMEOUT: Duration = ANSWER_TIMEOUT.saturating_add(Duration::from_secs(1));
 
 /// Sends the script on `session` and controls the command in a new future until it ends.
 pub(super) fn spawn(connection: Connection, session: Session, request: Request, ready: Ready) -> Running {
@@ -254,7 +257,7 @@ async fn signal_with_sudo(inner: Arc<Inner>, signal: &str, group: u32, sudo: Sud
         start_within: KILL_TIMEOUT,
         ..Request::new(script::KILL)
     };
-    let sent = timeout(KILL_TIMEOUT, async {
+    let sent = timeout(SUDO_SIGNAL_TIMEOUT, async {
         let soon = Instant::now() + KILL_TIMEOUT / 5;
         match start::begin(inner.clone(), request.clone(), soon).await {
             Ok(running) => running.wait().await,

@@ -780,6 +780,24 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    async fn connection_is_given_up_if_a_command_of_root_is_cancelled_on_a_silent_node() {
+        let Some(node) = node("ALL=(ALL) ALL").await else { return };
+        let mark = odd_seconds();
+        let request = request(&format!("id -u; sleep {mark}"), Some(PASSWORD));
+        let mut running = node.connection.exec(request).await.unwrap();
+        assert_eq!(running.next().await, Some(OutputPiece::Stdout("0\n".into())));
+        node.sshd.freeze();
+        running.cancel();
+        let (result, is_open) = (running.wait().await, node.connection.is_open());
+        for pid in sleepers(&mark) {
+            send_signal(pid, "KILL");
+        }
+        node.sshd.thaw();
+        assert!(matches!(result, Err(Error::ConnectionLost { .. })) && !is_open, "{result:?}");
+        node.end().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
     async fn sudo_gets_a_terminal_if_it_demands_one_and_the_script_does_not_notice() {
         let Some(node) = node("ALL=(ALL) ALL\nDefaults requiretty, use_pty").await else { return };
         let long = "x".repeat(10_000);
