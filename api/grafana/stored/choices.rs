@@ -24,6 +24,15 @@ struct Choice {
     better_default: Option<String>,
 }
 
+/// The series whose label values are the options of a variable.
+#[derive(Clone, Copy, PartialEq)]
+enum Among {
+    /// Those that the page offers, which include series that have ended.
+    Recent,
+    /// Those that have not ended, if there are any.
+    Present,
+}
+
 pub(super) struct Choices(BTreeMap<String, Choice>);
 
 impl Choices {
@@ -78,7 +87,7 @@ impl Choices {
         if variable.label.is_empty() && variable.query.is_empty() && variable.values.is_empty() {
             return Some(Choice { text: Some(written(variable, &variable.default)), ..Choice::default() });
         }
-        let options = self.options(variable, store)?;
+        let options = self.options(variable, Among::Present, store)?;
         let is_empty = options.is_empty();
         let mut chosen = Vec::from_iter(variable.default.iter().filter(|it| options.contains(it)).cloned());
         let mut better_default = None;
@@ -88,13 +97,14 @@ impl Choices {
                 return Some(Choice { text: Some(variable.all_value.clone()), ..Choice::default() });
             }
         } else if chosen.is_empty() {
-            better_default = better_than_first(variable, &options, voters, store);
+            let offered = self.options(variable, Among::Recent, store).unwrap_or_default();
+            better_default = better_than_first(variable, &offered, voters, store);
             chosen.extend(better_default.clone().or(options.into_iter().next()));
         }
         Some(Choice { text: Some(written(variable, &chosen)), is_empty, better_default })
     }
 
-    fn options(&self, variable: &DashboardVariable, store: &dyn Store) -> Option<Vec<String>> {
+    fn options(&self, variable: &DashboardVariable, among: Among, store: &dyn Store) -> Option<Vec<String>> {
         let found = if !variable.query.is_empty() {
             let query = Query::parse(&self.expand(&variable.query)?);
             match query.and_then(|query| store.evaluate(&query)).ok()? {
@@ -108,7 +118,9 @@ impl Choices {
             let of = self.expand(&variable.of)?;
             let matchers = if of.is_empty() { Vec::new() } else { parse_selector(&of).ok()? };
             let recent = || store.label_values(&matchers, &variable.label);
-            Vec::from_iter(present_values(&of, &variable.label, store).or_else(recent)?)
+            let present =
+                if among == Among::Present { present_values(&of, &variable.label, store) } else { None };
+            Vec::from_iter(present.or_else(recent)?)
         };
         // The browser knows more syntax, such as `(?!a)`. Then all values are tried.
         let pattern = RegexBuilder::new(&self.expand(&variable.pattern)?).size_limit(1 << 16).build();

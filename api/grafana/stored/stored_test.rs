@@ -117,6 +117,14 @@ fn queries_are_not_tried_on_a_removed_host() {
 }
 
 #[test]
+fn a_dashboard_does_not_open_on_an_ended_job_that_lacks_its_metrics() {
+    let variables = json!([variable("job", "label_values(up, job)", "")]);
+    let series = [r#"up{job="gone"}"#, r#"up{job="node"}"#, r#"load{job="node"}"#, r#"size{job="node"}"#];
+    let answer = import(&series, &variables, &[r#"load{job="$job"}"#, r#"size{job="$job"}"#]);
+    assert_eq!(answer["dashboard"]["variables"][0]["default"], json!(["node"]));
+}
+
+#[test]
 fn variables_for_a_host_and_its_port_work_with_and_without_a_port() {
     let mut host = variable("node", "label_values(load, instance)", "/([^:]+):.*/");
     host["multi"] = json!(true);
