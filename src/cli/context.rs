@@ -144,6 +144,11 @@ impl Where {
         if let Some(name) = self.context.as_ref().filter(|_| is_replaced) {
             eprintln!("RSCALER_TOKEN takes precedence over the token of context `{name}`");
         }
+        if let Some(name) = self.context.as_ref().filter(|_| self.ignores_variables()) {
+            eprintln!(
+                "RSCALER_API names no peer of context `{name}`, so RSCALER_API, RSCALER_TOKEN and RSCALER_CA are ignored"
+            );
+        }
         Ok(context)
     }
 
@@ -185,13 +190,16 @@ impl Where {
         given(&self.context, "RSCALER_CONTEXT")
     }
 
-    /// The variables don't count if they are for another control plane than that of `--context`.
     fn flag_or_variable(&self, flag: &Option<String>, variable: &str) -> Option<String> {
+        if self.ignores_variables() { flag.clone() } else { given(flag, variable) }
+    }
+
+    /// Whether the variables are for another control plane than that of `--context`.
+    fn ignores_variables(&self) -> bool {
         let chosen = self.context.as_ref().and_then(|name| read().ok()?.contexts.remove(name));
-        let are_for_another = chosen
+        chosen
             .zip(given(&None, "RSCALER_API").filter(|_| self.api.is_none()))
-            .is_some_and(|(context, api)| !have_common_peer(&context.api, &api));
-        if are_for_another { flag.clone() } else { given(flag, variable) }
+            .is_some_and(|(context, api)| !have_common_peer(&context.api, &api))
     }
 
     /// Replaces the values of a context by those from flags and environment.
