@@ -236,9 +236,7 @@ async fn a_probe_is_repeated_if_its_connection_turns_out_to_be_dead() {
 #[tokio::test(flavor = "multi_thread")]
 async fn frozen_node_costs_its_time_limits_and_is_found_out() {
     let sshd = Sshd::start(Setup::default());
-    let options =
-        Options { keepalive_interval: Duration::from_millis(300), keepalive_max: 3, ..quick_options() };
-    let (pool, _) = pool(options);
+    let (pool, _) = pool(quick_options());
     let connection = connect(&pool, sshd.endpoint()).await.unwrap();
     echo(&connection).await.unwrap();
     // A large stdin fills every buffer on the way, so that the library's session blocks while it writes.

@@ -368,8 +368,10 @@ async fn slow_checks_do_not_hold_up_fast_ones() {
         }
         let running = || fs::read(&begun).unwrap().len();
         eventually("slow checks run", Duration::from_secs(10), || running() >= 2).await;
-        for _ in 0..10 {
-            assert_eq!(text(&node.run("echo 1").await.unwrap().stdout), "1\n");
+        // The scripts differ, because one that is delayed by chance counts as slow afterwards.
+        for number in 0..10 {
+            let output = node.run(&format!("echo {number}")).await.unwrap();
+            assert_eq!(text(&output.stdout), format!("{number}\n"));
         }
         assert_eq!(running(), 2, "in {}", node.sh);
         fs::remove_file(&hold).unwrap();
