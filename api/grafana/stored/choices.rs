@@ -97,11 +97,31 @@ impl Choices {
                 return Some(Choice { text: Some(variable.all_value.clone()), ..Choice::default() });
             }
         } else if chosen.is_empty() {
-            let offered = self.options(variable, Among::Recent, store).unwrap_or_default();
-            better_default = better_than_first(variable, &offered, voters, store);
+            better_default = self.better_than_first(variable, &options, voters, store);
             chosen.extend(better_default.clone().or(options.into_iter().next()));
         }
         Some(Choice { text: Some(written(variable, &chosen)), is_empty, better_default })
+    }
+
+    /// `label_values(job)` offers the jobs of all exporters. This finds the present value that has most metrics of the dashboard, if
+    /// the first value that the page offers has less than half as many.
+    fn better_than_first(
+        &self,
+        variable: &DashboardVariable,
+        present: &[String],
+        voters: &[String],
+        store: &dyn Store,
+    ) -> Option<String> {
+        if variable.label.is_empty() || !variable.default.is_empty() {
+            return None;
+        }
+        let offered = self.options(variable, Among::Recent, store).filter(|it| it.len() > 1)?;
+        let values_of =
+            |metric: &String| store.label_values(&[Matcher::equal(NAME, metric)], &variable.label);
+        let votes: Vec<_> = voters.iter().map(values_of).collect::<Option<_>>()?;
+        let count = |option: &&String| votes.iter().filter(|values| values.contains(*option)).count();
+        let best = present.iter().rev().max_by_key(count)?;
+        (2 * count(&offered.first()?) < count(&best)).then(|| best.clone())
     }
 
     fn options(&self, variable: &DashboardVariable, among: Among, store: &dyn Store) -> Option<Vec<String>> {
@@ -142,24 +162,6 @@ fn present_values(selector: &str, label: &str, store: &dyn Store) -> Option<BTre
     let Value::Vector(_, series) = store.evaluate(&query).ok()? else { return None };
     let values = series.iter().map(|(labels, _)| labels.get(label).to_string()).filter(|it| !it.is_empty());
     Some(BTreeSet::from_iter(values)).filter(|it| !it.is_empty())
-}
-
-/// `label_values(job)` offers the jobs of all exporters. This finds the value that has most metrics of the dashboard, if the first
-/// value has less than half as many.
-fn better_than_first(
-    variable: &DashboardVariable,
-    options: &[String],
-    voters: &[String],
-    store: &dyn Store,
-) -> Option<String> {
-    if variable.label.is_empty() || !variable.default.is_empty() || options.len() < 2 {
-        return None;
-    }
-    let values_of = |metric: &String| store.label_values(&[Matcher::equal(NAME, metric)], &variable.label);
-    let votes: Vec<_> = voters.iter().map(values_of).collect::<Option<_>>()?;
-    let count = |option: &&String| votes.iter().filter(|values| values.contains(*option)).count();
-    let best = options.iter().rev().max_by_key(count)?;
-    (2 * count(&options.first()?) < count(&best)).then(|| best.clone())
 }
 
 /// A series as Grafana's `query_result` writes it.

@@ -125,6 +125,22 @@ fn a_dashboard_does_not_open_on_an_ended_job_that_lacks_its_metrics() {
 }
 
 #[test]
+fn a_removed_host_does_not_become_the_default() {
+    let variables = json!([variable("host", "label_values(up, instance)", "")]);
+    let series = [
+        r#"up{instance="a"}"#,
+        r#"up{instance="gone"}"#,
+        r#"load{instance="gone"}"#,
+        r#"size{instance="gone"}"#,
+        r#"up{instance="web01"}"#,
+        r#"load{instance="web01"}"#,
+        r#"size{instance="web01"}"#,
+    ];
+    let answer = import(&series, &variables, &[r#"load{instance="$host"}"#, r#"size{instance="$host"}"#]);
+    assert_eq!(answer["dashboard"]["variables"][0]["default"], json!(["web01"]));
+}
+
+#[test]
 fn variables_for_a_host_and_its_port_work_with_and_without_a_port() {
     let mut host = variable("node", "label_values(load, instance)", "/([^:]+):.*/");
     host["multi"] = json!(true);
