@@ -45,8 +45,9 @@ impl Measure {
     fn expression(self) -> &'static str {
         match self {
             // `irate` fits any interval of the counter. Its range would keep the last value of a silent host, so `and` drops that.
+            // It also drops a host that stores only idle time, which would always read 0 %.
             Measure::Cpu => {
-                r#"100 * (1 - sum by (node) (irate(node_cpu_seconds_total{mode="idle"}[5m])) / sum by (node) (irate(node_cpu_seconds_total[5m]))) and on (node) node_cpu_seconds_total{mode="idle"}"#
+                r#"100 * (1 - sum by (node) (irate(node_cpu_seconds_total{mode="idle"}[5m])) / sum by (node) (irate(node_cpu_seconds_total[5m]))) and on (node) node_cpu_seconds_total{mode="user"}"#
             }
             Measure::Memory => {
                 "100 * (1 - max by (node) (node_memory_MemAvailable_bytes) / max by (node) (node_memory_MemTotal_bytes))"
@@ -186,5 +187,31 @@ impl ToSchema for Rule {
 
     fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
         Extended::<ScalingRule, Source>::schemas(schemas);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    use rscaler_labels::Labels;
+    use rscaler_promql::{Memory, Options, Query, Value};
+
+    use super::*;
+
+    #[test]
+    fn a_host_that_stores_only_idle_time_does_not_count_as_idle() {
+        let mut store = Memory::default();
+        for (node, mode, seconds) in [("all", "idle", 1.0), ("all", "user", 3.0), ("idle-only", "idle", 1.0)]
+        {
+            let labels = [("__name__", "node_cpu_seconds_total"), ("node", node), ("mode", mode)];
+            store.add(Labels::new(labels), [(0, 0.0), (4000, seconds)]);
+        }
+        let query = Query::parse(Measure::Cpu.expression()).unwrap();
+        let Value::Vector(_, series) = query.instant(&store, 4000, &Options::default()).unwrap().value else {
+            panic!("the result is no vector");
+        };
+        let values = Vec::from_iter(series.iter().map(|(labels, value)| (labels.get("node"), *value)));
+        assert_eq!(values, [("all", 75.0)]);
     }
 }
