@@ -3,6 +3,7 @@
 use super::bugs;
 use super::harness::{Test, run_apart};
 use super::scenario::{self, Plan};
+use super::simulated::net;
 
 /// All tests, by name.
 pub(crate) const ALL: &[Test] = &[
@@ -14,6 +15,7 @@ pub(crate) const ALL: &[Test] = &[
     ("clocks_that_leap_by_weeks_mislead_nobody", clocks_leap),
     ("five_peers_survive_too", five_peers),
     ("peers_that_can_reach_each_other_make_progress", lasting_troubles),
+    ("an_ordered_connection_delivers_nothing_behind_a_cut", net::nothing_arrives_behind_a_gap),
     ("the_same_seed_is_the_same_run", same_seed),
     ("a_write_acknowledged_before_it_is_synced_is_found", bugs::acknowledged_before_sync_is_found),
     ("a_vote_that_is_not_synced_is_found", bugs::vote_not_synced_is_found),

@@ -252,6 +252,10 @@ impl Inner {
         self.frames += 1;
         if self.cut.contains(&way) || self.closed.contains(&connection.server) {
             self.lost += 1;
+            // TCP never delivers bytes behind a gap.
+            if let (Parcel::Frame(_), Some(known)) = (&parcel, self.connections.get_mut(&to.connection)) {
+                known.last_due[usize::from(to.is_client)] = u64::MAX;
+            }
             return;
         }
         let weather = self.weather.get(&way).copied().unwrap_or(self.fair);
@@ -425,5 +429,33 @@ async fn put(mut output: WriteHalf<DuplexStream>, mut frames: UnboundedReceiver<
         if frame::write(&mut output, &frame).await.is_err() || output.flush().await.is_err() {
             return;
         }
+    }
+}
+
+/// A test: a frame that is sent after a cut has healed must not overtake one that the cut has dropped.
+pub(crate) fn nothing_arrives_behind_a_gap() {
+    for (is_ordered, expected) in [(true, vec![1]), (false, vec![1, 3])] {
+        let net = Net::new(1);
+        let client = End { connection: 1, is_client: true };
+        let (frames, mut arrived) = unbounded_channel();
+        let connection = Connection { client: 1, server: 2, is_ordered, last_due: [0; 2] };
+        net.inner.lock().connections.insert(client.connection, connection);
+        net.inner.lock().ends.insert(client.other(), frames);
+        let send = |req| {
+            let frame = Frame { req, kind: Ok(Kind::Propose), is_answer: false, group: 0, body: Vec::new() };
+            net.send(client, Parcel::Frame(frame));
+            clock::set_now(clock::now() + 10);
+            net.deliver();
+        };
+
+        send(1);
+        net.cut(1, 2);
+        send(2);
+        net.heal();
+        send(3);
+
+        let numbers: Vec<u64> =
+            std::iter::from_fn(|| arrived.try_recv().ok()).map(|frame| frame.req).collect();
+        assert_eq!(numbers, expected, "ordered: {is_ordered}");
     }
 }
