@@ -37,5 +37,5 @@ export default defineConfig({
   experimental: { renderBuiltUrl: (_, { hostType }) => (hostType === "html" ? undefined : { relative: true }) },
   server: { proxy: { "/api": { target: peer }, "/prometheus": { target: peer }, "/readyz": { target: peer } } },
   // The first test of a file waits until all that it uses is read.
-  test: { include: ["src/**/*.test.{ts,tsx}"], testTimeout: 30_000 },
+  test: { include: ["src/**/*.test.{ts,tsx}"], testTimeout: 30_000, isolate: false, setupFiles: ["src/testSetup.ts"] },
 });
