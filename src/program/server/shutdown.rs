@@ -33,6 +33,8 @@ use super::systemd;
 const FAILED_GRACE: Duration = Duration::from_secs(3);
 /// The part of the grace period that is reserved for ending attempts and for the steps after that.
 const REST: Duration = Duration::from_secs(10);
+/// The least of it under a short grace period. A script needs seconds to end, and its task is lost if that is not reported.
+const REST_MIN: Duration = Duration::from_secs(6);
 /// The part of [`REST`] that is reserved for the steps after the attempts.
 const LAST_STEPS: Duration = Duration::from_secs(4);
 /// The time limit for each of the short steps.
@@ -97,6 +99,11 @@ impl Limits {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
+    /// The time that is reserved for ending attempts and for the steps after that.
+    fn rest(&self) -> Duration {
+        (self.grace / 2).clamp(REST_MIN, REST)
+    }
+
     fn step(&self) -> Duration {
         STEP.min(self.left().max(Duration::from_millis(200)))
     }
@@ -120,7 +127,7 @@ async fn in_order(
     services.ended("api", limits.step()).await;
     services.ended("collectors", limits.step()).await;
 
-    let for_attempts = limits.left().saturating_sub(REST.min(limits.grace / 2));
+    let for_attempts = limits.left().saturating_sub(limits.rest());
     announce_wait(&running_tasks(handle), for_attempts);
     // Commands get this time, too, because a handover loses their result and some of their output.
     if !services.ended("executors", for_attempts).await {
