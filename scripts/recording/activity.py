@@ -4,6 +4,7 @@ import random
 import struct
 import time
 import urllib.parse
+from collections.abc import Callable
 from pathlib import Path
 from string import Template
 from typing import Any
@@ -12,7 +13,6 @@ from control_plane import Failure, Peer, certify, say, until
 
 from recording.services import Services
 
-DOCUMENTS = Template(Path(__file__).with_name("documents.yaml").read_text())
 PHASES = ["saved", "logged"]
 PEER_METRICS = {"saved": "rscaler_raft_term", "logged": "rscaler_raft_has_leader"}
 # Paths are relative to /api/v1/.
@@ -20,6 +20,8 @@ PROMETHEUS = "../../prometheus/api/v1"
 
 
 class Activity:
+    FILES: tuple[str, ...] = ("documents.yaml",)
+
     def __init__(self, peer: Peer, binary: Path, work: Path, services: Services, net: str) -> None:
         self.peer = peer
         self.binary = binary
@@ -31,13 +33,14 @@ class Activity:
         self.net = net
         self.yaml = ""
         self.waiting_runs: dict[str, str] = {}
+        self.queued_runs: set[str] = set()
         self.objects: list[str] = []
 
     def send(self, method: str, path: str, body: object = None) -> Any:
         return self.peer.send(method, f"/api/v1/{path}", body)
 
-    def fill(self, phase: str) -> None:
-        steps = (
+    def steps(self) -> list[Callable[[str], None]]:
+        return [
             self.apply,
             self.push_project,
             self.write_series,
@@ -45,22 +48,28 @@ class Activity:
             self.run,
             self.alert,
             self.scale,
-        )
-        for step in (*steps, self.wait_for_series):
+        ]
+
+    def fill(self, phase: str) -> None:
+        for step in (*self.steps(), self.wait_for_series):
             say(f"{phase}: {step.__name__}")
             step(phase)
 
+    def variables(self, phase: str) -> dict[str, str]:
+        return {
+            "phase": phase,
+            "result": self.result(phase),
+            "ip": self.services.ip,
+            "url": f"http://{self.services.address}",
+            "subnets": ", ".join(self.subnets),
+            "certificate": self.certificate,
+            "public_key": (self.work / "host.pub").read_text().strip(),
+            "peer_metric": PEER_METRICS[phase],
+        }
+
     def apply(self, phase: str) -> None:
-        yaml = DOCUMENTS.substitute(
-            phase=phase,
-            result=self.result(phase),
-            ip=self.services.ip,
-            url=f"http://{self.services.address}",
-            subnets=", ".join(self.subnets),
-            certificate=self.certificate,
-            public_key=(self.work / "host.pub").read_text().strip(),
-            peer_metric=PEER_METRICS[phase],
-        )
+        documents = "".join(Path(__file__).with_name(name).read_text() for name in self.FILES)
+        yaml = Template(documents).substitute(self.variables(phase))
         changes = self.peer.exchange(
             "POST", "/api/v1/apply", yaml.encode(), {"Content-Type": "application/yaml"}
         )["changes"]
@@ -82,7 +91,7 @@ class Activity:
         # An action of this type exists only in the run of a terminal.
         recorded = kinds_and_types | {("action", "terminal")}
         if offered != recorded:
-            raise Failure(f"documents.yaml and the release differ in {offered ^ recorded}")
+            raise Failure(f"{', '.join(self.FILES)} and the release differ in {offered ^ recorded}")
 
     def push_project(self, phase: str) -> None:
         tree = self.work / phase / "ops"
@@ -142,17 +151,20 @@ class Activity:
             "a machine to drain", lambda: any(one.get("waiting") for one in self.machines(phase, "leaving"))
         )
 
+    def selectors(self, phase: str) -> list[str]:
+        of_cluster = [
+            f'{metric}{{cluster="{phase}"}}'
+            for metric in ("node_load1", "shop_orders_total", "probe_success")
+        ]
+        return [*of_cluster, f"{phase}_queue_length", PEER_METRICS[phase]]
+
     def series_paths(self, phase: str, end_ms: int) -> list[str]:
         times = f"from={self.began_ms}&to={end_ms}"
         paths = [
             f"clusters/{phase}/counters/{phase}-{name}/samples?{times}" for name in ("push", "ssh", "query")
         ]
         paths += [f"clusters/{cluster}/scaling/samples?{times}" for cluster in (phase, f"{phase}-machines")]
-        selectors = [
-            f'{metric}{{cluster="{phase}"}}'
-            for metric in ("node_load1", "shop_orders_total", "probe_success")
-        ]
-        for selector in [*selectors, f"{phase}_queue_length", PEER_METRICS[phase]]:
+        for selector in self.selectors(phase):
             paths.append(
                 f"{PROMETHEUS}/query?query={urllib.parse.quote(selector + '[1d]')}&time={end_ms // 1000}"
             )

@@ -1,4 +1,4 @@
-"""What recorded peers call: an EC2 API, receivers of messages and an exporter, at one address on loopback."""
+"""What recorded peers call: an EC2 API, a bucket, receivers of messages and an exporter, at one address on loopback."""
 
 import re
 import socket
@@ -18,6 +18,7 @@ REQUIREMENTS = Path(__file__).resolve().parents[2] / "tests/support/ec2/requirem
 REGION = "eu-west-1"
 PORT = 7790
 MOTO_PORT = 7791
+BUCKET = "backups"
 METRICS = """# HELP shop_orders_total Orders so far.
 # TYPE shop_orders_total counter
 shop_orders_total{country="de",payment="card"} 17
@@ -30,14 +31,13 @@ class Services(ThreadingHTTPServer):
         super().__init__((ip, PORT), Handler)
         self.ip = ip
         self.address = f"{ip}:{PORT}"
+        self.moto_url = f"http://{ip}:{MOTO_PORT}"
         self.ec2_answers: dict[str, str] = {}
         self.draining: set[str] = set()
         self.called_hooks: set[str] = set()
 
     def ask_moto(self, body: str, authorization: str) -> tuple[int, str]:
-        request = urllib.request.Request(
-            f"http://{self.ip}:{MOTO_PORT}/", body.encode(), {"Authorization": authorization}
-        )
+        request = urllib.request.Request(f"{self.moto_url}/", body.encode(), {"Authorization": authorization})
         try:
             with HTTP.open(request) as response:
                 return 200, response.read().decode()
@@ -68,6 +68,11 @@ class Services(ThreadingHTTPServer):
             return found[1]
         raise Failure(f"moto answered {parameters} with {xml}")
 
+    def create_bucket(self) -> None:
+        authorization = "AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/s3/aws4_request, Signature=0"
+        request = urllib.request.Request(f"{self.moto_url}/{BUCKET}", headers={"Authorization": authorization}, method="PUT")
+        HTTP.open(request).close()
+
     def create_network(self, net: str) -> tuple[list[str], str]:
         """Returns two subnets for `machine_addresses`, and a target group."""
         vpc = self.create("ec2", "vpcId", Action="CreateVpc", CidrBlock=f"{net}.0/24")
@@ -88,8 +93,14 @@ class Services(ThreadingHTTPServer):
         )
 
 
+def pool_addresses(net: str, pool: int) -> list[str]:
+    return [f"{net}.{60 + 2 * pool + number}" for number in range(2)]
+
+
 def machine_addresses(net: str) -> list[str]:
-    return [f"{net}.{first + number}" for first in (20, 36) for number in range(5)]
+    """Those of EC2 and of two pools. One sshd listens on at most 16 addresses."""
+    of_ec2 = [f"{net}.{first + number}" for first in (20, 36) for number in range(5)]
+    return of_ec2 + pool_addresses(net, 0) + pool_addresses(net, 1)
 
 
 class Handler(BaseHTTPRequestHandler):

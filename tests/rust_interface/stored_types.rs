@@ -1,10 +1,10 @@
 //! Finds the mistakes in `#[stored]` and `#[since]` that the compiler can't see.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use syn::{Attribute, Fields, Item};
+use syn::{Attribute, Expr, ExprLit, Fields, Item, Lit};
 
 use crate::{parse, read_sources, record, releases};
 
@@ -50,6 +50,43 @@ fn marks() -> Vec<Mark> {
     marks
 }
 
+/// The lines `level NAME` and `level NAME = NUMBER` for the constants in a file.
+fn levels(file: syn::File) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    for item in file.items {
+        let Item::Const(level) = item else { continue };
+        lines.insert(format!("level {}", level.ident));
+        // The number of `FEATURE_LEVEL` rises, so a release does not fix it.
+        if level.ident != "FEATURE_LEVEL"
+            && let Expr::Lit(ExprLit { lit: Lit::Int(number), .. }) = &*level.expr
+        {
+            lines.insert(format!("level {} = {}", level.ident, number.base10_digits()));
+        }
+    }
+    lines
+}
+
+fn numbers_of_levels(lines: &BTreeSet<String>) -> BTreeMap<&str, u16> {
+    let levels = lines.iter().filter_map(|line| line.strip_prefix("level ")?.split_once(" = "));
+    levels.map(|(name, number)| (name, number.parse().unwrap())).collect()
+}
+
+/// The new lines whose level is not above all released ones. Peers compare numbers, so a new name is not enough.
+fn new_without_a_new_level<'a>(today: &'a BTreeSet<String>, released: &BTreeSet<String>) -> Vec<&'a str> {
+    let newest = numbers_of_levels(released).into_values().max().expect("no release has numbered levels");
+    let numbers = numbers_of_levels(today);
+    let mut wrong = Vec::new();
+    for line in today.iter().filter(|line| !released.contains(*line)) {
+        let level = line.split([' ', ',']).nth(1).unwrap();
+        // A new type has only counts. The field or variant that holds it has the level.
+        let is_type = level.starts_with("fields=") || level.starts_with("variants=");
+        if !is_type && numbers.get(level).is_none_or(|number| *number <= newest) {
+            wrong.push(line.as_str());
+        }
+    }
+    wrong
+}
+
 /// Otherwise a renamed field would get another tag, and no test would notice.
 #[test]
 fn each_tagged_field_has_golden_bytes() {
@@ -66,11 +103,7 @@ fn each_tagged_field_has_golden_bytes() {
 #[test]
 fn todays_new_fields_and_variants_have_a_level_that_no_release_knows() {
     let mut today: BTreeSet<_> = marks().iter().map(|it| format!("{} {}", it.place, it.arguments)).collect();
-    for item in parse(Path::new("raft/model/level/mod.rs")).items {
-        if let Item::Const(level) = item {
-            today.insert(format!("level {}", level.ident));
-        }
-    }
+    today.extend(levels(parse(Path::new("raft/model/level/mod.rs"))));
     record("stored.txt", &today);
     // Stored bytes have the name of a type only in the tags of its later fields, so one without these could be renamed.
     let old_names: Vec<_> =
@@ -83,8 +116,36 @@ fn todays_new_fields_and_variants_have_a_level_that_no_release_knows() {
 
     let changed: Vec<_> = released.difference(&today).collect();
     assert!(changed.is_empty(), "released counts and levels must stay: {changed:?}");
-    for new in today.difference(&released) {
-        let level = new.split([' ', ',']).nth(1).unwrap();
-        assert!(!released.contains(&format!("level {level}")), "`{new}` is new, so it needs a new level");
+    let wrong = new_without_a_new_level(&today, &released);
+    assert!(
+        wrong.is_empty(),
+        "these are new, so they need a constant in raft/model/level with a number that no release has: {wrong:?}"
+    );
+}
+
+#[test]
+fn a_new_name_for_a_released_level_is_not_a_new_level() {
+    let source = "const FEATURE_LEVEL: u16 = 10; const OLDER: u16 = 9; const OLD: u16 = 10;";
+    let released = levels(syn::parse_file(source).unwrap());
+    for (constant, mark, is_refused) in [
+        ("const NEW: u16 = 11;", "Row.field NEW", false),
+        ("const NEW: u16 = 11;", "Command.Variant NEW,fields=2", false),
+        ("", "Row fields=2", false),
+        ("", "Row.field OLD", true),
+        ("const NEW: u16 = 10;", "Row.field NEW", true),
+        ("const NEW: u16 = 10;", "Command.Variant NEW,fields=2", true),
+        ("const NEW: u16 = 9;", "Row.field NEW", true),
+        ("const NEW: u16 = OLD;", "Row.field NEW", true),
+        ("", "Row.field 10", true),
+        ("", "Row.field FEATURE_LEVEL", true),
+        ("", "Row.field DECLARED_ELSEWHERE", true),
+        // A kind of object names its level without a mark, so the constant itself is refused.
+        ("const NEW: u16 = 10;", "level NEW", true),
+    ] {
+        let mut today = levels(syn::parse_file(&format!("{source} {constant}")).unwrap());
+        today.insert(mark.to_string());
+        let wrong = new_without_a_new_level(&today, &released);
+        assert_eq!(wrong.contains(&mark), is_refused, "{constant} {mark}");
+        assert_eq!(wrong.is_empty(), !is_refused, "{constant} {mark}: {wrong:?}");
     }
 }

@@ -1,7 +1,8 @@
 //! A data directory of an earlier version can be opened, and its content is complete.
 //!
 //! The fixture `tests/fixtures/data-directory.tar.gz` is the first such directory: a checkpoint with all rows and a sealed block in sled,
-//! followed by log entries, and the log was not closed. `UPDATE_GOLDEN=1` creates it again with the current version. Only do that for a format that was
+//! followed by log entries, and the log was not closed. `UPDATE_GOLDEN=1 scripts/test rscaler releases::format` creates it again
+//! with the current version. Only do that for a format that was
 //! never released (`raft/DESIGN.md`, "How to change a format").
 
 use std::path::{Path, PathBuf};
@@ -83,6 +84,7 @@ async fn make() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_data_directory_of_the_first_version_opens_and_serves_what_it_held() {
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         make().await;

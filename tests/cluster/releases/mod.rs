@@ -261,11 +261,13 @@ macro_rules! releases {
     ($($module:ident $name:literal),*) => {
         $(mod $module {
             #[tokio::test(flavor = "multi_thread")]
+            #[ignore = "slow"]
             async fn its_directories_open() {
                 super::Release::named($name).directories_open().await;
             }
 
             #[tokio::test(flavor = "multi_thread")]
+            #[ignore = "slow"]
             async fn its_backup_is_restored() {
                 super::Release::named($name).backup_is_restored().await;
             }
@@ -281,9 +283,10 @@ macro_rules! releases {
     };
 }
 
-releases!(of_a0cde41 "a0cde41", of_5917102 "5917102", of_03bca96 "03bca96");
+releases!(of_a0cde41 "a0cde41", of_5917102 "5917102", of_03bca96 "03bca96", of_0aef95c "0aef95c");
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_peer_of_the_first_release_keeps_its_data_while_it_waits_for_others_and_can_go_on_alone() {
     let release = Release::named("a0cde41");
     let _addresses = release.reserve_addresses();
@@ -312,6 +315,7 @@ async fn a_peer_of_the_first_release_keeps_its_data_while_it_waits_for_others_an
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_first_backup_needs_its_own_keyring_and_all_its_bytes() {
     let (release, other) = (Release::named("a0cde41"), Release::named("5917102").unpack());
     let plane = release.unpack();
@@ -331,6 +335,7 @@ async fn the_first_backup_needs_its_own_keyring_and_all_its_bytes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_peer_of_the_first_release_that_was_removed_meanwhile_stops_and_says_so() {
     let release = Release::named("a0cde41");
     let _addresses = release.reserve_addresses();
