@@ -15,6 +15,7 @@ pub mod node_access;
 pub mod server;
 
 mod auth;
+mod blocking;
 mod changes;
 mod failed_logins;
 mod limits;

@@ -11,6 +11,7 @@ use tokio::sync::{broadcast, watch};
 
 use rscaler_command::{Outcome, Proposal};
 use rscaler_state::{Notice, State, View};
+use rscaler_util::erased::Erased;
 
 /// How many batches of notices are kept for a slow subscriber. If it misses more, it has to read the whole state again.
 const NOTICES_BEHIND_MAX: usize = 4096;
@@ -28,7 +29,7 @@ pub struct Committed {
 
 /// The replicated state as this peer has applied it.
 pub struct SharedState {
-    state: RwLock<State>,
+    state: Erased<RwLock<State>>,
     applied: watch::Sender<u64>,
     committed: broadcast::Sender<Committed>,
     /// Only the batches that may change which work peers have.
@@ -42,7 +43,7 @@ impl SharedState {
     /// Shares `state`, to which the log up to `index` has been applied.
     pub fn new(state: State, index: u64) -> Arc<SharedState> {
         Arc::new(SharedState {
-            state: RwLock::new(state),
+            state: Erased::new(RwLock::new(state)),
             applied: watch::Sender::new(index),
             committed: broadcast::Sender::new(NOTICES_BEHIND_MAX),
             work: broadcast::Sender::new(NOTICES_BEHIND_MAX),

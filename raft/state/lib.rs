@@ -264,6 +264,15 @@ impl State {
         blocks: impl IntoIterator<Item = BlockMeta>,
         applied: u64,
     ) -> Result<State, LoadError> {
+        State::load_erased(&mut rows.into_iter(), &mut blocks.into_iter(), applied)
+    }
+
+    /// Not generic, so that it is compiled once and not in each crate that loads a state.
+    fn load_erased(
+        rows: &mut dyn Iterator<Item = (Vec<u8>, Vec<u8>)>,
+        blocks: &mut dyn Iterator<Item = BlockMeta>,
+        applied: u64,
+    ) -> Result<State, LoadError> {
         let mut state = State::new();
         let mut of_series = Vec::new();
         for (key, value) in rows {

@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use rscaler_util::backoff;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -192,26 +193,28 @@ enum Event {
 
 impl Supervisor {
     /// Runs until all [`Java`] handles are dropped. If the future is dropped, the child is killed.
-    pub async fn run(mut self) {
-        loop {
-            let wake = self.wake();
-            let event = async {
-                match &mut self.child {
-                    Some(child) => child.events.recv().await.unwrap_or(Event::Ended),
-                    None => std::future::pending().await,
+    pub fn run(mut self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            loop {
+                let wake = self.wake();
+                let event = async {
+                    match &mut self.child {
+                        Some(child) => child.events.recv().await.unwrap_or(Event::Ended),
+                        None => std::future::pending().await,
+                    }
+                };
+                tokio::select! {
+                    biased;
+                    event = event => self.event(event),
+                    ask = self.asks.recv() => match ask {
+                        Some(ask) => self.take(ask),
+                        None => break,
+                    },
+                    () = sleep_until(wake) => self.tend(),
                 }
-            };
-            tokio::select! {
-                biased;
-                event = event => self.event(event),
-                ask = self.asks.recv() => match ask {
-                    Some(ask) => self.take(ask),
-                    None => break,
-                },
-                () = sleep_until(wake) => self.tend(),
             }
-        }
-        self.end("this peer is stopping");
+            self.end("this peer is stopping");
+        })
     }
 
     fn wake(&self) -> Instant {

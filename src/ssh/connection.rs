@@ -1,10 +1,12 @@
 //! An authenticated SSH connection and its sessions.
 
+use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use rscaler_util::erased::Erased;
 use russh::{ChannelOpenFailure, Disconnect};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Semaphore, oneshot, watch};
@@ -30,8 +32,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(8);
 /// A kept connection to one node. Cheap to clone; all clones share the connection.
 #[derive(Clone)]
 pub struct Connection {
-    pub(super) inner: Arc<Inner>,
-    _use: Arc<InUse>,
+    pub(super) inner: Erased<InUse>,
 }
 
 pub(super) struct Inner {
@@ -64,13 +65,21 @@ pub(super) struct Inner {
 }
 
 /// Counts the users of a connection, so that one in use is not closed as idle.
-struct InUse(Arc<Inner>);
+pub(super) struct InUse(Arc<Inner>);
 
 impl InUse {
-    fn new(inner: &Arc<Inner>) -> Arc<Self> {
+    fn new(inner: &Arc<Inner>) -> Self {
         inner.uses.fetch_add(1, Ordering::SeqCst);
         *inner.last_used.lock() = Instant::now();
-        Arc::new(Self(inner.clone()))
+        Self(inner.clone())
+    }
+}
+
+impl Deref for InUse {
+    type Target = Arc<Inner>;
+
+    fn deref(&self) -> &Arc<Inner> {
+        &self.0
     }
 }
 
@@ -93,7 +102,7 @@ pub(super) enum OpenError {
 
 impl Connection {
     pub(super) fn from_inner(inner: &Arc<Inner>) -> Self {
-        Self { inner: inner.clone(), _use: InUse::new(inner) }
+        Self { inner: Erased::new(InUse::new(inner)) }
     }
 
     pub(super) fn dialled(&self) -> &Dialled {

@@ -21,6 +21,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use rscaler_util::backoff::{pause, varied_pause};
+use rscaler_util::erased::Erased;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -60,8 +61,9 @@ pub enum Urgency {
 }
 
 /// All connections of this peer. Cheap to clone.
+// The inner `Arc` is for the futures that the pool spawns.
 #[derive(Clone)]
-pub struct Pool(Arc<Shared>);
+pub struct Pool(Erased<Arc<Shared>>);
 
 struct Shared {
     dialer: Arc<Dialer>,
@@ -219,11 +221,11 @@ impl Slot {
 impl Pool {
     /// Creates an empty pool. The caller must run [`Pool::maintain`], and call [`Pool::shutdown`] at the end.
     pub fn new(options: Options, host_keys: Arc<dyn HostKeys>) -> Self {
-        Self(Arc::new(Shared {
+        Self(Erased::new(Arc::new(Shared {
             dialer: Arc::new(Dialer::new(options, host_keys)),
             slots: Mutex::default(),
             shut_down: CancellationToken::new(),
-        }))
+        })))
     }
 
     /// Returns the connection to `node`. Dials if there is none, or if the existing one belongs to another endpoint. Concurrent
@@ -342,21 +344,23 @@ impl Pool {
     }
 
     /// Closes idle connections, removes dead ones, and dials nodes on which a command must be ended, until the pool is shut down.
-    pub async fn maintain(&self) {
-        let options = &self.0.dialer.options;
-        let mut tick =
-            interval((options.idle_close / 10).clamp(Duration::from_millis(100), Duration::from_secs(5)));
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
-            tokio::select! {
-                biased;
-                () = self.0.shut_down.cancelled() => return,
-                _ = tick.tick() => {
-                    self.0.sweep();
-                    self.0.dial_for_orphans();
+    pub fn maintain(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let options = &self.0.dialer.options;
+            let mut tick =
+                interval((options.idle_close / 10).clamp(Duration::from_millis(100), Duration::from_secs(5)));
+            tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            loop {
+                tokio::select! {
+                    biased;
+                    () = self.0.shut_down.cancelled() => return,
+                    _ = tick.tick() => {
+                        self.0.sweep();
+                        self.0.dial_for_orphans();
+                    }
                 }
             }
-        }
+        })
     }
 
     /// Closes all connections and waits for them, at most 5 seconds. From now on all calls fail with [`Error::ShutDown`].

@@ -10,6 +10,7 @@ use warp::http::{HeaderMap, HeaderValue, header};
 use warp::reply::{Reply as _, Response};
 
 use super::endpoint::Answer;
+use crate::blocking;
 use rscaler_types::Problem;
 
 /// Smaller answers would save only a packet or two.
@@ -29,7 +30,7 @@ pub(super) async fn gzip(response: Response) -> Answer {
     }
     let (mut head, body) = response.into_parts();
     let plain = body.collect().await.map_err(|error| Problem::internal(&error))?.to_bytes();
-    let compressed = tokio::task::spawn_blocking(move || {
+    let compressed = blocking::spawn(move || {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::new(2));
         encoder.write_all(&plain).and_then(|()| encoder.finish())
     });

@@ -258,6 +258,10 @@ impl Endpoint {
     /// Sets the body, which may have one of several media types.
     pub(crate) fn body_as<T: ToSchema>(mut self, media: &[&str], required: Required) -> Endpoint {
         let schema = self.reference::<T>();
+        self.body_of(&schema, media, required)
+    }
+
+    fn body_of(mut self, schema: &RefOr<Schema>, media: &[&str], required: Required) -> Endpoint {
         let mut body = RequestBodyBuilder::new().required(Some(required));
         for media in media {
             body = body.content(*media, ContentBuilder::new().schema(Some(schema.clone())).build());

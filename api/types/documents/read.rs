@@ -33,33 +33,34 @@ pub fn read<T: DeserializeOwned>(value: Value) -> Result<T, FieldError> {
 /// Like [`read`], for an object from which the fields `taken` were removed before. They are listed among the known
 /// fields if a field is unknown.
 pub(crate) fn read_beside<T: DeserializeOwned>(value: Value, taken: &[&str]) -> Result<T, FieldError> {
-    serde_path_to_error::deserialize(value).map_err(|error| {
-        let mut pointer = String::new();
-        for segment in error.path().iter() {
-            match segment {
-                Segment::Seq { index } => pointer.push_str(&format!("/{index}")),
-                Segment::Map { key } => push_key(&mut pointer, key),
-                // If an enum is written as a string or has a tag, the variant's name is not a level of the document.
-                Segment::Enum { .. } | Segment::Unknown => {}
-            }
+    serde_path_to_error::deserialize(value).map_err(|error| explain(error, taken))
+}
+
+fn explain(error: serde_path_to_error::Error<serde_json::Error>, taken: &[&str]) -> FieldError {
+    let mut pointer = String::new();
+    for segment in error.path().iter() {
+        match segment {
+            Segment::Seq { index } => pointer.push_str(&format!("/{index}")),
+            Segment::Map { key } => push_key(&mut pointer, key),
+            // If an enum is written as a string or has a tag, the variant's name is not a level of the document.
+            Segment::Enum { .. } | Segment::Unknown => {}
         }
-        let is_outermost = pointer.matches('/').count() <= 1;
-        let detail = error.into_inner().to_string();
-        if let Some(field) = quoted_after(&detail, "missing field ") {
+    }
+    let is_outermost = pointer.matches('/').count() <= 1;
+    let detail = error.into_inner().to_string();
+    if let Some(field) = quoted_after(&detail, "missing field ") {
+        push_key(&mut pointer, field);
+        return FieldError::new(pointer, "this field is needed");
+    }
+    if let Some(field) = quoted_after(&detail, "unknown field ") {
+        if !pointer.ends_with(&format!("/{field}")) {
             push_key(&mut pointer, field);
-            return FieldError::new(pointer, "this field is needed");
         }
-        if let Some(field) = quoted_after(&detail, "unknown field ") {
-            if !pointer.ends_with(&format!("/{field}")) {
-                push_key(&mut pointer, field);
-            }
-            let known = detail.split_once("`, expected ").map_or("", |(_, known)| known);
-            let known =
-                known.split('`').skip(1).step_by(2).chain(taken.iter().copied().filter(|_| is_outermost));
-            return FieldError::new(pointer, with_odd_space_named(unknown_field(field, known)));
-        }
-        FieldError::new(pointer, with_odd_space_named(in_words(&detail)))
-    })
+        let known = detail.split_once("`, expected ").map_or("", |(_, known)| known);
+        let known = known.split('`').skip(1).step_by(2).chain(taken.iter().copied().filter(|_| is_outermost));
+        return FieldError::new(pointer, with_odd_space_named(unknown_field(field, known)));
+    }
+    FieldError::new(pointer, with_odd_space_named(in_words(&detail)))
 }
 
 /// Reads a field that may be absent or null, which are different values. Without this, serde reads null as absent.

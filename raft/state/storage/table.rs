@@ -62,8 +62,9 @@ struct Changes<K, V> {
     listed: Vec<K>,
     /// The same for the view that is being read.
     viewed: Vec<K>,
-    /// The old values of rows in that view that were changed or removed since it began.
-    kept: BTreeMap<K, Arc<V>>,
+    /// The old values of rows in that view that were changed or removed since it began. This map has the type of
+    /// [`Table::rows`], because each further type of B-tree is compiled anew for each table.
+    kept: BTreeMap<K, Row<V>>,
 }
 
 /// Which of the lists in [`Changes`] a row is in: two bits for each purpose.
@@ -93,7 +94,7 @@ impl<K: Ord + Clone, V> Changed<K, V> {
             if let Some(row) = row
                 && marks & viewed != 0
             {
-                changes.kept.insert(key.clone(), Arc::clone(&row.value));
+                changes.kept.insert(key.clone(), Row { value: Arc::clone(&row.value), marks: 0, size: 0 });
                 marks &= !viewed;
             }
             if marks & listed == 0 {
@@ -343,7 +344,7 @@ where
                     Some(Arc::clone(&row.value))
                 }
                 // The row was changed, removed or inserted again since the view began.
-                _ => changes.kept.remove(&key),
+                _ => changes.kept.remove(&key).map(|row| row.value),
             };
             let value = row.map(|row| Box::new(move || rscaler_codec::encode_plain(&*row)) as MakeValue);
             out.push(RowChange { key: key_bytes(self.prefix, &key), value });

@@ -24,6 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures::FutureExt;
 use futures::future::BoxFuture;
 use rscaler_api::node_access::NodeAccess;
 use rscaler_forward::Forwarder;
@@ -224,7 +225,7 @@ impl Running {
             (options.machine, Arc::clone(&observer), forwarder.clone()),
         ));
         let kept = Arc::clone(&jvms);
-        services.start_plain("jvms", async move { kept.run().await });
+        services.start_plain("jvms", async move { kept.run().await }.boxed());
 
         let terminals = Arc::new(Terminals::new(handle.clone(), lease.clone()));
         let access = node_access::Access::new(
@@ -255,14 +256,14 @@ impl Running {
             api_url: options.api_url,
         };
         let session = Session::new(handle.clone(), session, keeper, rscaler_handle::wall_clock);
-        services.start_apart("session", session.run(stops.drain.clone(), stops.session.clone()));
+        services.start_apart("session", session.run(stops.drain.clone(), stops.session.clone()).boxed());
 
         let leading = leadership::run(handle.clone(), rscaler_handle::wall_clock, stops.leadership.clone());
-        services.start_apart("leadership", leading);
+        services.start_apart("leadership", leading.boxed());
 
         let (watcher, watched, stopping) = (Arc::clone(&observer), lease.clone(), stops.drain.clone());
-        services.start_apart("steadiness", async move { watcher.watch(watched, stopping).await });
-        services.start_plain("verdicts", async move { observer.judge_regularly().await });
+        services.start_apart("steadiness", async move { watcher.watch(watched, stopping).await }.boxed());
+        services.start_plain("verdicts", async move { observer.judge_regularly().await }.boxed());
 
         let collectors = Collectors::new(
             handle.clone(),
@@ -298,7 +299,7 @@ impl Running {
         services.start_plain("executors", dispatcher.run(stops.drain.clone(), stops.attempts.clone()));
 
         let kept = pool.clone();
-        services.start_plain("connections", async move { kept.maintain().await });
+        services.start_plain("connections", async move { kept.maintain().await }.boxed());
 
         info!("peer {} runs", handle.local());
         Running { handle, control_plane, pool, services, stops, grace: options.grace }

@@ -14,7 +14,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 pub(super) fn after(
     handle: &Handle,
     stop: &CancellationToken,
-    work: impl Future<Output = ()> + Send + 'static,
+    work: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, ()> {
     let (handle, stop) = (handle.clone(), stop.clone());
     let resumed = async move {

@@ -11,8 +11,10 @@ use rscaler_types::{
     ConnectionQuestion, ConnectionStep, GivenAnswer, JvmAnswer, JvmQuestion, ListedTasks, Mbeans,
     PeerQuestion, Subject, TaskInput,
 };
+use rscaler_util::erased::Erased;
 use serde::Deserialize;
 use tokio::runtime::Handle as Runtime;
+use tokio::task::JoinHandle;
 
 use crate::diagnosis::{Machine, MemoryDemand};
 use crate::steadiness::Observer;
@@ -28,7 +30,7 @@ use rscaler_ssh::{Pool, Secret};
 const ANSWERS_MAX: usize = 8;
 
 /// Answers questions of other peers.
-pub(crate) struct PeerAnswerer(Arc<Inner>);
+pub(crate) struct PeerAnswerer(Erased<Inner>);
 
 struct Inner {
     handle: Handle,
@@ -92,7 +94,7 @@ impl PeerAnswerer {
             parser: tokio::sync::Semaphore::new(1),
             runtime: Runtime::current(),
         };
-        Arc::new(PeerAnswerer(Arc::new(inner)))
+        Arc::new(PeerAnswerer(Erased::new(inner)))
     }
 }
 
@@ -234,8 +236,14 @@ impl Answerer for PeerAnswerer {
         if question.version != PeerQuestion::VERSION {
             return Err("the question is of a newer version: upgrade this peer".to_string());
         }
-        let inner = Arc::clone(&self.0);
-        let answered = self.0.runtime.spawn(async move { inner.answer(question.about).await });
-        answered.await.map_err(|error| error.to_string())?
+        self.spawn(question.about).await.map_err(|error| error.to_string())?
+    }
+}
+
+impl PeerAnswerer {
+    /// Apart from the trait's method, in which the compiler takes seconds to prove that this future is `Send`.
+    fn spawn(&self, about: Subject) -> JoinHandle<Result<Vec<u8>, String>> {
+        let inner = self.0.clone();
+        self.0.runtime.spawn(async move { inner.answer(about).await })
     }
 }

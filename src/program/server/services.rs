@@ -1,10 +1,11 @@
 //! The futures that run as long as the process, with their names.
 
 use std::collections::HashMap;
-use std::future::Future;
 use std::thread;
 use std::time::Duration;
 
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use rscaler_raft::engine::priority::raise_priority;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
@@ -12,7 +13,7 @@ use tokio::task::{Id, JoinError, JoinSet};
 use tokio::time::{Instant, timeout_at};
 use tracing::{debug, warn};
 
-/// Running services. Each has its own signal to end.
+/// Running services. Each has its own signal to end. They are boxed, so that the code that runs one is compiled once.
 #[derive(Default)]
 pub(super) struct Services {
     running: JoinSet<Result<(), String>>,
@@ -22,31 +23,19 @@ pub(super) struct Services {
 type Ended = Result<(Id, Result<(), String>), JoinError>;
 
 impl Services {
-    pub(super) fn start<F>(&mut self, name: &'static str, service: F)
-    where
-        F: Future<Output = Result<(), String>> + Send + 'static,
-    {
+    pub(super) fn start(&mut self, name: &'static str, service: BoxFuture<'static, Result<(), String>>) {
         let id = self.running.spawn(service).id();
         self.names.insert(id, name);
     }
 
     /// Starts a service that returns nothing.
-    pub(super) fn start_plain<F>(&mut self, name: &'static str, service: F)
-    where
-        F: Future<Output = ()> + Send + 'static,
-    {
-        self.start(name, async move {
-            service.await;
-            Ok(())
-        });
+    pub(super) fn start_plain(&mut self, name: &'static str, service: BoxFuture<'static, ()>) {
+        self.start(name, service.map(Ok).boxed());
     }
 
     /// Starts a service on its own thread with a higher priority. For services that must act in time, or other peers
     /// would think that this one is down. Other work must not delay them.
-    pub(super) fn start_apart<F>(&mut self, name: &'static str, service: F)
-    where
-        F: Future<Output = ()> + Send + 'static,
-    {
+    pub(super) fn start_apart(&mut self, name: &'static str, service: BoxFuture<'static, ()>) {
         let (mut end, ended) = oneshot::channel();
         let spawned = thread::Builder::new().name(name.to_string()).spawn(move || {
             raise_priority();
@@ -67,10 +56,11 @@ impl Services {
             });
             let _ = end.send(Ok(()));
         });
-        self.start(name, async move {
+        let waiting = async move {
             spawned.map_err(|error| format!("no thread: {error}"))?;
             ended.await.unwrap_or(Err("its thread panicked".to_string()))
-        });
+        };
+        self.start(name, waiting.boxed());
     }
 
     /// Waits until a service ends that was not told to, and returns the reason. Cancel safe.

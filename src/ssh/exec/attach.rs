@@ -4,6 +4,7 @@
 //! SIGPIPE when the server closes its own ends: it goes on, and waits once the pipes are full. Another session opens the same pipes
 //! through `/proc`. This needs Linux, and pipes that belong to the user, as OpenSSH makes them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -31,7 +32,7 @@ impl Connection {
             let request = Request { args, timeout, ..Request::new(script::ATTACH) };
             // It takes no place among the commands of the connection: those that read the marker need them.
             let deadline = Instant::now() + request.start_within;
-            start::begin(self.inner.clone(), request, deadline).await
+            start::begin(Arc::clone(&self.inner), request, deadline).await
         })
     }
 }

@@ -53,7 +53,7 @@ pub(super) async fn prepare(connection: &Connection, mut request: Request) -> Re
             return Err(inner.took_too_long(what, request.start_within));
         }
     };
-    prepare_in(inner.clone(), request, deadline, Some(place)).await
+    prepare_in(Arc::clone(inner), request, deadline, Some(place)).await
 }
 
 /// Starts a request that takes no place among the connection's commands.

@@ -16,6 +16,7 @@ use rscaler_state::State;
 use warp::http::{HeaderValue, header};
 
 use super::project_scripts;
+use crate::blocking;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::runs::act;
@@ -113,7 +114,7 @@ async fn in_turn<T: Send + 'static>(
     read: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Problem> {
     let turn = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
-    tokio::task::spawn_blocking(move || (read(), turn).0).await.map_err(|error| Problem::internal(&error))
+    blocking::spawn(move || (read(), turn).0).await.map_err(|error| Problem::internal(&error))
 }
 
 async fn files(request: Request) -> Answer {

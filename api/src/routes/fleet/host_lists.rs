@@ -6,6 +6,7 @@ use rscaler_types::Problem;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -67,7 +68,7 @@ async fn parse(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let HostListText { text } = request.json().await?;
     let turn = request.ctx.queries().acquire(&request.caller()?.actor).await?;
-    let parsed = tokio::task::spawn_blocking(move || {
+    let parsed = blocking::spawn(move || {
         let _turn = turn;
         let mut notes = Notes::default();
         reply::ok(&match pasted::read(&text, &mut notes) {

@@ -5,6 +5,7 @@ use std::time::Instant;
 use rscaler_model::{Kind, Spec, ValidationErrors};
 
 use super::scaling_replay::{self, TIMEOUT};
+use crate::blocking;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::Answer;
 use crate::routes::prometheus::querier_for;
@@ -30,7 +31,7 @@ pub(super) async fn preview(mut request: Request) -> Answer {
     let (mut queriers, _cancel): (Vec<_>, Vec<_>) =
         queriers.collect::<Result<Vec<_>, _>>()?.into_iter().unzip();
     let (reader, expressions, now) = (handle.clone(), options.clone(), request.ctx.now());
-    let readings = tokio::task::spawn_blocking(move || {
+    let readings = blocking::spawn(move || {
         let _turn = turn;
         rscaler_querier::policy::read(&reader, &cluster, &expressions, now, || queriers.remove(0))
     });

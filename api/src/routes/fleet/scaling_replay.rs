@@ -14,6 +14,7 @@ use rscaler_promql::Value;
 use rscaler_series::{Agg, Limits, Query, Selector, VALUE_MAX};
 use rscaler_state::{ACTUAL, SCALING_COUNTER, State, measure_instance, scaling_place};
 
+use crate::blocking;
 use crate::limits::fair::FairPermit;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::Answer;
@@ -217,7 +218,7 @@ impl Reader<'_> {
             (querier.within(&history.policy.cluster), text.to_string(), Arc::clone(self.turn));
         let step = history.rules[rule].interval.as_millis() as i64;
         let (from, to) = (self.from + (-self.from).rem_euclid(step), self.to - 1);
-        let answer = tokio::task::spawn_blocking(move || {
+        let answer = blocking::spawn(move || {
             let _turn = turn;
             rscaler_promql::Query::parse(&text)?.range(&querier, from.min(to), to, step, &querier.options())
         });
@@ -295,7 +296,7 @@ pub(super) async fn replay(
             ));
         }
     }
-    let tested = tokio::task::spawn_blocking(move || (simulate(name, &history, to), turn).0);
+    let tested = blocking::spawn(move || (simulate(name, &history, to), turn).0);
     tested.await.map_err(|error| Problem::internal(&error))
 }
 

@@ -19,6 +19,7 @@ use warp::http::StatusCode;
 use self::form::Form;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
+use crate::blocking;
 use crate::request::Request;
 use rscaler_access::{Access, VIEW};
 use rscaler_types::{Problem, ResourceRef, Time};
@@ -262,7 +263,7 @@ async fn with_querier(
     let turn = tokio::time::timeout_at(deadline.into(), request.ctx.queries().acquire(&caller.actor));
     let turn = turn.await.map_err(|_| timed_out("it has waited too long for other queries"))??;
     let (querier, _cancel) = querier_for(request, deadline)?;
-    let done = tokio::task::spawn_blocking(move || (work(&querier, &form), turn).0);
+    let done = blocking::spawn(move || (work(&querier, &form), turn).0);
     reply::text("application/json", done.await.map_err(|error| Problem::internal(&error))??)
 }
 

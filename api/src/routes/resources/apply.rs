@@ -15,6 +15,7 @@ use super::documents::{self, Documents, Wanted};
 use super::reply;
 use super::ssh_keys;
 use super::write::{at_document, present};
+use crate::blocking;
 use crate::request::{Request, labels};
 use crate::routes::endpoint::{Answer, Endpoint};
 use rscaler_access::{ADMINISTER, Access};
@@ -61,7 +62,7 @@ async fn apply(mut request: Request) -> Answer {
     let body = request.bytes(request.ctx.limits().document_bytes_max).await?;
     // Parsing a few MiB of YAML keeps a thread busy for a while, and takes much more memory than the text itself.
     let place = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
-    let read = tokio::task::spawn_blocking(move || {
+    let read = blocking::spawn(move || {
         let _place = place;
         documents::read(media.as_deref(), &body)
     });

@@ -11,6 +11,7 @@ use rscaler_querier::Querier;
 use rscaler_types::{Extended, GrafanaImport, Problem, SampleCheck};
 use serde_json::Value;
 
+use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::prometheus::{TIMEOUT_MAX, querier_for};
@@ -53,7 +54,7 @@ async fn convert(mut request: Request) -> Answer {
     let turn = request.ctx.queries().acquire(&request.caller()?.actor).await?;
     let (querier, _cancel) = querier_for(&request, Instant::now() + TIMEOUT_MAX / 2)?;
     let stored = Stored { querier, now_ms: request.ctx.now_exactly().0 };
-    let converted = tokio::task::spawn_blocking(move || {
+    let converted = blocking::spawn(move || {
         let _turn = turn;
         // Published files may have a field twice. As in Grafana, the last one counts.
         let source = serde_json::from_slice(&body).map(GrafanaDashboard);

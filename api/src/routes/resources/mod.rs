@@ -45,6 +45,7 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use crate::request::{Query, Request, missing};
 use rscaler_access::{Access, right_to_change};
+use rscaler_state::State;
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 use rscaler_types::{Document, List, Patch, Resource};
@@ -70,7 +71,8 @@ fn endpoints_of<T: Document>() -> Vec<Endpoint> {
     let one = format!("{many}/{{name}}");
     let reads = if kind.is_of_access() { Access::VIEWER } else { Access::VIEWER.somewhere() };
     let writes = right_to_change(kind);
-    let mut list = Endpoint::get(&many, reads, &format!("Lists {}, by name", kind.plural()), list::<T>)
+    let handler = move |request| list(kind, filters_of::<T>, request);
+    let mut list = Endpoint::get(&many, reads, &format!("Lists {}, by name", kind.plural()), handler)
         .pages()
         .query("selector", "Only objects with these labels, such as `app=web,tier!=db,owner,!old`.")
         .query("name", "Only the object of this name. If there is none, the list is empty.");
@@ -112,31 +114,38 @@ fn endpoints_of<T: Document>() -> Vec<Endpoint> {
     ]
 }
 
-async fn list<T: Document>(request: Request) -> Answer {
+/// Whether an object passes the filters that its kind has of its own.
+type Filters = Box<dyn Fn(&State, &Object) -> bool + Send>;
+
+fn filters_of<T: Document>(query: &mut Query) -> Filters {
+    let mut filters = Vec::new();
+    for (parameter, _, passes) in T::FILTERS {
+        filters.extend(query.text(parameter).map(|wanted| (*passes, wanted)));
+    }
+    Box::new(move |state, object| {
+        let passes_all = |it: &T::Content| filters.iter().all(|(passes, wanted)| passes(it, state, wanted));
+        filters.is_empty() || T::look_at(&object.spec, passes_all) == Some(true)
+    })
+}
+
+async fn list(kind: Kind, filters_of: fn(&mut Query) -> Filters, request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
     let cursor = cursor::<Name>(&mut query)?;
     let selector = query.value::<LabelSelector>("selector")?.unwrap_or_default();
     let only = query.text("name");
-    let mut filters = Vec::new();
-    for (parameter, _, passes) in T::FILTERS {
-        filters.extend(query.text(parameter).map(|wanted| (passes, wanted)));
-    }
+    let filters = filters_of(&mut query);
     query.finish()?;
     let caller = request.caller()?;
     let mut found: Vec<(Name, Arc<Object>)> = request.ctx.handle().read(|state| {
         state
-            .objects_of(T::KIND)
+            .objects_of(kind)
             .filter(|(name, _)| cursor.as_ref().is_none_or(|cursor| *name > cursor))
             .filter(|(name, _)| only.as_ref().is_none_or(|only| name.as_str() == only))
             .filter(|(name, object)| !caller::is_login(object) || caller::caller(state, name).is_some())
             .filter(|(_, object)| selector.matches(&object.meta.labels))
-            .filter(|(_, object)| {
-                let passes_all =
-                    |it: &T::Content| filters.iter().all(|(passes, wanted)| passes(it, state, wanted));
-                filters.is_empty() || T::look_at(&object.spec, passes_all) == Some(true)
-            })
-            .filter(|(name, _)| caller.sees(state, &ResourceRef::Object(T::KIND, (*name).clone())))
+            .filter(|(_, object)| filters(state, object))
+            .filter(|(name, _)| caller.sees(state, &ResourceRef::Object(kind, (*name).clone())))
             .take(limit + 1)
             .map(|(name, object)| (name.clone(), Arc::clone(object)))
             .collect()

@@ -8,6 +8,7 @@ use argon2::{Algorithm, Argon2, Params, Version};
 use rscaler_model::{Name, Object, PasswordHash as StoredHash, Spec};
 
 use super::convert::Prepared;
+use crate::blocking;
 use crate::context::Context;
 use rscaler_types::Problem;
 use rscaler_types::User;
@@ -73,7 +74,7 @@ async fn hashing<T: Send + 'static>(
 ) -> Result<T, Problem> {
     let permit =
         Arc::clone(ctx.hashing()).acquire_owned().await.map_err(|error| Problem::internal(&error))?;
-    tokio::task::spawn_blocking(move || {
+    blocking::spawn(move || {
         let done = work();
         drop(permit);
         done

@@ -7,6 +7,7 @@ use rscaler_model::secrets::sha256;
 use rscaler_model::{OutputChunk, RunId, Stream, Task, TaskState};
 use tokio::sync::Semaphore;
 
+use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -40,7 +41,7 @@ async fn show(request: Request) -> Answer {
         .read(|state| state.run(id).map(|_| state.tasks_of(id)))
         .ok_or_else(|| Problem::not_found("run", id))?;
     let turn = TURN.acquire().await;
-    let output = tokio::task::spawn_blocking(move || {
+    let output = blocking::spawn(move || {
         let _turn = turn;
         let with_output = tasks.chunks(TASKS_AT_ONCE).flat_map(|ids| {
             handle.read(|state| {

@@ -14,6 +14,7 @@ use rscaler_state::{SCALING_COUNTER, State, scaling_place};
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
+use crate::blocking;
 use crate::context::Context;
 use crate::limits::fair::FairPermit;
 use crate::request::{Query, Request, missing};
@@ -375,7 +376,7 @@ pub(crate) async fn run(
         let plan = ctx.handle().read(|state| state.series().plan(&query, &limits)).map_err(refused)?;
         let blocks = Arc::clone(ctx.handle().blocks());
         let place = Arc::clone(place);
-        let done = tokio::task::spawn_blocking(move || {
+        let done = blocking::spawn(move || {
             let _place = place;
             execute(&plan, &*blocks)
         });

@@ -7,6 +7,7 @@ use rscaler_command::Command;
 use rscaler_model::{Kind, Name, SeriesId, Timestamp};
 use rscaler_state::{State, scaling_place};
 
+use crate::blocking;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -92,7 +93,7 @@ async fn usage(request: Request) -> Answer {
     // It looks at all blocks, so it waits for its turn like a query.
     let place = request.ctx.queries().acquire(&request.caller()?.actor).await?;
     let handle = request.ctx.handle().clone();
-    let measured = tokio::task::spawn_blocking(move || {
+    let measured = blocking::spawn(move || {
         let _place = place;
         sample_usage(&handle, &measure(&handle))
     });

@@ -12,6 +12,7 @@ use rscaler_querier::results::locate;
 use rscaler_types::{Problem, TestFiring, TriggerTest};
 
 use super::computed_past::evaluate_past;
+use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::Answer;
 use crate::routes::{prometheus, reply};
@@ -35,7 +36,7 @@ pub(super) async fn test(
     let turn = request.ctx.queries().acquire(&request.caller()?.actor).await?;
     let (querier, _cancel) = prometheus::querier_for(request, Instant::now() + prometheus::TIMEOUT_MAX)?;
     let handle = request.ctx.handle().clone();
-    let tested = tokio::task::spawn_blocking(move || {
+    let tested = blocking::spawn(move || {
         let (querier, _turn) = (querier.within_any(&trigger.clusters), turn);
         let past = evaluate_past(&querier, &trigger.rule.expr, trigger.interval, from - trigger.hold, to)?;
         let mut all = Vec::new();

@@ -14,6 +14,7 @@ use rscaler_state::State;
 use super::computed_past::ComputedPast;
 use super::expression_past;
 use super::tested::{TestRequest, Tested};
+use crate::blocking;
 use crate::context::Context;
 use crate::limits::fair::FairPermit;
 use crate::request::Request;
@@ -59,7 +60,7 @@ pub(crate) async fn test(mut request: Request) -> Answer {
     let is_rolled_up =
         stored.iter().any(|(_, _, kept)| kept.first().is_some_and(|one| one.at() < past.rolled_up_before()));
     let rolled_up_before = is_rolled_up.then(|| past.rolled_up_before().into());
-    let replayed = tokio::task::spawn_blocking(move || {
+    let replayed = blocking::spawn(move || {
         let _place = place;
         replay_kept_stays(&trigger, &stored, &past.stays, past.rolled_up, past.begin, to)
     });
@@ -180,7 +181,7 @@ impl Past {
             let room = SAMPLES_MAX.saturating_sub(all.iter().map(|(.., kept)| kept.len()).sum());
             let (querier, _cancel) = prometheus::querier_for(request, deadline)?;
             let (handle, place) = (request.ctx.handle().clone(), Arc::clone(place));
-            let series = tokio::task::spawn_blocking(move || (past.series(&handle, querier, room), place).0);
+            let series = blocking::spawn(move || (past.series(&handle, querier, room), place).0);
             all.extend(series.await.map_err(|error| Problem::internal(&error))??);
         }
         Ok(())

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
@@ -133,6 +134,11 @@ impl RaftEngine {
     }
 
     pub(super) fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_boxed(Box::pin(future));
+    }
+
+    /// Not generic, so that tokio's code for a task is compiled once and not for each loop.
+    fn spawn_boxed(&self, future: BoxFuture<'static, ()>) {
         let stop = self.stop.clone();
         self.loops.spawn_on(
             async move {

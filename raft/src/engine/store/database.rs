@@ -245,6 +245,12 @@ impl Shared {
             // The caller may have stopped waiting.
             drop(reply.send(result));
         });
+        self.push_boxed(permit, job);
+        replied
+    }
+
+    /// Not generic, so that it is compiled once and not for each job.
+    fn push_boxed(self: &Arc<Self>, permit: Option<OwnedSemaphorePermit>, job: Job) {
         let mut queue = self.queue.lock();
         if !queue.closing {
             queue.jobs.push_back((job, permit));
@@ -260,7 +266,6 @@ impl Shared {
                 shared.run_queued();
             });
         }
-        replied
     }
 
     /// Runs all waiting jobs in place.

@@ -24,6 +24,7 @@ use self::decode::Sent;
 use self::labelled::Takers;
 use self::pushed::Pushed;
 use super::write::{self, NOTHING, Row, Sender, add};
+use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -86,7 +87,7 @@ async fn receive(mut request: Request) -> Answer {
     let body = request.bytes(wire::BODY_BYTES_MAX).await?;
     let turn = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
     let decode = move || wire::decompress(&body).and_then(|plain| decode::decode(&plain));
-    let decoded = tokio::task::spawn_blocking(move || (decode(), turn).0);
+    let decoded = blocking::spawn(move || (decode(), turn).0);
     let sent = decoded.await.map_err(|error| Problem::internal(&error))??;
     // Snappy makes a body of equal samples a hundred times smaller than they are here.
     request.reserve(sent.bytes())?;
