@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Page } from "@playwright/test";
-import { accessible, ask, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
+import { accessible, ask, expect, logIn, PASSWORD, peer, plan, shot, test, visit } from "./fixture";
 import { CLIENT, type RunningProvider, startProvider } from "./provider";
 
 const GROUPS = { staff: "readers", "cn=web,ou=teams": "web-team" };
@@ -48,12 +48,12 @@ async function choose(page: Page, label: string, option: string, nth = 0): Promi
 }
 
 /** Opens pages, and waits until each has read what it shows. Returns the requests that were refused, and the errors shown. */
-async function browse(page: Page, at: number, paths: string[]): Promise<string[]> {
+async function browse(page: Page, paths: string[]): Promise<string[]> {
   test.slow();
   const wrong: string[] = [];
   page.on("response", (response) => response.status() === 403 && wrong.push(response.url()));
   for (const path of paths) {
-    await page.goto(peer(at) + path);
+    await visit(page, path);
     await expect(page.getByRole("main").getByRole("heading", { level: 1 })).toBeVisible();
     await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
     wrong.push(...(await page.getByRole("alert").allTextContents()));
@@ -267,7 +267,7 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await page.getByRole("link", { name: "web00", exact: true }).click();
   await expect(page.getByRole("link", { name: "Terminal" })).toBeVisible();
   const own = ["/clusters/web", "/clusters/web?view=scaling", "/hosts/web00", "/admin/actions/relieve"];
-  expect(await browse(page, 0, [...PAGES, ...own, "/clusters/db", "/hosts/db00", "/triggers/slow"])).toEqual([]);
+  expect(await browse(page, [...PAGES, ...own, "/clusters/db", "/hosts/db00", "/triggers/slow"])).toEqual([]);
 });
 
 test("a viewer of some labels sees those hosts and their cluster, and nothing is refused on the way", async ({
@@ -278,7 +278,7 @@ test("a viewer of some labels sees those hosts and their cluster, and nothing is
   await page.goto(`${peer(0)}/triggers`);
   await expect(page.getByText("Triggers can't be seen with your role.")).toBeVisible();
   const own = ["/clusters/db?view=scaling", "/hosts/db00", "/monitor?cluster=db&counter=queries", "/admin/clusters/db"];
-  expect(await browse(page, 0, [...PAGES, ...own])).toEqual([]);
+  expect(await browse(page, [...PAGES, ...own])).toEqual([]);
   const refusals = await (await ask("GET", "events?type=refused&actor=user/zoe", undefined, 0)).json();
   expect(refusals.items).toEqual([]);
 });

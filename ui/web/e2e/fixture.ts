@@ -62,6 +62,21 @@ export async function logIn(page: Page, user: string, at = 0, path = "/"): Promi
   await expect(page.getByRole("navigation", { name: "Main" })).toBeAttached();
 }
 
+/** Goes to a path as a link does. `page.goto` loads and compiles all scripts again, which takes most of the time of a page. */
+export async function visit(page: Page, path: string): Promise<void> {
+  const push = (path: string) => {
+    // The router keeps the number of each entry in its state.
+    history.pushState({ idx: (history.state?.idx ?? 0) + 1 }, "", path);
+    dispatchEvent(new PopStateEvent("popstate"));
+  };
+  // By way of another page, so that nothing of the last one can be taken for the new one.
+  const between = page.getByRole("heading", { name: "There is no such page" });
+  await page.evaluate(push, "/nowhere");
+  await between.waitFor();
+  await page.evaluate(push, path);
+  await between.waitFor({ state: "detached" });
+}
+
 /** The clicks and the filled fields. The browser counts, so that no step of a test can be left out of the sum. */
 export async function counted(page: Page) {
   const effort = { click: 0, input: 0 };

@@ -137,26 +137,25 @@ test("from Home to the graphs and triggers of a JVM it takes at most 6 clicks", 
   await ask("DELETE", "counters/jvm");
 });
 
-test("a hundred thousand MBeans are looked through", async ({ page }) => {
+// The page reads at most 12,000 for its tree. The API is tested with far more.
+test("more MBeans than the page reads are looked through", async ({ page }) => {
   await logIn(page, "otto", 0, OPERATIONS);
   await page.getByRole("button", { name: "Run addMany" }).click();
   const dialog = page.getByRole("dialog", { name: /addMany on web00/ });
-  await dialog.getByRole("textbox").fill("100000");
+  await dialog.getByRole("textbox").fill("13000");
   await dialog.getByRole("button", { name: "Run addMany" }).click();
-  await expect(dialog.getByRole("log")).toContainText("It printed nothing.", { timeout: 60_000 });
+  await expect(dialog.getByRole("log")).toContainText("It printed nothing.");
   await page.goto(peer(0) + JVM);
-  const began = Date.now();
   const tree = page.getByRole("list", { name: "MBeans" });
-  await expect(page.getByText(/100\u202f0\d\d MBeans/)).toBeVisible({ timeout: 30_000 });
-  process.stdout.write(`a tree of 100,000 MBeans is there after ${Date.now() - began} ms\n`);
+  await expect(page.getByText(/13\u202f0\d\d MBeans/)).toBeVisible();
   // The domain `many` is listed with its number of MBeans, although most of them were not read.
-  await expect(tree.getByRole("button", { name: /^many/ })).toContainText("100\u202f000");
+  await expect(tree.getByRole("button", { name: /^many/ })).toContainText("13\u202f000");
   await tree.getByRole("button", { name: /^many/ }).click();
-  await tree.getByRole("button", { name: "500 more of 100\u202f000" }).click();
+  await tree.getByRole("button", { name: "500 more of 13\u202f000" }).click();
   await tree.getByRole("button", { name: /^Small/ }).click();
   await expect(tree.locator(".leaf", { hasText: /^1\d*$/ }).first()).toBeVisible();
   await shot(page, "jvm-many");
-  await page.getByRole("textbox", { name: "Search MBeans" }).fill("many:type=Small,number=99999");
+  await page.getByRole("textbox", { name: "Search MBeans" }).fill("many:type=Small,number=12999");
   await expect(tree.locator(".leaf")).toHaveCount(1);
   await tree.locator(".leaf").click();
   await expect(page.getByRole("table", { name: "Attributes" })).toContainText("Value");
@@ -231,10 +230,10 @@ test("the MBeans of a JVM in the light, and at 360 pixels", async ({ page }) => 
     ] as const) {
       await page.emulateMedia({ colorScheme: theme });
       await page.setViewportSize({ width, height: 900 });
-      // Both pages read the tree of 100,000 MBeans.
-      const shown = page.getByText(which === "tree" ? /of 100/ : "HeapMemoryUsage").first();
-      await expect(shown).toBeVisible({ timeout: 30_000 });
-      await expect(page.locator(".wait")).toHaveCount(0, { timeout: 30_000 });
+      // Both pages read the tree of 13,000 MBeans.
+      const shown = page.getByText(which === "tree" ? /of 13/ : "HeapMemoryUsage").first();
+      await expect(shown).toBeVisible();
+      await expect(page.locator(".wait")).toHaveCount(0);
       const beyond = await page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth);
       expect(beyond).toBeLessThanOrEqual(0);
       expect(await barriers(page)).toEqual([]);

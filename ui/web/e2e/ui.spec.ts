@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { accessible, ask, barriers, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
+import { accessible, ask, barriers, expect, logIn, PASSWORD, peer, plan, shot, test, visit } from "./fixture";
 
 const PAGES: [string, string, string | RegExp][] = [
   ["home", "/", "Home"],
@@ -475,7 +475,7 @@ test("every page in the dark, in the light, and at 360 pixels", async ({ page })
   await logIn(page, "ada");
   const wrong: string[] = [];
   for (const [name, path, title] of PAGES) {
-    await page.goto(peer(0) + path);
+    await visit(page, path);
     for (const [theme, width, rules] of LOOKS) {
       await page.emulateMedia({ colorScheme: theme });
       await page.setViewportSize({ width, height: 900 });
