@@ -181,9 +181,13 @@ async fn a_peer_on_an_older_copy_of_its_disk_stops_and_the_leader_goes_on() {
     fleet.shutdown(old).await;
     let copy = fleet.copy_disk(old);
     fleet.open(old).await;
-    for n in 0..5 {
+    fleet.put(leader, "c0").await.unwrap();
+    let written = fleet.peer(leader).replica().applied();
+    for n in 1..5 {
         fleet.put(old, &format!("c{n}")).await.unwrap();
     }
+    // The two other peers are a majority, so a write does not prove that this one has acknowledged it.
+    wait_acknowledged(&fleet, leader, old, written).await;
     fleet.shutdown(old).await;
     fleet.put_back(old, &copy);
     fleet.open(old).await;
