@@ -4,55 +4,55 @@
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
-# One line for each tool that some tests need: PROGRAM-PATTERN NAME-PATTERN METHOD TOOL [PACKAGE...].
+# Prints `TEST WORD...` for each test that a plain `cargo test` leaves out. The words are those of its `#[ignore]`:
+# `slow`, and the tools that it needs. tests/tidy.rs checks their form.
+marked_tests() {
+    grep -rhA1 --include='*.rs' --exclude-dir=target '^ *#\[ignore = "' src raft api ui/src tests | awk -F '"' '
+        /#\[ignore/ { words = $2; gsub(/needs |,/, "", words) }
+        match($0, /fn [a-z0-9_]+/) { print substr($0, RSTART + 3, RLENGTH - 3), words }'
+}
+
+# tests_with WORD...: the filterset of the tests that are marked with one of these words.
+tests_with() {
+    local IFS='|'
+    echo "test(/(^|::)($(marked_tests | grep -E " ($*)( |\$)" | cut -d ' ' -f 1 | sort -u | paste -sd '|'))\$/)"
+}
+
+# tools_of PART: the names of the tools of `quick` or `rest`.
+tools_of() {
+    awk -v part="$1" '$1 == part { print $2 }' .config/test-tools.txt
+}
+
+# requirements [TOOL...]: prints `TOOL METHOD PROGRAM [PACKAGE...]` for each part of these tools, or of all.
 requirements() {
-    awk '$1 == "tests" { tests = $2 " " $3 } /^ / { print tests, $0 }' .config/test-tools.txt
+    awk -v wanted=" $* " '/^[a-z]/ { tool = $2 } /^ / && (wanted == "  " || index(wanted, " " tool " ")) { print tool, $0 }' \
+        .config/test-tools.txt
 }
 
-# requirements_of TESTS: only the lines that apply to a list of tests, as `list_tests` prints it.
-requirements_of() {
-    local programs names tool
-    requirements | while read -r programs names tool; do
-        if [ "$(count_tests "$1" "$programs" "$names")" != 0 ]; then
-            echo "$programs $names $tool"
-        fi
-    done
+# The filterset of all tests that have a mark.
+marked() {
+    tests_with '[a-z-]+'
 }
 
-# count_tests TESTS PROGRAM-PATTERN NAME-PATTERN
-count_tests() {
-    grep -E "^($2) " <<<"$1" | cut -d ' ' -f 2- | grep -cE "$3"
+# The filterset of the tests that `scripts/test` builds, but does not run.
+marked_for_rest() {
+    local tools
+    mapfile -t tools < <(tools_of rest)
+    tests_with slow "${tools[@]}"
 }
 
-# filterset PROGRAM-PATTERN NAME-PATTERN
-filterset() {
-    echo "(binary_id(/^($1)\$/) & test(/$2/))"
-}
-
-# The filterset of the slow rest. The first part is its negation, so each test is in exactly one of them.
-slow_tests() {
-    local programs names method
-    {
-        sed -z 's/\\\n//g' .config/slow-tests.txt | sed -E '/^(#|$)/d; s/.*/(&)/'
-        requirements | while read -r programs names method _; do
-            [ "$method" != system ] || filterset "$programs" "$names"
-        done
-    } | uniq | paste -sd '|'
-}
-
-# Cargo's flags for the test programs that are not slow as a whole, one on each line.
-quick_targets() {
-    printf '%s\n' --lib --bins
+# The filterset of the test programs that are slow as a whole. Their manifests say `test = false`.
+slow_programs() {
     cargo metadata --no-deps --format-version 1 | node -e '
         for (const { targets } of JSON.parse(fs.readFileSync(0)).packages)
-            for (const { kind, name } of targets) if (kind.includes("test")) console.log(name)' |
-        grep -vxFf <(sed -n 's/^binary(=\(\w*\))$/\1/p' .config/slow-tests.txt) | sed 's/^/--test=/'
+            for (const { kind, name, test } of targets) if (kind.includes("test") && !test) console.log(name)' |
+        sed 's/.*/binary(=&)/' | paste -sd '|'
 }
 
 # install_system_tools REQUIREMENTS: offers to install all missing system packages at once.
 install_system_tools() {
     local method tool package missing
-    mapfile -t missing < <(while read -r _ _ method tool package; do
+    mapfile -t missing < <(while read -r _ method tool package; do
         [ "$method" != system ] || has "$tool" || echo "$package"
     done <<<"$1" | sort -u)
     [ ${#missing[@]} = 0 ] || install_packages "${missing[@]}"
@@ -72,8 +72,8 @@ provide_all_tools() {
     local words status=0
     install_system_tools "$(requirements)"
     while read -r -a words; do
-        provide_tool "${words[@]:2}" && continue
-        echo "${words[3]} is missing" >&2
+        provide_tool "${words[@]:1}" && continue
+        echo "${words[2]} is missing" >&2
         status=1
     done < <(requirements)
     return $status
@@ -83,42 +83,55 @@ provide_nextest() {
     cargo_tool nextest "$(sed -n 's/^nextest-version = "\(.*\)"/\1/p' .config/nextest.toml)"
 }
 
-# list_tests ARGUMENTS...: prints `PROGRAM NAME` for each test that these arguments of nextest select.
-list_tests() {
-    cargo nextest list --locked --cargo-quiet --color never --message-format oneline "$@"
+# nextest COMMAND ARGUMENTS...: nextest on the build of this run, and also on the tests that are marked.
+nextest() {
+    cargo nextest "$1" --locked --cargo-profile "${profile:?}" --run-ignored all "${@:2}"
+}
+
+# without_cached_tools COMMAND...: runs the command so that tests find no tool in the cache. Only nextest stays on the path.
+without_cached_tools() {
+    local empty status=0
+    provide_nextest
+    empty=$(mktemp -d)
+    ln -s "$(type -P cargo-nextest)" "$empty"
+    XDG_CACHE_HOME=$empty PATH=$empty:${system_path//"$cache/bin:"/} "$@" || status=$?
+    rm -r "$empty"
+    return $status
+}
+
+# needed_tools ARGUMENTS...: the tools of the tests that these arguments of nextest select.
+needed_tools() {
+    local tests
+    tests=$(nextest list --cargo-quiet --color never --message-format oneline "$@") || return 1
+    awk 'NR == FNR { sub(/.*(::| )/, ""); selected[$0]; next } $1 in selected { for (n = 2; n <= NF; n++) print $n }' \
+        <(echo "$tests") <(marked_tests) | sed "s/^slow$/$(tools_of quick | xargs)/" | xargs -r
 }
 
 # run_tests NAME FILTERSET ARGUMENTS...: the step that runs tests, except those that lack a tool.
 run_tests() {
-    local name=$1 filter="($2)" tests needed programs names method tool debian conda if_none=fail
+    local name=$1 filter="($2)" tools needed tool method program debian conda if_none=fail
     shift 2
-    if ! provide_nextest || ! tests=$(list_tests -E "$filter" "$@"); then
+    if ! provide_nextest || ! tools=$(needed_tools -E "$filter" "$@"); then
         step "$name" false
         return
     fi
-    needed=$(requirements_of "$tests")
+    needed=$(requirements "${tools:-none}")
     install_system_tools "$needed"
-    while read -r programs names method tool debian conda; do
-        if [ -n "$tool" ] && ! provide_tool "$method" "$tool" "$debian" "$conda"; then
-            filter+=" - $(filterset "$programs" "$names")"
+    while read -r tool method program debian conda; do
+        if [ -n "$tool" ] && ! provide_tool "$method" "$program" "$debian" "$conda"; then
+            filter+=" - $(tests_with "$tool")"
             if_none=warn
-            skip "${debian:-$tool} is missing: $(describe_tests "$tests" "$programs" "$names")"
+            skip "${debian:-$program} is missing: the tests that need $tool"
         fi
     done <<<"$needed"
 
     local reports=target/nextest/${NEXTEST_PROFILE:-default}
     local report=$reports/${name// /-}.xml
     rm -f "$reports/junit.xml" "$report"
-    step "$name" cargo nextest run --locked --no-tests $if_none -E "$filter" "$@"
+    step "$name" nextest run --no-tests $if_none -E "$filter" "$@"
     # The next part would overwrite it.
     cp "$reports/junit.xml" "$report"
     summarize_report "$report"
-}
-
-# describe_tests TESTS PROGRAM-PATTERN NAME-PATTERN: how many tests match in each module.
-describe_tests() {
-    awk -v programs="^($2)\$" -v names="$3" '$1 ~ programs && $2 ~ names { sub(/::.*/, "", $2); print }' \
-        <<<"$1" | sort | uniq -c | awk '{ printf "%s%s in %s %s", (NR > 1 ? ", " : ""), $1, $2, $3 }'
 }
 
 # summarize_report FILE: notes the tests that failed, were flaky, were skipped or took longest.

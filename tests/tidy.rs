@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 const LINES_MAX: usize = 700;
 /// The most source files in a folder, so that it can be taken in at a glance.
 const FILES_MAX: usize = 25;
+/// In two parts, so that this file does not seem to have a marked test.
+const IGNORE: &str = concat!("#[ig", "nore");
 
 fn is_test(path: &str) -> bool {
     path.ends_with("_test.rs") || words(path).any(|word| ["test", "tests", "testing"].contains(&word))
@@ -58,15 +60,74 @@ fn files_stay_small() {
 
 #[test]
 fn nothing_is_left_undone() {
-    let marks = [
-        concat!("to", "do!("),
-        concat!("unimple", "mented!("),
-        concat!("#[ig", "nore"),
-        concat!("FIX", "ME"),
-    ];
+    let marks = [concat!("to", "do!("), concat!("unimple", "mented!("), concat!("FIX", "ME")];
     let undone =
         offenders(|_, text| marks.iter().find(|mark| text.contains(**mark)).map(|mark| mark.to_string()));
     assert!(undone.is_empty(), "{undone:#?}");
+}
+
+/// Why `scripts/test` could not read this mark of a test, which stands above the line `next`.
+fn fault_of_mark(mark: &str, next: &str, tools: &[&str]) -> Option<String> {
+    let reason = mark.split('"').nth(1).unwrap_or_default();
+    let needs = reason.strip_prefix("slow, ").unwrap_or(reason).strip_prefix("needs ");
+    let is_known = needs.is_some_and(|needs| needs.split(", ").all(|tool| tools.contains(&tool)));
+    if reason != "slow" && !is_known {
+        return Some(format!(
+            "`{mark}` must say `slow`, `needs TOOL, TOOL` or both; the tools are {tools:?}"
+        ));
+    }
+    function_name(next).is_none().then(|| format!("`{mark}` must be the last line above its function"))
+}
+
+fn function_name(line: &str) -> Option<&str> {
+    let name = line.trim_start().trim_start_matches("async ").strip_prefix("fn ")?.split('(').next()?;
+    name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_').then_some(name)
+}
+
+/// No test is silenced: the scripts run those that a plain `cargo test` leaves out.
+#[test]
+fn an_ignored_test_says_that_it_is_slow_or_which_tools_it_needs() {
+    let table = include_str!("../.config/test-tools.txt");
+    let tools = table.lines().filter_map(|line| line.strip_prefix("quick ").or(line.strip_prefix("rest ")));
+    let tools: Vec<&str> = tools.collect();
+    let unreadable = offenders(|_, text| {
+        let lines: Vec<&str> = text.lines().map(str::trim).collect();
+        let mut marks = lines.windows(2).filter(|pair| pair[0].contains(IGNORE));
+        marks.find_map(|pair| fault_of_mark(pair[0], pair[1], &tools))
+    });
+    assert!(unreadable.is_empty(), "{unreadable:#?}");
+}
+
+/// The scripts find a marked test by the name of its function alone.
+#[test]
+fn tests_of_one_name_have_the_same_mark() {
+    let files = all();
+    let mut marks = BTreeMap::<&str, BTreeSet<&str>>::new();
+    for text in files.values() {
+        let lines: Vec<&str> = text.lines().map(str::trim).collect();
+        for pair in lines.windows(2) {
+            let is_marked = pair[0].starts_with(IGNORE);
+            let is_plain = pair[0].starts_with("#[test") || pair[0].starts_with("#[tokio::test");
+            if let Some(name) = function_name(pair[1]).filter(|_| is_marked || is_plain) {
+                marks.entry(name).or_default().insert(if is_marked { pair[0] } else { "no mark" });
+            }
+        }
+    }
+    marks.retain(|_, marks| marks.len() > 1);
+    assert!(marks.is_empty(), "give these tests names of their own: {marks:#?}");
+}
+
+/// Otherwise a plain `cargo test` leaves out its tests, or CI takes it for another project's crate and keeps its build.
+#[test]
+fn each_of_our_crates_is_a_listed_member_and_has_our_prefix() {
+    let members = manifests();
+    let workspace = include_str!("../Cargo.toml").split("[workspace.dependencies]").nth(1).unwrap();
+    for line in workspace.split("\n[").next().unwrap().lines() {
+        let Some((name, rest)) = line.split_once(" = { path = \"") else { continue };
+        let folder = rest.split('"').next().unwrap();
+        assert!(members.contains_key(folder), "add {folder} to `default-members`");
+        assert!(name.starts_with("rscaler-"), "the name {name} must begin with rscaler-");
+    }
 }
 
 #[test]
@@ -177,8 +238,9 @@ fn manifests() -> BTreeMap<String, String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let read = |folder: &str| std::fs::read_to_string(root.join(folder).join("Cargo.toml")).unwrap();
     let workspace = read(".");
-    let members = workspace.split("members = [").nth(1).unwrap().split(']').next().unwrap();
-    members.split('"').skip(1).step_by(2).map(|folder| (folder.to_string(), read(folder))).collect()
+    let lists = workspace.split("members = [").skip(1).map(|rest| rest.split(']').next().unwrap());
+    let folders = lists.flat_map(|list| list.split('"').skip(1).step_by(2)).filter(|folder| *folder != ".");
+    folders.map(|folder| (folder.to_string(), read(folder))).collect()
 }
 
 /// The lines of a manifest's `[dependencies]`.

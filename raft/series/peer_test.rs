@@ -374,6 +374,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: ProptestConfig::default().cases / 16, max_shrink_iters: 2_000, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn a_peer_shows_what_was_applied_whatever_it_did_and_wherever_it_crashed(ops in ops()) {
         let (mut peer, model, reference) = play(ops);
         peer.work_off();
@@ -398,6 +399,7 @@ proptest! {
 
     /// A transfer that breaks off leaves some of the sender's blocks. A crash while a snapshot is installed leaves those of both.
     #[test]
+    #[ignore = "slow"]
     fn the_blocks_of_two_peers_together_show_no_sample_twice(
         turns in prop::collection::vec((1i64..40, any::<[bool; 2]>()), 4..24),
         arrived in prop_oneof![Just(u64::MAX), any::<u64>()],

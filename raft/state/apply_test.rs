@@ -112,6 +112,7 @@ fn fill_share(driver: &mut Driver, actor: &Actor, id: impl Fn(u128) -> RequestId
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_that_has_filled_its_share_waits_and_what_it_asked_stays_known() {
     let mut driver = Driver::new();
     let [one, other] = [token("one"), token("other")];
@@ -354,6 +355,7 @@ proptest! {
     /// The same commands give the same state, whenever a peer restarts. Batches need no test: their entries are applied one
     /// by one.
     #[test]
+    #[ignore = "slow"]
     fn the_same_commands_give_the_same_digest_with_a_restart_at_any_index(
         events in prop::collection::vec(event(), 1..80),
         restarts in prop::collection::btree_set(0usize..80, 0..40),

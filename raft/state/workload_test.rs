@@ -8,6 +8,7 @@ use rscaler_command::Command;
 use rscaler_util::work::count_rows;
 
 #[test]
+#[ignore = "slow"]
 fn no_command_touches_more_rows_than_its_bound() {
     let fleet = Fleet { nodes: 200, counters: 40 };
     let mut missing: Vec<Command> = rscaler_command::testing::commands();

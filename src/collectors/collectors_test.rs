@@ -34,6 +34,7 @@ async fn until_failed(world: &World, counter: &str, kind: FailureKind) -> String
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn samples_are_regular_and_a_bad_counter_costs_only_itself() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;
@@ -74,6 +75,7 @@ async fn samples_are_regular_and_a_bad_counter_costs_only_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn series_end_when_a_script_leaves_them_out_or_fails_and_a_cut_is_a_failure() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;
@@ -107,6 +109,7 @@ async fn series_end_when_a_script_leaves_them_out_or_fails_and_a_cut_is_a_failur
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn scripts_that_hang_do_not_hold_up_those_after_them_in_a_round() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;
@@ -125,6 +128,7 @@ async fn scripts_that_hang_do_not_hold_up_those_after_them_in_a_round() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn what_a_node_is_logged_in_with_is_shown_to_nobody() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;
@@ -156,6 +160,7 @@ async fn what_a_node_is_logged_in_with_is_shown_to_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_vanished_host_is_the_reason_of_its_series_and_is_collected_when_it_is_back() {
     let mut host = Sshd::start(Setup::default());
     let world = World::start().await;
@@ -180,6 +185,7 @@ async fn a_vanished_host_is_the_reason_of_its_series_and_is_collected_when_it_is
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_changed_host_key_is_refused_until_somebody_says_otherwise() {
     let mut host = Sshd::start(Setup::default());
     let world = World::start().await;
@@ -201,6 +207,7 @@ async fn a_changed_host_key_is_refused_until_somebody_says_otherwise() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn nothing_is_read_without_a_lease_or_of_a_node_that_went_elsewhere() {
     let host = Sshd::start(Setup::default());
     let file = host.dir().join("readings");
@@ -229,6 +236,7 @@ async fn nothing_is_read_without_a_lease_or_of_a_node_that_went_elsewhere() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_counter_that_changes_or_goes_is_followed_at_once() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;
@@ -252,6 +260,7 @@ async fn a_counter_that_changes_or_goes_is_followed_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
     // The interval is so long that no other reading is due during this test. The node's name is chosen so that the last reading
     // was due a moment ago.

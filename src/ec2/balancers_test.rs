@@ -9,6 +9,7 @@ use rscaler_cloud::{InstanceState, Provider};
 use rscaler_test_support::ec2::{Cloud, Faults, values};
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn each_kind_of_load_balancer_is_believed_only_when_it_has_decided() {
     let cloud = Cloud::start().await;
     let mut profile = profile(&cloud.url);

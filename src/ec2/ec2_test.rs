@@ -71,6 +71,7 @@ pub(super) async fn template(
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn an_instance_is_as_its_profile_says_until_its_end() {
     let cloud = Cloud::start().await;
     let profile = full_profile(&cloud).await;
@@ -133,6 +134,7 @@ async fn an_instance_is_as_its_profile_says_until_its_end() {
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn a_launch_template_can_replace_the_fields_of_a_profile() {
     let cloud = Cloud::start().await;
     let template = [
@@ -177,6 +179,7 @@ async fn attempt(
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn an_order_leads_to_exactly_one_instance() {
     let cloud = Cloud::start().await;
     let profile = profile(&cloud.url);
@@ -218,6 +221,7 @@ async fn an_order_leads_to_exactly_one_instance() {
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn a_profile_may_change_while_an_order_is_repeated() {
     let cloud = Cloud::start().await;
     let mut profile = profile(&cloud.url);
@@ -241,6 +245,7 @@ async fn a_profile_may_change_while_an_order_is_repeated() {
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn a_check_names_what_is_missing() {
     let cloud = Cloud::start().await;
     let forbidden = BTreeSet::from(["RunInstances", "CreateTags", "DescribeImages"]);

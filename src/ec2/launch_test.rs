@@ -32,6 +32,7 @@ async fn refusal(ec2: &Ec2, order: &Order) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn a_request_has_the_form_that_ec2_accepts() {
     let cloud = Cloud::start().await;
     let plain = full_profile(&cloud).await;
@@ -99,6 +100,7 @@ async fn a_request_has_the_form_that_ec2_accepts() {
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn a_launch_tells_when_another_choice_may_work() {
     let cloud = Cloud::start().await;
     let subnets = cloud.loopback_subnets(&["eu-west-1a", "eu-west-1b"]).await;
@@ -128,6 +130,7 @@ async fn a_launch_tells_when_another_choice_may_work() {
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn a_role_is_assumed_again_before_it_expires() {
     let cloud = Cloud::start().await;
     cloud.set(Faults { roles_last: Some(Duration::from_secs(30)), ..Faults::default() });

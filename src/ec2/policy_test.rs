@@ -214,6 +214,7 @@ fn questions(action: &str, asked: &Texts, of_instance: &Texts) -> (Vec<(String, 
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn the_policy_allows_the_life_of_an_own_instance_and_nothing_with_others() {
     let cloud = Cloud::start().await;
     let profile =

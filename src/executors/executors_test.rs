@@ -103,6 +103,7 @@ async fn until_ended_by_the_pool(world: &World, pid: u32) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_gets_its_data_as_data_and_its_result_is_told() {
     let (_host, world, _dispatching) = world().await;
     world.put_secret("word", "s3cret").await;
@@ -130,6 +131,7 @@ async fn a_command_gets_its_data_as_data_and_its_result_is_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_gets_the_results_of_earlier_steps() {
     let (_host, world, _dispatching) = world().await;
     let mut first = command("echo 'it is; echo  1.2'");
@@ -144,6 +146,7 @@ async fn a_command_gets_the_results_of_earlier_steps() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn secrets_that_a_command_was_given_are_not_in_its_output() {
     let (host, world, _dispatching) = world().await;
     world.put_secret("word", "swordfish").await;
@@ -165,6 +168,7 @@ async fn secrets_that_a_command_was_given_are_not_in_its_output() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn runs_that_connect_while_their_profile_changes_do_not_fail() {
     let (_host, world, _dispatching) = world().await;
     let profile = name("web01-profile");
@@ -186,6 +190,7 @@ async fn runs_that_connect_while_their_profile_changes_do_not_fail() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn output_is_readable_while_the_command_runs() {
     let (host, world, _dispatching) = world().await;
     let go = host.dir().join("go");
@@ -199,6 +204,7 @@ async fn output_is_readable_while_the_command_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_pause_takes_its_time_and_can_be_ended() {
     let (_host, world, _dispatching) = world().await;
     let pause = |time| Action { kind: ActionKind::Pause(PauseAction { time }), ..command("") };
@@ -218,6 +224,7 @@ async fn a_pause_takes_its_time_and_can_be_ended() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_cancelled_command_ends_on_the_node_and_so_does_one_out_of_time() {
     let (host, world, _dispatching) = world().await;
     let file = host.dir().join("cancelled");
@@ -239,6 +246,7 @@ async fn a_cancelled_command_ends_on_the_node_and_so_does_one_out_of_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn what_can_not_be_done_is_said_and_nothing_was_started() {
     let (mut host, world, _dispatching) = world().await;
     let mut missing = command("echo $1");
@@ -257,6 +265,7 @@ async fn what_can_not_be_done_is_said_and_nothing_was_started() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn without_a_lease_a_command_goes_on_and_no_other_begins() {
     let (host, world, _dispatching) = world().await;
     let (file, other, go) = (host.dir().join("first"), host.dir().join("other"), host.dir().join("go"));
@@ -276,6 +285,7 @@ async fn without_a_lease_a_command_goes_on_and_no_other_begins() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn when_the_session_is_over_the_next_attempt_follows_the_command_and_late_reports_are_refused() {
     let (host, world, _dispatching) = world().await;
     let (file, go) = (host.dir().join("lapsed"), host.dir().join("go"));
@@ -300,6 +310,7 @@ async fn when_the_session_is_over_the_next_attempt_follows_the_command_and_late_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_whose_connection_breaks_is_found_again_and_counts_once() {
     let (host, world, _dispatching) = world().await;
     let file = host.dir().join("broken");
@@ -313,6 +324,7 @@ async fn a_command_whose_connection_breaks_is_found_again_and_counts_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_on_a_node_out_of_reach_is_cancelled_at_once_and_ended_when_the_node_is_back() {
     let (mut host, world, _dispatching) = world().await;
     let file = host.dir().join("out-of-reach");
@@ -333,6 +345,7 @@ async fn a_command_on_a_node_out_of_reach_is_cancelled_at_once_and_ended_when_th
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_whose_connection_broke_is_ended_by_its_marker() {
     let (host, world, _dispatching) = world().await;
     let file = host.dir().join("by-marker");
@@ -353,6 +366,7 @@ async fn a_command_whose_connection_broke_is_ended_by_its_marker() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_later_attempt_gets_what_the_command_of_a_dead_executor_prints_and_its_result() {
     // More than a pipe holds, so that the script waits for the next attempt; and so little that it has ended before that one.
     for (bytes, ends_alone) in [(300_000, false), (5, true)] {
@@ -377,6 +391,7 @@ async fn a_later_attempt_gets_what_the_command_of_a_dead_executor_prints_and_its
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_that_is_cancelled_after_its_executor_died_is_ended_on_its_node() {
     let (host, world, dispatching) = world().await;
     let file = host.dir().join("orphan");
@@ -391,6 +406,7 @@ async fn a_command_that_is_cancelled_after_its_executor_died_is_ended_on_its_nod
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_cancelled_command_that_lost_its_executor_and_its_node_is_ended_when_the_node_is_back() {
     let (mut host, world, dispatching) = world().await;
     let file = host.dir().join("orphan-out-of-reach");
@@ -408,6 +424,7 @@ async fn a_cancelled_command_that_lost_its_executor_and_its_node_is_ended_when_t
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_that_may_have_got_only_a_part_of_its_input_does_not_count_as_a_success() {
     let (host, world, dispatching) = world().await;
     let (file, go) = (host.dir().join("cut"), host.dir().join("go"));
@@ -426,6 +443,7 @@ async fn a_command_that_may_have_got_only_a_part_of_its_input_does_not_count_as_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_that_its_dead_executor_never_sent_is_started_unless_its_marker_could_be_elsewhere() {
     for (stage, expected) in
         [(None, TaskState::Succeeded), (Some(super::command::VOLATILE_MARKER), TaskState::Lost)]
@@ -449,6 +467,7 @@ async fn a_command_that_its_dead_executor_never_sent_is_started_unless_its_marke
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_command_that_died_with_its_executor_is_made_again_only_where_the_action_says_so() {
     let retry = OnExecutorLoss::Retry;
     let table = [
@@ -474,6 +493,7 @@ async fn a_command_that_died_with_its_executor_is_made_again_only_where_the_acti
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_failed_command_is_tried_again_as_its_retry_says() {
     let (host, world, _dispatching) = world().await;
     let file = host.dir().join("retried");
@@ -488,6 +508,7 @@ async fn a_failed_command_is_tried_again_as_its_retry_says() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_flood_of_output_is_bounded_and_what_is_missing_is_counted() {
     let (_host, world, _dispatching) = world().await;
     let task = world.run("web01", command("head -c 30000000 /dev/zero | tr '\\0' x")).await;
@@ -502,6 +523,7 @@ async fn a_flood_of_output_is_bounded_and_what_is_missing_is_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_draining_peer_lets_commands_finish_and_a_stopping_one_leaves_them_running() {
     let (host, world, dispatching) = world().await;
     let file = host.dir().join("drained");
@@ -522,6 +544,7 @@ async fn a_draining_peer_lets_commands_finish_and_a_stopping_one_leaves_them_run
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn what_was_cancelled_before_its_peer_stops_is_not_lost() {
     let (host, world, dispatching) = world().await;
     let file = host.dir().join("cancelled");
@@ -538,6 +561,7 @@ async fn what_was_cancelled_before_its_peer_stops_is_not_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_draining_peer_hands_back_what_has_not_begun() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;

@@ -460,6 +460,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[ignore = "slow"]
         fn what_is_not_dropped_comes_out_in_order_and_the_rest_is_counted(
             steps in prop::collection::vec((0u8..4, 1usize..200_000), 1..60),
         ) {

@@ -96,6 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "slow"]
     fn a_tree_is_deleted_however_deep_and_protected_it_is() -> io::Result<()> {
         let directory = create()?;
         let mut deepest = fs::File::open(directory.path())?;

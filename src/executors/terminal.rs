@@ -131,6 +131,7 @@ mod tests {
     use rscaler_test_support::sshd::{Setup, Sshd};
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd"]
     async fn a_terminal_is_recorded_and_ends_with_its_task() {
         let world = World::start().await;
         let host = Sshd::start(Setup::default());

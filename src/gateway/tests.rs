@@ -89,6 +89,7 @@ async fn read_until(channel: &mut Channel<Msg>, end: &str) -> (String, Option<u3
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn clients_without_the_token_keep_nobody_out() {
     let place = Fixture::start(Setup::default());
     let mut silent = Vec::new();
@@ -101,6 +102,7 @@ async fn clients_without_the_token_keep_nobody_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_gateway_relays_channels_that_do_not_disturb_each_other() {
     let place = Fixture::start(Setup { max_sessions: 2, ..Setup::default() });
     let client = place.log_in().await;
@@ -152,6 +154,7 @@ async fn a_gateway_relays_channels_that_do_not_disturb_each_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, root"]
 async fn a_terminal_has_a_size_and_programs_end_with_their_gateway() {
     // sshd passes no signals on for root.
     let (sshd, user) = match with_own_user(Setup::default(), "ALL=(ALL) ALL") {
@@ -190,6 +193,7 @@ async fn a_terminal_has_a_size_and_programs_end_with_their_gateway() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_gateway_needs_its_token_and_has_a_control_stream() {
     let place = Fixture::start(Setup::default());
     let mut stranger = place.dial("wrong", "ssh web01").await;
@@ -265,6 +269,7 @@ async fn visit(sshd: &Sshd, notes: &Notes) -> Visit {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn the_output_of_visitors_is_followed_but_not_their_input() {
     let (sshd, notes) = (Sshd::start(Setup::default()), Notes::default());
     let (near, far) = tokio::io::duplex(4096);
@@ -297,6 +302,7 @@ async fn the_output_of_visitors_is_followed_but_not_their_input() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_terminal_without_an_ssh_client_has_a_size_and_an_exit_code() {
     let (sshd, notes) = (Sshd::start(Setup::default()), Notes::default());
     let (type_in, input) = mpsc::channel(4);

@@ -134,6 +134,7 @@ fn groups_but(others: &[&str]) -> Vec<&'static str> {
 }
 
 #[test]
+#[ignore = "needs busybox, node-exporter"]
 fn this_host_has_the_exporters_series_and_values() {
     // The series of these groups come and go.
     let groups = groups_but(&["arp", "processes", "tcpstat"]);
@@ -175,6 +176,7 @@ fn this_host_has_the_exporters_series_and_values() {
 }
 
 #[test]
+#[ignore = "needs busybox, node-exporter"]
 fn an_invented_server_has_the_exporters_series_and_values() {
     let root = server();
     // For these the exporter asks the kernel, not files.

@@ -21,6 +21,7 @@ fn value(reading: &Reading, name: &str, point: &str) -> Option<f64> {
 }
 
 #[test]
+#[ignore = "needs busybox"]
 fn mount_points_may_have_any_bytes_and_repeat() {
     let root = server();
     let base = root.path().display().to_string();
@@ -61,6 +62,7 @@ fn mount_points_may_have_any_bytes_and_repeat() {
 }
 
 #[test]
+#[ignore = "needs dash"]
 fn a_disk_that_has_no_size_at_any_of_its_places_is_named() {
     let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
     let mounts = "/dev/a / ext4 rw 0 0\n/dev/a /closed/a ext4 rw 0 0\n/dev/b /closed/b xfs rw 0 0\nx /closed/c tmpfs rw 0 0\n";
@@ -134,11 +136,13 @@ fn read_beside_dead_fuse(shell: &'static str) {
 }
 
 #[test]
+#[ignore = "needs busybox, python, root"]
 fn stuck_processes_do_not_pile_up_with_dash() {
     read_beside_dead_fuse("dash");
 }
 
 #[test]
+#[ignore = "needs busybox, python, root"]
 fn stuck_processes_do_not_pile_up_with_busybox() {
     read_beside_dead_fuse("busybox");
 }

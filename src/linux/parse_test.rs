@@ -27,6 +27,7 @@ fn the_lists_name_each_group_once() {
 }
 
 #[test]
+#[ignore = "needs dash"]
 fn extra_groups_come_only_on_request() {
     let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
     let output = shell.print(root.path(), &["all"]);
@@ -36,6 +37,7 @@ fn extra_groups_come_only_on_request() {
 }
 
 #[test]
+#[ignore = "needs busybox"]
 fn the_host_counts_processes_and_sockets() {
     let root = server();
     for (id, name, state, threads) in [(1, "init", "S", 1), (2, "a) R (b", "S", 4), (3, "c) Z\nd", "D", 2)] {
@@ -60,6 +62,7 @@ fn the_host_counts_processes_and_sockets() {
 }
 
 #[test]
+#[ignore = "needs busybox"]
 fn missing_files_cost_only_their_groups() {
     let root = TempDir::new().unwrap();
     write(root.path(), "proc/stat", "cpu0 100 200 300 400\n");
@@ -72,6 +75,7 @@ fn missing_files_cost_only_their_groups() {
 }
 
 #[test]
+#[ignore = "needs busybox"]
 fn a_sensor_that_blocks_costs_only_its_group() {
     let root = server();
     let sensor = root.path().join("sys/class/hwmon/hwmon0/temp9_input");
@@ -111,6 +115,7 @@ fn an_array_that_is_reshaped_is_not_in_sync_and_an_inactive_one_has_no_active_di
 }
 
 #[test]
+#[ignore = "needs dash"]
 fn other_systems_and_broken_outputs_are_refused() {
     assert_eq!(
         parse(b"\n==> system <==\nFreeBSD\x1b\n", &[]),
@@ -135,6 +140,7 @@ fn too_many_series_and_too_long_labels_are_left_out_with_a_message() {
 }
 
 #[test]
+#[ignore = "needs dash"]
 fn damaged_output_yields_only_valid_samples() {
     let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
     let junk: [&[u8]; 10] =

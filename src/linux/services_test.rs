@@ -42,6 +42,7 @@ for unit; do
 done"#;
 
 #[test]
+#[ignore = "needs busybox"]
 fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
     let (root, options) =
         (server(), Options { units: texts(&["nginx", "ngnix", "*.mount", "none@*"]), ..Options::default() });
@@ -80,6 +81,7 @@ fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
 }
 
 #[test]
+#[ignore = "needs dash"]
 fn the_clock_is_read_by_whatever_the_host_has() {
     let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
     install(&shell, "timeout", r#"shift; exec "$@""#);
@@ -98,6 +100,7 @@ fn the_clock_is_read_by_whatever_the_host_has() {
 }
 
 #[test]
+#[ignore = "needs busybox"]
 fn the_time_of_a_program_goes_on_when_one_of_its_processes_ends() {
     let options = Options { processes: texts(&["it's-a-very-long-name", "none"]), ..Options::default() };
     for shell in Shell::all() {
@@ -127,6 +130,7 @@ fn the_time_of_a_program_goes_on_when_one_of_its_processes_ends() {
 }
 
 #[test]
+#[ignore = "needs busybox"]
 fn a_wrong_text_file_costs_only_itself() {
     let root = server();
     write(
@@ -158,6 +162,7 @@ fn a_wrong_text_file_costs_only_itself() {
 }
 
 #[test]
+#[ignore = "needs busybox"]
 fn devices_and_mounts_are_left_out_by_pattern_and_those_of_containers_as_a_kind() {
     let root = server();
     let devices = ["eth0", "veth1a2b", "cali0123456789a", "tap0"].map(|name| format!("{name}: 1 2\n"));

@@ -172,7 +172,7 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
     compared
 }
 
-#[cfg(all(test, feature = "aws"))]
+#[cfg(all(test, feature = "aws", feature = "testing"))]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use rscaler_model::Credential;
@@ -183,6 +183,7 @@ mod tests {
     use rscaler_test_support::ec2::{Cloud, values};
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs moto"]
     async fn instances_with_the_tag_are_nodes_until_they_are_terminated() {
         let (world, cloud) = (World::start().await, Cloud::start().await);
         let credentials = Some(Credential::Secret(name("aws")));

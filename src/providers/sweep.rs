@@ -312,6 +312,6 @@ pub(super) async fn report(handle: &Handle, seen: &[MachineSeen]) -> bool {
     true
 }
 
-#[cfg(all(test, feature = "aws"))]
+#[cfg(all(test, feature = "aws", feature = "testing"))]
 #[path = "sweep_test.rs"]
 mod tests;

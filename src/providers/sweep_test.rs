@@ -36,6 +36,7 @@ fn serving(instance: &str, is_silent: bool) -> Serving {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs moto"]
 async fn only_own_old_orphans_that_never_served_are_deleted_and_what_ec2_finds_is_reported() {
     let (world, cloud) = (World::start().await, Cloud::start().await);
     let ec2 = connect(&profile(&cloud.url)).await;
@@ -88,6 +89,7 @@ async fn only_own_old_orphans_that_never_served_are_deleted_and_what_ec2_finds_i
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs moto"]
 async fn two_thousand_machines_need_few_requests_and_a_failed_zone_hides_only_its_own() {
     let (world, cloud) = (World::start().await, Cloud::start().await);
     let mut profile = profile(&cloud.url);

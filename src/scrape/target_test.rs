@@ -388,6 +388,7 @@ async fn dropping_a_scrape_closes_its_connection_and_leaves_no_task() {
 }
 
 #[tokio::test]
+#[ignore = "needs prometheus"]
 async fn the_metrics_of_prometheus_itself_are_read() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("prometheus.yml"), "").unwrap();

@@ -54,6 +54,7 @@ fn assert_refused<T: std::fmt::Debug>(result: Result<T, String>, why: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn the_algorithms_of_openssh_need_no_setting() {
     for config in [
         "KexAlgorithms ecdh-sha2-nistp256\nCiphers aes128-gcm@openssh.com",
@@ -67,6 +68,7 @@ async fn the_algorithms_of_openssh_need_no_setting() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_key_that_is_only_the_first_factor_is_not_called_refused() {
     let sshd = server("PasswordAuthentication yes\nAuthenticationMethods publickey,password");
     let why = "refused: no password is configured; the server accepts: password; the key was accepted";
@@ -74,6 +76,7 @@ async fn a_key_that_is_only_the_first_factor_is_not_called_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn weak_algorithms_are_only_used_if_the_endpoint_names_them() {
     for (setting, name) in [
         ("KexAlgorithms", "diffie-hellman-group14-sha1"),
@@ -101,6 +104,7 @@ async fn weak_algorithms_are_only_used_if_the_endpoint_names_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn an_rsa_key_whose_primes_differ_in_length_logs_in() {
     // Made only for this test. Its primes have 1,088 and 960 bits.
     let key = include_str!("../../tests/fixtures/unbalanced-rsa.key");
@@ -137,6 +141,7 @@ impl HostKeys for SessionThread {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_group_exchange_is_not_computed_on_the_runtime_of_its_caller() {
     let sshd = server("KexAlgorithms diffie-hellman-group-exchange-sha256\nRekeyLimit 32K");
     let thread = Arc::new(SessionThread::default());
@@ -160,6 +165,7 @@ fn authorities() -> tempfile::TempDir {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_user_certificate_logs_in_and_a_refused_one_is_explained() {
     let dir = authorities();
     let sshd = server(&format!("TrustedUserCAKeys {}/ca.pub", dir.path().display()));
@@ -214,6 +220,7 @@ fn certified(dir: &std::path::Path, kind: &str, script: &str) -> Sshd {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_host_is_trusted_only_with_a_valid_certificate_of_an_authority() {
     let dir = authorities();
     run_in(dir.path(), "ssh-keygen -q -t rsa -b 2048 -N '' -f rsa");
@@ -302,6 +309,7 @@ async fn until_checks_run(pool: &Pool, endpoint: &Arc<Endpoint>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn checks_recover_when_the_account_or_the_jump_host_is_repaired() {
     let (jump, sshd) = (server(""), server(""));
     let endpoint = Arc::new(Endpoint { jump: Some(Arc::new(jump.endpoint())), ..sshd.endpoint() });
@@ -320,6 +328,7 @@ async fn checks_recover_when_the_account_or_the_jump_host_is_repaired() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn commands_recover_when_the_account_is_repaired() {
     let sshd = server("");
     let endpoint = Arc::new(sshd.endpoint());
@@ -335,6 +344,7 @@ async fn commands_recover_when_the_account_is_repaired() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_broken_account_gets_no_new_login_during_the_pause_unless_one_is_requested() {
     let sshd = server("");
     let endpoint = Arc::new(sshd.endpoint());
@@ -356,6 +366,7 @@ async fn a_broken_account_gets_no_new_login_during_the_pause_unless_one_is_reque
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_new_login_lets_running_work_finish_and_then_closes_the_old_connection() {
     let sshd = server("");
     let endpoint = Arc::new(sshd.endpoint());

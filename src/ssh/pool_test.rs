@@ -26,6 +26,7 @@ async fn echo(connection: &Connection) -> Result<String, Error> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn one_connection_serves_many_callers() {
     let sshd = Sshd::start(Setup::default());
     let (pool, _) = pool(quick_options());
@@ -51,6 +52,7 @@ async fn one_connection_serves_many_callers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn every_kind_of_key_logs_in() {
     let sshd = Sshd::start(Setup::default());
     let keys = [
@@ -71,6 +73,7 @@ async fn every_kind_of_key_logs_in() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn keys_that_can_not_be_used_are_explained() {
     let sshd = Sshd::start(Setup::default());
     let encrypted = sshd.add_client_key(KeyKind::Ed25519, "open sesame");
@@ -93,6 +96,7 @@ async fn keys_that_can_not_be_used_are_explained() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn first_key_is_recorded_and_a_changed_one_refused() {
     for (kind, changed) in
         [(KeyKind::Rsa, KeyKind::Rsa), (KeyKind::Ecdsa, KeyKind::Ecdsa), (KeyKind::Ed25519, KeyKind::Rsa)]
@@ -126,6 +130,7 @@ async fn first_key_is_recorded_and_a_changed_one_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn server_with_several_keys_is_asked_for_the_known_one() {
     let sshd = Sshd::start(Setup {
         host_keys: vec![KeyKind::Ed25519, KeyKind::Ecdsa, KeyKind::Rsa],
@@ -152,6 +157,7 @@ async fn server_with_several_keys_is_asked_for_the_known_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn jump_hosts_are_gone_through_and_their_keys_checked() {
     let bastion = Sshd::start(Setup::default());
     let inner = Sshd::start(Setup::default());
@@ -191,6 +197,7 @@ async fn jump_hosts_are_gone_through_and_their_keys_checked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn killed_connection_is_reported_at_once_and_redialled() {
     let sshd = Sshd::start(Setup::default());
     let (pool, _) = pool(quick_options());
@@ -217,6 +224,7 @@ async fn killed_connection_is_reported_at_once_and_redialled() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_probe_is_repeated_if_its_connection_turns_out_to_be_dead() {
     let sshd = Sshd::start(Setup::default());
     let (pool, _) = pool(quick_options());
@@ -234,6 +242,7 @@ async fn a_probe_is_repeated_if_its_connection_turns_out_to_be_dead() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn frozen_node_costs_its_time_limits_and_is_found_out() {
     let sshd = Sshd::start(Setup::default());
     let (pool, _) = pool(quick_options());
@@ -259,6 +268,7 @@ async fn frozen_node_costs_its_time_limits_and_is_found_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn silent_node_is_given_up_by_keepalive() {
     let sshd = Sshd::start(Setup::default());
     let options =
@@ -274,6 +284,7 @@ async fn silent_node_is_given_up_by_keepalive() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn unreachable_node_backs_off_unless_somebody_waits() {
     let mut sshd = Sshd::start(Setup::default());
     let endpoint = Arc::new(sshd.endpoint());
@@ -294,6 +305,7 @@ async fn unreachable_node_backs_off_unless_somebody_waits() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn changed_endpoint_is_dialled_anew_and_the_old_one_kept_for_its_users() {
     let (first, second) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
     let (pool, _) = pool(quick_options());
@@ -311,6 +323,7 @@ async fn changed_endpoint_is_dialled_anew_and_the_old_one_kept_for_its_users() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_prepared_command_keeps_its_connection_though_the_endpoint_changes() {
     let (first, second) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
     let (pool, _) = pool(quick_options());
@@ -324,6 +337,7 @@ async fn a_prepared_command_keeps_its_connection_though_the_endpoint_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn who_waits_for_a_dial_gets_a_connection_though_the_endpoint_changes() {
     let sshd = Sshd::start(Setup::default());
     let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -341,6 +355,7 @@ async fn who_waits_for_a_dial_gets_a_connection_though_the_endpoint_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn who_waits_for_a_dial_gets_a_connection_though_it_was_closed() {
     let sshd = Sshd::start(Setup::default());
     let (pool, _) = pool(quick_options());
@@ -359,6 +374,7 @@ async fn who_waits_for_a_dial_gets_a_connection_though_it_was_closed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn idle_connections_are_closed_and_busy_ones_not() {
     let (idle, busy) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
     let options = Options { idle_close: Duration::from_millis(500), ..quick_options() };
@@ -380,6 +396,7 @@ async fn idle_connections_are_closed_and_busy_ones_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn shutdown_leaves_nothing_at_the_server() {
     let sshd = Sshd::start(Setup::default());
     let (pool, _) = pool(quick_options());
@@ -391,6 +408,7 @@ async fn shutdown_leaves_nothing_at_the_server() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn what_is_not_ssh_is_an_error_in_time() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -418,6 +436,7 @@ async fn what_is_not_ssh_is_an_error_in_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_server_that_hangs_up_on_some_is_tried_again() {
     let sshd = Sshd::start(Setup::default());
     let (host, port) = (sshd.host.clone(), sshd.port);
@@ -454,7 +473,8 @@ fn jump_host(dir: &std::path::Path, inner: &str) -> Option<Sshd> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_address_behind_two_jump_hosts_is_two_hosts() {
+#[ignore = "needs sshd, root"]
+async fn one_address_behind_two_jump_hosts_has_two_connections() {
     let dir = tempfile::tempdir().unwrap();
     let one = Sshd::start(Setup::default());
     let port = one.port;
@@ -476,6 +496,7 @@ async fn one_address_behind_two_jump_hosts_is_two_hosts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn two_peers_that_see_a_host_first_agree_on_its_key() {
     let sshd = Sshd::start(Setup { host_keys: vec![KeyKind::Ed25519, KeyKind::Ecdsa], ..Setup::default() });
     let (first, record) = pool(quick_options());
@@ -489,6 +510,7 @@ async fn two_peers_that_see_a_host_first_agree_on_its_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, root"]
 async fn passwords_log_in_and_wrong_ones_do_not() {
     let config = |lines: &[&str]| lines.iter().map(|line| (*line).to_owned()).collect();
     let table: [(&str, Vec<String>); 2] = [
@@ -516,6 +538,7 @@ async fn passwords_log_in_and_wrong_ones_do_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn many_nodes_on_one_server_are_dialled_few_at_a_time() {
     // If there are more than five at once, further ones are dropped.
     let sshd = Sshd::start(Setup { config: vec!["MaxStartups 5:100:5".into()], ..Setup::default() });
@@ -552,6 +575,7 @@ impl HostKeys for Contested {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn who_loses_the_race_for_the_record_must_match_the_winner() {
     let (sshd, other) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
     let connect_with = |record: Contested| {
@@ -585,6 +609,7 @@ impl HostKeys for Stalled {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_task_waits_until_the_key_of_a_new_host_can_be_recorded() {
     let sshd = Sshd::start(Setup::default());
     let endpoint = Arc::new(sshd.endpoint());
@@ -615,6 +640,7 @@ async fn too_many_jump_hosts_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn hosts_that_never_answer_keep_nobody_waiting() {
     let sshd = Sshd::start(Setup::default());
     let reserved = tokio::net::TcpListener::bind((sshd.host.as_str(), 0)).await.unwrap();

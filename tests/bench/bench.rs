@@ -30,6 +30,7 @@ mod tools;
 mod whole;
 mod writes;
 
+use rscaler_test_support::plane::binary;
 use table::Table;
 
 /// All measurements, in the order of the table.
@@ -234,5 +235,7 @@ async fn main() {
     if asked.wants("flood") {
         flood::measure(&asked, &mut table).await;
     }
+    let load = if cfg!(debug_assertions) { "a test build" } else { "a release build" };
+    println!("\nThe peers are {}, and the load comes from {load}.", binary().display());
     println!("\n{table}");
 }

@@ -67,6 +67,13 @@ fn address(port: u16) -> (String, Arc<Address>) {
 }
 
 pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+    if cfg!(debug_assertions) {
+        return table.skipped(
+            "D",
+            "JMX",
+            "it measures a library inside this benchmark, which is not a release build",
+        );
+    }
     let mut options = Options::new(&JavaChoice::Any);
     if options.libjvm.is_none() {
         return table.skipped("D", "JMX", "there is no Java");

@@ -82,7 +82,7 @@ pub(crate) fn disk_bytes(path: &std::path::Path) -> u64 {
 /// How long peers may take to finish their background work: to seal blocks of samples, write a checkpoint and copy files.
 const SETTLED_MAX: Duration = Duration::from_secs(180);
 /// In five seconds, the heartbeats and ticks of three peers need less CPU time than this.
-const IDLE_CPU: f64 = if cfg!(debug_assertions) { 2.5 } else { 0.5 };
+const IDLE_CPU: f64 = 0.5;
 
 /// Makes each peer write a checkpoint and a snapshot, which it otherwise does every ten minutes. A backup begins with them.
 pub(crate) async fn checkpoint(plane: &Plane) {

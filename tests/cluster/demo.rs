@@ -112,6 +112,7 @@ async fn gone(pids: &[(String, Pid)]) {
 }
 
 #[tokio::test]
+#[ignore = "slow, needs java, venv, puppet, clients"]
 async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
     let mut demo = Demo::start(&[]).await;
     let peers = demo.peers();
@@ -160,6 +161,7 @@ async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
 }
 
 #[tokio::test]
+#[ignore = "slow, needs java, venv, puppet, clients"]
 async fn a_demo_that_is_killed_takes_its_peers_along_and_can_be_gone_on_with() {
     let kept = tempfile::tempdir().unwrap();
     let dir = kept.path().join("demo");

@@ -82,6 +82,7 @@ async fn newest(plane: &Plane, node: &str, counter: &str) -> Option<i64> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn hosts_are_watched_and_relieved_whichever_peer_dies() {
     let hosts = [Host::start(), Host::start()];
     for host in &hosts {

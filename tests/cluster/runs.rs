@@ -30,6 +30,7 @@ fn failure(plane: &Plane, arguments: &[&str]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
     let (plane, host) = fleet(1).await;
     let chosen = plane.cli_ok(&[
@@ -76,6 +77,7 @@ async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_run_warns_of_a_program_in_the_background_that_will_lose_its_output() {
     let (plane, _host) = fleet(1).await;
     for (script, is_warned) in [("sleep 600 & echo started", true), ("sleep 600 >/dev/null 2>&1 &", false)] {
@@ -86,6 +88,7 @@ async fn a_run_warns_of_a_program_in_the_background_that_will_lose_its_output() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_rollout_waits_for_health_and_stops_at_a_node_that_stays_ill() {
     let (plane, _host) = fleet(1).await;
     // The first node is healthy at the second try, and the second node never.
@@ -118,6 +121,7 @@ async fn a_rollout_waits_for_health_and_stops_at_a_node_that_stays_ill() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_approval_outlives_the_leader_and_needs_its_role() {
     let (mut plane, host) = fleet(3).await;
     plane.apply(

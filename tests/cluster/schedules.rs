@@ -15,6 +15,7 @@ fn seconds(time: &Value) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_schedule_runs_its_steps_and_shows_its_next_times() {
     let hosts = [Host::start()];
     let plane = Plane::start(1).await;
@@ -45,48 +46,6 @@ async fn a_schedule_runs_its_steps_and_shows_its_next_times() {
     assert_eq!(plane.post("schedules", never).await.unwrap_err().1["errors"][0]["pointer"], "/cron");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_thousand_schedules_lose_and_double_no_time_while_leaders_are_killed() {
-    const SCHEDULES: usize = 1000;
-    let mut plane = Plane::start(3).await;
-    // With different intervals, some are due in nearly every second. Their runs wait for an approval, so that no task loads the peers.
-    let interval = |number: usize| 10 + number as i64 % 11;
-    let step = json!({"action": "nothing", "approve": true});
-    let schedule = |number| {
-        json!({"kind": "schedule", "name": format!("s{number}"), "every": format!("{}s", interval(number)), "steps": [step],
-            "missed": "all", "overlap": "allow"})
-    };
-    let mut documents: Vec<Value> = (0..SCHEDULES).map(schedule).collect();
-    documents.push(json!({"kind": "action", "name": "nothing", "type": "pause"}));
-    plane.post("apply", documents.into()).await.unwrap();
-    let created = seconds(&plane.get("schedules/s0?consistency=linearizable").await.unwrap()["created"]);
-
-    let mut kills = 0;
-    let mut every = tokio::time::interval(Duration::from_secs(2));
-    every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    while jiff::Timestamp::now().as_second() < created + 40 {
-        every.tick().await;
-        let leader = plane.leader().await;
-        plane.peers[leader].kill();
-        plane.peers[leader].restart();
-        plane.ready(leader).await;
-        kills += 1;
-    }
-    let end = created + 40;
-    let expected = |number| (created + 1..=end).filter(move |second| second % interval(number) == 0);
-    let expected: BTreeMap<String, Vec<i64>> =
-        (0..SCHEDULES).map(|number| (format!("s{number}"), expected(number).collect())).collect();
-    let total: usize = expected.values().map(Vec::len).sum();
-    let started = until("all times to have a run", STARTING, || async {
-        let started = started(&plane, end).await.ok_or(0_usize)?;
-        let count: usize = started.values().map(Vec::len).sum();
-        if count >= total { Ok(started) } else { Err(count) }
-    })
-    .await;
-    assert!(started == expected, "{:?}", started.iter().find(|(name, times)| expected[*name] != **times));
-    println!("{total} times, {total} runs, {kills} leaders killed");
-}
-
 /// The times up to `end` that have got a run, by schedule.
 async fn started(plane: &Plane, end: i64) -> Option<BTreeMap<String, Vec<i64>>> {
     let (mut started, mut cursor) = (BTreeMap::<String, Vec<i64>>::new(), String::new());
@@ -105,5 +64,53 @@ async fn started(plane: &Plane, end: i64) -> Option<BTreeMap<String, Vec<i64>>> 
         }
         let Some(next) = page["next"].as_str() else { return Some(started) };
         cursor = format!("&cursor={next}");
+    }
+}
+
+/// It keeps both cores busy, so nextest runs fewer others beside it.
+mod heavy {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "slow"]
+    async fn a_thousand_schedules_lose_and_double_no_time_while_leaders_are_killed() {
+        const SCHEDULES: usize = 1000;
+        let mut plane = Plane::start(3).await;
+        // With different intervals, some are due in nearly every second. Their runs wait for an approval, so that no task loads the peers.
+        let interval = |number: usize| 10 + number as i64 % 11;
+        let step = json!({"action": "nothing", "approve": true});
+        let schedule = |number| {
+            json!({"kind": "schedule", "name": format!("s{number}"), "every": format!("{}s", interval(number)), "steps": [step],
+            "missed": "all", "overlap": "allow"})
+        };
+        let mut documents: Vec<Value> = (0..SCHEDULES).map(schedule).collect();
+        documents.push(json!({"kind": "action", "name": "nothing", "type": "pause"}));
+        plane.post("apply", documents.into()).await.unwrap();
+        let created = seconds(&plane.get("schedules/s0?consistency=linearizable").await.unwrap()["created"]);
+
+        let mut kills = 0;
+        let mut every = tokio::time::interval(Duration::from_secs(2));
+        every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        while jiff::Timestamp::now().as_second() < created + 40 {
+            every.tick().await;
+            let leader = plane.leader().await;
+            plane.peers[leader].kill();
+            plane.peers[leader].restart();
+            plane.ready(leader).await;
+            kills += 1;
+        }
+        let end = created + 40;
+        let expected = |number| (created + 1..=end).filter(move |second| second % interval(number) == 0);
+        let expected: BTreeMap<String, Vec<i64>> =
+            (0..SCHEDULES).map(|number| (format!("s{number}"), expected(number).collect())).collect();
+        let total: usize = expected.values().map(Vec::len).sum();
+        let started = until("all times to have a run", STARTING, || async {
+            let started = started(&plane, end).await.ok_or(0_usize)?;
+            let count: usize = started.values().map(Vec::len).sum();
+            if count >= total { Ok(started) } else { Err(count) }
+        })
+        .await;
+        assert!(started == expected, "{:?}", started.iter().find(|(name, times)| expected[*name] != **times));
+        println!("{total} times, {total} runs, {kills} leaders killed");
     }
 }

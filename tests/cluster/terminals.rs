@@ -14,6 +14,7 @@ fn said(output: &Output) -> (Option<i32>, String, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs clients"]
 async fn people_use_hosts_without_a_key_through_a_peer() {
     let config = vec!["Subsystem sftp internal-sftp".into()];
     let host = Host::start_as(Setup { config, ..Setup::default() });

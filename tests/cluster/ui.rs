@@ -13,7 +13,7 @@ use crate::first_path::nodes;
 use crate::peers::proxy::Nginx;
 use rscaler_test_support::hosts::Host;
 use rscaler_test_support::jvms::{Jvm, free_port};
-use rscaler_test_support::plane::{HEARTBEAT, Plane, binary};
+use rscaler_test_support::plane::{Plane, binary, heartbeat};
 use rscaler_test_support::prometheus::Dashboard;
 use rscaler_test_support::wait::until;
 
@@ -151,7 +151,7 @@ async fn play(plane: &Plane, files: &'static [&'static str], host: &Host, proxy:
             .env("RSCALER_UI_TEST", plan.to_string())
             .env("RSCALER_UI_HOST", host.to_string())
             .envs(proxy)
-            .env(HEARTBEAT.0, HEARTBEAT.1)
+            .envs([heartbeat()])
             .status()
             .expect("Node.js is there")
     })
@@ -161,30 +161,13 @@ async fn play(plane: &Plane, files: &'static [&'static str], host: &Host, proxy:
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn people_watch_and_act_in_a_browser() {
-    let stage = Stage::set(3).await.with_jvms().await;
-    push_day(&stage.plane).await;
-    // The last of these tests kills a peer, which is not started again.
-    stage.play(&["ui.spec", "when-a-peer-dies.spec"]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn people_administer_in_a_browser() {
-    Stage::set(3).await.play(&["admin.spec", "terminals.spec"]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs browser, java, moto, venv"]
 async fn people_look_into_jvms_in_a_browser() {
     Stage::set(1).await.with_jvms().await.play(&["jmx.spec"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
-    // These tests log in more often than one peer allows.
-    Stage::set(3).await.play(&["access.spec"]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs browser, java, moto, venv"]
 async fn people_add_their_first_host_in_a_browser() {
     // As `localhost`, it is also a second host whose key is not recorded.
     let host = Host::start_at("127.0.0.1".to_string());
@@ -192,6 +175,7 @@ async fn people_add_their_first_host_in_a_browser() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs browser, java, moto, venv"]
 async fn people_explore_and_arrange_dashboards_in_a_browser() {
     let stage = Stage::set(1).await;
     stage.plane.apply(LINUX);
@@ -203,6 +187,7 @@ async fn people_explore_and_arrange_dashboards_in_a_browser() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs browser, java, moto, venv"]
 async fn people_fill_in_forms_in_a_browser() {
     let stage = Stage::set(1).await.with_jvms().await;
     stage.plane.apply(LINUX);
@@ -210,9 +195,37 @@ async fn people_fill_in_forms_in_a_browser() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs browser, java, moto, nginx, venv"]
 async fn people_work_behind_a_proxy_in_a_browser() {
     // The proxy gives each request to the next peer.
     let stage = Stage::set(2).await;
     let nginx = Nginx::before(&stage.plane).await;
     play(&stage.plane, &["proxy.spec"], &stage.hosts[0], Some(&nginx)).await;
+}
+
+/// A browser and three peers need the whole machine, so nextest runs these alone.
+mod three_peers {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "slow, needs browser, java, moto, venv"]
+    async fn people_watch_and_act_in_a_browser() {
+        let stage = Stage::set(3).await.with_jvms().await;
+        push_day(&stage.plane).await;
+        // The last of these tests kills a peer, which is not started again.
+        stage.play(&["ui.spec", "when-a-peer-dies.spec"]).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "slow, needs browser, java, moto, venv"]
+    async fn people_administer_in_a_browser() {
+        Stage::set(3).await.play(&["admin.spec", "terminals.spec"]).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "slow, needs browser, java, moto, venv"]
+    async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
+        // These tests log in more often than one peer allows.
+        Stage::set(3).await.play(&["access.spec"]).await;
+    }
 }

@@ -40,6 +40,11 @@ fn number(args: &[String], flag: &str) -> Option<u64> {
 
 /// Runs one simulation and prints the result in one line.
 fn run_one(args: &[String]) -> ExitCode {
+    let flags = ["--seed", "--plan", "--ms", "--bug"];
+    if let Some(unknown) = args.iter().skip(1).step_by(2).find(|word| !flags.contains(&word.as_str())) {
+        eprintln!("one run of the simulation takes {}, but not {unknown}", flags.join(", "));
+        return ExitCode::from(2);
+    }
     let seed = number(args, "--seed").unwrap_or(1);
     let Some(mut plan) = Plan::named(text(args, "--plan").unwrap_or("all")) else {
         eprintln!("there is no such plan");

@@ -1,9 +1,9 @@
 //! JVMs for the tests to monitor. They are real ones, which run the fixture in `tests/jmx`, each on its own port.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::OnceLock;
 
 use crate::plane::free_address;
 
@@ -42,17 +42,19 @@ pub struct Door {
     pub tls: Option<(PathBuf, bool)>,
 }
 
-/// The compiled fixture. It is compiled once per run.
-fn classes() -> &'static Path {
-    static CLASSES: OnceLock<tempfile::TempDir> = OnceLock::new();
-    CLASSES
-        .get_or_init(|| {
-            let dir = tempfile::tempdir().unwrap();
-            let tests = crate::in_repository("tests/jmx");
-            compile(&["Fixture.java", "Samples.java"].map(|name| tests.join(name)), dir.path(), "");
-            dir
-        })
-        .path()
+/// The compiled fixture. It is kept beside the test programs, because nextest runs each test in a process of its own.
+fn classes() -> PathBuf {
+    let sources = ["Fixture.java", "Samples.java"].map(|name| crate::in_repository("tests/jmx").join(name));
+    let mut hasher = DefaultHasher::new();
+    sources.iter().for_each(|source| std::fs::read(source).unwrap().hash(&mut hasher));
+    let kept = std::env::current_exe().unwrap().with_file_name(format!("jmx-fixture-{:x}", hasher.finish()));
+    if !kept.exists() {
+        let new = tempfile::tempdir_in(kept.parent().unwrap()).unwrap();
+        compile(&sources, new.path(), "");
+        // This fails if another test was faster.
+        let _ = std::fs::rename(new.path(), &kept);
+    }
+    kept
 }
 
 /// Compiles Java classes into a directory.

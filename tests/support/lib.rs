@@ -19,3 +19,8 @@ use std::path::{Path, PathBuf};
 pub fn in_repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
 }
+
+/// Whether this program measures. Its peers then get the settings of a release build, however it was built itself.
+fn is_benchmark() -> bool {
+    std::env::args().any(|argument| argument == "--bench")
+}

@@ -20,12 +20,14 @@ pub const STARTING: Duration = Duration::from_secs(60);
 /// The loopback address in a form that a peer takes for any other address, so that its API uses TLS.
 pub const NOT_LOOPBACK: &str = "[::ffff:127.0.0.1]";
 
-/// The setting for the time between heartbeats. Without optimisation, peers need more time than by default.
-pub const HEARTBEAT: (&str, &str) = if cfg!(debug_assertions) {
-    ("RSCALER_SERVER_HEARTBEAT", "100ms")
-} else {
-    ("RSCALER_SERVER_ELECTION_TIMEOUT", "200ms")
-};
+/// The setting for the time between heartbeats. The peers of tests are not optimised, and need more time than by default.
+pub fn heartbeat() -> (&'static str, &'static str) {
+    if crate::is_benchmark() {
+        ("RSCALER_SERVER_ELECTION_TIMEOUT", "200ms")
+    } else {
+        ("RSCALER_SERVER_HEARTBEAT", "100ms")
+    }
+}
 
 /// The peers of a control plane.
 pub struct Plane {
@@ -69,7 +71,8 @@ impl Plane {
 
     fn new_peer(&self) -> Peer {
         let mut peer = Peer::new(self.dir.path(), self.peers.len(), free_address(), free_address());
-        peer.environment.push((HEARTBEAT.0.to_string(), HEARTBEAT.1.to_string()));
+        let (setting, value) = heartbeat();
+        peer.environment.push((setting.to_string(), value.to_string()));
         peer.environment.extend_from_slice(&self.environment);
         peer
     }

@@ -119,7 +119,7 @@ impl Server {
         Server::start("prometheus", arguments, "/-/ready").await
     }
 
-    /// Starts the VictoriaMetrics that `scripts/test` has unpacked. It shows also the newest samples.
+    /// Starts the VictoriaMetrics that `scripts/test tools` has unpacked. It shows also the newest samples.
     pub async fn victoria_metrics() -> Option<Server> {
         let arguments =
             "-storageDataPath={dir} -httpListenAddr={addr} -search.disableCache -search.latencyOffset=1s";

@@ -11,7 +11,9 @@ use tokio::time::{Instant, sleep};
 pub const LOCAL: RangeInclusive<u64> = 10..=10;
 /// The pauses between requests, in ms. They grow, because requests keep a peer without optimisation busy.
 /// Benchmarks measure how long they wait, so their pauses stay short.
-pub const REMOTE: RangeInclusive<u64> = 25..=if cfg!(debug_assertions) { 150 } else { 25 };
+pub fn remote() -> RangeInclusive<u64> {
+    25..=if crate::is_benchmark() { 25 } else { 150 }
+}
 
 /// Calls `look` until it returns `Ok`. After `timeout`, returns its last error.
 /// Each pause is a tenth of the time so far, within `pauses_ms`.
@@ -38,7 +40,7 @@ pub async fn until<T, E: Debug, F: Future<Output = Result<T, E>>>(
     timeout: Duration,
     look: impl FnMut() -> F,
 ) -> T {
-    let result = poll(timeout, REMOTE, look).await;
+    let result = poll(timeout, remote(), look).await;
     result.unwrap_or_else(|last| panic!("waited {timeout:?} for {what}; last: {last:?}"))
 }
 

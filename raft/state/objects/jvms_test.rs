@@ -138,6 +138,7 @@ fn tasks_that_wait_for_java_cost_the_others_nothing() {
 proptest::proptest! {
     #![proptest_config(proptest::prelude::ProptestConfig::with_cases(if cfg!(miri) { 1 } else { 64 }))]
     #[test]
+    #[ignore = "slow"]
     fn a_peer_that_started_again_gives_the_same_tasks_to_the_same_peers(
         steps in proptest::collection::vec((0u8..12, 0usize..3, 0usize..20, proptest::bool::weighted(0.3)), 1..80),
     ) {

@@ -194,6 +194,7 @@ fn large_run(driver: &mut Driver, text: &str) -> RunId {
 }
 
 #[test]
+#[ignore = "slow"]
 fn finished_runs_take_as_much_room_as_they_have_and_the_oldest_goes() {
     let mut driver = with_nodes(&["web01"]);
     let bytes = |driver: &Driver| driver.state.usage()[1].bytes;
@@ -419,6 +420,7 @@ fn a_deleted_node_fails_the_step_that_comes_to_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tasks_are_bounded_over_all_runs() {
     const NODES: usize = 5000;
     let nodes: Vec<String> = (0..NODES).map(|number| format!("web{number:04}")).collect();
@@ -514,6 +516,7 @@ fn output_of_what_goes_on_never_pushes_out_that_of_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn who_runs_much_never_pushes_out_what_others_did() {
     let mut driver = with_nodes(&["web01"]);
     let by = |driver: &mut Driver, who: &str, text: &str, output: usize| {

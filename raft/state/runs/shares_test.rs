@@ -54,6 +54,7 @@ fn fires(driver: &mut Driver) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_caller_who_begins_all_runs_there_can_be_leaves_room_for_others_and_for_triggers() {
     for (bytes, budget) in [(0, OPEN_RUNS_MAX), (1_000_000, crate::limits::OPEN_PLANS_BYTES / 1_000_000)] {
         let mut driver = Driver::with_peers(1);
@@ -131,6 +132,7 @@ fn a_run_that_no_share_can_hold_is_refused_for_good() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn steps_of_a_caller_begin_only_while_its_share_of_tasks_has_room() {
     const NODES: usize = 2_000;
     let mut driver = Driver::with_peers(1);

@@ -3,7 +3,7 @@
 //! It never has more nodes than its policy allows, it grows once in a cooldown, and in the end there is exactly one
 //! instance for each node, and none besides.
 //!
-//! `HISTORIES=100000 cargo test --release --package rscaler-raft random_histories` tries more of them.
+//! `HISTORIES=100000 cargo test --release --package rscaler-state random_histories -- --ignored` tries more of them.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
@@ -287,6 +287,7 @@ fn play(seed: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_histories_end_with_one_instance_for_each_node_that_is_needed() {
     let histories = std::env::var("HISTORIES").ok().and_then(|text| text.parse().ok()).unwrap_or(40);
     let threads = std::thread::available_parallelism().map_or(1, |threads| threads.get() as u64);

@@ -524,6 +524,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
+    #[ignore = "slow"]
     fn a_restart_anywhere_leaves_the_same_state(
         events in prop::collection::vec(event(), 1..60),
         restarts in prop::collection::btree_set(0usize..60, 0..60),

@@ -577,6 +577,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(64))]
 
         #[test]
+        #[ignore = "slow"]
         fn a_peer_that_restarts_makes_and_forgets_the_same_parts_of_large_watches(
             events in prop::collection::vec(event(), 1..20),
         ) {

@@ -133,6 +133,7 @@ fn only_a_window_for_a_part_needs_upgraded_peers() {
 
 /// The driver applies each entry also to the state from before the last restart, and compares the two.
 #[test]
+#[ignore = "slow"]
 fn a_restart_changes_nothing_whatever_windows_labels_and_samples_come() {
     let variants =
         [(Per::Trigger, Aggregate::Each), (Per::Node, Aggregate::Each), (Per::Trigger, Aggregate::Max)];

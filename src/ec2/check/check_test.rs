@@ -34,6 +34,7 @@ async fn target_group(cloud: &Cloud, name: &str, vpc: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn a_check_is_red_for_what_would_make_a_deployment_fail() {
     let cloud = Cloud::start().await;
     let good = full_profile(&cloud).await;
@@ -101,6 +102,7 @@ async fn a_check_is_red_for_what_would_make_a_deployment_fail() {
 }
 
 #[tokio::test]
+#[ignore = "needs moto"]
 async fn a_check_never_names_an_instance_that_is_in_use() {
     let cloud = Cloud::start().await;
     let profile = profile(&cloud.url);

@@ -107,6 +107,7 @@ alias cloud-init=program
 "#;
 
     #[test]
+    #[ignore = "needs dash"]
     fn a_machine_fails_only_if_cloud_init_reports_an_error() {
         let finish = |file: &str, text: &str| {
             format!(

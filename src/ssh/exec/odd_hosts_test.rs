@@ -46,6 +46,7 @@ async fn check(connection: &Connection, script: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, root"]
 async fn commands_run_once_while_any_place_has_room_for_their_marker() {
     let mounts =
         "for place in ~root /var/tmp /dev/shm; do mount -t tmpfs -o size=64k small $place || exit; done";
@@ -73,6 +74,7 @@ async fn commands_run_once_while_any_place_has_room_for_their_marker() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_login_that_asks_gets_empty_answers() {
     let node =
         Node::with(with_login("printf 'Which one? '; read -r A; read -r B; export A=\"[$A$B]\"")).await;
@@ -82,6 +84,7 @@ async fn a_login_that_asks_gets_empty_answers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn what_a_login_has_printed_is_told_if_it_keeps_waiting() {
     let node = Node::with(with_login("printf 'Which one? '; cat >/dev/null")).await;
     let request = Request { start_within: Duration::from_secs(5), ..Request::new("true") };
@@ -91,6 +94,7 @@ async fn what_a_login_has_printed_is_told_if_it_keeps_waiting() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_script_from_an_editor_of_windows_runs_as_it_was_meant() {
     let node = Node::with(Setup::default()).await;
     for script in ["a=app\r\necho \"$a.\"\r\n", "\u{feff}#!/bin/bash\r\na=(app)\r\necho \"${a[0]}.\"\r\n"] {
@@ -144,6 +148,7 @@ impl Drop for Dropbear {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dropbear"]
 async fn nothing_is_lost_on_dropbear_which_closes_new_sessions_when_others_end() {
     let Some(dropbear) = Dropbear::start().await else { return };
     let (pool, _) = pool(quick_options());

@@ -70,6 +70,7 @@ pub(super) fn fenced(script: &str, token: &str, epoch: u64, known: Option<u64>) 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn arguments_environment_and_stdin_arrive_unchanged() {
     let nasty = [
         "",
@@ -108,6 +109,7 @@ async fn arguments_environment_and_stdin_arrive_unchanged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn the_file_of_a_script_is_gone_when_its_run_has_ended() {
     for node in nodes().await {
         let (finished, file, _) =
@@ -130,6 +132,7 @@ async fn the_file_of_a_script_is_gone_when_its_run_has_ended() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn nothing_of_a_request_shows_in_ps() {
     let node = Node::start("/bin/dash").await;
     let secret = crate::quote::nonce();
@@ -146,6 +149,7 @@ async fn nothing_of_a_request_shows_in_ps() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn scripts_end_as_they_end() {
     let table: Vec<(&str, &str, CommandEnd, &str)> = vec![
         ("empty", "", CommandEnd::Exited(0), ""),
@@ -174,6 +178,7 @@ async fn scripts_end_as_they_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn large_script_large_stdin_and_large_output_do_not_block_each_other() {
     for node in nodes().await {
         let script = format!("# {}\nmd5sum >&2 <<X\nx\nX\ncat", "y".repeat(1_000_000));
@@ -190,6 +195,7 @@ async fn large_script_large_stdin_and_large_output_do_not_block_each_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn script_need_not_read_its_stdin() {
     let node = Node::start("/bin/dash").await;
     let request = Request { stdin: vec![7; 20_000_000].into(), ..Request::new("echo done") };
@@ -199,6 +205,7 @@ async fn script_need_not_read_its_stdin() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn output_comes_while_the_command_runs() {
     let node = Node::start("/bin/dash").await;
     let mut running = node.connection.exec(Request::new("echo one; sleep 60")).await.unwrap();
@@ -210,6 +217,7 @@ async fn output_comes_while_the_command_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn output_that_is_not_taken_is_cut_and_the_connection_goes_on() {
     let node = Node::start("/bin/dash").await;
     let gate = node.sshd.dir().join("gate");
@@ -241,6 +249,7 @@ async fn output_that_is_not_taken_is_cut_and_the_connection_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn too_much_output_ends_the_command() {
     let node = Node::start("/bin/dash").await;
     let request = Request { output_bytes_max: 5_000_000, ..Request::new("trap '' PIPE; yes") };
@@ -250,6 +259,7 @@ async fn too_much_output_ends_the_command() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn time_limit_ends_the_whole_group_even_if_it_ignores_term() {
     for node in nodes().await {
         let mark = odd_seconds();
@@ -270,6 +280,7 @@ async fn time_limit_ends_the_whole_group_even_if_it_ignores_term() {
 
 /// The first command on a connection tests which tools exist. Later commands use its result.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn every_command_has_a_group_of_its_own_which_ends_without_the_shell_around_it() {
     for node in nodes().await {
         for name in ["first", "second"] {
@@ -288,6 +299,7 @@ async fn every_command_has_a_group_of_its_own_which_ends_without_the_shell_aroun
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn cancel_lets_the_script_clean_up() {
     for node in nodes().await {
         let script = "trap 'echo cleaned; exit 0' TERM; echo ready; while :; do sleep 0.1; done";
@@ -302,6 +314,7 @@ async fn cancel_lets_the_script_clean_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn dropped_command_is_ended() {
     let mark = odd_seconds();
     let node = Node::start("/bin/dash").await;
@@ -313,6 +326,7 @@ async fn dropped_command_is_ended() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn process_left_behind_is_reported_and_does_not_hold_up_the_end() {
     let mark = odd_seconds();
     let node = Node::start("/bin/dash").await;
@@ -328,6 +342,7 @@ async fn process_left_behind_is_reported_and_does_not_hold_up_the_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn commands_beyond_the_places_wait_and_the_wait_is_bounded() {
     let node = Node::start("/bin/dash").await;
     let mut running = Vec::new();
@@ -351,6 +366,7 @@ async fn commands_beyond_the_places_wait_and_the_wait_is_bounded() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn lost_connection_is_an_unknown_outcome_and_the_marker_tells_the_rest() {
     for mut node in nodes().await {
         let token = token("lost");
@@ -385,6 +401,7 @@ async fn lost_connection_is_an_unknown_outcome_and_the_marker_tells_the_rest() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn attempts_are_fenced() {
     for node in nodes().await {
         let token = token("fence");
@@ -420,6 +437,7 @@ async fn attempts_are_fenced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn effects_in_one_place_do_not_see_each_other() {
     let node = Node::start("/bin/dash").await;
     let one = token("one");
@@ -435,6 +453,7 @@ async fn effects_in_one_place_do_not_see_each_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn of_attempts_at_the_same_time_at_most_one_runs() {
     let node = Node::start("/bin/dash").await;
     for round in 0..5 {
@@ -465,6 +484,7 @@ async fn of_attempts_at_the_same_time_at_most_one_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn killed_wrapper_leaves_an_unknown_outcome() {
     let mut node = Node::start("/bin/dash").await;
     let (token, mark) = (token("unknown"), odd_seconds());
@@ -485,6 +505,7 @@ async fn killed_wrapper_leaves_an_unknown_outcome() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn attempt_that_could_not_start_counts_as_never_started() {
     let node = Node::start("/bin/dash").await;
     let token = token("aborted");
@@ -509,6 +530,7 @@ fn make_executable(path: &PathBuf) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn impossible_requests_are_refused_before_anything_is_sent() {
     let node = Node::start("/bin/dash").await;
     let requests = [
@@ -530,6 +552,7 @@ async fn impossible_requests_are_refused_before_anything_is_sent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn command_takes_the_session_of_an_idle_shell_where_there_is_but_one() {
     let node = Node::with(Setup { max_sessions: 1, ..Setup::default() }).await;
     for _ in 0..3 {
@@ -551,6 +574,7 @@ async fn spare_is_there(node: &Node) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn next_command_takes_the_session_that_was_opened_ahead() {
     for node in nodes().await {
         let sessions = || *node.connection.inner.sessions.borrow();
@@ -575,6 +599,7 @@ async fn next_command_takes_the_session_that_was_opened_ahead() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn session_opened_ahead_that_dies_is_not_missed() {
     let node = Node::start("/bin/dash").await;
     node.run(Request::new(":")).await;
@@ -595,6 +620,7 @@ async fn session_opened_ahead_that_dies_is_not_missed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn session_opened_ahead_gives_way_to_a_check() {
     let node = Node::with(Setup { max_sessions: 1, ..Setup::default() }).await;
     node.run(Request::new(":")).await;
@@ -608,6 +634,7 @@ async fn session_opened_ahead_gives_way_to_a_check() {
 
 /// A command must see changes that earlier commands made to the login environment.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn no_session_is_opened_ahead_while_a_command_runs() {
     let node = Node::start("/bin/dash").await;
     let long = node.connection.exec(Request::new("sleep 60")).await.unwrap();
@@ -623,6 +650,7 @@ async fn no_session_is_opened_ahead_while_a_command_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn node_that_has_no_shell_or_talks_at_login_is_dealt_with() {
     let setup =
         Setup { config: vec!["ForceCommand echo '% unknown command'; exit 1".into()], ..Setup::default() };
@@ -690,6 +718,7 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
     async fn password_is_given_when_asked_for_and_shows_nowhere() {
         let Some(node) = node("ALL=(ALL) ALL").await else { return };
         let request = Request {
@@ -706,6 +735,7 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
     async fn no_password_is_asked_for_where_none_is_needed() {
         let Some(node) = node("ALL=(ALL) NOPASSWD: ALL").await else { return };
         for password in [None, Some("any")] {
@@ -716,6 +746,7 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
     async fn refusals_say_why_and_start_nothing() {
         let Some(node) = node("ALL=(ALL) ALL").await else { return };
         let table = [
@@ -740,6 +771,7 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
     async fn command_of_root_is_cancelled_and_timed_out() {
         let Some(node) = node("ALL=(ALL) ALL").await else { return };
         let mark = odd_seconds();
@@ -766,6 +798,7 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
     async fn command_of_root_is_cancelled_when_no_session_is_left() {
         let setup = Setup { max_sessions: 1, ..Setup::default() };
         let Some(node) = node_with("ALL=(ALL) ALL", setup).await else { return };
@@ -780,6 +813,7 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
     async fn connection_is_given_up_if_a_command_of_root_is_cancelled_on_a_silent_node() {
         let Some(node) = node("ALL=(ALL) ALL").await else { return };
         let mark = odd_seconds();
@@ -798,6 +832,7 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
     async fn sudo_gets_a_terminal_if_it_demands_one_and_the_script_does_not_notice() {
         let Some(node) = node("ALL=(ALL) ALL\nDefaults requiretty, use_pty").await else { return };
         let long = "x".repeat(10_000);
@@ -825,6 +860,7 @@ mod sudo {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
     async fn marker_of_a_command_of_root_is_the_users() {
         let Some(node) = node("ALL=(ALL) ALL").await else { return };
         let token = token("sudo");

@@ -39,6 +39,7 @@ impl Keys {
 }
 
 #[test]
+#[ignore = "needs sshd, openssl, puttygen"]
 fn encrypted_keys_open_with_their_passphrase_and_only_a_wrong_one_is_blamed() {
     let keys = Keys::new();
     let pkcs8 = |options: &str| format!("openssl pkcs8 -topk8 -in rsa -passout pass:$P -out out {options}");
@@ -74,6 +75,7 @@ fn encrypted_keys_open_with_their_passphrase_and_only_a_wrong_one_is_blamed() {
 }
 
 #[test]
+#[ignore = "needs sshd, openssl, puttygen"]
 fn keys_are_read_as_editors_save_them_and_a_needless_passphrase_is_ignored() {
     let keys = Keys::new();
     for (from, script) in [
@@ -99,6 +101,7 @@ fn keys_are_read_as_editors_save_them_and_a_needless_passphrase_is_ignored() {
 }
 
 #[test]
+#[ignore = "needs sshd, openssl"]
 fn a_key_that_can_not_be_used_is_refused_for_its_true_cause() {
     let keys = Keys::new();
     let aes = "openssl rsa -in rsa -traditional -aes256 -passout pass:$P";
@@ -138,6 +141,7 @@ fn a_key_that_can_not_be_used_is_refused_for_its_true_cause() {
 }
 
 #[test]
+#[ignore = "needs sshd, openssl"]
 fn an_ecdsa_key_with_a_short_secret_number_is_read() {
     let keys = Keys::new();
     let der = [

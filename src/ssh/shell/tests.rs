@@ -61,6 +61,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn each_kind_of_shell_gives_its_isolation() {
     for node in nodes().await {
         let session = node.connection.inner.open(bootstrap::COMMAND.to_owned()).await.ok().unwrap();
@@ -77,6 +78,7 @@ async fn each_kind_of_shell_gives_its_isolation() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn scripts_give_their_output_and_exit_code() {
     type Row = (&'static str, &'static str, &'static [u8], &'static [u8], i32);
     let table: Vec<Row> = vec![
@@ -137,6 +139,7 @@ async fn scripts_give_their_output_and_exit_code() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn scripts_of_pyscaler_work_unchanged() {
     for node in nodes().await {
         for script in [
@@ -153,6 +156,7 @@ async fn scripts_of_pyscaler_work_unchanged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn syntax_error_fails_only_its_own_check() {
     for node in nodes().await {
         for script in ["if true", "echo 'open", "fi", "cat <<X", "$(", ")", "a() {"] {
@@ -171,6 +175,7 @@ async fn syntax_error_fails_only_its_own_check() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn check_does_not_influence_the_next() {
     let meddlers = [
         "cd /",
@@ -206,6 +211,7 @@ async fn check_does_not_influence_the_next() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn end_marks_can_not_be_forged() {
     // Everything that a script can see: variables, its own text, arguments, the environment, and lines that look like the end.
     let forgeries = [
@@ -226,6 +232,7 @@ async fn end_marks_can_not_be_forged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn hung_script_is_killed_with_its_children() {
     for node in nodes().await {
         let shell = node.shell().await;
@@ -253,6 +260,7 @@ async fn hung_script_is_killed_with_its_children() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn background_process_is_noticed_and_killed_and_the_sample_kept() {
     for node in nodes().await {
         let shell = node.shell().await;
@@ -277,6 +285,7 @@ async fn background_process_is_noticed_and_killed_and_the_sample_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn process_in_a_session_of_its_own_is_left_alone() {
     for node in nodes().await {
         let shell = node.shell().await;
@@ -295,6 +304,7 @@ async fn process_in_a_session_of_its_own_is_left_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn endless_output_costs_only_its_own_sample() {
     for node in nodes().await {
         let mark = odd_seconds();
@@ -313,6 +323,7 @@ async fn endless_output_costs_only_its_own_sample() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn long_output_is_cut_at_the_end_and_said_so() {
     for node in nodes().await {
         let output = node.run("head -c 1000000 /dev/zero; echo err >&2").await.unwrap();
@@ -324,6 +335,7 @@ async fn long_output_is_cut_at_the_end_and_said_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn killing_the_shell_costs_only_the_one_check() {
     for node in nodes().await {
         let mut scripts = vec!["kill -9 $$", "kill $$; sleep 1"];
@@ -347,6 +359,7 @@ async fn killing_the_shell_costs_only_the_one_check() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn slow_checks_do_not_hold_up_fast_ones() {
     for node in nodes().await {
         let (begun, hold) = (node.sshd.dir().join("begun"), node.sshd.dir().join("hold"));
@@ -384,6 +397,7 @@ async fn slow_checks_do_not_hold_up_fast_ones() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn checks_share_whatever_sessions_the_server_allows() {
     for max_sessions in [1, 2] {
         let node = Node::start(Setup { max_sessions, ..Setup::default() }, "/bin/dash").await;
@@ -411,6 +425,7 @@ async fn checks_share_whatever_sessions_the_server_allows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn dropped_check_is_killed() {
     for node in nodes().await {
         let mark = odd_seconds();
@@ -424,6 +439,7 @@ async fn dropped_check_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn waiting_for_a_shell_is_bounded() {
     let node = Node::start(Setup::default(), "/bin/dash").await;
     let busy: Vec<_> = (0..3)
@@ -446,6 +462,7 @@ async fn waiting_for_a_shell_is_bounded() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn node_without_a_shell_gets_a_session_per_check() {
     // Like an appliance: one interpreter handles every request.
     let interpreter = "ForceCommand case $SSH_ORIGINAL_COMMAND in *sh*) echo '% unknown command'; exit 1;; \
@@ -464,6 +481,7 @@ async fn node_without_a_shell_gets_a_session_per_check() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn impossible_scripts_are_refused_before_anything_is_sent() {
     let node = Node::start(Setup::default(), "/bin/dash").await;
     assert!(matches!(node.run("echo \0").await, Err(Error::Invalid(_))));
@@ -474,6 +492,7 @@ async fn impossible_scripts_are_refused_before_anything_is_sent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn output_after_the_end_costs_the_shell_but_not_the_connection() {
     for node in nodes().await {
         let shell = node.shell().await;
@@ -506,6 +525,7 @@ async fn output_after_the_end_costs_the_shell_but_not_the_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn check_that_hung_when_the_connection_broke_is_killed_on_the_next() {
     for node in nodes().await {
         let mark = odd_seconds();
@@ -528,6 +548,7 @@ async fn check_that_hung_when_the_connection_broke_is_killed_on_the_next() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd, dash"]
 async fn slow_login_delays_a_check_no_longer_than_its_time() {
     let hold = tempfile::NamedTempFile::new().unwrap();
     let login = format!(
@@ -546,6 +567,7 @@ async fn slow_login_delays_a_check_no_longer_than_its_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn scripts_that_are_kept_on_a_host_are_bounded() {
     for node in nodes().await {
         let run = async |script: &str| text(&node.run(script).await.unwrap().stdout).trim().to_owned();

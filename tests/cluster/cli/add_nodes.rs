@@ -7,6 +7,7 @@ use rscaler_test_support::sshd::KeyKind;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
     let (mut host, plane) = (Host::start(), Plane::start(1).await);
     let key = plane.path("key");
@@ -53,6 +54,7 @@ async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn commands_that_run_together_keep_their_own_keys() {
     let (hosts, plane) = ([(); 3].map(|()| Host::start()), Plane::start(1).await);
     let commands = hosts.each_ref().map(|host| {

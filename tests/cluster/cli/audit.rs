@@ -6,6 +6,7 @@ use rscaler_test_support::plane::Plane;
 use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_trail_is_whole_after_a_failover_and_shows_what_was_done_to_its_export() {
     let mut plane = Plane::start(3).await;
     plane.apply("{kind: cluster, name: web}\n---\n{kind: cluster, name: db}");
@@ -48,6 +49,7 @@ async fn the_trail_is_whole_after_a_failover_and_shows_what_was_done_to_its_expo
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_new_value_leaves_a_secret_with_its_cluster() {
     let plane = Plane::start(1).await;
     let file = plane.path("value");

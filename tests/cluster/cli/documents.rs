@@ -30,6 +30,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_export_has_all_objects_and_harms_no_secret() {
     let (plane, empty) = tokio::join!(Plane::start(1), Plane::start(1));
     let windows = format!("\u{feff}{}", FLEET.replace('\n', "\r\n"));
@@ -69,6 +70,7 @@ async fn an_export_has_all_objects_and_harms_no_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_edit_keeps_what_was_typed() {
     let plane = Plane::start(1).await;
     plane.apply("{kind: cluster, name: web}");

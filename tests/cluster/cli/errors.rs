@@ -6,6 +6,7 @@ use serde_json::json;
 use rscaler_test_support::plane::{Plane, binary};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn mistakes_are_answered_with_what_would_be_right() {
     let plane = Plane::start(1).await;
     plane.post("clusters", json!({"name": "web"})).await.unwrap();
@@ -32,6 +33,7 @@ async fn mistakes_are_answered_with_what_would_be_right() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_cli_says_what_is_wrong_and_exits_as_documented() {
     let plane = Plane::start(1).await;
     let file = plane.path("bad.yaml");

@@ -23,6 +23,7 @@ fn failure(plane: &Plane, line: &str) -> (i32, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn objects_are_listed_described_and_suggested() {
     let plane = Plane::start(1).await;
     plane.apply(FLEET);
@@ -106,6 +107,7 @@ async fn objects_are_listed_described_and_suggested() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn objects_are_changed_without_a_file_and_deleted_with_one() {
     let plane = Plane::start(1).await;
     plane.apply(FLEET);
@@ -162,6 +164,7 @@ async fn objects_are_changed_without_a_file_and_deleted_with_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_change_of_one_cluster_leaves_what_other_clusters_share() {
     let plane = Plane::start(1).await;
     plane.apply(
@@ -197,6 +200,7 @@ async fn a_change_of_one_cluster_leaves_what_other_clusters_share() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_work_and_the_alerts_of_a_host_are_found() {
     let host = Host::start();
     let plane = Plane::start(1).await;
@@ -241,6 +245,7 @@ async fn the_work_and_the_alerts_of_a_host_are_found() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_watch_prints_what_changes() {
     let plane = Plane::start(1).await;
     plane.apply("[{kind: cluster, name: db}, {kind: cluster, name: web}]");
@@ -257,6 +262,7 @@ async fn a_watch_prints_what_changes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fields_are_explained_without_a_peer() {
     let explain = |path: &str| {
         std::process::Command::new(rscaler_test_support::plane::binary())

@@ -8,6 +8,7 @@ use rscaler_test_support::plane::Plane;
 use rscaler_test_support::sshd::Setup;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv"]
 async fn the_configuration_of_pyscaler_can_be_applied_and_its_fabfile_runs() {
     let plane = Plane::start(1).await;
     let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/pyscaler");

@@ -115,6 +115,7 @@ impl Imported {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn imported_hosts_can_be_applied_and_run_commands() {
     let (bastion, web) = (Host::start(), Host::start());
     let plane = Plane::start(1).await;
@@ -156,6 +157,7 @@ async fn imported_hosts_can_be_applied_and_run_commands() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn ten_thousand_hosts_are_applied_in_two_parts() {
     let home = Home::new();
     let blocks = (0..10_000)

@@ -85,6 +85,7 @@ const KINDS: [&str; 11] = [
 ];
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn documents_of_every_kind_go_round() {
     let plane = Plane::start(1).await;
     let none = plane.cli_ok(&["get", "files", "-o", "yaml"]);
@@ -135,6 +136,7 @@ fn kept(said: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_edit_is_taken_or_kept_in_a_file() {
     let plane = Plane::start(1).await;
     plane.apply("{kind: cluster, name: web}");
@@ -176,6 +178,7 @@ async fn an_edit_is_taken_or_kept_in_a_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn apply_shows_what_would_change_and_undoes_nobodys_change() {
     let plane = Plane::start(1).await;
     plane.apply("{kind: cluster, name: web, description: first}");
@@ -192,6 +195,7 @@ async fn apply_shows_what_would_change_and_undoes_nobodys_change() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_login_is_kept_in_a_context_until_logout() {
     let plane = Plane::start(1).await;
     plane.apply("{kind: user, name: ada, role: operator, password: 'correct horse battery'}");
@@ -229,6 +233,7 @@ async fn a_login_is_kept_in_a_context_until_logout() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn records_say_what_was_run_by_whom_and_from_where() {
     let plane = Plane::start(1).await;
     plane.apply(FLEET);
@@ -273,6 +278,7 @@ fn alone(data: &Path, api: &str, more: &[&str]) -> Alone {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn away_from_loopback_the_api_has_a_certificate_of_its_own() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("p1");
@@ -323,6 +329,7 @@ fn open_to_others(path: &Path) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_data_directory_is_for_its_own_user_alone() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("deep/p1");
@@ -359,6 +366,7 @@ async fn a_data_directory_is_for_its_own_user_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn completions_are_made_for_every_shell() {
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let output = Command::new(binary()).args(["completions", shell]).output().unwrap();
@@ -367,6 +375,7 @@ fn completions_are_made_for_every_shell() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_shell_is_offered_objects_by_name_and_nothing_internal() {
     let plane = Plane::start(1).await;
     plane.apply(
@@ -399,6 +408,7 @@ async fn a_shell_is_offered_objects_by_name_and_nothing_internal() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_run_is_shown_whole_to_programs_and_says_what_is_missing() {
     let host = Host::start();
     let plane = Plane::start(1).await;

@@ -91,6 +91,7 @@ fn refused(plane: &Plane, earlier: &mut Objects, page: &Page) -> Vec<String> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_peer_takes_every_yaml_example_and_no_wrong_one() {
     let plane = Plane::start(1).await;
     store_by_hand(&plane);

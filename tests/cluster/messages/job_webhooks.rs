@@ -23,6 +23,7 @@ webhook: {secret: a-long-secret, match: {alert.labels.severity: page}, with: {ho
 ";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs alertmanager, mail-server"]
 async fn each_alert_starts_one_run_however_often_alertmanager_tells_of_it() {
     let plane = Plane::start(1).await;
     plane.apply(JOB);
@@ -39,7 +40,7 @@ async fn each_alert_starts_one_run_however_often_alertmanager_tells_of_it() {
         .stderr(Stdio::null())
         .kill_on_drop(true)
         .spawn()
-        .expect("scripts/test installs Alertmanager");
+        .expect("scripts/test tools installs Alertmanager");
 
     let fire = async |host: &str, severity: &str| {
         let alerts = json!([{"labels": {"alertname": "down", "instance": host, "severity": severity}}]);

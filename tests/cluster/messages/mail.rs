@@ -16,6 +16,7 @@ async fn next(lines: &mut Lines<BufReader<ChildStdout>>) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs mail-server"]
 async fn each_recipient_gets_each_mail_once_and_as_soon_as_the_server_takes_it() {
     let (dir, plane) = (tempfile::tempdir().unwrap(), Plane::start(1).await);
     let emptied = dir.path().join("emptied");

@@ -105,6 +105,7 @@ fn refusal(plane: &Plane, action: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs mail-server"]
 async fn an_outage_of_a_hundred_hosts_is_one_message_to_each_receiver_and_its_end_another() {
     let (receivers, plane) = (Receivers::start(), Plane::start(1).await);
     let mut documents = vec![
@@ -177,6 +178,7 @@ async fn an_outage_of_a_hundred_hosts_is_one_message_to_each_receiver_and_its_en
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs mail-server"]
 async fn a_message_is_tried_again_with_the_same_id_and_a_failure_says_why_without_secrets() {
     let (receivers, plane) = (Receivers::start(), Plane::start(1).await);
     let retry = json!({"attempts": 3, "backoff": "0s", "on": ["failed", "timed-out"]});
@@ -226,6 +228,7 @@ async fn a_message_is_tried_again_with_the_same_id_and_a_failure_says_why_withou
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs mail-server"]
 async fn no_message_is_lost_or_overtaken_while_leaders_are_killed() {
     const CHANGES: usize = 10;
     let (receivers, mut plane) = (Receivers::start(), Plane::start(3).await);

@@ -55,7 +55,7 @@ impl Services {
             .stderr(Stdio::null())
             .kill_on_drop(true)
             .spawn()
-            .expect("scripts/test installs Alertmanager")
+            .expect("scripts/test tools installs Alertmanager")
     }
 
     /// Waits until the alerts of the Alertmanager have these labels.
@@ -117,6 +117,7 @@ async fn has_delivered(plane: &Plane, count: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs alertmanager, mail-server"]
 async fn an_alert_outlasts_a_restart_of_alertmanager_and_a_peer_and_ends_whatever_the_clocks_say() {
     let (services, mut plane) = (Services::start().await, Plane::start(3).await);
     let mut alertmanager = services.start_alertmanager();
@@ -152,6 +153,7 @@ async fn an_alert_outlasts_a_restart_of_alertmanager_and_a_peer_and_ends_whateve
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs alertmanager, mail-server"]
 async fn alertmanager_has_one_alert_for_each_series_and_a_heartbeat_comes() {
     let (services, plane) = (Services::start().await, Plane::start(1).await);
     let _alertmanager = services.start_alertmanager();
@@ -176,6 +178,7 @@ async fn alertmanager_has_one_alert_for_each_series_and_a_heartbeat_comes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs alertmanager, mail-server"]
 async fn services_get_what_their_documents_ask_for_and_a_refusal_shows_in_the_status() {
     let (services, plane) = (Services::start().await, Plane::start(1).await);
     let webhook = |name: &str, mut more: Value| {

@@ -64,6 +64,7 @@ async fn fails(plane: &Plane, node: &str, counter: &str, code: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_script_costs_its_own_sample_whatever_it_does() {
     let host = Host::start();
     let plane = Plane::start(1).await;
@@ -137,6 +138,7 @@ async fn a_script_costs_its_own_sample_whatever_it_does() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_host_that_stops_in_the_middle_of_a_check_delays_only_itself() {
     let (sick, well) = (Host::start(), Host::start());
     let plane = Plane::start(1).await;
@@ -168,6 +170,7 @@ async fn a_host_that_stops_in_the_middle_of_a_check_delays_only_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_server_that_starts_again_or_allows_one_session_is_read_all_the_same() {
     let mut host = Host::start_as(Setup { max_sessions: 1, ..Setup::default() });
     let plane = Plane::start(1).await;
@@ -194,6 +197,7 @@ async fn a_server_that_starts_again_or_allows_one_session_is_read_all_the_same()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn any_login_shell_and_any_greeting_will_do() {
     let plane = Plane::start(1).await;
     let banner = tempfile::NamedTempFile::new().unwrap();

@@ -26,6 +26,7 @@ async fn stored(plane: &Plane, place: usize) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_samples_of_a_removed_node_stay_until_the_limit_or_a_person_deletes_them() {
     let mut plane = Plane::start(2).await;
     plane.apply(FLEET);
@@ -73,6 +74,7 @@ async fn the_samples_of_a_removed_node_stay_until_the_limit_or_a_person_deletes_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn promql_reads_rollups_once_the_samples_are_gone() {
     let plane = Plane::start(1).await;
     plane.apply(FLEET);

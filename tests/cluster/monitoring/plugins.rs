@@ -16,6 +16,7 @@ async fn first(plane: &Plane, list: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_plugin_that_reports_a_problem_is_failing_and_a_login_is_no_plugin() {
     let host = Host::start();
     let nologin = "ForceCommand echo This account is currently not available.; exit 1";

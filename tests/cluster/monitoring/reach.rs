@@ -68,6 +68,7 @@ async fn tried(plane: &Plane, path: &str, document: Value) -> (String, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_node_behind_a_bastion_is_watched_and_commanded_through_it() {
     let (mut bastion, inner) = (Host::start(), Host::start());
     let plane = Plane::start(1).await;
@@ -115,6 +116,7 @@ async fn a_node_behind_a_bastion_is_watched_and_commanded_through_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs sudo"]
 async fn sudo_gets_its_password_from_a_secret_and_nobody_else_does() {
     let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL") else { return };
     // The libraries must not log the password either.
@@ -199,6 +201,7 @@ fn holders(dir: &Path, text: &str) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_encrypted_key_opens_with_its_passphrase_and_says_so_where_it_does_not() {
     let host = Host::start();
     let key = host.add_client_key(KeyKind::Ed25519, "open sesame");
@@ -232,6 +235,7 @@ async fn an_encrypted_key_opens_with_its_passphrase_and_says_so_where_it_does_no
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn host_keys_are_pinned_strict_or_accepted_once_and_a_changed_one_is_refused_and_reported() {
     let (mut host, stranger) = (Host::start(), Host::start());
     let plane = Plane::start(1).await;
@@ -302,6 +306,7 @@ async fn host_keys_are_pinned_strict_or_accepted_once_and_a_changed_one_is_refus
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_test_of_the_connection_lets_all_peers_log_in_anew() {
     let host = Host::start_as(Setup { config: vec!["PermitUserEnvironment yes".into()], ..Setup::default() });
     let plane = Plane::start(3).await;
@@ -331,6 +336,7 @@ async fn a_test_of_the_connection_lets_all_peers_log_in_anew() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn certificates_and_old_algorithms_work_for_hosts_and_their_bastion() {
     let dir = tempfile::tempdir().unwrap();
     let shell = |script: &str| {

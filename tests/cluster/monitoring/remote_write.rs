@@ -10,6 +10,7 @@ use rscaler_test_support::tools::program;
 use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs prometheus"]
 async fn prometheus_fills_the_push_counters_that_have_the_names_of_its_metrics() {
     let plane = Plane::start(1).await;
     plane.apply(
@@ -34,7 +35,7 @@ async fn prometheus_fills_the_push_counters_that_have_the_names_of_its_metrics()
         .stderr(Stdio::null())
         .kill_on_drop(true)
         .spawn()
-        .expect("scripts/test installs Prometheus");
+        .expect("scripts/test tools installs Prometheus");
     let series = until("the series to arrive", Duration::from_secs(90), || async {
         let found = plane.get("series?node=web01").await.unwrap()["items"].as_array().unwrap().clone();
         if found.len() == 6 { Ok(found) } else { Err(found) }

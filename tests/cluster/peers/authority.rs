@@ -9,7 +9,7 @@ use rscaler_model::secrets::Keyring;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use rscaler_test_support::plane::{HEARTBEAT, STARTING, binary, free_address};
+use rscaler_test_support::plane::{STARTING, binary, free_address, heartbeat};
 use rscaler_test_support::wait::until;
 
 /// Fetches a URL with the checks that Python makes by default since 3.13.
@@ -43,7 +43,7 @@ impl Peer {
         command.arg("--name").arg(self.data.file_name().unwrap()).args(["--peer", &self.peer]);
         // Written like this, the loopback address counts as any other, so the peer uses TLS.
         command.args(["--api", &self.api.replace("127.0.0.1", "[::ffff:127.0.0.1]")]);
-        command.env("RSCALER_SERVER_API_URL", self.url()).env(HEARTBEAT.0, HEARTBEAT.1).stdin(Stdio::null());
+        command.env("RSCALER_SERVER_API_URL", self.url()).envs([heartbeat()]).stdin(Stdio::null());
         command
     }
 
@@ -158,6 +158,7 @@ fn succeed(command: &mut Command) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs clients"]
 async fn one_file_serves_whichever_peer_answers_and_whichever_is_replaced() {
     let dir = tempfile::tempdir().unwrap();
     let [mut p1, mut p2, mut p3, mut restored] =
@@ -207,6 +208,7 @@ async fn one_file_serves_whichever_peer_answers_and_whichever_is_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs clients"]
 async fn an_upgraded_peer_keeps_its_clients_until_its_old_certificate_is_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let mut peer = Peer::new(dir.path(), "p1");
@@ -230,6 +232,7 @@ async fn an_upgraded_peer_keeps_its_clients_until_its_old_certificate_is_deleted
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs clients"]
 async fn a_configured_certificate_is_shown_as_it_is_and_the_authoritys_counts_only_for_its_own_key() {
     let dir = tempfile::tempdir().unwrap();
     let names = ["127.0.0.1".to_string()];

@@ -53,6 +53,7 @@ async fn a_restored_control_plane_knows_what_was_backed_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_interrupted_backup_leaves_no_file() {
     let plane = Plane::start(1).await;
     let dir = tempfile::tempdir().unwrap();
@@ -82,6 +83,7 @@ fn read_all(path: &Path) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_backup_and_a_data_directory_hold_nothing_that_opens_anything_without_the_keyring() {
     let mut plane = Plane::start(1).await;
     let session = json!({"user": "ada", "password": "correct horse"});

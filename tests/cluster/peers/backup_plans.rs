@@ -40,6 +40,7 @@ fn files(directory: &Path) -> BTreeSet<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto"]
 async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
     let mut plane = Plane::start(3).await;
     assert!(findings(&plane).starts_with("warning: no backup is known"));
@@ -75,6 +76,7 @@ async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto"]
 async fn backups_go_to_a_bucket_and_a_failure_is_told() {
     let (plane, moto) = (Plane::start(1).await, Moto::start());
     // So that the backup has more than one part.
@@ -118,6 +120,7 @@ async fn backups_go_to_a_bucket_and_a_failure_is_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto"]
 async fn doctor_tells_when_the_saved_keyring_no_longer_opens_backups() {
     let plane = Plane::start(1).await;
     let saved = plane.path("saved");
@@ -140,6 +143,7 @@ async fn doctor_tells_when_the_saved_keyring_no_longer_opens_backups() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto"]
 async fn a_bucket_that_never_answers_holds_up_no_other_plan() {
     let (plane, silent) = (Plane::start(1).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
     let document = json!({

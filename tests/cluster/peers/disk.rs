@@ -80,6 +80,7 @@ async fn leads_no_more(plane: &Plane, place: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_peer_with_a_full_disk_loses_nothing_and_comes_back() {
     let mut plane = Plane::start(3).await;
     // Not the first peer, because the test sends its requests to that one.
@@ -142,6 +143,7 @@ async fn a_peer_with_a_full_disk_loses_nothing_and_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_peer_without_room_for_its_certificate_waits_instead_of_restarting() {
     let mut plane = Plane::start(1).await;
     let peer = &mut plane.peers[0];
@@ -164,6 +166,7 @@ async fn a_peer_without_room_for_its_certificate_waits_instead_of_restarting() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_state_that_was_set_aside_shows_in_the_metrics() {
     let mut plane = Plane::start(1).await;
     plane.peers[0].stop();
@@ -195,6 +198,7 @@ async fn waits_for_space(plane: &Plane, place: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_control_plane_without_room_says_so_and_when_to_ask_again() {
     let mut plane = Plane::start(1).await;
     plane.peers[0].stop();
@@ -235,6 +239,7 @@ async fn a_control_plane_without_room_says_so_and_when_to_ask_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_disk_that_samples_have_filled_is_emptied_by_a_lower_limit() {
     let mut plane = Plane::start(1).await;
     let limit = plane.get("settings").await.unwrap()["keep_bytes"].clone();

@@ -51,6 +51,7 @@ async fn until_reported(plane: &Plane, check: &str, status: &str, text: &str) ->
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv"]
 async fn each_peer_examines_its_own_machine() {
     let mut plane = Plane::start(1).await;
     plane.environment.push(("RSCALER_SERVER_JAVA_HOME".to_string(), "none".to_string()));
@@ -94,6 +95,7 @@ async fn each_peer_examines_its_own_machine() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv"]
 async fn a_peer_that_has_just_frozen_is_reported_as_down() {
     let off = [("RSCALER_SERVER_JAVA_HOME", "none"), ("RSCALER_SERVER_PYTHON", "none")];
     let plane = Plane::start_with(3, &off).await;
@@ -105,6 +107,7 @@ async fn a_peer_that_has_just_frozen_is_reported_as_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv"]
 async fn work_that_cannot_succeed_is_reported_and_no_message_is_sent() {
     let plane =
         Plane::start_with(1, &[("RSCALER_SERVER_JAVA_HOME", "none"), ("RSCALER_SERVER_PYTHON", "none")])
@@ -138,6 +141,7 @@ async fn work_that_cannot_succeed_is_reported_and_no_message_is_sent() {
 }
 
 #[test]
+#[ignore = "slow, needs venv"]
 fn without_a_peer_this_machine_is_examined() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
@@ -176,6 +180,7 @@ fn without_a_peer_this_machine_is_examined() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv"]
 async fn a_wiped_peer_that_has_bootstrapped_again_is_named() {
     let mut plane = Plane::start(3).await;
     plane.peers[2].kill();

@@ -13,6 +13,7 @@ use rscaler_test_support::plane::{Plane, STARTING};
 use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn writes_go_on_without_a_follower_and_it_catches_up() {
     // The default, which other tests replace.
     let mut plane = Plane::start_with(
@@ -91,6 +92,7 @@ async fn nothing_acknowledged_is_lost_when_all_peers_are_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_peer_that_is_asked_to_stop_hands_over_and_ends_well() {
     let mut plane = Plane::start(3).await;
     let leader = plane.leader().await;
@@ -102,6 +104,7 @@ async fn a_peer_that_is_asked_to_stop_hands_over_and_ends_well() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_leaders_log_says_once_that_a_peer_is_gone_and_once_that_it_is_back() {
     let filter = rscaler::for_tests::server::DEFAULT_FILTER;
     let mut plane = Plane::start_with(3, &[("RSCALER_SERVER_LOG", filter)]).await;
@@ -133,6 +136,7 @@ async fn the_leaders_log_says_once_that_a_peer_is_gone_and_once_that_it_is_back(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn status_fails_and_says_why_while_no_majority_answers() {
     let mut plane = Plane::start(3).await;
     plane.cli_ok(&["status"]);
@@ -157,6 +161,7 @@ async fn status_fails_and_says_why_while_no_majority_answers() {
 
 /// The time limit if all peers are stopped at the same time. It is much shorter than the steps of an orderly stop.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn peers_that_are_all_asked_to_stop_do_not_wait_for_one_another() {
     let mut plane = Plane::start(3).await;
     plane.post("clusters", json!({"name": "before"})).await.unwrap();
@@ -205,6 +210,7 @@ async fn collectors(plane: &Plane, count: usize) -> Vec<u64> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_nodes_of_a_dead_peer_are_soon_collected_by_others() {
     let hosts: Vec<Host> = (0..6).map(|_| Host::start()).collect();
     let mut plane = Plane::start(3).await;
@@ -266,6 +272,7 @@ timeout: 60s
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on() {
     let hosts: Vec<Host> = (0..3).map(|_| Host::start()).collect();
     let mut plane = Plane::start(3).await;

@@ -102,6 +102,7 @@ async fn gone(plane: &Plane, asked: usize, id: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_peer_is_drained_before_it_is_removed() {
     let (mut plane, hosts) = start(&[]).await;
     plane.use_own_token().await;
@@ -148,9 +149,10 @@ async fn a_peer_is_drained_before_it_is_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv"]
 async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
-    // The peer has a quarter of this to end its tasks and report that. Ending a Fabric script may take 2 s.
-    let (mut plane, hosts) = start(&[("RSCALER_SERVER_GRACE", "16s")]).await;
+    // Even so short a time must be enough to end a Fabric script and report that.
+    let (mut plane, hosts) = start(&[("RSCALER_SERVER_GRACE", "6s")]).await;
     let stops = plane.leader().await;
     let (id, asked) = (plane.id(stops).await, (stops + 1) % 3);
     let command = run_there(&plane, "wait", id).await;
@@ -196,6 +198,7 @@ async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_run_is_followed_to_its_end_whichever_peers_go() {
     let host = Host::start();
     let mut plane = Plane::start(3).await;

@@ -15,7 +15,7 @@ use serde_json::Value;
 use tokio::net::UnixDatagram;
 use tokio::time::timeout;
 
-use rscaler_test_support::plane::{HEARTBEAT, NOT_LOOPBACK, Plane, STARTING, binary, free_address};
+use rscaler_test_support::plane::{NOT_LOOPBACK, Plane, STARTING, binary, free_address, heartbeat};
 use rscaler_test_support::wait::until;
 
 /// Knows the commands that `init` and `join` give. A start lasts until the peer has logged that it runs, or has ended.
@@ -112,7 +112,7 @@ impl Machine {
         }
         command.env_clear().env("HOME", self.0.path()).env("ROOT", self.0.path()).env("RSCALER", binary());
         command.env("PATH", format!("{}:/usr/bin:/bin", self.path("bin").display()));
-        command.env(HEARTBEAT.0, HEARTBEAT.1).env("AWS_EC2_METADATA_DISABLED", "true");
+        command.envs([heartbeat()]).env("AWS_EC2_METADATA_DISABLED", "true");
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         // A command that is refused does not read its input.
@@ -144,6 +144,7 @@ impl Drop for Machine {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_command_starts_the_first_peer_and_one_more_joins_it() {
     let (first, second) = (Machine::new(), Machine::new());
     let before = first.settings();
@@ -183,6 +184,7 @@ fn one_command_starts_the_first_peer_and_one_more_joins_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_machine_that_has_lost_its_data_creates_no_second_control_plane_unasked() {
     let machine = Machine::new();
     assert!(machine.ok("init", "").starts_with("Created a new control plane."));
@@ -196,6 +198,7 @@ async fn a_machine_that_has_lost_its_data_creates_no_second_control_plane_unaske
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_set_up_needs_neither_the_address_for_clients_nor_their_authority() {
     let certificate = rcgen::generate_simple_self_signed(["rscaler.example".to_string()]).unwrap();
     for has_certificate in [false, true] {
@@ -212,6 +215,7 @@ fn the_set_up_needs_neither_the_address_for_clients_nor_their_authority() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_interrupted_join_leaves_no_token_behind() {
     // It accepts connections and never answers.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -227,6 +231,7 @@ async fn an_interrupted_join_leaves_no_token_behind() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_peer_that_waits_for_others_outlasts_an_interrupted_init() {
     let (first, second) = (Machine::new(), Machine::new());
     first.ok("init --name p1", "");
@@ -250,6 +255,7 @@ async fn a_peer_that_waits_for_others_outlasts_an_interrupted_init() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_peer_that_has_lost_its_settings_does_not_announce_loopback_to_other_machines() {
     let machine = Machine::new();
     let other = Neighbour { peer: PeerId(2), addr: "192.0.2.2:7701".to_string(), key: Fingerprint([0; 32]) };
@@ -264,6 +270,7 @@ fn a_peer_that_has_lost_its_settings_does_not_announce_loopback_to_other_machine
 }
 
 #[test]
+#[ignore = "slow"]
 fn wrong_arguments_change_nothing() {
     let machine = Machine::new();
     let before = machine.settings();
@@ -297,6 +304,7 @@ async fn notice(socket: &UnixDatagram, line: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_peer_is_ready_for_systemd_even_without_a_quorum() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("notify");
@@ -333,6 +341,7 @@ fn the_version_names_the_commit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_command_has_a_manual_page() {
     let directory = tempfile::tempdir().unwrap();
     assert!(Command::new(binary()).arg("man-pages").arg(directory.path()).status().unwrap().success());

@@ -26,6 +26,7 @@ async fn all_have_keys(plane: &Plane) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn keys_are_replaced_while_no_request_fails() {
     let plane = Arc::new(Plane::start(3).await);
     plane.apply("{kind: user, name: ada, role: operator, password: correct horse}\n");
@@ -72,6 +73,7 @@ async fn keys_are_replaced_while_no_request_fails() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn keys_are_replaced_whoever_dies_meanwhile() {
     let mut plane = Plane::start(3).await;
     plane.post("secrets", json!({"name": "s", "value": "hush"})).await.unwrap();

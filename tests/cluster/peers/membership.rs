@@ -8,6 +8,7 @@ use rscaler_test_support::plane::{Plane, STARTING};
 use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn peers_join_are_removed_and_leadership_moves_while_writes_go_on() {
     let mut plane = Plane::start(3).await;
     let writer = Writer::start(&plane, 0);
@@ -39,6 +40,7 @@ async fn peers_join_are_removed_and_leadership_moves_while_writes_go_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_join_token_works_once_and_the_last_voter_stays() {
     let mut plane = Plane::start(1).await;
     let id = plane.id(0).await;
@@ -60,6 +62,7 @@ async fn a_join_token_works_once_and_the_last_voter_stays() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_token_on_the_first_peers_disk_goes_with_that_peer() {
     let mut plane = Plane::start(2).await;
     let first = plane.token.clone();
@@ -79,6 +82,7 @@ async fn the_token_on_the_first_peers_disk_goes_with_that_peer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_survivor_begins_again_after_two_of_three_are_gone_for_good() {
     let mut plane = Plane::start(3).await;
     plane.apply("{kind: cluster, name: web}\n---\n{kind: secret, name: password, value: hush}\n");

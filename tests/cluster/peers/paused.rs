@@ -37,6 +37,7 @@ impl Counted {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_paused_copy_contacts_nothing_until_it_is_resumed() {
     let all =
         [Counted::start().await, Counted::start().await, Counted::start().await, Counted::start().await];

@@ -55,6 +55,7 @@ async fn connect(address: &str, number: usize) -> Option<TcpStream> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
     let mut plane = Plane::start(3).await;
     let leader = plane.leader().await;
@@ -95,6 +96,7 @@ async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_stranger_who_speaks_one_byte_at_a_time_is_closed() {
     let plane = Plane::start(1).await;
     let mut slow = TcpStream::connect(plane.peers[0].peer_addr.as_str()).await.unwrap();
@@ -119,6 +121,7 @@ async fn a_stranger_who_speaks_one_byte_at_a_time_is_closed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn thousands_of_connections_of_one_client_leave_room_for_others() {
     let plane = Plane::start(1).await;
     let pid = plane.peers[0].pid().unwrap();
@@ -138,6 +141,7 @@ async fn thousands_of_connections_of_one_client_leave_room_for_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn tasks_that_print_all_at_once_are_bounded_and_leave_room_for_others() {
     let host = Host::start();
     let plane = Plane::start(1).await;

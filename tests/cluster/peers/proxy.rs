@@ -51,6 +51,7 @@ impl Drop for Nginx {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs nginx"]
 async fn clients_keep_their_addresses_and_push_large_projects() {
     let plane = Plane::start_with(1, &[("RSCALER_SERVER_TRUSTED_PROXIES", "127.0.0.0/31")]).await;
     let nginx = Nginx::before(&plane).await;

@@ -148,6 +148,7 @@ async fn settled(plane: &Plane) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_rolling_restart_under_load_fails_no_request_and_loses_and_doubles_nothing() {
     let mut plane = Plane::start(3).await;
     plane.apply(

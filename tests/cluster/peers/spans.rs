@@ -20,6 +20,7 @@ async fn wait_for_log(peer: &Peer, text: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn requests_and_readings_have_spans_without_secrets() {
     let plane = Plane::start_with(1, &[VERBOSE]).await;
     let peer = &plane.peers[0];
@@ -38,6 +39,7 @@ async fn requests_and_readings_have_spans_without_secrets() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_snapshot_has_a_span_at_each_stage() {
     let plane = Plane::start_with(1, &[VERBOSE]).await;
     let file = plane.path("backup");

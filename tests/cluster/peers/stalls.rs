@@ -48,6 +48,7 @@ fn output(plane: &Plane, task: &Value) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet"]
 async fn tools_go_on_after_their_peer_stood_still_for_half_a_minute() {
     let hosts = [Host::start()];
     let [host] = &hosts;
@@ -100,6 +101,7 @@ async fn tools_go_on_after_their_peer_stood_still_for_half_a_minute() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet"]
 async fn a_command_outlasts_a_stall_of_all_peers_and_then_the_death_of_its_own() {
     let hosts = [Host::start()];
     let [host] = &hosts;

@@ -16,6 +16,7 @@ async fn until_alive(plane: &Plane, place: usize, is_alive: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn repeated_stalls_of_another_peer_are_reported_with_their_cause() {
     let off = [("RSCALER_SERVER_JAVA_HOME", "none"), ("RSCALER_SERVER_PYTHON", "none")];
     let plane = Plane::start_with(3, &off).await;

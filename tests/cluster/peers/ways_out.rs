@@ -14,6 +14,7 @@ fn stderr(output: &Output) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn access_to_the_data_directory_gives_an_admin_token_and_the_audit_trail_says_so() {
     let mut plane = Plane::start(1).await;
     let data = plane.peers[0].data.to_str().unwrap().to_string();
@@ -34,6 +35,7 @@ async fn access_to_the_data_directory_gives_an_admin_token_and_the_audit_trail_s
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn undo_never_brings_back_only_a_part_of_one_delete() {
     let plane = Plane::start(1).await;
     plane.apply("{kind: cluster, name: a}\n---\n{kind: cluster, name: b}");
@@ -45,6 +47,7 @@ async fn undo_never_brings_back_only_a_part_of_one_delete() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_backup_without_a_majority_and_its_keyring_are_enough_to_get_in() {
     let mut plane = Plane::start(2).await;
     plane.apply("{kind: cluster, name: web}\n---\n{kind: secret, name: key, value: hush}");
@@ -75,6 +78,7 @@ async fn a_backup_without_a_majority_and_its_keyring_are_enough_to_get_in() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_lone_peer_with_a_damaged_log_is_recovered_and_says_what_is_lost() {
     let mut plane = Plane::start(1).await;
     let data = plane.peers[0].data.clone();
@@ -127,6 +131,7 @@ async fn a_lone_peer_with_a_damaged_log_is_recovered_and_says_what_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn peers_that_have_all_moved_find_each_other_from_one_address() {
     let mut plane = Plane::start(3).await;
     for peer in &mut plane.peers {
@@ -146,6 +151,7 @@ async fn peers_that_have_all_moved_find_each_other_from_one_address() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sighup_reads_the_log_filter_again_and_a_mistake_changes_nothing() {
     let mut plane = Plane::start(1).await;
     let file = plane.path("peer.yaml");
@@ -162,6 +168,7 @@ async fn sighup_reads_the_log_filter_again_and_a_mistake_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn readings_leave_the_last_file_descriptors_to_storage() {
     // It lets connections wait, and never answers.
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -55,6 +55,7 @@ fn promtool(plane: &Plane, arguments: &[&str]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs prometheus"]
 async fn scripts_processes_and_ports_of_a_host_have_series_with_labels() {
     let (hosts, plane) = ([Host::start()], Plane::start(1).await);
     let counters = r#"---
@@ -76,6 +77,7 @@ async fn scripts_processes_and_ports_of_a_host_have_series_with_labels() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs prometheus"]
 async fn hosts_without_an_agent_feed_queries_and_triggers_also_after_a_peer_has_died() {
     let mut hosts = [Host::start(), Host::start()];
     let mut plane = Plane::start(3).await;
@@ -171,10 +173,11 @@ fn exporter(plane: &Plane, address: &str) -> tokio::process::Child {
         .stderr(Stdio::null())
         .kill_on_drop(true)
         .spawn()
-        .expect("scripts/test installs the node exporter")
+        .expect("scripts/test tools installs the node exporter")
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs prometheus"]
 async fn an_exporter_is_scraped_from_the_peer_and_through_ssh_and_is_probed() {
     let (hosts, address) = ([Host::start_at("127.0.0.1".to_string())], free_address());
     let (plane, port) = (Plane::start(1).await, address.rsplit_once(':').unwrap().1);

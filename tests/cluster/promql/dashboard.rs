@@ -183,6 +183,7 @@ fn difference(ours: &Points, theirs: &Points) -> Option<String> {
 }
 
 #[tokio::test]
+#[ignore = "slow, needs prometheus"]
 async fn node_exporter_full_shows_what_it_shows_with_prometheus() {
     let dashboard = match Dashboard::read() {
         Ok(dashboard) => dashboard,
@@ -205,6 +206,7 @@ async fn node_exporter_full_shows_what_it_shows_with_prometheus() {
 }
 
 #[tokio::test]
+#[ignore = "slow, needs prometheus"]
 async fn queries_about_hosts_answer_as_in_prometheus() {
     let queries = [
         r#"node_load1{instance="h0000:9100"}"#,

@@ -45,6 +45,7 @@ async fn results(api: &Api, query: &str, at: i64) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs prometheus, victoria-metrics"]
 async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
     let Some((mut victoria, prometheus)) = Server::victoria_metrics().await.zip(Server::prometheus().await)
     else {

@@ -4,6 +4,7 @@ use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::Api;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn each_peer_stores_its_own_metrics() {
     let mut plane = Plane::start(3).await;
     plane.apply("{kind: counter, name: own, type: peers, interval: 1s, keep: [rscaler_raft_.*]}");

@@ -84,6 +84,7 @@ async fn push(plane: &Plane, disks: &[(&str, &str, i32, i32)]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn imported_rules_record_fire_for_each_series_and_recover() {
     let plane = start().await;
     let (file, api) = (plane.path("rules.yml"), Api::of_peer(&plane, 0));
@@ -137,6 +138,7 @@ async fn imported_rules_record_fire_for_each_series_and_recover() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn each_alert_is_repaired_once_and_one_at_a_time_whichever_peer_dies() {
     let (host, mut plane) = (Host::start(), Plane::start(3).await);
     let log = host.dir().join("repairs");
@@ -192,6 +194,7 @@ async fn each_alert_is_repaired_once_and_one_at_a_time_whichever_peer_dies() {
 }
 
 #[test]
+#[ignore = "slow, needs prometheus"]
 fn promtool_fills_in_templates_as_the_cases_say_and_both_run_the_same_test_file() {
     let cases = include_str!("../../../api/rules/template/cases.txt")
         .lines()
@@ -233,6 +236,7 @@ fn promtool_fills_in_templates_as_the_cases_say_and_both_run_the_same_test_file(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn all_public_rules_are_converted_accepted_and_evaluated() {
     let Some(data) = std::env::var_os("RSCALER_TEST_PROMETHEUS_DATA") else {
         return println!("skipped: RSCALER_TEST_PROMETHEUS_DATA is not set");
@@ -249,6 +253,7 @@ async fn all_public_rules_are_converted_accepted_and_evaluated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_alert_outlasts_the_silence_of_its_target_and_ends_with_its_node() {
     let plane = start().await;
     plane.apply(

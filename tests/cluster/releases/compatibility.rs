@@ -109,6 +109,7 @@ fn the_version_is_above_that_of_every_release_and_the_manual_lists_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn todays_interface_keeps_that_of_every_release() {
     let today = Interface::of_today().await;
     if let Some(commit) = std::env::var_os("RECORD_RELEASE") {

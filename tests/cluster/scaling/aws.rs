@@ -6,6 +6,7 @@ use rscaler_test_support::ec2::Cloud;
 use rscaler_test_support::plane::Plane;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_check_names_the_peer_that_has_no_credentials() {
     let cloud = Cloud::start().await;
     let dir = tempfile::tempdir().unwrap();

@@ -70,6 +70,7 @@ async fn settled(plane: &Plane, nodes: u32) -> [usize; 2] {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn machines_are_spread_over_zones_say_what_they_wait_for_and_are_drained_to_the_end() {
     let cloud = Cloud::start().await;
     let subnets = cloud.loopback_subnets(&["eu-west-1a", "eu-west-1b"]).await;

@@ -166,6 +166,7 @@ clusters: [web]
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_loaded_cluster_grows_takes_its_share_and_shrinks() {
     let world = World::start(3).await;
     let checked = world.plane.cli_ok(&["ec2", "check", "web"]);
@@ -216,6 +217,7 @@ def deploy():
 
 /// The real cloud-init would configure this machine, so a script gives its answers.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_machine_whose_cloud_init_fails_is_not_set_up_and_is_deleted() {
     use std::os::unix::fs::PermissionsExt;
     let world = World::start(1).await;
@@ -286,16 +288,19 @@ async fn kill_at_each_call(is_carried_out: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn each_decision_leads_to_one_instance_if_peers_die_before_calls_to_the_cloud() {
     kill_at_each_call(false).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn each_decision_leads_to_one_instance_if_peers_die_after_calls_to_the_cloud() {
     kill_at_each_call(true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn each_decision_leads_to_one_instance_if_peers_die_between_stages_and_the_cloud_is_difficult() {
     let mut world = World::start(3).await;
     let waits = json!({"kind": "action", "name": "waits", "type": "command", "timeout": "5m",
@@ -355,6 +360,7 @@ async fn each_decision_leads_to_one_instance_if_peers_die_between_stages_and_the
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_lost_instance_is_replaced_and_a_failed_one_leaves_nothing() {
     let world = World::start(1).await;
     let fails =

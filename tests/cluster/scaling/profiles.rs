@@ -61,6 +61,7 @@ fn check(plane: &Plane) -> (bool, String) {
 }
 
 #[tokio::test]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_pool_follows_a_queue_and_its_hosts_get_the_release_and_reach_the_balancer() {
     let (plane, host) = start(1).await;
     let action = |name: &str, script: &str| json!({"kind": "action", "name": name, "type": "command", "script": script});
@@ -109,6 +110,7 @@ async fn a_pool_follows_a_queue_and_its_hosts_get_the_release_and_reach_the_bala
 }
 
 #[tokio::test]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn the_command_line_tells_a_host_in_service_from_one_that_is_being_set_up() {
     let (plane, _host) = start(1).await;
     let script = r#"cd "$RSCALER_DIR"; until test -s status; do sleep 0.2; done; exit "$(cat status)""#;
@@ -150,6 +152,7 @@ async fn the_command_line_tells_a_host_in_service_from_one_that_is_being_set_up(
 }
 
 #[tokio::test]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_script_on_a_peer_gets_its_secret_and_its_failure_does_not_show_that() {
     let (plane, _host) = start(1).await;
     let profile = |list: &str| {
@@ -165,6 +168,7 @@ async fn a_script_on_a_peer_gets_its_secret_and_its_failure_does_not_show_that()
 }
 
 #[tokio::test]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn scripts_make_one_machine_although_their_peer_dies_and_a_duplicate_is_deleted() {
     let (mut plane, host) = start(3).await;
     let folder = host.dir().join("machines");

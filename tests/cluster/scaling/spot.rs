@@ -15,6 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 const FIRST: &str = "127.0.8.4";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_spot_instance_is_drained_and_replaced_when_its_notice_comes() {
     let cloud = Cloud::start().await;
     let (subnet, group) = (cloud.loopback_subnet().await, cloud.group_of_addresses().await);

@@ -5,6 +5,7 @@ use std::process::Command;
 use rscaler_test_support::plane::binary;
 
 #[test]
+#[ignore = "slow, needs java, moto, haproxy, venv, puppet, clients, sudo"]
 fn tomcat_scales_behind_haproxy_and_loses_no_request() {
     if !rustix::process::geteuid().is_root() {
         return println!("skipped: it takes root");

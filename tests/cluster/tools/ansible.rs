@@ -36,6 +36,7 @@ fn archive() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_playbook_runs_on_all_hosts_and_asks_once() {
     let hosts = [Host::start(), Host::start()];
     let plane = Plane::start(1).await;
@@ -124,6 +125,7 @@ pub(crate) fn shared_connections() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_playbook_logs_in_once_at_each_host_and_leaves_no_connection() {
     let hosts = [Host::start(), Host::start(), Host::start()];
     let plane = Plane::start(1).await;
@@ -177,6 +179,7 @@ async fn a_playbook_logs_in_once_at_each_host_and_leaves_no_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_machine_that_a_script_has_made_becomes_a_node_for_the_next_steps() {
     let hosts = [Host::start()];
     let new = Host::start();

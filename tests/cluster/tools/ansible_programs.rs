@@ -27,6 +27,7 @@ const PLAYBOOK: &str = r#"
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_playbook_starts_ansible_and_becomes_root_on_a_node_outside_its_step() {
     let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL") else { return };
     let plane = Plane::start(1).await;

@@ -29,6 +29,7 @@ fn program(python: &Path, name: &str, directory: &Path) -> Command {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_project_does_what_it_does_alone() {
     let setup = || Setup { config: vec!["Subsystem sftp internal-sftp".into()], ..Setup::default() };
     let hosts = [setup(), setup(), setup()].map(Host::start_as);
@@ -89,6 +90,7 @@ async fn a_project_does_what_it_does_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn an_archive_and_the_nodes_add_to_a_playbook_and_replace_nothing() {
     let plane = Plane::start(1).await;
     let mut archive = tar::Builder::new(Vec::new());

@@ -36,6 +36,7 @@ fn open_to_all(path: &Path, mode: u32) {
 }
 
 #[test]
+#[ignore = "slow, needs venv, clients, sudo"]
 fn a_confined_program_reaches_what_it_was_given_and_no_more() {
     assert!(confine::is_supported(), "the tests need a kernel with Landlock");
     let dir = tempfile::tempdir().unwrap();
@@ -76,6 +77,7 @@ fn a_confined_program_reaches_what_it_was_given_and_no_more() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java, venv, clients, sudo"]
 async fn what_speaks_to_jvms_has_nothing_of_its_peer() {
     let jvm = Jvm::start();
     let plane = Plane::start_with(1, &[("RSCALER_TEST_WORD", "a-secret-word")]).await;
@@ -113,6 +115,7 @@ async fn what_speaks_to_jvms_has_nothing_of_its_peer() {
 }
 
 #[test]
+#[ignore = "slow, needs venv, clients, sudo"]
 fn a_peer_without_root_has_namespaces_too() {
     // Another user may be unable to enter the directories above the binary.
     let mut command = Command::new("/proc/self/fd/0");
@@ -132,6 +135,7 @@ fn a_peer_without_root_has_namespaces_too() {
 }
 
 #[test]
+#[ignore = "slow, needs venv, clients, sudo"]
 fn a_script_has_its_own_tmp_and_home_and_ends_at_its_limits() {
     let own = tempfile::tempdir().unwrap();
     open_to_all(own.path(), 0o777);
@@ -189,6 +193,7 @@ async fn fabric(plane: &Plane, line: &str) -> (Value, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_peer_says_what_it_cannot_confine_and_runs_nothing_unconfined_unless_allowed() {
     if !rustix::process::geteuid().is_root() {
         return println!("skipped: it takes root");
@@ -234,6 +239,7 @@ async fn a_peer_says_what_it_cannot_confine_and_runs_nothing_unconfined_unless_a
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_named_interpreter_that_has_the_tool_is_used_as_it_is() {
     let hosts = [Host::start()];
     let mut plane = Plane::start(1).await;

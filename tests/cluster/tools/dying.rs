@@ -19,6 +19,7 @@ use rscaler_test_support::wait::until;
 const TIMEOUT: Duration = Duration::from_secs(240);
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_question_is_asked_again_by_another_peer_if_the_first_one_dies() {
     let hosts = [Host::start()];
     let mut plane = Plane::start(3).await;
@@ -74,6 +75,7 @@ fn tools(directory: &Path) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_killed_peer_leaves_no_tool_and_no_files_behind() {
     let hosts = [Host::start()];
     let own = tempfile::tempdir().unwrap();

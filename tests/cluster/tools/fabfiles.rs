@@ -46,6 +46,7 @@ async fn run(plane: &Plane, action: &str, answers: &[(&str, &str)]) -> (Value, S
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn rich_fabfiles_run_unchanged() {
     let host = || {
         let setup = Setup { config: vec!["Subsystem sftp internal-sftp".into()], ..Setup::default() };
@@ -151,45 +152,6 @@ async fn rich_fabfiles_run_unchanged() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_hundred_nodes_behind_one_sshd_run_a_fabfile_at_the_same_time() {
-    const NODES: usize = 100;
-    let hosts = [Host::start_as(Setup { max_sessions: 10, ..Setup::default() })];
-    let plane = Plane::start_with(1, &[("RSCALER_SERVER_TASKS_MAX", "200")]).await;
-    let more = (1..NODES).map(|number| node(&format!("web{number:02}"), &hosts[0], "ops"));
-    plane.apply(&(nodes(&hosts) + &more.collect::<String>()));
-    // No command ends before all have begun.
-    let gate = std::fs::File::create(hosts[0].dir().join("gate")).unwrap();
-    flock(&gate, FlockOperation::LockExclusive).unwrap();
-    let script = "
-from fabric.api import env, run
-def greet():
-    run('cd $RSCALER_DIR; echo >>begun; flock -s gate echo hello %s' % env.host, shell=False)
-";
-    plane.apply(&action("greet", json!({"fabfile": script, "tasks": ["greet"]})));
-    let began = Instant::now();
-    let run = start(&plane, "greet").await;
-    until("all commands to run", TIMEOUT, || async {
-        let failed = plane.get(&format!("tasks?run={run}&state=failed&limit=1")).await.unwrap();
-        assert_eq!(failed["items"], json!([]));
-        let begun = hosts[0].read("begun").unwrap_or_default().lines().count();
-        if begun == NODES { Ok(()) } else { Err(begun) }
-    })
-    .await;
-    drop(gate);
-    let ended = until("the run to end", TIMEOUT, || async {
-        let run = plane.get(&format!("runs/{run}")).await.unwrap();
-        if run["finished"].is_string() { Ok(run) } else { Err(run) }
-    })
-    .await;
-    println!("{NODES} nodes took {:?}", began.elapsed());
-    assert_eq!(ended["state"], "succeeded", "{ended}");
-    assert_eq!(ended["steps"][0]["ended"], NODES, "{ended}");
-    let last = task_of(&plane, &run).await;
-    let output = plane.cli_ok(&["tasks", "output", &last["id"].to_string()]);
-    assert!(output.contains(&format!("out: hello {}", last["node"].as_str().unwrap())), "{output}");
-}
-
 /// Attacks the gateway of its own task.
 const ATTACK: &str = r#"
 import os, socket, time
@@ -254,6 +216,7 @@ def attack():
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_fabfile_that_attacks_its_gateway_harms_no_other_task() {
     let hosts = [Host::start(), Host::start()];
     let plane = Plane::start(1).await;
@@ -288,4 +251,49 @@ async fn a_fabfile_that_attacks_its_gateway_harms_no_other_task() {
         if left.is_empty() { Ok(()) } else { Err(left) }
     })
     .await;
+}
+
+/// It keeps both cores busy, so nextest runs fewer others beside it.
+mod heavy {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "slow, needs venv, clients, sudo"]
+    async fn a_hundred_nodes_behind_one_sshd_run_a_fabfile_at_the_same_time() {
+        const NODES: usize = 100;
+        let hosts = [Host::start_as(Setup { max_sessions: 10, ..Setup::default() })];
+        let plane = Plane::start_with(1, &[("RSCALER_SERVER_TASKS_MAX", "200")]).await;
+        let more = (1..NODES).map(|number| node(&format!("web{number:02}"), &hosts[0], "ops"));
+        plane.apply(&(nodes(&hosts) + &more.collect::<String>()));
+        // No command ends before all have begun.
+        let gate = std::fs::File::create(hosts[0].dir().join("gate")).unwrap();
+        flock(&gate, FlockOperation::LockExclusive).unwrap();
+        let script = "
+from fabric.api import env, run
+def greet():
+    run('cd $RSCALER_DIR; echo >>begun; flock -s gate echo hello %s' % env.host, shell=False)
+";
+        plane.apply(&action("greet", json!({"fabfile": script, "tasks": ["greet"]})));
+        let began = Instant::now();
+        let run = start(&plane, "greet").await;
+        until("all commands to run", TIMEOUT, || async {
+            let failed = plane.get(&format!("tasks?run={run}&state=failed&limit=1")).await.unwrap();
+            assert_eq!(failed["items"], json!([]));
+            let begun = hosts[0].read("begun").unwrap_or_default().lines().count();
+            if begun == NODES { Ok(()) } else { Err(begun) }
+        })
+        .await;
+        drop(gate);
+        let ended = until("the run to end", TIMEOUT, || async {
+            let run = plane.get(&format!("runs/{run}")).await.unwrap();
+            if run["finished"].is_string() { Ok(run) } else { Err(run) }
+        })
+        .await;
+        println!("{NODES} nodes took {:?}", began.elapsed());
+        assert_eq!(ended["state"], "succeeded", "{ended}");
+        assert_eq!(ended["steps"][0]["ended"], NODES, "{ended}");
+        let last = task_of(&plane, &run).await;
+        let output = plane.cli_ok(&["tasks", "output", &last["id"].to_string()]);
+        assert!(output.contains(&format!("out: hello {}", last["node"].as_str().unwrap())), "{output}");
+    }
 }

@@ -50,6 +50,7 @@ pub(crate) async fn all_ended(plane: &Plane, run: &Value) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_prompt_of_a_fabfile_is_answered_through_another_peer() {
     let setup = Setup { config: vec!["Subsystem sftp internal-sftp".into()], ..Setup::default() };
     let hosts = [Host::start_as(setup)];
@@ -148,6 +149,7 @@ def stay():
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn the_sudo_password_of_a_host_goes_to_no_other_and_ends_cancelled_commands() {
     let host = || Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL");
     let (Some((first, user)), Some((second, _))) = (host(), host()) else { return };
@@ -210,6 +212,7 @@ async fn the_sudo_password_of_a_host_goes_to_no_other_and_ends_cancelled_command
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn the_next_run_reuses_python_but_no_old_file_and_no_old_version() {
     let hosts = [Host::start()];
     let plane = Plane::start(1).await;
@@ -255,6 +258,7 @@ def look():
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn listing_tasks_has_limits_and_nobody_waits_for_it() {
     let plane = Plane::start(1).await;
     let wide = format!("import fabric.api\ndef task():\n    '{}'", "x".repeat(1 << 20));
@@ -274,6 +278,7 @@ async fn listing_tasks_has_limits_and_nobody_waits_for_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_hostile_fabfile_reaches_its_nodes_and_nothing_else() {
     let hosts = [Host::start(), Host::start()];
     let plane = Plane::start(1).await;

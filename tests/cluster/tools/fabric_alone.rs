@@ -140,6 +140,7 @@ fn fab(fabric: &str) -> Command {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_project_leaves_the_same_on_its_hosts_as_with_fab_alone() {
     let fleet = Fleet::start().await;
     let project = fleet.push("shop");
@@ -183,6 +184,7 @@ def hop(host):
 ";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_script_reaches_no_host_that_is_unknown_ambiguous_or_beyond_the_rights_of_who_started_it() {
     let fleet = Fleet::start().await;
     let (plane, [_, second, _]) = (&fleet.plane, fleet.addresses());
@@ -234,6 +236,7 @@ def sure(c):
 ";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_command_on_a_host_gets_an_answer_to_its_question_and_else_the_end_of_its_input() {
     let fleet = Fleet::start().await;
     let plane = &fleet.plane;

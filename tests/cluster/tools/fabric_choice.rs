@@ -10,6 +10,7 @@ use crate::tools::projects::{sh, write};
 const WITH_HOSTS: bool = true;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_project_runs_its_tasks_where_and_as_often_as_fab_does() {
     let fleet = Fleet::start().await;
     let project = fleet.push("choosing");
@@ -66,6 +67,7 @@ def hidden():
 ";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn hosts_that_run_side_by_side_never_repeat_what_runs_once() {
     let fleet = Fleet::start().await;
     for (task, count, said) in [("listed", 1, "runs once for all hosts"), ("hidden", 0, "has `@runs_once`")] {
@@ -86,6 +88,7 @@ def deploy():
 ";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn no_host_has_succeeded_if_the_one_fab_for_all_has_failed() {
     let fleet = Fleet::start().await;
     let (plane, shop) = (&fleet.plane, fleet.plane.path("shop"));

@@ -40,6 +40,7 @@ def deploy():
 ";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_person_answers_a_question_once_for_all_hosts() {
     let (plane, _hosts) = with_action(ASKING, &["deploy"]).await;
     // `script` has a terminal. The hosts refuse the first answer.
@@ -79,6 +80,7 @@ def deploy(c):
 ";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_task_runs_once_or_on_some_hosts_as_its_decorators_say() {
     let (plane, hosts) = with_action(ONCE, &["migrate"]).await;
     let (succeeded, text) = run(&plane);
@@ -112,6 +114,7 @@ async fn a_task_runs_once_or_on_some_hosts_as_its_decorators_say() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_script_with_an_error_is_read_once_for_all_hosts() {
     let (plane, _hosts) =
         with_action("from fabric.api import run\ndef deploy(:\n    pass", &["deploy"]).await;

@@ -10,6 +10,7 @@ use rscaler_test_support::hosts::Host;
 use rscaler_test_support::sshd::{Setup, user_name};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn ssh_scp_and_rsync_work_through_a_gateway() {
     let config = vec!["Subsystem sftp internal-sftp".into()];
     let host = Host::start_as(Setup { config, ..Setup::default() });

@@ -25,6 +25,7 @@ fn playbook(name: &str, hosts: &str, tasks: Value) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_result_reaches_each_kind_of_step_or_the_run_fails_and_names_it() {
     let fleet = Logged::start().await;
     let fabfile = format!(
@@ -73,6 +74,7 @@ async fn a_result_reaches_each_kind_of_step_or_the_run_fails_and_names_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_start_chooses_the_ref_the_tags_and_check_mode_for_itself_alone() {
     let fleet = Logged::start().await;
     let (plane, shop) = (&fleet.plane, fleet.plane.path("repository"));
@@ -121,6 +123,7 @@ async fn a_start_chooses_the_ref_the_tags_and_check_mode_for_itself_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_script_that_chooses_its_hosts_needs_no_target_and_is_refused_with_another() {
     let fleet = Logged::start().await;
     let (plane, say) = (&fleet.plane, format!("{SAY} on"));
@@ -151,6 +154,7 @@ async fn a_script_that_chooses_its_hosts_needs_no_target_and_is_refused_with_ano
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn sigterm_cancels_the_run_and_its_last_step_cleans_up() {
     let fleet = Logged::start().await;
     let steps = json!([{"action": "wait", "target": {"node": "web00"}}, {"action": "tidy", "target": {"node": "web00"}, "when": "finally"}]);
@@ -174,6 +178,7 @@ async fn sigterm_cancels_the_run_and_its_last_step_cleans_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn output_up_to_the_limit_arrives_whole() {
     let fleet = Logged::start().await;
     let fabfile = "from fabric import task\n@task\ndef count(c): print(*range(1, 500001), sep='\\n')";
@@ -192,6 +197,7 @@ async fn output_up_to_the_limit_arrives_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn an_action_logs_in_with_its_own_profile_and_never_as_root_if_it_asks_for_less() {
     let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL") else { return };
     let (plane, user) = (Plane::start(1).await, user.name);

@@ -11,6 +11,7 @@ use rscaler_test_support::plane::Plane;
 const HOSTILE: &str = "--force 'a' \"b\"\n$(touch x) `id`, hosts=c; {{ 6 * 7 }} \\ \u{fc}";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_value_arrives_as_it_was_given_whatever_it_contains() {
     let hosts = [Host::start()];
     let plane = Plane::start(1).await;
@@ -62,6 +63,7 @@ fn reported(output: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_secret_value_reaches_its_script_and_is_nowhere_else() {
     const PASSWORD: &str = "correct horse battery";
     let hosts = [Host::start()];

@@ -44,6 +44,7 @@ impl Relay {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn earlier_commits_are_fetched_from_a_plain_sshd_and_a_hanging_fetch_holds_up_no_run() {
     let hosts = [Host::start()];
     let plane = Plane::start(1).await;
@@ -97,6 +98,7 @@ async fn earlier_commits_are_fetched_from_a_plain_sshd_and_a_hanging_fetch_holds
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn requirements_name_paths_as_for_pip_and_are_installed_again_if_they_were_deleted() {
     let hosts = [Host::start()];
     let plane = Plane::start(1).await;

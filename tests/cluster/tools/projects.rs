@@ -93,6 +93,7 @@ def greedy():
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_pushed_directory_runs_as_a_checkout_with_its_requirements() {
     let (hosts, wheels) = ([Host::start()], tempfile::tempdir().unwrap());
     let version = wheel(wheels.path());
@@ -188,6 +189,7 @@ pub(crate) async fn serve(root: PathBuf, token: &'static str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_repository_is_fetched_with_its_secret_and_runs_while_its_server_is_down() {
     let hosts = [Host::start()];
     let plane = Plane::start(1).await;

@@ -34,6 +34,7 @@ async fn apply(plane: &Plane, name: &str, options: Value) -> (Value, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_manifest_is_applied_and_its_failures_are_told() {
     let hosts = [Host::start(), Host::start()];
     let plane = Plane::start(1).await;
@@ -118,6 +119,7 @@ async fn apply_a_site(plane: &Plane, hosts: &[Host; 2]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn puppet_runs_as_root_through_sudo_with_a_password() {
     let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL") else { return };
     let plane = Plane::start(1).await;
@@ -138,6 +140,7 @@ async fn puppet_runs_as_root_through_sudo_with_a_password() {
 
 /// The host has its own copy of this machine's system files, from which Puppet is removed.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn puppet_is_installed_if_it_is_missing_and_the_action_allows_it() {
     if !rustix::process::geteuid().is_root() || !Path::new("/var/lib/dpkg/info/puppet-agent.list").exists() {
         return eprintln!("skipped: it takes root, and Debian's package puppet-agent");

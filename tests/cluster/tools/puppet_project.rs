@@ -73,6 +73,7 @@ fn apply_alone(plane: &Plane, host: &Host, control: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_control_repository_does_what_it_does_alone() {
     let hosts = [Host::start()];
     let plane = Plane::start(1).await;

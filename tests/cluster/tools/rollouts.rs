@@ -98,6 +98,7 @@ const HEALTH: &str = "sh $RSCALER_DIR/say ok";
 const CHECKED: &str = "+0 -0 ok0 +1 -1 ok1 +2 -2 ok2";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn commands_and_copies_follow_each_field() {
     let fleet = Logged::start().await;
     fleet.expect_all_fields(&json!({"type": "command", "script": WORK}));
@@ -120,12 +121,14 @@ async fn commands_and_copies_follow_each_field() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn puppet_follows_each_field() {
     let manifest = format!("exec {{ 'work': command => '{WORK}', provider => shell }}");
     Logged::start().await.expect_all_fields(&json!({"type": "puppet", "manifest": manifest, "sudo": false}));
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_playbook_follows_parallelism_and_refuses_the_other_fields() {
     let fleet = Logged::start().await;
     let playbook = json!([{"hosts": "all", "gather_facts": false, "tasks": [{"raw": WORK}]}]);
@@ -185,6 +188,7 @@ fn project(path: &str, tasks: &[&str]) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_fab_for_each_host_follows_each_field_and_keeps_the_care_of_fab_alone() {
     let fleet = Logged::start().await;
     fleet.push(&[("one.py", FABRIC_1), ("three.py", FABRIC_3)]);
@@ -209,6 +213,7 @@ async fn a_fab_for_each_host_follows_each_field_and_keeps_the_care_of_fab_alone(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn one_fab_goes_in_turn_and_refuses_what_it_can_not_follow() {
     let fleet = Logged::start().await;
     let one = |tasks: &[&str]| json!({"type": "fabric", "fabfile": FABRIC_1, "tasks": tasks, "fab": "one"});
@@ -228,6 +233,7 @@ async fn one_fab_goes_in_turn_and_refuses_what_it_can_not_follow() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_script_that_conflicts_with_a_rollout_ends_before_it_goes_beyond_the_canary() {
     let fleet = Logged::start().await;
     fleet.push(&[("one.py", FABRIC_1), ("three.py", FABRIC_3)]);

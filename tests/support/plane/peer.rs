@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use super::binary;
-use crate::wait::{REMOTE, poll};
+use crate::wait::{poll, remote};
 
 /// A peer process. It is killed when this is dropped.
 pub struct Peer {
@@ -66,7 +66,7 @@ impl Peer {
     /// Waits until the peer reports that it is ready. An error contains its last answer, or how it ended.
     pub async fn ready(&mut self, http: &reqwest::Client, timeout: Duration) -> Result<(), String> {
         let url = &format!("{}/readyz", self.url());
-        let waited = poll(timeout, REMOTE, || {
+        let waited = poll(timeout, remote(), || {
             let has_ended = self.exit_status().is_some();
             async move {
                 if has_ended {

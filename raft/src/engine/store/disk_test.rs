@@ -166,6 +166,7 @@ async fn a_checkpoint_is_there_after_a_crash() {
 /// sled takes some damage for the end of its own log, and silently returns to an older state. The position then goes
 /// back as well, and the log shows that it does not continue from there; or the number of puts shows it.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn damage_anywhere_in_the_files_never_gives_another_state() {
     let file = "state/db";
     let dir = tempfile::tempdir().unwrap();
@@ -553,6 +554,7 @@ async fn changes_that_are_dropped_on_their_way_stop_the_peer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn files_much_larger_than_their_content_are_copied() {
     let dir = tempfile::tempdir().unwrap();
     let store = ready(dir.path());

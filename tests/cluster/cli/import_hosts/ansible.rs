@@ -102,6 +102,7 @@ fn members<'a>(listed: &'a Value, group: &str) -> BTreeSet<&'a str> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv"]
 async fn hosts_groups_and_variables_are_those_of_ansible() {
     let environment = ansible_environment().await;
     let home = Home::new();

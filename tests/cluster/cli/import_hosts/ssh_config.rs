@@ -40,6 +40,7 @@ Host *
 "#;
 
 #[test]
+#[ignore = "needs sshd"]
 fn hosts_get_the_values_that_openssh_gives_them() {
     let home = Home::new();
     home.write(".ssh/config", CONFIG)

@@ -38,6 +38,7 @@ const VALUES: &[(&str, &str, Result<f64, &str>)] = &[
 ];
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn rmi_and_jolokia_agree_and_a_bad_mbean_costs_only_itself() {
     // Nothing listens at the address that this JVM reports.
     let rmi = Jvm::start_as(&Door { hostname: Some("127.0.0.99".to_string()), ..Door::default() });

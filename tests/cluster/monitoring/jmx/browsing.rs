@@ -4,6 +4,7 @@ use super::*;
 use rscaler_test_support::jvms::Jvm;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn only_peers_with_java_get_rmi_and_any_peer_browses() {
     let jvm = Jvm::start();
     // Peers inherit this variable. Only the one that joins later has Java.
@@ -41,6 +42,7 @@ async fn only_peers_with_java_get_rmi_and_any_peer_browses() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn mbeans_are_browsed_made_counters_and_invoked() {
     let jvm = Jvm::start();
     let plane = Plane::start(1).await;

@@ -6,6 +6,7 @@ use std::process::Command;
 use rscaler_test_support::plane::binary;
 
 #[test]
+#[ignore = "slow, needs java"]
 fn the_classes_that_are_kept_are_those_of_the_source() {
     let javac = Command::new("javac").arg("-version").output().expect("the tests need a JDK");
     let version = String::from_utf8_lossy(&javac.stdout).into_owned();

@@ -5,6 +5,7 @@ use rscaler_test_support::hosts::{Host, node, secret};
 use rscaler_test_support::jvms::{Door, Jvm, free_port};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn a_wrong_port_or_password_fails_the_test_and_nothing_is_stored() {
     let credentials = Some(("monitor".to_string(), "hunter22".to_string()));
     let jvm = Jvm::start_as(&Door { credentials, ..Door::default() });

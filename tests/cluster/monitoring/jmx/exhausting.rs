@@ -22,6 +22,7 @@ async fn longest_pause(plane: &Plane, counter: &str) -> f64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn answers_that_fill_the_childs_memory_cost_only_who_gives_them() {
     let good = Jvm::start();
     let (_bad, ports) = Jvm::start_many(&Door::default(), BAD);
@@ -91,6 +92,7 @@ async fn answers_that_fill_the_childs_memory_cost_only_who_gives_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn what_takes_long_keeps_no_counter_of_the_same_jvm_waiting() {
     let jvm = Jvm::start();
     let plane = Plane::start(1).await;

@@ -11,6 +11,7 @@ use rscaler_test_support::jvms::{Door, Jvm, free_port};
 const PASSWORD: &str = "word-of-the-guarded-jvm";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn a_jvm_that_fails_is_told_apart_and_delays_no_other() {
     let (good, frozen) = (Jvm::start(), Jvm::start());
     let door = Door { credentials: Some(("monitor".into(), PASSWORD.into())), ..Door::default() };
@@ -91,6 +92,7 @@ pub(crate) fn child_of(peer: u32) -> Option<i32> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn the_child_can_be_killed_and_frozen_and_the_peer_goes_on() {
     let jvm = Jvm::start();
     let mut plane = Plane::start(1).await;

@@ -4,6 +4,7 @@ use super::*;
 use rscaler_test_support::jvms::{Door, Jvm};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn a_jvm_that_sends_what_is_dangerous_to_read_disturbs_no_other() {
     let good = Jvm::start();
     let (hostile, trap) = Jvm::start_beside(&Door::default(), "trap");

@@ -5,6 +5,7 @@ use rscaler_test_support::hosts::secret;
 use rscaler_test_support::jvms::{Door, Jvm, key_store, key_store_for};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn jolokia_gives_the_same_without_java() {
     let jvm = Jvm::jolokia();
     let plane = Plane::start_with(1, &[("RSCALER_SERVER_JAVA_HOME", "none")]).await;
@@ -86,10 +87,16 @@ async fn jolokia_gives_the_same_without_java() {
     fresh(&plane, "heap").await;
     fresh(&plane, "on").await;
     jvm.kill();
-    assert!(failure(&plane, "heap", "jvm-unreachable").await.contains("refused"));
+    // A reading that was under way ends with a reset instead.
+    until("a refused connection", TIMEOUT, || async {
+        let reason = failure(&plane, "heap", "jvm-unreachable").await;
+        if reason.contains("refused") { Ok(()) } else { Err(reason) }
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn jolokia_asks_for_a_login_and_shows_its_certificate() {
     let dir = tempfile::tempdir().unwrap();
     let (store, pem) = key_store(dir.path(), "right");

@@ -8,6 +8,7 @@ const COUNTER: &str =
     "---\nkind: counter\nname: jvm\ntype: jvm\ninterval: 1s\ntimeout: 20s\nclusters: [web]\n";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn rmi_and_jolokia_yield_the_exporters_metrics_and_a_dead_jvm_only_loses_its_own() {
     let (rmi, jolokia) = (Jvm::start_as(&Door::default()), Jvm::jolokia());
     let plane = Plane::start(1).await;
@@ -52,6 +53,7 @@ rules:
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn a_tomcat_needs_one_line() {
     let (tomcat, http) = Jvm::tomcat();
     let plane = Plane::start(1).await;

@@ -8,6 +8,7 @@ use rscaler_test_support::hosts::{Host, node, secret};
 use rscaler_test_support::jvms::{Door, Jvm};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn rmi_goes_over_ssh_whatever_the_jvm_calls_itself() {
     // Both JVMs report the same wrong host name, as on machines whose name resolves to a loopback address.
     let door = Door { hostname: Some("192.0.2.1".to_string()), ..Door::default() };

@@ -5,6 +5,7 @@ use rscaler_test_support::hosts::secret;
 use rscaler_test_support::jvms::{Door, Jvm, jks, key_store, key_store_for};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn tls_is_spoken_with_those_that_show_a_trusted_certificate() {
     let dir = tempfile::tempdir().unwrap();
     let (store, pem) = key_store(dir.path(), "right");
@@ -65,6 +66,7 @@ async fn tls_is_spoken_with_those_that_show_a_trusted_certificate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn a_password_goes_to_nobody_whose_certificate_is_for_another_host() {
     let dir = tempfile::tempdir().unwrap();
     // The certificate is trusted and valid for the name that the JVM reports, but not for the host in the profile.

@@ -4,6 +4,7 @@ use super::*;
 use rscaler_test_support::jvms::Jvm;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn a_tomcat_is_watched_by_the_starter_counters() {
     let (tomcat, http) = Jvm::tomcat();
     let plane = Plane::start(1).await;

@@ -28,6 +28,7 @@ fn version(home: &Path) -> Option<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn every_java_watches_and_is_watched() {
     let runtimes = runtimes();
     assert!(!runtimes.is_empty(), "the tests need Java: openjdk-17-jdk-headless");

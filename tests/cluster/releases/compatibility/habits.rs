@@ -19,6 +19,7 @@ fn file(name: &str, content: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn a_profile_takes_a_sealed_copy_of_its_key_from_a_file() {
     let host = Host::start();
     let plane = Plane::start(1).await;

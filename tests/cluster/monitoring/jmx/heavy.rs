@@ -1,9 +1,10 @@
-//! Attributes of all types become samples.
+//! Attributes of all types become samples. Huge ones keep both cores busy, so nextest runs fewer tests beside this one.
 
 use super::*;
 use rscaler_test_support::jvms::Jvm;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs java"]
 async fn attributes_become_samples_and_a_bad_one_costs_only_itself() {
     let jvm = Jvm::start();
     let plane = Plane::start(1).await;
