@@ -2,12 +2,15 @@
 #![allow(clippy::unwrap_used)]
 
 mod paths;
+mod programs;
 mod signatures;
 mod stored_types;
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use programs::support;
 
 const RELEASES: &str = "tests/fixtures/releases";
 

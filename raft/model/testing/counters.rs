@@ -4,7 +4,7 @@ use rscaler_codec::golden::variants;
 
 use super::{metric_filter, name};
 use crate::{
-    JvmCounter, JvmRule, JvmRuleType, LinuxCounter, LinuxOptions, MetricFilter, Relabel, RelabelAction,
+    CounterSource, JvmCounter, JvmRule, JvmRuleType, LinuxCounter, LinuxOptions, Relabel, RelabelAction,
     Relabelling, ScrapeCounter, ScrapeOptions, Value, Via,
 };
 
@@ -35,8 +35,15 @@ pub(super) fn jvm_counter() -> JvmCounter {
     }
 }
 
-pub(super) fn filters() -> Vec<MetricFilter> {
-    let linux = LinuxCounter { collect: Vec::new(), filter: metric_filter() }.with_options(LinuxOptions {
+pub(super) fn with_later_fields() -> Vec<CounterSource> {
+    let rule = Relabel {
+        source_labels: texts("a"),
+        target_label: "b".to_string(),
+        modulus: 3,
+        ..Relabel::default()
+    };
+    let filter = || metric_filter().with_relabelling(Relabelling::new(vec![rule.clone()]));
+    let linux = LinuxCounter { collect: Vec::new(), filter: filter() }.with_options(LinuxOptions {
         units: texts("nginx"),
         processes: texts("postgres"),
         textfile_directory: Some("/text".to_string()),
@@ -48,7 +55,7 @@ pub(super) fn filters() -> Vec<MetricFilter> {
         url: String::new(),
         via: Via::Peer,
         probe: true,
-        filter: metric_filter(),
+        filter: filter(),
         username: None,
         password: None,
         token: None,
@@ -63,13 +70,7 @@ pub(super) fn filters() -> Vec<MetricFilter> {
         expect_text: Some("ok".to_string()),
         is_tcp: false,
     });
-    let rule = Relabel {
-        source_labels: texts("a"),
-        target_label: "b".to_string(),
-        modulus: 3,
-        ..Relabel::default()
-    };
-    vec![linux.filter, scrape.filter, metric_filter().with_relabelling(Relabelling::new(vec![rule]))]
+    vec![CounterSource::Linux(linux), CounterSource::Scrape(Box::new(scrape)), CounterSource::Peers(filter())]
 }
 
 variants!(pub(super) relabel_actions: RelabelAction {

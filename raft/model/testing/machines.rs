@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rscaler_codec::golden::variants;
 
-use super::{name, trigger, with};
+use super::{name, trigger};
 use crate::*;
 
 variants!(pub supplies: Supply {
@@ -44,7 +44,10 @@ pub(super) fn extended_policy() -> ExtendedPolicy {
         max: 5,
         deploy: name("add"),
         remove: None,
-        rules: Vec::new(),
+        rules: ["load1", "queue_length", "cpu", "memory", "load"]
+            .map(|title| ScalingMeasure { counter: name(title), instance: None, aggregate: Aggregate::Avg })
+            .map(|measure| ScalingRule::Target { measure, value: 60.0 })
+            .into(),
         cooldown_out: Duration::ZERO,
         cooldown_in: Duration::ZERO,
         warm_up: Duration::ZERO,
@@ -52,17 +55,21 @@ pub(super) fn extended_policy() -> ExtendedPolicy {
         dry_run: false,
     };
     let options = PolicyOptions {
-        expressions: purposes().into_iter().map(|purpose| (purpose, "up == 0".to_string())).collect(),
+        expressions: [
+            (Purpose::Rule(1), "sum(queue_length)"),
+            (Purpose::Rule(2), r#"100 * (1 - sum by (node) (irate(node_cpu_seconds_total{mode="idle"}[5m])) / sum by (node) (irate(node_cpu_seconds_total[5m]))) and on (node) node_cpu_seconds_total{mode="user"}"#),
+            (Purpose::Rule(3), "100 * (1 - max by (node) (node_memory_MemAvailable_bytes) / max by (node) (node_memory_MemTotal_bytes))"),
+            (Purpose::Rule(4), "max by (node) (node_load1)"),
+            (Purpose::Unhealthy, "up == 0"),
+            (Purpose::Busy, "jobs > 0"),
+        ]
+        .map(|(purpose, text)| (purpose, text.to_string()))
+        .into(),
         interval: Some(Duration::from_secs(5)),
         unhealthy_for: Some(Duration::from_secs(30)),
         balancers: trigger().steps,
     };
     ExtendedPolicy { policy, options }
-}
-
-pub fn inner_options() -> HostOptions {
-    let inner = vec![InnerOptions { target: Some(Target::Named(name("lb"))), with: with() }];
-    HostOptions { inner, ..HostOptions::default() }
 }
 
 pub fn release_job() -> Job {

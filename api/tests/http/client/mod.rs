@@ -1,7 +1,5 @@
 //! Tests how the client handles peers that fail.
 
-mod released_program;
-
 use std::net::SocketAddr;
 use std::time::Duration;
 
