@@ -133,12 +133,12 @@ fn each_of_our_crates_is_a_listed_member_and_has_our_prefix() {
 #[test]
 fn one_module_each_names_what_has_to_go_through_it() {
     let homes: [(&str, &[&str]); 5] = [
-        ("raft_log::", &["raft/src/engine/store/wal"]),
-        ("sled::", &["raft/src/engine/store/"]),
-        ("openraft::", &["raft/src/engine/consensus/"]),
+        ("raft_log::", &["raft/replication/engine/store/wal"]),
+        ("sled::", &["raft/replication/engine/store/"]),
+        ("openraft::", &["raft/replication/engine/consensus/"]),
         // Responses that don't end are counted, and end when the caller loses its rights.
-        ("reply::stream(", &["api/src/routes/stream.rs"]),
-        ("sse::reply(", &["api/src/routes/stream.rs"]),
+        ("reply::stream(", &["api/server/routes/stream.rs"]),
+        ("sse::reply(", &["api/server/routes/stream.rs"]),
     ];
     let strangers = offenders(|path, text| {
         homes.iter().find_map(|(name, homes)| {
@@ -251,9 +251,12 @@ fn dependencies(manifest: &str) -> impl Iterator<Item = &str> {
 #[test]
 fn one_crate_each_knows_what_has_to_go_through_it() {
     let manifests = manifests();
-    for (library, home) in
-        [("aws-", "src/ec2"), ("bincode", "raft/codec"), ("openraft", "raft"), ("sled", "raft")]
-    {
+    for (library, home) in [
+        ("aws-", "src/ec2"),
+        ("bincode", "raft/codec"),
+        ("openraft", "raft/replication"),
+        ("sled", "raft/replication"),
+    ] {
         let uses = |manifest: &str| dependencies(manifest).any(|line| line.starts_with(library));
         let users: Vec<&str> =
             manifests.iter().filter(|(_, it)| uses(it)).map(|(folder, _)| &**folder).collect();
@@ -261,42 +264,14 @@ fn one_crate_each_knows_what_has_to_go_through_it() {
     }
 }
 
+/// `raft` and `api` are the crates for other people's programs.
 #[test]
-fn a_module_is_named_where_its_folder_is() {
-    let own: [(&str, &[&str]); 2] = [
-        ("rscaler_raft::", &["engine", "peer", "testing", "fuzz"]),
-        (
-            "rscaler_api::",
-            &[
-                "context",
-                "Context",
-                "fuzz",
-                "hash_password",
-                "metrics",
-                "node_access",
-                "openapi",
-                "routes",
-                "server",
-            ],
-        ),
-    ];
-    let detours = offenders(|path, text| {
-        let is_about_paths = [
-            "tests/rust_interface/paths.rs",
-            "api/tests/http/client/released_program.rs",
-            "tests/tidy.rs",
-            "src/program/telemetry/targets.rs",
-        ]
-        .contains(&path)
-            || path.starts_with("tests/cluster/releases/");
-        let named = own.iter().flat_map(|(prefix, own)| {
-            names_after(text, prefix).into_iter().filter(|name| !own.contains(name))
-        });
-        let named: Vec<&str> = named.collect();
-        (!is_about_paths && !named.is_empty())
-            .then(|| format!("names {named:?} by a path that is for other programs"))
-    });
-    assert!(detours.is_empty(), "{detours:#?}");
+fn the_program_does_not_depend_on_what_earlier_releases_offered() {
+    let mut manifests = manifests();
+    manifests.insert(".".to_string(), include_str!("../Cargo.toml").to_string());
+    let used = with_dependencies(".", &manifests);
+    assert!(used.contains("raft/replication") && used.contains("api/server"), "{used:?}");
+    assert!(!used.contains("raft") && !used.contains("api"), "{used:?}");
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
@@ -321,7 +296,7 @@ fn imports(files: &BTreeMap<String, String>, folder: &str) -> BTreeSet<(String, 
         .skip(1);
     let exports: Vec<Vec<&str>> =
         exports.map(|rest| words(rest.split(';').next().unwrap()).collect()).collect();
-    let absolute = match folder.strip_prefix("raft/src/") {
+    let absolute = match folder.strip_prefix("raft/replication/") {
         Some(inner) => format!("crate::{}", inner.replace('/', "::")),
         None => "crate::".to_string(),
     };
@@ -346,12 +321,12 @@ fn imports(files: &BTreeMap<String, String>, folder: &str) -> BTreeSet<(String, 
 fn the_modules_of_large_crates_form_no_cycle() {
     let files = all();
     for folder in [
-        "raft/src/",
-        "raft/src/engine/",
-        "raft/src/engine/consensus/",
-        "raft/src/engine/store/",
+        "raft/replication/",
+        "raft/replication/engine/",
+        "raft/replication/engine/consensus/",
+        "raft/replication/engine/store/",
         "src/ssh/",
-        "api/src/",
+        "api/server/",
     ] {
         let mut left = imports(&files, folder);
         assert!(!left.is_empty(), "no imports were found in {folder}");

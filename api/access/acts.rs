@@ -67,7 +67,7 @@ impl Caller {
 
     /// Refuses to run the steps of a trigger by hand where the caller may not operate.
     pub fn may_execute(&self, state: &State, trigger: &Name) -> Result<(), Problem> {
-        let Some(trigger) = state.any_trigger(trigger).filter(|trigger| !trigger.steps.is_empty()) else {
+        let Some(trigger) = state.trigger(trigger).filter(|trigger| trigger.has_steps()) else {
             return Ok(());
         };
         let places = places::of_trigger_steps(state, trigger);
@@ -77,8 +77,9 @@ impl Caller {
     /// Refuses to run a schedule by hand if its steps get secrets of others. It may be disabled, so they might never get them otherwise.
     pub fn may_run_schedule(&self, state: &State, name: &Name) -> Result<(), Problem> {
         let schedule = state.spec(Kind::Schedule, name).and_then(|spec| spec.get::<Schedule>());
-        let steps = schedule.filter(|_| !self.has(OPERATE)).map_or(&[][..], |schedule| &schedule.steps);
-        self.may_use_steps(state, OPERATE, steps)
+        let Some(schedule) = schedule.filter(|_| !self.has(OPERATE)) else { return Ok(()) };
+        self.may_use_steps(state, OPERATE, state.steps_behind(&schedule.steps, schedule.job.as_ref()))?;
+        schedule.job.as_ref().map_or(Ok(()), |call| self.may_pass(state, &call.with))
     }
 
     /// The same for a job, unless a grant names it: an admin has then vouched for its steps.
@@ -88,7 +89,7 @@ impl Caller {
     }
 
     fn is_granted(&self, state: &State, job: &Name) -> bool {
-        let grants = self.grants.iter().filter(|grant| !grant.jobs().is_empty()).cloned().collect();
+        let grants = self.grants.iter().filter(|grant| !grant.jobs.is_empty()).cloned().collect();
         Caller { grants, ..self.clone() }.has_for(
             state,
             OPERATE,
@@ -96,13 +97,13 @@ impl Caller {
         )
     }
 
-    /// Checks the secrets and profiles of steps, and of the job that they name.
+    /// Checks the secrets and profiles of steps.
     pub(super) fn may_use_steps(&self, state: &State, role: Right, steps: &[Step]) -> Result<(), Problem> {
-        for step in state.steps_behind(steps) {
+        for step in steps {
             state.action(&step.action).map_or(Ok(()), |action| self.may_use(state, role, action))?;
             self.may_pass(state, &step.options.with)?;
         }
-        Step::naming_job(steps).map_or(Ok(()), |step| self.may_pass(state, &step.options.with))
+        Ok(())
     }
 
     /// Whether the caller is an operator of every node that a selector can choose, whichever labels change meanwhile.
@@ -130,7 +131,7 @@ impl Caller {
     /// Checks the secrets and profiles of an action, because the operator of a node can read all that is sent there. The secrets
     /// of a message go only to its receiver.
     pub(super) fn may_use(&self, state: &State, role: Right, action: &Action) -> Result<(), Problem> {
-        let inner = action.kind.content().inner_steps().iter().filter_map(|name| state.action(name));
+        let inner = action.kind.content().inner_steps().iter().filter_map(|step| state.action(&step.action));
         let mut references = References::default();
         for action in inner.chain([action]).filter(|action| !action.kind.content().is_message()) {
             action.refer(&mut references);

@@ -1,9 +1,7 @@
 //! Which objects callers may change, if they are not admins of the whole control plane.
 
 use rscaler_command::{Change, Expect};
-use rscaler_model::{
-    Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Step, Target, Via,
-};
+use rscaler_model::{Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Target, Via};
 use rscaler_state::State;
 
 use super::{ADMINISTER, Access, OPERATE, On};
@@ -77,11 +75,11 @@ impl Caller {
         let mut places = places::of_object(state, name, object);
         let mut what = format!(" for {kind} `{name}`");
         match &object.spec {
-            spec if let Some(trigger) = spec.trigger() => {
+            Spec::Trigger(trigger) => {
                 places.extend(places::of_trigger_steps(state, trigger));
                 what += " and all hosts that its steps act on";
             }
-            spec if let Some(policy) = spec.policy() => {
+            Spec::ScalingPolicy(policy) => {
                 places.extend(places::of_policy_steps(state, policy));
                 what += " and all hosts that its steps act on";
             }
@@ -144,16 +142,9 @@ impl Caller {
             .into_iter()
             .flat_map(|kind| state.objects_of(kind))
         {
-            let steps = match &object.spec {
-                spec if let Some(trigger) = spec.trigger() => trigger.steps,
-                Spec::Schedule(schedule) => &schedule.steps,
-                Spec::Job(job) => &job.steps,
-                Spec::ExtendedPolicy(extended) => &extended.options.balancers,
-                _ => continue,
-            };
-            let of_job =
-                Step::naming_job(steps).map_or(Ok(()), |call| self.may_pass(state, &call.options.with));
-            for step in state.steps_behind(steps) {
+            let (steps, call) = object.spec.steps();
+            let of_job = call.map_or(Ok(()), |call| self.may_pass(state, &call.with));
+            for step in state.steps_behind(steps, call) {
                 let Target::Selected(selector) = &step.target else { continue };
                 let fits =
                     |meta: &Meta| selector.labels.matches(&meta.labels) && selector.name_filter()(node);

@@ -160,7 +160,7 @@ impl Caller {
 
     /// The same caller without its grants for jobs. Who may only start a job must not approve its steps.
     pub fn without_jobs(&self) -> Caller {
-        let grants = self.grants.iter().filter(|grant| grant.jobs().is_empty()).cloned().collect();
+        let grants = self.grants.iter().filter(|grant| grant.jobs.is_empty()).cloned().collect();
         Caller { grants, ..self.clone() }
     }
 

@@ -1,8 +1,8 @@
 //! Where things are, as far as grants are concerned. A right for something must hold in all of its places.
 
 use rscaler_model::{
-    Action, ClusterSelector, Kind, LabelCondition, MaintenanceWindow, Name, Object, Place, PolicyOptions,
-    Run, RunId, ScalingPolicy, Scope, Spec, Step, Target, Timestamp, TriggerView, WindowScope,
+    Action, ClusterSelector, JobCall, Kind, LabelCondition, MaintenanceWindow, Name, Object, Place, Run,
+    RunId, ScalingPolicy, Scope, Spec, Step, Target, Timestamp, Trigger, WindowScope,
 };
 use rscaler_state::State;
 use rscaler_types::ResourceRef;
@@ -46,7 +46,7 @@ pub(crate) fn of<'a>(state: &'a State, about: &'a ResourceRef) -> Option<Vec<Pla
 }
 
 pub(crate) fn of_cluster<'a>(state: &'a State, name: &'a str) -> Place<'a> {
-    let place = Place { cluster: Some(name), labels: Vec::new() };
+    let place = Place { cluster: Some(name), ..Place::default() };
     match Name::new(name).ok().and_then(|name| state.object(Kind::Cluster, &name)) {
         Some(cluster) => place.labelled(&cluster.meta.labels),
         None => place,
@@ -64,25 +64,23 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
     let cluster = |name: &'a Name| of_cluster(state, name.as_str());
     let labels = &object.meta.labels;
     let place = match &object.spec {
-        Spec::Cluster(_) => Place { cluster: Some(name.as_str()), labels: Vec::new() }.labelled(labels),
+        Spec::Cluster(_) => Place { cluster: Some(name.as_str()), ..Place::default() }.labelled(labels),
         Spec::Node(node) => cluster(&node.cluster).labelled(labels),
-        Spec::Trigger(trigger) => cluster(&trigger.cluster),
-        Spec::ExtendedTrigger(trigger) => return of_trigger(state, (&**trigger).into()),
+        Spec::Trigger(trigger) => return of_trigger(state, trigger),
         Spec::ScalingPolicy(policy) => cluster(&policy.cluster),
-        Spec::ExtendedPolicy(extended) => cluster(&extended.policy.cluster),
         Spec::Dashboard(dashboard) => dashboard.cluster.as_ref().map(cluster).unwrap_or_default(),
         Spec::Schedule(schedule) => {
-            let mut places = of_steps(state, schedule.cluster.as_ref(), &schedule.steps);
+            let mut places =
+                of_steps(state, schedule.cluster.as_ref(), &schedule.steps, schedule.job.as_ref());
             places.extend(schedule.cluster.as_ref().map(cluster));
             return places;
         }
         Spec::Job(job) => {
-            let mut places = of_steps(state, job.cluster.as_ref(), &job.steps);
+            let mut places = of_steps(state, job.cluster.as_ref(), &job.steps, None);
             places.extend(job.cluster.as_ref().map(cluster));
             return places.into_iter().map(|place| place.of_job(name)).collect();
         }
         Spec::MaintenanceWindow(window) => return of_window(state, window),
-        Spec::RecurringWindow(recurring) => return of_window(state, &recurring.window),
         Spec::Counter(counter) => {
             let place = |selector: &'a ClusterSelector| match selector {
                 ClusterSelector::All => Place::default(),
@@ -110,7 +108,7 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
     vec![place]
 }
 
-fn of_trigger<'a>(state: &'a State, trigger: TriggerView<'a>) -> Vec<Place<'a>> {
+fn of_trigger<'a>(state: &'a State, trigger: &'a Trigger) -> Vec<Place<'a>> {
     trigger.clusters().map(|it| it.map(|name| of_cluster(state, name.as_str())).unwrap_or_default()).collect()
 }
 
@@ -118,7 +116,7 @@ fn of_window<'a>(state: &'a State, window: &'a MaintenanceWindow) -> Vec<Place<'
     let place = match &window.scope {
         WindowScope::Cluster(name) => Some(of_cluster(state, name.as_str())),
         WindowScope::Node(node) => of_node(state, node, PRESENT),
-        WindowScope::Trigger(name) if let Some(trigger) = state.any_trigger(name) => {
+        WindowScope::Trigger(name) if let Some(trigger) = state.trigger(name) => {
             return of_trigger(state, trigger);
         }
         WindowScope::Trigger(_) => None,
@@ -133,34 +131,39 @@ fn of_window<'a>(state: &'a State, window: &'a MaintenanceWindow) -> Vec<Place<'
 }
 
 /// The places on which the steps of a trigger may act.
-pub(crate) fn of_trigger_steps<'a>(state: &'a State, trigger: TriggerView<'a>) -> Vec<Place<'a>> {
-    trigger.clusters().flat_map(|cluster| of_steps(state, cluster, trigger.steps)).collect()
+pub(crate) fn of_trigger_steps<'a>(state: &'a State, trigger: &'a Trigger) -> Vec<Place<'a>> {
+    trigger
+        .clusters()
+        .flat_map(|cluster| of_steps(state, cluster, &trigger.steps, trigger.job.as_ref()))
+        .collect()
 }
 
 /// The places on which the steps of a job, a trigger or a schedule act.
-pub(crate) fn of_steps<'a>(state: &'a State, cluster: Option<&'a Name>, steps: &'a [Step]) -> Vec<Place<'a>> {
-    let job = Step::naming_job(steps).and_then(|step| state.job(&step.action));
+pub(crate) fn of_steps<'a>(
+    state: &'a State,
+    cluster: Option<&'a Name>,
+    steps: &'a [Step],
+    call: Option<&JobCall>,
+) -> Vec<Place<'a>> {
+    let job = call.and_then(|call| state.job(&call.name));
     let cluster = job.and_then(|job| job.cluster.as_ref()).or(cluster);
     let site = Site { state, cluster, node: None, at: PRESENT };
     state
-        .steps_behind(steps)
+        .steps_behind(steps, call)
         .iter()
         .flat_map(|step| site.places(state.action(&step.action), &step.target))
         .collect()
 }
 
 /// The places on which the actions and the balancers of a scaling policy act.
-pub(crate) fn of_policy_steps<'a>(
-    state: &'a State,
-    (policy, options): (&'a ScalingPolicy, &'a PolicyOptions),
-) -> Vec<Place<'a>> {
+pub(crate) fn of_policy_steps<'a>(state: &'a State, policy: &'a ScalingPolicy) -> Vec<Place<'a>> {
     let site = Site { state, cluster: Some(&policy.cluster), node: None, at: PRESENT };
     let own = policy
         .remove
         .iter()
         .chain([&policy.deploy])
         .flat_map(|name| site.places(state.action(name), &Target::Cluster));
-    own.chain(of_steps(state, Some(&policy.cluster), &options.balancers)).collect()
+    own.chain(of_steps(state, Some(&policy.cluster), &policy.balancers, None)).collect()
 }
 
 /// The places on which a run acts, with the nodes that existed at the time `at`.
@@ -217,8 +220,8 @@ impl<'a> Site<'a> {
         places.extend(changes_nodes.then(cluster));
         let elsewhere = action
             .into_iter()
-            .flat_map(|action| action.kind.inner())
-            .filter_map(|(_, it)| it.target.as_ref());
+            .flat_map(|action| action.kind.content().inner_steps().iter())
+            .filter_map(|step| step.target.as_ref());
         places.extend(elsewhere.flat_map(|target| self.places(None, target)));
         places
     }

@@ -138,7 +138,6 @@ impl Error {
     }
 
     /// Whether a peer can't be used because no trusted authority has signed its certificate.
-    #[doc(hidden)]
     pub fn is_unknown_authority(&self) -> bool {
         matches!(self, Error::Untrusted(peers) if peers.iter().any(|(_, why)| why == failure::UNTRUSTED))
     }

@@ -114,7 +114,7 @@ impl SseEvent {
     }
 }
 
-/// For `rscaler_api::fuzz`: reads arbitrary bytes as the answer that a watcher gets, in two pieces.
+/// For `rscaler_server::fuzz`: reads arbitrary bytes as the answer that a watcher gets, in two pieces.
 #[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_events(data: &[u8]) {
     let Some((&cut, data)) = data.split_first() else { return };

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use rscaler_labels::{Matcher, NAME};
 use rscaler_model::{
-    ClusterSelector, Counter, CounterSource, Kind, Name, Object, QueryScope, RemoteStore, Spec, StoredRule,
+    ClusterSelector, Counter, CounterSource, Kind, Name, Object, QueryScope, RemoteStore, ScalingPolicy,
+    Spec, StoredRule,
 };
 use rscaler_state::State;
 use tracing::warn;
@@ -130,10 +131,10 @@ fn expressions_over<'a>(name: &'a Name, object: &'a Object, read: &Counter) -> V
     {
         return vec![&stored.rule.expr];
     }
-    if let Some((policy, options)) = object.spec.policy()
+    if let Some(policy) = object.spec.get::<ScalingPolicy>()
         && read.covers(&policy.cluster)
     {
-        return options.expressions.values().map(String::as_str).collect();
+        return policy.expressions().map(|(_, text)| text).collect();
     }
     if let Some(Counter { source: CounterSource::Query(query), clusters, .. }) = object.spec.get()
         && (query.scope == QueryScope::All || clusters.iter().any(is_shared))

@@ -19,9 +19,8 @@ mod table;
 mod units;
 mod variables;
 
-use rscaler_types::{
-    Dashboard, Extended, GrafanaImport, Kind, Name, SampleCheck, Span, lowercase_without_accents, sha256_hex,
-};
+use self::stored::SampleCheck;
+use rscaler_types::{Dashboard, GrafanaImport, Kind, Name, Span, lowercase_without_accents, sha256_hex};
 use serde_json::{Value, json};
 
 pub use rscaler_rules::job_names;
@@ -45,7 +44,7 @@ pub fn convert(
     file: &Value,
     jobs: &[(String, String)],
     store: Option<&dyn Store>,
-) -> Result<Extended<GrafanaImport, SampleCheck>, String> {
+) -> Result<GrafanaImport, String> {
     let source = [&file["dashboard"], &file["spec"]].into_iter().find(|it| it.is_object()).unwrap_or(file);
     if source["elements"].is_object() {
         return Err("this is Grafana's model V2: export the dashboard with the model \"Classic\"".to_string());
@@ -75,7 +74,7 @@ pub fn convert(
             errors.iter().map(|error| format!("{}: {}", error.pointer, error.detail)).collect();
         format!("the converted dashboard would be refused: {}", told.join("; "))
     })?;
-    let check = fit_queries(&mut dashboard, jobs, store, &mut notes);
+    let SampleCheck { jobs, without_samples } = fit_queries(&mut dashboard, jobs, store, &mut notes);
     let mut document = json!(dashboard);
     document["kind"] = json!(Kind::Dashboard.as_str());
     document["name"] = json!(name(&dashboard.title, text(&source["uid"])));
@@ -84,8 +83,7 @@ pub fn convert(
         document["description"] = json!(description[..description.floor_char_boundary(4096)]);
     }
     let panels = dashboard.rows.iter().map(|row| row.panels.len()).sum();
-    let import = GrafanaImport { dashboard: document, panels, left_out: notes.into_list() };
-    Ok(Extended::new(import, check))
+    Ok(GrafanaImport { dashboard: document, panels, left_out: notes.into_list(), jobs, without_samples })
 }
 
 /// Rewrites the queries for the labels that series have here.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rscaler_command::PolicyReadings;
 use rscaler_handle::Handle;
 use rscaler_labels::Labels;
-use rscaler_model::{Measured, Name, PolicyOptions, Purpose, Timestamp};
+use rscaler_model::{Measured, Name, Purpose, ScalingPolicy, Timestamp};
 use rscaler_promql::{Query, Value};
 use rscaler_state::State;
 
@@ -19,22 +19,22 @@ const REASON_CHARS_MAX: usize = 300;
 /// Blocks until all expressions are evaluated, each with a querier of its own. The caller sets the `version`.
 pub fn read(
     handle: &Handle,
-    cluster: &Name,
-    options: &PolicyOptions,
+    policy: &ScalingPolicy,
     at: Timestamp,
     mut querier: impl FnMut() -> Querier,
 ) -> PolicyReadings {
     let (mut results, mut unmatched) = (BTreeMap::new(), BTreeMap::new());
-    for (purpose, expression) in &options.expressions {
+    let cluster = &policy.cluster;
+    for (purpose, expression) in policy.expressions() {
         let querier = querier().within(cluster);
-        let measured = measure(handle, &querier, cluster, (*purpose, expression), at);
+        let measured = measure(handle, &querier, cluster, (purpose, expression), at);
         let short = |text: &str| text.chars().take(REASON_CHARS_MAX).collect::<String>();
         // `ALERTS` has series only while something fires.
         let metric = querier
             .unmatched()
             .filter(|metric| *metric != "ALERTS" && measured.as_ref().is_ok_and(BTreeMap::is_empty));
-        unmatched.extend(metric.map(|metric| (*purpose, short(metric))));
-        results.insert(*purpose, measured.map_err(|why| short(&why)));
+        unmatched.extend(metric.map(|metric| (purpose, short(metric))));
+        results.insert(purpose, measured.map_err(|why| short(&why)));
     }
     PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched }
 }

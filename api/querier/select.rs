@@ -87,7 +87,7 @@ fn home(key: &SeriesKey) -> Home {
 /// The clusters that a rule reads, if `counter` has the results of one.
 fn clusters_of_rule<'a>(state: &'a State, counter: &str) -> Option<&'a [ClusterSelector]> {
     if let Some(trigger) = trigger_of_counter(counter) {
-        return Some(&state.any_trigger(&trigger)?.expression?.clusters);
+        return Some(&state.trigger(&trigger)?.expression()?.clusters);
     }
     let counter = state.counter(&Name::new(counter).ok()?)?;
     matches!(counter.source, CounterSource::Record(_)).then_some(&counter.clusters)
@@ -242,7 +242,7 @@ impl<'a> Selection<'a> {
         let last_counts_ms = || {
             if let Some(trigger) = trigger_of_counter(counter) {
                 let is_evaluated =
-                    state.any_trigger(&trigger).is_some_and(|it| it.enabled && it.expression.is_some());
+                    state.trigger(&trigger).is_some_and(|it| it.enabled && it.expression().is_some());
                 return (!is_evaluated).then_some(DELETED_COUNTS_MS);
             }
             match state.counter(&Name::new(counter).ok()?) {

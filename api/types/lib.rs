@@ -6,7 +6,6 @@
 //! `{secret: NAME}`, `{file: NAME}` ([`Text`]).
 
 pub mod cron;
-mod deprecated;
 mod documents;
 mod monitoring;
 mod objects;
@@ -17,16 +16,13 @@ mod runs;
 
 mod scaling;
 
-#[allow(deprecated)]
-pub use deprecated::{ActionType, CounterType};
 pub use documents::accents::lowercase_without_accents;
 pub use documents::apply::{Applied, ApplyAnswer, ApplyOptions, Difference};
-pub use documents::extended::{Extended, LaterFields};
 pub use documents::read::read;
 pub use documents::resource::NAME_PATTERN;
 pub use documents::resource::Patch;
 pub use documents::resource::{
-    Document, Draft, FieldError, Fields, Filter, List, Resource, Seal, read_document,
+    Document, Draft, FieldError, Fields, Filter, List, Lookup, Resource, Seal, read_document,
 };
 pub use documents::scalar::{Credential, InvalidSpan, Span, Text, Time};
 pub use documents::size::{InvalidSize, Size};
@@ -44,7 +40,7 @@ pub use monitoring::jvm_check::{HostTest, JvmTest, JvmTestQuestion};
 pub use monitoring::mbean::{
     JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans,
 };
-pub use monitoring::node_state::{NodeNotes, NodeState, NodeStateDocument};
+pub use monitoring::node_state::NodeState;
 pub use monitoring::promql::{PromqlAnswer, PromqlPoint, PromqlResult, PromqlSeries, PromqlValue};
 pub use monitoring::sample::{
     Agg, LabelledSample, LabelledSamples, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer,
@@ -54,15 +50,18 @@ pub use monitoring::stored_samples::{DeleteSamples, FormerNode, SampleUsage, Sam
 pub use monitoring::suggestion::Suggestion;
 pub use monitoring::trigger_state::{
     Acknowledge, Acknowledgement, ExecuteTrigger, Standing, TestFiring, TestTrigger, TriggerFiring,
-    TriggerState, TriggerStatus, TriggerSubject, TriggerTest,
+    TriggerState, TriggerSubject, TriggerTest,
 };
 pub use objects::action::*;
 pub use objects::backup_plan::BackupPlan;
 pub use objects::cluster::Cluster;
-pub use objects::counter::exporters::{LINUX_GROUPS, PeersCounter, Via};
-pub use objects::counter::first_forms::{CounterSource, LinuxCounter, RemoteWriteCounter, ScrapeCounter};
+pub use objects::counter::exporters::{
+    LINUX_GROUPS, LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter, Via,
+};
 pub use objects::counter::query::{QueryCounter, QueryScope};
-pub use objects::counter::{Counter, CounterOptions, JmxCounter, Parse, PushCounter, SshCounter};
+pub use objects::counter::{
+    Counter, CounterOptions, CounterSource, JmxCounter, Parse, PushCounter, SshCounter,
+};
 pub use objects::dashboard::*;
 pub use objects::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile, OneOrMore};
 pub use objects::file::sha256_hex;
@@ -70,10 +69,10 @@ pub use objects::file::{File, FileVersion};
 pub use objects::group::Group;
 pub use objects::identity_provider::IdentityProvider;
 pub use objects::identity_provider::is_protected;
-pub use objects::job::{Job, JobCall, JobWebhook};
+pub use objects::job::{Job, JobWebhook};
 pub use objects::jvm_profile::{JvmProfile, JvmTransport};
 pub use objects::machine_profile::MachineProfile;
-pub use objects::maintenance_window::{MaintenanceWindow, WindowDocument, WindowOpening, WindowPart};
+pub use objects::maintenance_window::{MaintenanceWindow, WindowOpening, WindowPart};
 pub use objects::node::Node;
 pub use objects::parameter::show_arguments;
 pub use objects::parameter::{Argument, Arguments, Parameter};
@@ -82,21 +81,17 @@ pub use objects::project::{
     UsedProject,
 };
 pub use objects::remote_store::RemoteStore;
-pub use objects::scaling_policy::later::{PolicyDocument, PolicyFields};
-pub use objects::scaling_policy::{Amount, ScalingPolicy, ScalingRule};
+pub use objects::scaling_policy::{Amount, HostMeasure, ScalingPolicy, ScalingRule};
 pub use objects::schedule::{
-    LastRun, Missed, Overlap, Schedule, ScheduleDocument, SchedulePreview, ScheduleState, ScheduleTimes,
-    TimeZones,
+    LastRun, Missed, Overlap, Schedule, SchedulePreview, ScheduleState, ScheduleTimes, TimeZones,
 };
 pub use objects::secret::Secret;
 pub use objects::ssh_profile::{HostKeyPolicy, SshProfile};
 pub use objects::step::{OnFailure, Step, When};
-pub use objects::target::{Labels, Selector, Target};
+pub use objects::target::{Labels, Selector, Target, target_of};
 pub use objects::token::{Expiry, Token};
-pub use objects::trigger::conditions::{
-    Aggregate, Condition, Escalation, Match, NoData, Operator, Per, Trigger,
-};
-pub use objects::trigger::{GiveUp, TriggerDocument};
+pub use objects::trigger::conditions::{Aggregate, Condition, Match, NoData, Operator, Per};
+pub use objects::trigger::{Escalation, GiveUp, Trigger};
 pub use objects::user::User;
 pub use plane::backups::{BackupPlanState, BackupStatus, MadeBackup, SavedKeyring};
 pub use plane::event::{AuditLink, Event, EventType, Evidence};
@@ -109,7 +104,7 @@ pub use plane::mark::{Mark, MarkType};
 pub use plane::peer::*;
 pub use plane::reference::Reference;
 pub use plane::rights::{GivenRights, Grant, Role};
-pub use plane::settings::{AllSettings, Settings};
+pub use plane::settings::Settings;
 pub use plane::steadiness::{LikelyCause, Steadiness};
 pub use plane::usage::{Counts, Usage};
 pub use plane::watch::{Change, Changes};
@@ -117,9 +112,7 @@ pub use problem::Problem;
 pub use resource_ref::ResourceRef;
 pub use runs::action_state::ActionState;
 pub use runs::fabric_tasks::{FabricArgument, FabricTask, FabricTasks};
-pub use runs::job_run::{
-    JobPlan, JobRequest, JobState, LeftOutNode, PlannedStep, RunDocument, RunNotes, WebhookAnswer,
-};
+pub use runs::job_run::{JobPlan, JobRequest, JobState, LeftOutNode, PlannedStep, WebhookAnswer};
 pub use runs::question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
 pub use runs::run::{
     Approval, Cause, Decision, Invoke, RetryRequest, Run, RunRequest, RunStarted, RunState, RunStep,
@@ -133,11 +126,7 @@ pub use runs::transcript::Transcript;
 pub use scaling::ec2_check::{
     Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Policy, Ec2Running,
 };
-pub use scaling::explain as explain_scaling;
-pub use scaling::later::{
-    CheckMachines, ClusterRelease, PreviewRequest, ScalingDocument, ScalingNotes, ScalingPreview, Shortage,
-    TestDocument,
-};
+pub use scaling::trials::{CheckMachines, ClusterRelease, PreviewRequest, ScalingPreview};
 pub use scaling::{
     ClusterScaling, Desired, Forecast, Machine, MachineStage, MachineWait, Renewal, RenewalRequest,
     RenewalStep, ReplaceReason, RuleWant, ScalingDecision, ScalingTest, TestScaling, TestedSize,

@@ -21,8 +21,7 @@
 //! | `unknown` | 503 | the change may have been applied: repeat the request with the same `Idempotency-Key`, or check |
 
 use http::{HeaderValue, Response, StatusCode, header};
-use rscaler_command::{Rejection, RejectionKind};
-use rscaler_handle::{EngineError, SubmitError};
+use rscaler_command::{EngineError, Rejection, RejectionKind, SubmitError};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -11,6 +11,7 @@ mod readings;
 mod rules;
 mod runs;
 mod scaling;
+mod submit_error;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod testing;
@@ -30,10 +31,11 @@ pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, Sample
 pub use self::rules::{Evaluation, RuleHealth};
 pub use self::runs::{Delivery, DueTimes, RetryRun, StartJob, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, PolicyReadings, RenewalChange};
+pub use self::submit_error::{EngineError, SubmitError};
 use rscaler_model::{
     Capabilities, File, Fingerprint, HostPath, Kind, Leveled, LogPosition, MachineReport, Name, Origin,
-    OutputChunk, PeerId, PeerRole, PlaneSettings, Question, RequestId, RunId, Sealed, Settings, Spec,
-    TaskFile, TaskId, Timestamp, level, stored,
+    OutputChunk, PeerId, PeerRole, Question, RequestId, RunId, Sealed, Settings, Spec, TaskFile, TaskId,
+    Timestamp, level, stored,
 };
 use rscaler_series::SeriesId;
 pub use rscaler_series::encoding::rows::{RowSeries, SampleRow};
@@ -150,7 +152,7 @@ pub enum Command {
         ttl_ms: u32,
         /// The role of the peer that joins with it.
         role: PeerRole,
-        /// Proves to the joining peer that this control plane made the token; see `rscaler_raft::engine::network::join`.
+        /// Proves to the joining peer that this control plane made the token; see `rscaler_replication::engine::network::join`.
         proof: Sealed,
     },
     /// Admits a new peer: uses up its join token and assigns its id. A repetition with the same token, key and name returns
@@ -389,7 +391,7 @@ pub enum Command {
     #[since(level::TAGS, fields = 2)]
     PutSettings {
         /// The new settings.
-        settings: Box<PlaneSettings>,
+        settings: Box<Settings>,
         /// As in [`Command::ChangeSettings`].
         version: Option<u64>,
     },
@@ -441,7 +443,6 @@ impl Command {
     }
 
     /// Whether it is taken although the disks are nearly full: it frees space, or an operator needs it to do that.
-    #[doc(hidden)]
     pub fn may_use_reserve(&self) -> bool {
         match self {
             Command::Configure(changes) => changes.iter().all(|change| match change {

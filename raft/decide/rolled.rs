@@ -108,14 +108,15 @@ impl Proof {
 }
 
 fn proof(trigger: &Trigger, counter: &str) -> Proof {
+    let aggregate = trigger.conditions().map_or(Aggregate::Each, |it| it.aggregate);
+    let is_any = trigger.conditions().is_none_or(|it| it.matching == Matching::Any);
     // The number of samples does not depend on their values.
-    if trigger.aggregate == Aggregate::Count {
+    if aggregate == Aggregate::Count {
         return Proof::Least;
     }
-    let is_single = trigger.aggregate == Aggregate::Each
-        && (trigger.matching == Matching::Any || trigger.conditions.len() == 1);
+    let is_single = aggregate == Aggregate::Each && (is_any || trigger.when().len() == 1);
     let one_is_enough = is_single && trigger.hold.is_zero();
-    let mut reading = trigger.conditions.iter().filter(|condition| condition.counter.as_str() == counter);
+    let mut reading = trigger.when().iter().filter(|condition| condition.counter.as_str() == counter);
     if reading.clone().all(|c| matches!(c.op, Operator::Greater | Operator::GreaterOrEqual)) {
         if one_is_enough { Proof::Greatest } else { Proof::Least }
     } else if reading.all(|c| matches!(c.op, Operator::Less | Operator::LessOrEqual)) {
@@ -130,6 +131,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
     use rscaler_model::{Condition, NoData, Per};
+    use rscaler_model::{Conditions, TriggerSource};
 
     const MINUTES: i64 = 300_000;
 
@@ -140,17 +142,22 @@ mod tests {
         let condition =
             Condition { counter: name("load1"), instance: None, op, threshold: 4.0, recover: None };
         let trigger = Trigger {
+            source: TriggerSource::Conditions(Conditions {
+                cluster: name("web"),
+                when: vec![condition],
+                matching: Matching::Any,
+                aggregate: Aggregate::Each,
+                no_data: NoData::Ignore,
+            }),
             notify: Default::default(),
-            cluster: name("web"),
-            conditions: vec![condition],
-            matching: Matching::Any,
             hold: Duration::from_secs(hold_mins * 60),
-            aggregate: Aggregate::Each,
             per: Per::Trigger,
             cooldown: Duration::ZERO,
-            no_data: NoData::Ignore,
             enabled: true,
             steps: Vec::new(),
+            job: None,
+            at_once: None,
+            give_up: None,
         };
         let points = |of: fn(&(f64, f64)) -> f64| -> Vec<_> {
             (0..).map(|at| at * MINUTES).zip(values.iter().map(of)).collect()

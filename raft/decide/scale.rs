@@ -289,7 +289,9 @@ fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want]) {
         rules.iter().zip(&*wants).filter(|(_, want)| want.nodes().is_some_and(|nodes| nodes < desired));
     let calm: Vec<&ScalingRule> = calm.map(|(rule, _)| rule).collect();
     for (rule, want) in rules.iter().zip(wants).filter(|(rule, _)| matches!(rule, ScalingRule::Step { .. })) {
-        let is_met = || calm.iter().any(|other| removes(other) && other.measure() == rule.measure());
+        let is_met = || {
+            calm.iter().any(|other| removes(other) && other.by_title().measure() == rule.by_title().measure())
+        };
         let objects = removes(rule) && *want == Want::Nothing && !calm.is_empty() && !is_met();
         let waits =
             situation.serving < desired && !is_overdue && want.nodes().is_some_and(|nodes| nodes > desired);
@@ -388,7 +390,8 @@ fn needed(load: f64, desired: u32, tolerance: Tolerance) -> u32 {
 
 /// A rule in a few words.
 fn title(rule: &ScalingRule) -> String {
-    let of = |measure: &ScalingMeasure| format!("{} of {}", measure.aggregate.as_str(), measure.counter);
+    let of =
+        |measure: &ScalingMeasure| format!("{} of {}", measure.aggregate.as_str(), measure.source.title());
     match rule {
         ScalingRule::Target { measure, value } => format!("{} near {value}", of(measure)),
         ScalingRule::Step { measure, op, threshold, .. } => {
@@ -407,7 +410,7 @@ fn explain(situation: &Situation<'_>, reason: Reason) -> String {
             let of = measure.aggregate.as_str();
             format!(
                 "{of} of `{}` is {}, and the target for each node is {value}",
-                measure.counter,
+                measure.source.title(),
                 short(reading)
             )
         }
@@ -415,12 +418,20 @@ fn explain(situation: &Situation<'_>, reason: Reason) -> String {
             if !op.holds(reading, *threshold) =>
         {
             let (of, op) = (measure.aggregate.as_str(), op.as_str());
-            format!("{of} of `{}` is {}, which is not {op} {threshold}", measure.counter, short(reading))
+            format!(
+                "{of} of `{}` is {}, which is not {op} {threshold}",
+                measure.source.title(),
+                short(reading)
+            )
         }
         (Some(ScalingRule::Step { measure, op, threshold, hold, .. }), Some(reading)) => {
             let (of, op) = (measure.aggregate.as_str(), op.as_str());
             let long = if hold.is_zero() { String::new() } else { format!(" for {}", seconds(*hold)) };
-            format!("{of} of `{}` is {}, which is {op} {threshold}{long}", measure.counter, short(reading))
+            format!(
+                "{of} of `{}` is {}, which is {op} {threshold}{long}",
+                measure.source.title(),
+                short(reading)
+            )
         }
         (Some(ScalingRule::Forecast { .. }), _) => {
             "more were needed at this time of earlier weeks".to_string()

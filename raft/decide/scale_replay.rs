@@ -175,6 +175,7 @@ impl Simulation {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use rscaler_model::MeasureSource;
     use std::time::Duration;
 
     use super::*;
@@ -184,8 +185,10 @@ mod tests {
 
     #[test]
     fn the_load_is_spread_over_the_nodes_that_there_would_have_been() {
-        let measure =
-            ScalingMeasure { counter: Name::new("load").unwrap(), instance: None, aggregate: Aggregate::Avg };
+        let measure = ScalingMeasure {
+            source: MeasureSource::Counter { counter: Name::new("load").unwrap(), instance: None },
+            aggregate: Aggregate::Avg,
+        };
         let policy = ScalingPolicy {
             cluster: Name::new("web").unwrap(),
             min: 1,
@@ -198,6 +201,11 @@ mod tests {
             warm_up: Duration::from_secs(60),
             replace_unreachable: None,
             dry_run: true,
+            balancers: Vec::new(),
+            unhealthy: None,
+            unhealthy_for: None,
+            busy: None,
+            interval: None,
         };
         // Four hosts with a load of 0.9 for an hour, then of 4 for an hour.
         let minute = |minute: i64| Past {

@@ -1,12 +1,15 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use rscaler_model::{Name, Operator};
+use rscaler_model::{MeasureSource, Name, Operator};
 
 const HOUR: Duration = Duration::from_secs(3600);
 const NOW: Timestamp = Timestamp(1000 * 3_600_000);
 
 fn measure() -> ScalingMeasure {
-    ScalingMeasure { counter: Name::new("queue").unwrap(), instance: None, aggregate: Aggregate::Avg }
+    ScalingMeasure {
+        source: MeasureSource::Counter { counter: Name::new("queue").unwrap(), instance: None },
+        aggregate: Aggregate::Avg,
+    }
 }
 
 fn target() -> ScalingRule {
@@ -35,6 +38,11 @@ fn decided(rules: &[(ScalingRule, Option<f64>)]) -> (Verdict, Option<ScalingDeci
         warm_up: Duration::ZERO,
         replace_unreachable: None,
         dry_run: false,
+        balancers: Vec::new(),
+        unhealthy: None,
+        unhealthy_for: None,
+        busy: None,
+        interval: None,
     };
     let mut row = Scaling { desired: 10, ..Scaling::default() };
     row.demand.record(NOW - HOUR * (7 * 24 - 1), 15);

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use rscaler_command::Outcome;
 use rscaler_command::payload::Payload;
+use rscaler_command::{EngineError, Outcome};
 use rscaler_model::PeerId;
 
-/// Commits changes and answers questions about the Raft group. Implemented with openraft by `rscaler_raft::engine::consensus`, and
+/// Commits changes and answers questions about the Raft group. Implemented with openraft by `rscaler_replication::engine::consensus`, and
 /// by a single in-memory peer for tests of other packages ([`crate::in_memory`]).
 #[async_trait::async_trait]
 pub trait Engine: Send + Sync + 'static {
@@ -55,20 +55,6 @@ pub trait Engine: Send + Sync + 'static {
 pub trait Answerer: Send + Sync + 'static {
     /// The answer (at most about 12 MiB), or the reason why there is none.
     async fn answer(&self, question: Vec<u8>) -> Result<Vec<u8>, String>;
-}
-
-/// Why a request to the Raft group failed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum EngineError {
-    /// Nothing was changed, and the caller may try again: there is no leader, or the leader's disk is full.
-    #[error("{0}")]
-    Unavailable(String),
-    /// The change may have been made. Repeat the request only with the same request id.
-    #[error("it is not known whether this happened: {0}")]
-    Unknown(String),
-    /// The request can't be served, for example because it is too large or names an unknown peer.
-    #[error("{0}")]
-    Refused(String),
 }
 
 /// The leader and term that a peer knows of.

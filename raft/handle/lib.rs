@@ -12,10 +12,11 @@ use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
 pub(crate) use self::engine::why_needed;
-pub use self::engine::{Answerer, Engine, EngineError, Leadership, Member};
+pub use self::engine::{Answerer, Engine, Leadership, Member};
 use crate::shared_state::{Committed, SharedState};
 use rscaler_command::payload::Payload;
-use rscaler_command::{Collected, Command, Outcome, Proposal, Rejection, RejectionKind, Reply};
+use rscaler_command::{Collected, Command, Outcome, Proposal, RejectionKind, Reply};
+pub use rscaler_command::{EngineError, SubmitError};
 use rscaler_model::level;
 use rscaler_model::secrets::{Keyring, SharedKeyring};
 use rscaler_model::{Origin, PeerId, RequestId, Timestamp};
@@ -37,17 +38,6 @@ pub const PATIENCE: Duration = TIMEOUT;
 pub fn wall_clock() -> Timestamp {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
-}
-
-/// Why a command failed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum SubmitError {
-    /// It was refused when it was applied, or before it was proposed.
-    #[error(transparent)]
-    Rejected(#[from] Rejection),
-    /// It could not be committed, or it is not known whether it was.
-    #[error(transparent)]
-    Engine(#[from] EngineError),
 }
 
 /// Access to the local peer. Cheap to clone.

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::level::TAGS;
 use super::{
-    Action, Argument, Arguments, Credential, Event, File, Name, Object, PlaneSettings, RunStep, Sealed,
-    Settings, Spec, TokenHash, stored,
+    Action, Argument, Arguments, Credential, Event, File, Name, Object, RunStep, Sealed, Settings, Spec,
+    TokenHash, stored,
 };
 use rscaler_codec::sha256;
 
@@ -91,7 +91,7 @@ pub enum Revision {
     Steps(Vec<StartedStep>),
     /// All settings before and after, if not only basic ones have changed.
     #[since(TAGS)]
-    PlaneSettings(Arc<(PlaneSettings, PlaneSettings)>),
+    PlaneSettings(Arc<(Settings, Settings)>),
 }
 
 /// What a person has asked a step to do.
@@ -111,13 +111,11 @@ impl Revision {
     const OBJECT_BYTES_MAX: usize = 128 << 10;
 
     /// What is kept in place of the content of a large file.
-    #[doc(hidden)]
     pub fn summary_of(content: &[u8]) -> String {
         format!("({} bytes with SHA-256 {})", content.len(), hex::encode(sha256(&[content])))
     }
 
     /// Whether this content of a file in a revision is a [summary](Revision::summary_of).
-    #[doc(hidden)]
     pub fn is_summary(content: &[u8]) -> bool {
         let text = str::from_utf8(content).ok().and_then(|text| text.strip_prefix('(')?.strip_suffix(')'));
         let parts = text.and_then(|text| text.split_once(" bytes with SHA-256 "));
@@ -125,7 +123,6 @@ impl Revision {
     }
 
     /// Whether an object has the same sealed values before and after this revision.
-    #[doc(hidden)]
     pub fn keeps_sealed_values(&self, name: &Name) -> bool {
         let Revision::Object(Some(before), Some(after)) = self else { return false };
         before.spec.sealed(name) == after.spec.sealed(name)

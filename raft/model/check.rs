@@ -111,7 +111,6 @@ impl CheckOutput {
 
 impl FailureKind {
     /// Whether the reading has yielded samples all the same.
-    #[doc(hidden)]
     pub fn has_samples(self) -> bool {
         matches!(self, FailureKind::Partly | FailureKind::Incomplete)
     }

@@ -239,7 +239,6 @@ pub enum EventKind {
 
 impl EventKind {
     /// The object that was created, changed or deleted.
-    #[doc(hidden)]
     pub fn changed_object(&self) -> Option<(Kind, &Name)> {
         match self {
             EventKind::Created(kind, name)

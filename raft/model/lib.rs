@@ -58,12 +58,13 @@ pub use references::References;
 pub use rights::{Grant, Place, Right, Rights, Role};
 pub use rscaler_series::{SeriesId, SeriesKey, cluster_of_place, cluster_place};
 pub use rscaler_stored::stored;
-pub use runs::job_run::{JobChoices, JobRun};
+pub use runs::job_run::{JobChoices, JobRun, OwnTags};
 pub use runs::needs::{Need, Needs};
 pub use runs::parameter::{Argument, Arguments, Parameter};
 pub use runs::run::{
-    Cause, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepApproval, StepState, StepTasks,
+    Cause, LeftOut, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepApproval, StepState, StepTasks,
 };
+pub use runs::run_alerts::{RunAlert, RunAlerts};
 pub use runs::step::{Approval, OnFailure, STEPS_MAX, Step, StepOptions, Target, When};
 pub use runs::summary::{Summary, misleads};
 pub use runs::task::{
@@ -71,7 +72,7 @@ pub use runs::task::{
 };
 pub use scaling::demand::Demand;
 pub use scaling::load::Load;
-pub use scaling::machine::{Machine, MachineReport, MachineSource, MachineStage, ReplaceReason};
+pub use scaling::machine::{Application, Machine, MachineReport, MachineSource, MachineStage, ReplaceReason};
 pub use scaling::machine_facts::{
     Balancer, FailedSubnet, MachineChoice, MachineFacts, MachineWait, OrderMiss, Registration,
 };
@@ -79,7 +80,7 @@ pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, 
 pub use sealed::Sealed;
 pub use selector::{LabelCondition, LabelSelector, NodeSelector};
 pub use service_url::ServiceUrl;
-pub use settings::{PlaneSettings, Settings};
+pub use settings::Settings;
 pub use time::DAY;
 pub use time::{Clock, Elapsed, PeerClock, PeerClocks, Timestamp};
 pub use trigger_state::{

@@ -114,7 +114,6 @@ pub enum Status {
 
 impl Status {
     /// Whether a later message about the same trigger replaces such a one.
-    #[doc(hidden)]
     pub fn is_of_incident(self) -> bool {
         matches!(self, Status::Firing | Status::Recovered)
     }

@@ -167,7 +167,7 @@ pub struct JoinToken {
     /// The role of the peer that joins with it.
     pub role: PeerRole,
     /// A sealed key with which any peer can prove to the joining one that this control plane made the token
-    /// (`rscaler_raft::engine::network::join`).
+    /// (`rscaler_replication::engine::network::join`).
     pub proof: Sealed,
     /// The peer that joined with it.
     pub used: Option<PeerId>,

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Kind, LabelCondition, LabelSelector, Name, References, ValidationErrors, stored};
+use super::{
+    Kind, LabelCondition, LabelSelector, Name, References, ValidationErrors, level, old_forms, stored,
+};
 
 /// The most grants, groups, and clusters or conditions of a grant.
 const PARTS_MAX: usize = 32;
-/// A grant keeps its jobs as conditions on this label, because programs build [`Grant`] field by field. Only the places of jobs and
-/// their runs have it: documents can't set labels with its prefix.
-const JOB_LABEL: &str = "rscaler/job";
 
 /// Each role includes the rights of the ones before it.
 #[stored(variants = 3)]
@@ -61,6 +60,10 @@ pub struct Grant {
     pub clusters: Vec<Name>,
     /// It holds for what has these labels. There are no negations, so a grant that covers a cluster covers all that is in it.
     pub labels: LabelSelector,
+    /// It holds only for these jobs and their runs. Empty: for all things. Any peer can read them, but one that knows no jobs
+    /// lets such a grant cover nothing.
+    #[since(level::FIRST, within = labels as old_forms::LabelsAndJobs)]
+    pub jobs: Vec<Name>,
 }
 
 /// Where something is, as far as grants are concerned. The default stands for the whole control plane: only grants without
@@ -71,6 +74,8 @@ pub struct Place<'a> {
     pub cluster: Option<&'a str>,
     /// Its own labels and those of its cluster. A key may come twice.
     pub labels: Vec<(&'a str, &'a str)>,
+    /// The job that it is, or whose run it belongs to.
+    pub job: Option<&'a Name>,
 }
 
 impl<'a> Place<'a> {
@@ -81,16 +86,14 @@ impl<'a> Place<'a> {
     }
 
     /// The same place, for a job or one of its runs.
-    #[doc(hidden)]
-    pub fn of_job(mut self, job: &'a Name) -> Place<'a> {
-        self.labels.push((JOB_LABEL, job.as_str()));
-        self
+    pub fn of_job(self, job: &'a Name) -> Place<'a> {
+        Place { job: Some(job), ..self }
     }
 
     /// The place of all nodes here that a selector can choose, now or later.
     pub fn selected(mut self, selector: &'a LabelSelector) -> Place<'a> {
         self.labels.extend(selector.0.iter().filter_map(|(key, condition)| match condition {
-            LabelCondition::Is(value) if key != JOB_LABEL => Some((key.as_str(), value.as_str())),
+            LabelCondition::Is(value) => Some((key.as_str(), value.as_str())),
             _ => None,
         }));
         self
@@ -106,6 +109,7 @@ impl From<Role> for Grant {
             secrets: role == Role::Admin,
             clusters: Vec::new(),
             labels: LabelSelector::default(),
+            jobs: Vec::new(),
         }
     }
 }
@@ -127,41 +131,14 @@ impl Grant {
             _ => false,
         };
         let is_named = |cluster: &Name| place.cluster == Some(cluster.as_str());
-        let of_jobs = || self.labels.0.iter().filter(|(key, _)| key == JOB_LABEL);
         (self.clusters.is_empty() || self.clusters.iter().any(is_named))
-            && self.labels.0.iter().filter(|(key, _)| key != JOB_LABEL).all(has)
-            && (of_jobs().next().is_none() || of_jobs().any(has))
+            && self.labels.0.iter().all(has)
+            && (self.jobs.is_empty() || place.job.is_some_and(|job| self.jobs.contains(job)))
     }
 
-    /// The jobs for which alone it holds. Empty if it is not limited to jobs.
-    #[doc(hidden)]
-    pub fn jobs(&self) -> Vec<Name> {
-        self.labels.split_jobs().1
-    }
-
-    /// Whether it names clusters or labels.
+    /// Whether it names clusters, labels or jobs.
     pub fn is_limited(&self) -> bool {
         !self.covers(&Place::default())
-    }
-}
-
-impl LabelSelector {
-    /// The labels of a grant that holds only for `jobs`.
-    #[doc(hidden)]
-    pub fn with_jobs(mut self, jobs: &[Name]) -> LabelSelector {
-        self.0.extend(jobs.iter().map(|job| (JOB_LABEL.to_string(), LabelCondition::Is(job.to_string()))));
-        self
-    }
-
-    /// The reverse of [`LabelSelector::with_jobs`].
-    #[doc(hidden)]
-    pub fn split_jobs(&self) -> (LabelSelector, Vec<Name>) {
-        let job = |(key, condition): &(String, LabelCondition)| match condition {
-            LabelCondition::Is(job) if key == JOB_LABEL => Name::new(job).ok(),
-            _ => None,
-        };
-        let others = self.0.iter().filter(|it| job(it).is_none()).cloned().collect();
-        (LabelSelector(others), self.0.iter().filter_map(job).collect())
     }
 }
 
@@ -190,7 +167,7 @@ impl Rights {
         references.add_all("/groups", Kind::Group, &self.groups);
         for (position, grant) in self.limited.iter().enumerate() {
             references.add_all(&format!("/grants/{position}/clusters"), Kind::Cluster, &grant.clusters);
-            references.add_all(&format!("/grants/{position}/jobs"), Kind::Job, &grant.jobs());
+            references.add_all(&format!("/grants/{position}/jobs"), Kind::Job, &grant.jobs);
         }
     }
 
@@ -209,11 +186,15 @@ impl Rights {
             errors.require(grant.clusters.len() <= PARTS_MAX, &at("clusters"), "give at most 32 clusters");
             let runs_only = grant.role != Role::Admin && !grant.secrets;
             let detail = "a grant with `jobs` is for viewers and operators, without `secrets`: who may change a job can run anything";
-            errors.require(runs_only || grant.jobs().is_empty(), &at("role"), detail);
+            errors.require(runs_only || grant.jobs.is_empty(), &at("role"), detail);
             let conditions = &grant.labels.0;
             let are_equal = conditions.iter().all(|(_, one)| matches!(one, LabelCondition::Is(_)));
             let only_equal = "give up to 32 conditions of the form `key=value`; a negation would also cover every host that lacks the label";
-            errors.require(are_equal && conditions.len() <= PARTS_MAX, &at("labels"), only_equal);
+            errors.require(
+                are_equal && conditions.len() + grant.jobs.len() <= PARTS_MAX,
+                &at("labels"),
+                only_equal,
+            );
         }
     }
 }
@@ -232,7 +213,11 @@ mod tests {
 
     #[test]
     fn a_grant_needs_one_of_its_clusters_and_all_of_its_labels() {
-        let place = Place { cluster: Some("web"), labels: vec![("zone", "a"), ("zone", "b"), ("team", "x")] };
+        let place = Place {
+            cluster: Some("web"),
+            labels: vec![("zone", "a"), ("zone", "b"), ("team", "x")],
+            job: None,
+        };
         for (clusters, labels, is_covered) in [
             (&[][..], "", true),
             (&["db", "web"], "", true),
@@ -249,12 +234,10 @@ mod tests {
     #[test]
     fn a_grant_with_jobs_covers_each_of_them_and_nothing_else() {
         let [release, restart, wipe] = ["release", "restart", "wipe"].map(|job| Name::new(job).unwrap());
-        let labels = LabelSelector::default().with_jobs(&[release.clone(), restart.clone()]);
-        let of_jobs = Grant { labels, ..Role::Operator.into() };
-        let web = || Place { cluster: Some("web"), labels: Vec::new() };
+        let of_jobs = Grant { jobs: vec![release.clone(), restart.clone()], ..Role::Operator.into() };
+        let web = || Place { cluster: Some("web"), ..Place::default() };
         assert!(of_jobs.covers(&web().of_job(&release)) && of_jobs.covers(&web().of_job(&restart)));
         assert!(!of_jobs.covers(&web()) && !of_jobs.covers(&web().of_job(&wipe)));
-        assert!(!of_jobs.covers(&web().selected(&of_jobs.labels)), "a selector can't pose as a job");
         assert!(grant(&["web"], "").covers(&web().of_job(&wipe)));
     }
 

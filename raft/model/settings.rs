@@ -6,46 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::level::{ALERTS, LIVE_SERIES, ROLLUPS, STALL_SETTING, TAGS};
 use super::{DAY, LabelSelector, Name, stored};
 
-/// All settings of the whole control plane. A new setting is a field of this struct.
-#[stored(fields = 1)]
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct PlaneSettings {
-    /// The settings of the first feature level.
-    pub basic: Settings,
-    /// How many bytes the samples may take on each peer. `None` is no limit.
-    #[since(TAGS)]
-    pub keep_bytes: Option<u64>,
-    /// How long a peer that does not answer keeps its running tasks. `None` is 40 s.
-    #[since(STALL_SETTING)]
-    pub stall_grace: Option<Duration>,
-    /// The counters whose samples get no rollups.
-    #[since(ROLLUPS)]
-    pub raw_only: Vec<Name>,
-    /// The most series. `None` is [`rscaler_series::SERIES_MAX`].
-    #[since(LIVE_SERIES)]
-    pub series_max: Option<u32>,
-    /// The most live series of one counter or client on a node. `None` is [`rscaler_series::SERIES_PER_NODE`].
-    #[since(LIVE_SERIES)]
-    pub series_per_node: Option<u32>,
-    /// Receivers that get only the alerts with certain labels.
-    #[since(ALERTS)]
-    pub routes: BTreeMap<Name, LabelSelector>,
-    /// Labels that templates can use, and that Alertmanagers get with each alert.
-    #[since(ALERTS)]
-    pub external_labels: BTreeMap<String, String>,
-    /// The webhook that is called every minute while a majority of the peers works.
-    #[since(ALERTS)]
-    pub heartbeat: Option<Name>,
-}
-
-impl From<Settings> for PlaneSettings {
-    fn from(basic: Settings) -> Self {
-        PlaneSettings { basic, ..PlaneSettings::default() }
-    }
-}
-
-/// Retention, receivers and links. Other programs build this struct, so it can't get another field.
+/// The settings of the whole control plane.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Settings {
@@ -61,6 +22,30 @@ pub struct Settings {
     pub notify: Vec<Name>,
     /// The address of the web page, for links in messages.
     pub public_url: Option<String>,
+    /// How many bytes the samples may take on each peer. `None` is no limit.
+    #[since(TAGS, tag = "PlaneSettings.keep_bytes")]
+    pub keep_bytes: Option<u64>,
+    /// How long a peer that does not answer keeps its running tasks. `None` is 40 s.
+    #[since(STALL_SETTING, tag = "PlaneSettings.stall_grace")]
+    pub stall_grace: Option<Duration>,
+    /// The counters whose samples get no rollups.
+    #[since(ROLLUPS, tag = "PlaneSettings.raw_only")]
+    pub raw_only: Vec<Name>,
+    /// The most series. `None` is [`rscaler_series::SERIES_MAX`].
+    #[since(LIVE_SERIES, tag = "PlaneSettings.series_max")]
+    pub series_max: Option<u32>,
+    /// The most live series of one counter or client on a node. `None` is [`rscaler_series::SERIES_PER_NODE`].
+    #[since(LIVE_SERIES, tag = "PlaneSettings.series_per_node")]
+    pub series_per_node: Option<u32>,
+    /// Receivers that get only the alerts with certain labels.
+    #[since(ALERTS, tag = "PlaneSettings.routes")]
+    pub routes: BTreeMap<Name, LabelSelector>,
+    /// Labels that templates can use, and that Alertmanagers get with each alert.
+    #[since(ALERTS, tag = "PlaneSettings.external_labels")]
+    pub external_labels: BTreeMap<String, String>,
+    /// The webhook that is called every minute while a majority of the peers works.
+    #[since(ALERTS, tag = "PlaneSettings.heartbeat")]
+    pub heartbeat: Option<Name>,
 }
 
 impl Default for Settings {
@@ -72,6 +57,14 @@ impl Default for Settings {
             keep_audit: DAY * 365,
             notify: Vec::new(),
             public_url: None,
+            keep_bytes: None,
+            stall_grace: None,
+            raw_only: Vec::new(),
+            series_max: None,
+            series_per_node: None,
+            routes: BTreeMap::new(),
+            external_labels: BTreeMap::new(),
+            heartbeat: None,
         }
     }
 }

@@ -76,7 +76,6 @@ impl Backlogs {
 
 impl SeriesStore {
     /// Notes that the client who has created this series is sending a backlog.
-    #[doc(hidden)]
     pub fn expect_backlog(&mut self, at: At, id: SeriesId) {
         let Some(client) = self.dictionary.entry(id).and_then(|entry| entry.client.as_ref()) else { return };
         let all = &mut self.backlogs.0;
@@ -87,7 +86,6 @@ impl SeriesStore {
 
     /// Adds late samples of one series, which ascend. Each alone would have the head packed again. Returns how many it took from
     /// the front: the others are for [`SeriesStore::push`], which knows why to refuse them.
-    #[doc(hidden)]
     pub fn push_late(&mut self, at: At, id: SeriesId, late: impl Iterator<Item = (i64, f64)>) -> usize {
         let is_held = self.has_room_for_backlogs() && self.backlogs.holds(at, self.dictionary.entry(id));
         let Some(series) = self.series(id).filter(|_| is_held) else { return 0 };

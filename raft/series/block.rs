@@ -200,7 +200,7 @@ impl Block {
 
 #[cfg(any(test, feature = "testing"))]
 impl Block {
-    /// Encodes a block with a valid version and checksum from arbitrary bytes, for `rscaler_raft::testing::fuzz`.
+    /// Encodes a block with a valid version and checksum from arbitrary bytes, for `rscaler_replication::testing::fuzz`.
     pub(super) fn fuzz_seal(id: &BlockId, codec: u8, covered: &[u8]) -> Vec<u8> {
         let crc = checksum(id, covered) ^ u32::from(codec);
         [&[BLOCK_VERSION, codec], &crc.to_le_bytes()[..], covered].concat()

@@ -41,7 +41,6 @@ impl SeriesStore {
 
     /// From now on series with labels get rollups, too, and rollups get edges. The series of the counters in `raw_only` get no
     /// more. This is not stored, so it comes before each entry once all peers know it.
-    #[doc(hidden)]
     pub fn roll_up_all<'a>(&mut self, raw_only: impl Iterator<Item = &'a str> + Clone) {
         if self.rolls_up_all && raw_only.clone().eq(self.raw_only.iter().map(|name| &**name)) {
             return;
@@ -52,7 +51,6 @@ impl SeriesStore {
     }
 
     /// Whether the raw samples of a counter's series get rollups.
-    #[doc(hidden)]
     pub fn rolls_up_counter(&self, counter: &str, is_labelled: bool) -> bool {
         (self.rolls_up_all || !is_labelled) && self.raw_only.iter().all(|name| **name != *counter)
     }

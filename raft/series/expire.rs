@@ -52,7 +52,6 @@ impl SeriesStore {
 
     /// Like [`SeriesStore::expire`]. If a quota is nearly full, the series of the `deleted` counters make room at once.
     /// Their names are in ascending order.
-    #[doc(hidden)]
     pub fn expire_abandoned(
         &mut self,
         at: At,

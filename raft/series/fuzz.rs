@@ -1,4 +1,4 @@
-//! Fuzz targets for blocks and rows of samples; see `rscaler_raft::testing::fuzz`.
+//! Fuzz targets for blocks and rows of samples; see `rscaler_replication::testing::fuzz`.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use super::block::{Codec, open};

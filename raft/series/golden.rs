@@ -1,4 +1,4 @@
-//! Golden bytes of blocks with each codec, and of rows with heads, for `rscaler_raft::testing::golden`.
+//! Golden bytes of blocks with each codec, and of rows with heads, for `rscaler_replication::testing::golden`.
 #![allow(clippy::unwrap_used)]
 
 use super::block::{Codec, open};

@@ -54,7 +54,6 @@ pub fn cluster_of_place(place: &str) -> Option<&str> {
 }
 
 /// Where a series was measured.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Owner<'a> {
     /// A node, by its name.
@@ -88,7 +87,6 @@ impl<'a> Owner<'a> {
 }
 
 /// The text for [`SeriesKey::instance`] of a pushed series that has other labels than `jvm` and `instance`.
-#[doc(hidden)]
 pub fn write_instance(labels: &Labels) -> String {
     format!("{MARK}{}", labels.packed())
 }
@@ -120,7 +118,6 @@ impl SeriesKey {
     }
 
     /// The key as triggers and the routes of counters show it, with its [`KeyRef::instance_text`].
-    #[doc(hidden)]
     pub fn shown(self: &Arc<Self>) -> Arc<SeriesKey> {
         match self.parts().instance_text() {
             Some(Cow::Owned(text)) => {
@@ -168,19 +165,16 @@ pub struct KeyRef<'a> {
 
 impl<'a> KeyRef<'a> {
     /// Where the series was measured.
-    #[doc(hidden)]
     pub fn owner(self) -> Owner<'a> {
         Owner::of(self.node)
     }
 
     /// The name of the metric. Without a label set it is that of the counter.
-    #[doc(hidden)]
     pub fn metric(self) -> &'a str {
         self.target().and(self.instance).map_or(self.counter, |set| read_set(set).0)
     }
 
     /// The name of the metric and all labels but the `node` and `cluster` of the owner, in no order.
-    #[doc(hidden)]
     #[inline]
     pub fn labels(self) -> impl Iterator<Item = (&'a str, &'a str)> {
         let (jvm, instance) = (self.jvm.unwrap_or_default(), self.instance.unwrap_or_default());
@@ -198,14 +192,12 @@ impl<'a> KeyRef<'a> {
     }
 
     /// What tells the series of a counter on one node apart: the instance, or pushed labels as a selector.
-    #[doc(hidden)]
     pub fn instance_text(self) -> Option<Cow<'a, str>> {
         let selector = self.pushed_labels().map(|labels| Labels::new(labels.iter()).to_string().into());
         selector.or(self.instance.map(Cow::Borrowed))
     }
 
     /// The target, if the series is of an exporter or an agent.
-    #[doc(hidden)]
     #[inline]
     pub fn target(self) -> Option<&'a str> {
         self.jvm.filter(|jvm| is_target(jvm))

@@ -243,7 +243,6 @@ impl SeriesStore {
     }
 
     /// The names of all counters that have series, ascending. Some may be deleted.
-    #[doc(hidden)]
     pub fn counters(&self) -> impl Iterator<Item = &Arc<str>> {
         self.dictionary.counters()
     }
@@ -298,14 +297,12 @@ impl SeriesStore {
     }
 
     /// Whether all peers can read what [`SeriesStore::end`] stores.
-    #[doc(hidden)]
     pub fn marks_ends(&self) -> bool {
         self.rolls_up_all
     }
 
     /// Ends a series with a stale marker, unless it has one or a newer sample. Only PromQL sees the marker of a series without
     /// labels.
-    #[doc(hidden)]
     pub fn end(&mut self, at: At, id: SeriesId, t_ms: i64) {
         if self.live_at(id).is_some_and(|last| last < t_ms) {
             let _ = self.add(at, id, t_ms, STALE, true);
@@ -313,7 +310,6 @@ impl SeriesStore {
     }
 
     /// The time of the newest sample of a series, unless a stale marker has ended it.
-    #[doc(hidden)]
     pub fn live_at(&self, id: SeriesId) -> Option<i64> {
         self.series(id).filter(|it| it.last > i64::MIN && !is_stale(it.last_value)).map(|it| it.last)
     }

@@ -146,7 +146,6 @@ impl State {
     }
 
     /// When the control plane last began to work again after a stop.
-    #[doc(hidden)]
     pub fn resumed_at(&self) -> Timestamp {
         self.globals.resumed
     }

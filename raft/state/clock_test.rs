@@ -38,7 +38,7 @@ impl Plane {
         driver.fleet(&["web01"]);
         let expires = Some(Timestamp((BEGIN + 30 * DAY) * 1000));
         driver.put("ci", Spec::Token(Box::new(Token::new(Role::Viewer, hash(), expires))));
-        driver.put("busy", trigger(|t| t.no_data = NoData::FireAfter(secs(60))));
+        driver.put("busy", trigger(|t| t.conditions_mut().no_data = NoData::FireAfter(secs(60))));
         Plane { driver, now: 0, value: 1.0, taken: 0 }
     }
 

@@ -1,4 +1,4 @@
-//! What `rscaler_raft::testing::fuzz` tests of the state machine: entries as a log may contain them, and rows as a snapshot may.
+//! What `rscaler_replication::testing::fuzz` tests of the state machine: entries as a log may contain them, and rows as a snapshot may.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use super::State;

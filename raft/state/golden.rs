@@ -1,4 +1,4 @@
-//! The golden bytes of the state's rows and their keys, for `rscaler_raft::testing::golden`.
+//! The golden bytes of the state's rows and their keys, for `rscaler_replication::testing::golden`.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,6 @@ use super::messages::gathered::Failures;
 use super::messages::incidents::Incident;
 use super::objects::pending_deletions::PendingDeletion;
 use super::requests::CachedOutcome;
-use super::runs::alerts::RunAlerts;
 use super::runs::brakes::Hold;
 use super::scaling::tables::MachineRow;
 use super::storage::table::{RowKey, Rows, Table};
@@ -66,10 +65,10 @@ variants!(holds: Hold {
 });
 
 fn rows_of_jobs() -> Vec<Entry> {
-    let extras = crate::RunExtras {
+    let extras = crate::runs::old_form::RunExtras {
         job: Some(rscaler_model::testing::jobs::job_run().into()),
         is_aborted: true,
-        left_out: vec![crate::LeftOut {
+        left_out: vec![rscaler_model::LeftOut {
             step: 1,
             node: name("web01"),
             stage: rscaler_model::MachineStage::Leaving,
@@ -77,11 +76,13 @@ fn rows_of_jobs() -> Vec<Entry> {
         more_left_out: 300,
         ..Default::default()
     };
-    let tags =
-        crate::runs::extras::OwnTags { tags: vec!["app".to_string()], skip_tags: vec!["slow".to_string()] };
-    let with_tags = crate::RunExtras { own_tags: [(name("site"), tags)].into(), ..Default::default() };
-    let catch_up =
-        crate::RunExtras { results: [("build".to_string(), "7".to_string())].into(), ..Default::default() };
+    let tags = rscaler_model::OwnTags { tags: vec!["app".to_string()], skip_tags: vec!["slow".to_string()] };
+    let with_tags =
+        crate::runs::old_form::RunExtras { own_tags: [(name("site"), tags)].into(), ..Default::default() };
+    let catch_up = crate::runs::old_form::RunExtras {
+        results: [("build".to_string(), "7".to_string())].into(),
+        ..Default::default()
+    };
     let taken =
         crate::runs::deliveries::Taken { ids: vec![300], run: RunId(7), at: Elapsed(1), until: Elapsed(2) };
     vec![
@@ -95,7 +96,7 @@ fn rows_of_jobs() -> Vec<Entry> {
 fn rows_of_applications() -> Vec<Entry> {
     use super::scaling::balancers::{Balancing, Sending};
     use super::scaling::releases::{Release, ReleasedStep, Releases};
-    let application = super::scaling::tables::Application {
+    let application = rscaler_model::Application {
         serves_after: Some(rscaler_model::TaskId(300)),
         release: 2,
         catch_up: Some((RunId(7), 3)),
@@ -299,10 +300,9 @@ fn task() -> Task {
 }
 
 fn run() -> Run {
+    let cause = Cause::Person(rscaler_model::testing::origin(Actor::User(name("ada"))));
+    let scope = Scope { cluster: Some(name("web")), node: None };
     Run {
-        id: RunId(7),
-        cause: Cause::Person(rscaler_model::testing::origin(Actor::User(name("ada")))),
-        scope: Scope { cluster: Some(name("web")), node: None },
         steps: vec![RunStep {
             action: Some(name("tidy")),
             plan: PlanId::of(&action()),
@@ -329,8 +329,7 @@ fn run() -> Run {
         cancel_requested: false,
         is_paused: true,
         retry_of: Some(RunId(6)),
-        created: Timestamp(1),
-        finished: None,
+        ..Run::new(RunId(7), cause, scope, Timestamp(1))
     }
 }
 

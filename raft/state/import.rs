@@ -9,7 +9,7 @@ use rscaler_model::{
 };
 
 /// The clocks, the settings, and the last number given to each kind of row.
-#[doc(hidden)]
+#[allow(missing_docs, reason = "the fields are those of `Globals`")]
 pub struct ImportedGlobals {
     pub elapsed: Elapsed,
     pub wall: Timestamp,
@@ -60,7 +60,7 @@ impl State {
         index: u64,
         origin: &Origin,
         changes: &[Change],
-        excused: fn(&Spec, &FieldError) -> bool,
+        excused: &dyn Fn(&Spec, &FieldError) -> bool,
     ) -> Outcome {
         (self.tasks_made, self.changes_made) = (0, 0);
         let (draft, preview, keys) = self.draft_unchecked(index, changes)?;
@@ -80,8 +80,8 @@ impl State {
     pub fn import_execution(&mut self, origin: Origin, name: Name, node: Option<Name>) -> Outcome {
         self.tasks_made = 0;
         let trigger = self.trigger(&name).ok_or_else(|| Rejection::not_found("trigger", &name))?;
-        let scope = self.checked_scope(Scope { cluster: Some(trigger.cluster.clone()), node })?;
-        let steps = self.plan_steps(&trigger.steps)?;
+        let scope = self.checked_scope(Scope { cluster: trigger.only_cluster().cloned(), node })?;
+        let steps = self.plan_steps(&trigger.steps, trigger.job.as_ref())?;
         self.create_run(Cause::Execute { trigger: name, origin }, scope, steps, None).map(Reply::Run)
     }
 

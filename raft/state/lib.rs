@@ -65,7 +65,9 @@ pub mod workload;
 #[cfg(test)]
 mod workload_test;
 
+use std::any::Any;
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 
@@ -79,8 +81,6 @@ pub use notice::Notice;
 pub use objects::config::{After, Before, Preview};
 use objects::deletion_delay::DeletionDelay;
 pub use objects::deletion_delay::KeepLimits;
-pub use runs::alerts::RunAlert;
-pub use runs::extras::{LeftOut, RunExtras};
 pub use runs::jobs::StepPreview;
 pub use runs::results::StepResult;
 pub use runs::schedules::ScheduleProgress;
@@ -103,7 +103,7 @@ pub use triggers::evaluations::RuleProgress;
 use rscaler_command::Command;
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_model::{
-    Clock, Elapsed, KeyInUse, Link, PeerClocks, PlaneSettings, SeriesId, Settings, Timestamp, level, stored,
+    Clock, Elapsed, KeyInUse, Link, PeerClocks, SeriesId, Settings, Timestamp, level, stored,
 };
 use rscaler_series::{BlockMeta, MakeValue, RowChange, SeriesStore};
 
@@ -138,6 +138,7 @@ pub struct State {
     /// How many objects the current entry has changed.
     changes_made: usize,
     views: Views,
+    memo: OnceLock<Box<dyn Any + Send + Sync>>,
 }
 
 /// Everything that exists only once: the clock, the settings, the last number given to each kind of row. Stored as one row.
@@ -167,7 +168,8 @@ struct Globals {
     expire_next: Option<SeriesId>,
     /// Since when the control plane has run without a pause, by the wall clock.
     resumed: Timestamp,
-    settings: PlaneSettings,
+    /// Read them with [`State::settings`]: below the level [`level::TAGS`], one of them is in another row.
+    settings: Settings,
     settings_version: u64,
     keys: KeyInUse,
     /// The highest [`Command::level`] of all entries so far. A peer that does not know it can't read the log, so it must not
@@ -224,7 +226,7 @@ macro_rules! all_tables {
     ($state:expr, $rows:ident) => {
         all_tables!($state, $rows;
             objects projects samples triggers messages runs tasks scaling peers backups history requests old_forms;
-            globals globals_changed series notices tasks_made changes_made views)
+            globals globals_changed series notices tasks_made changes_made views memo)
     };
     ($state:expr, $rows:ident; $($topic:ident)*; $($other:ident)*) => {{
         let State { $($topic,)* $($other: _,)* } = $state;
@@ -310,6 +312,7 @@ impl State {
     }
 
     fn build_indexes(&mut self) {
+        self.join_old_forms();
         let objects: Vec<_> =
             self.objects.by_name().iter().map(|(key, row)| (key.clone(), row.clone())).collect();
         for ((_, name), object) in &objects {
@@ -358,7 +361,7 @@ impl State {
 
     /// Settings of the whole control plane.
     pub fn settings(&self) -> &Settings {
-        &self.globals.settings.basic
+        self.old_forms.settings()
     }
 
     /// The version of the settings: 0 at first, and one more after each change.
@@ -379,6 +382,17 @@ impl State {
     /// The series store, to confirm blocks that are stored. Nothing else outside [`State::apply`] may change it.
     pub fn series_mut(&mut self) -> &mut SeriesStore {
         &mut self.series
+    }
+
+    /// A place for values that a reader derives from the state, and to which it returns references. [`State::apply`] empties it.
+    /// The program does not use it: `rscaler-raft` keeps the state's values there in the types of earlier releases.
+    pub fn memo(&self) -> &OnceLock<Box<dyn Any + Send + Sync>> {
+        &self.memo
+    }
+
+    /// Empties [`State::memo`].
+    pub fn clear_memo(&mut self) {
+        self.memo.take();
     }
 
     fn too_many(message: String) -> Rejection {

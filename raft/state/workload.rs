@@ -142,8 +142,8 @@ impl Workload<'_> {
     fn trigger_with(counter: &str, threshold: f64, enabled: bool) -> Spec {
         trigger(|trigger| {
             trigger.enabled = enabled;
-            trigger.conditions[0].counter = name(counter);
-            trigger.conditions[0].threshold = threshold;
+            trigger.conditions_mut().when[0].counter = name(counter);
+            trigger.conditions_mut().when[0].threshold = threshold;
             trigger.per = Per::Node;
         })
     }
@@ -374,7 +374,10 @@ impl Workload<'_> {
         };
         let deploy = command(|action| action.kind = ActionKind::DeployNode(deploy));
         let counter = name(&self.counter(0));
-        let measure = ScalingMeasure { counter, instance: None, aggregate: Aggregate::Avg };
+        let measure = ScalingMeasure {
+            source: MeasureSource::Counter { counter, instance: None },
+            aggregate: Aggregate::Avg,
+        };
         let nodes = self.fleet.nodes as u32;
         let schedule = ScalingRule::Schedule {
             cron: "0 7 * * *".to_string(),
@@ -395,6 +398,11 @@ impl Workload<'_> {
             warm_up: secs(0),
             replace_unreachable: None,
             dry_run: false,
+            balancers: Vec::new(),
+            unhealthy: None,
+            unhealthy_for: None,
+            busy: None,
+            interval: None,
         };
         let policy = Spec::ScalingPolicy(Box::new(policy));
         self.configure(
@@ -513,7 +521,7 @@ impl Workload<'_> {
         self.apply("samples are deleted", Command::DeleteSamples { series, what: String::new() }).unwrap();
         self.settle("samples are deleted");
         self.apply("a level is used", Command::UseLevel(rscaler_model::level::FEATURE_LEVEL)).unwrap();
-        let mut settings = Box::new(self.driver.state.plane_settings());
+        let mut settings = Box::new(self.driver.state.settings().clone());
         settings.keep_bytes = Some(1 << 19);
         self.apply("all settings", Command::PutSettings { settings, version: None }).unwrap();
         self.apply("no delay", Command::EndDeletionDelay).unwrap();

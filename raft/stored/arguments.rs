@@ -3,11 +3,13 @@
 use syn::parse::{Parse, ParseStream};
 use syn::{Attribute, Error, Expr, Ident, LitInt, LitStr, Result, Token, Type};
 
-/// How many variants and named fields have no feature level of their own.
+/// The arguments of `#[stored]`: how many variants and named fields have no feature level of their own.
 #[derive(Default)]
 pub(crate) struct Counts {
     pub(crate) variants: usize,
     pub(crate) fields: usize,
+    /// `form = TYPE`, for a struct whose released bytes are those of another type.
+    pub(crate) form: Option<Type>,
 }
 
 /// The mark of a field or variant that came later than its type.
@@ -19,6 +21,8 @@ pub(crate) struct Since {
     pub(crate) tag: Option<String>,
     /// `within = FIELD as TYPE`, for a field that is older than tags.
     pub(crate) within: Option<(Ident, Type)>,
+    /// `old_form`, for a field that a converter stores, or for a variant that only converters see.
+    pub(crate) is_old_form: bool,
 }
 
 impl Since {
@@ -36,7 +40,8 @@ impl Parse for Counts {
             match key.to_string().as_str() {
                 "variants" => counts.variants = number(input)?,
                 "fields" => counts.fields = number(input)?,
-                _ => return Err(Error::new(key.span(), "expected `variants` or `fields`")),
+                "form" => counts.form = Some(input.parse()?),
+                _ => return Err(Error::new(key.span(), "expected `variants`, `fields` or `form`")),
             }
         }
         Ok(counts)
@@ -45,7 +50,8 @@ impl Parse for Counts {
 
 impl Parse for Since {
     fn parse(input: ParseStream) -> Result<Since> {
-        let mut since = Since { level: input.parse()?, fields: 0, tag: None, within: None };
+        let mut since =
+            Since { level: input.parse()?, fields: 0, tag: None, within: None, is_old_form: false };
         while let Some(key) = next_key(input)? {
             match key.to_string().as_str() {
                 "fields" => since.fields = number(input)?,
@@ -55,21 +61,24 @@ impl Parse for Since {
                     input.parse::<Token![as]>()?;
                     since.within = Some((carrier, input.parse()?));
                 }
-                _ => return Err(Error::new(key.span(), "expected `fields`, `tag` or `within`")),
+                "old_form" => since.is_old_form = true,
+                _ => return Err(Error::new(key.span(), "expected `fields`, `tag`, `within` or `old_form`")),
             }
         }
         Ok(since)
     }
 }
 
-/// Reads up to the value of the next `KEY = VALUE`.
+/// Reads up to the value of the next `KEY = VALUE`. `old_form` has no value.
 fn next_key(input: ParseStream) -> Result<Option<Ident>> {
     input.parse::<Option<Token![,]>>()?;
     if input.is_empty() {
         return Ok(None);
     }
-    let key = input.parse()?;
-    input.parse::<Token![=]>()?;
+    let key: Ident = input.parse()?;
+    if key != "old_form" {
+        input.parse::<Token![=]>()?;
+    }
     Ok(Some(key))
 }
 

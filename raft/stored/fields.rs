@@ -5,6 +5,7 @@ use quote::{format_ident, quote};
 use syn::{Error, Expr, Field, Fields, Ident, Result, Type, parse_quote};
 
 use crate::arguments::Since;
+use crate::mirrors::Within;
 
 /// The code that is generated for a struct or a variant.
 #[derive(Default)]
@@ -20,6 +21,8 @@ pub(crate) struct Layout {
     /// How many named fields are stored by their position.
     pub(crate) positional: usize,
     pub(crate) within: Option<Within>,
+    /// How many fields have a tag. They come first.
+    pub(crate) tagged: usize,
 }
 
 impl Layout {
@@ -43,6 +46,7 @@ impl Layout {
             let message = "tags need a first field that is not a byte, a float or an array";
             return Err(Error::new(name.span(), message));
         }
+        layout.tagged = tagged.len();
         // Sorted, so that the place of a later field in the source is not part of the format.
         tagged.sort_by(|one, other| one.0.cmp(&other.0));
         if let Fields::Named(fields) = fields {
@@ -63,7 +67,7 @@ impl Layout {
             return Ok(None);
         }
         let of_value = quote!(::rscaler_model::Leveled::feature_level(#binding));
-        let Some(Since { level, tag, within, .. }) = Since::take(&mut field.attrs)? else {
+        let Some(Since { level, tag, within, is_old_form, .. }) = Since::take(&mut field.attrs)? else {
             let field_type = &field.ty;
             self.positional += usize::from(field.ident.is_some());
             self.varies.push(quote!(<#field_type as ::rscaler_model::Leveled>::VARIES));
@@ -78,6 +82,10 @@ impl Layout {
         );
         if let Some((carrier, form)) = within {
             self.within = Some(Within { field: ident, carrier, form });
+            return Ok(None);
+        }
+        if is_old_form {
+            field.attrs.push(parse_quote!(#[serde(skip)]));
             return Ok(None);
         }
         let tag = tag.unwrap_or_else(|| format!("{owner}.{ident}"));
@@ -121,53 +129,11 @@ fn store_under_tag(name: &Ident, field: &mut Field, tag: &str, level: &Expr) -> 
         #[allow(clippy::ptr_arg, clippy::borrowed_box)]
         impl #name {
             fn #write<S: ::serde::Serializer>(value: &#field_type, to: S) -> ::core::result::Result<S::Ok, S::Error> {
-                ::rscaler_codec::tagged::serialize(#tag, value, to)
+                ::rscaler_codec::tagged::serialize(#tag, #level, value, to)
             }
             fn #read<'de, D: ::serde::Deserializer<'de>>(from: D) -> ::core::result::Result<#field_type, D::Error> {
                 ::rscaler_codec::tagged::deserialize(#tag, from)
             }
         }
-    }
-}
-
-/// A field that is older than tags. It shares its position with the field `carrier`: both are stored as one
-/// value of the type `form`, which converts to and from their pair.
-pub(crate) struct Within {
-    field: Ident,
-    carrier: Ident,
-    form: Type,
-}
-
-impl Within {
-    /// The name and the definition of the struct that is stored instead of `name`.
-    pub(crate) fn mirror(&self, name: &Ident, fields: &Fields) -> (String, TokenStream) {
-        let Within { field, carrier, form } = self;
-        let mirror = format_ident!("Encoded{name}");
-        let all: Vec<_> = fields.iter().flat_map(|it| &it.ident).collect();
-        let kept: Vec<_> = all.iter().filter(|ident| **ident != field).collect();
-        let declarations = fields.iter().filter(|it| it.ident.as_ref() != Some(field)).map(|it| {
-            let Field { attrs, ident, ty, .. } = it;
-            let stored_type = if ident.as_ref() == Some(carrier) { form } else { ty };
-            quote!(#(#attrs)* #ident: #stored_type)
-        });
-        let definition = quote! {
-            #[derive(::serde::Serialize, ::serde::Deserialize)]
-            struct #mirror { #(#declarations),* }
-
-            impl From<#name> for #mirror {
-                fn from(#name { #(#all),* }: #name) -> Self {
-                    let #carrier = (#carrier, #field).into();
-                    Self { #(#kept),* }
-                }
-            }
-
-            impl From<#mirror> for #name {
-                fn from(#mirror { #(#kept),* }: #mirror) -> Self {
-                    let (#carrier, #field) = #carrier.into();
-                    Self { #(#all),* }
-                }
-            }
-        };
-        (mirror.to_string(), definition)
     }
 }

@@ -2,6 +2,7 @@
 
 mod arguments;
 mod fields;
+mod mirrors;
 #[cfg(test)]
 mod tests;
 
@@ -33,6 +34,9 @@ use crate::fields::Layout;
 /// Otherwise it is stored under a tag (`rscaler_codec::tagged`), which has the names of the type and the
 /// field. To rename either, keep the tag: `#[since(LEVEL, tag = "Escalation.repeat")]`.
 ///
+/// Three further arguments keep the bytes of releases, and are not for new fields. They name converters in
+/// `rscaler_model`'s `old_forms`: `form = TYPE` on a struct, and `old_form` or `within = FIELD as TYPE` beside a level.
+///
 /// The attribute also implements `rscaler_model::Leveled`.
 #[proc_macro_attribute]
 pub fn stored(counts: proc_macro::TokenStream, item: proc_macro::TokenStream) -> proc_macro::TokenStream {
@@ -45,7 +49,7 @@ fn expand(counts: TokenStream, item: TokenStream) -> Result<TokenStream> {
     let name = &item.ident;
     let layouts = match &mut item.data {
         Data::Struct(data) => vec![of_struct(name, &mut item.attrs, &mut data.fields, &counts)?],
-        Data::Enum(data) => of_enum(name, data, &counts)?,
+        Data::Enum(data) => of_enum(name, &mut item.attrs, data, &counts)?,
         Data::Union(_) => return Err(Error::new(name.span(), "a union can't be stored")),
     };
     let items = layouts.iter().flat_map(|layout| &layout.items);
@@ -74,20 +78,34 @@ fn of_struct(
 ) -> Result<Layout> {
     let mut layout = Layout::of(name, None, fields)?;
     check_count(name, "field", counts.fields, layout.positional)?;
-    if let Some(within) = &layout.within {
-        let (mirror, definition) = within.mirror(name, fields);
-        attrs.push(parse_quote!(#[serde(from = #mirror, into = #mirror)]));
-        layout.items.push(definition);
+    let of_form = counts.form.as_ref().map(|form| mirrors::of_struct(name, fields, layout.tagged, form));
+    if let Some(mirror) = of_form.or_else(|| Some(layout.within.as_ref()?.mirror(name, fields))) {
+        encode_as(mirror, attrs, &mut layout);
     }
     Ok(layout)
 }
 
-fn of_enum(name: &Ident, data: &mut DataEnum, counts: &Counts) -> Result<Vec<Layout>> {
+fn encode_as((mirror, definition): (String, TokenStream), attrs: &mut Vec<Attribute>, layout: &mut Layout) {
+    attrs.push(parse_quote!(#[serde(from = #mirror, into = #mirror)]));
+    layout.items.push(definition);
+}
+
+fn of_enum(
+    name: &Ident,
+    attrs: &mut Vec<Attribute>,
+    data: &mut DataEnum,
+    counts: &Counts,
+) -> Result<Vec<Layout>> {
     let mut found = Counts::default();
     let mut layouts = Vec::new();
+    let mut old = Vec::new();
     for variant in &mut data.variants {
         let mut layout = Layout::of(name, Some(&variant.ident), &mut variant.fields)?;
-        if let Some(Since { level, fields, .. }) = Since::take(&mut variant.attrs)? {
+        if let Some(Since { level, fields, is_old_form, .. }) = Since::take(&mut variant.attrs)? {
+            if is_old_form {
+                old.push(variant.ident.clone());
+                continue;
+            }
             check_count(&variant.ident, "field", fields, layout.positional)?;
             layout.levels.push(quote!(#level));
             layout.varies.push(quote!(true));
@@ -99,6 +117,11 @@ fn of_enum(name: &Ident, data: &mut DataEnum, counts: &Counts) -> Result<Vec<Lay
     }
     check_count(name, "variant", counts.variants, found.variants)?;
     check_count(name, "field", counts.fields, found.fields)?;
+    if !old.is_empty() {
+        let all = Vec::from_iter(std::mem::take(&mut data.variants));
+        encode_as(mirrors::of_enum(name, &all, &old), attrs, &mut layouts[0]);
+        data.variants = all.into_iter().filter(|variant| !old.contains(&variant.ident)).collect();
+    }
     Ok(layouts)
 }
 

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use rscaler_command::Command;
 use rscaler_handle::Handle;
 use rscaler_lease::Lease;
-use rscaler_model::{Actor, Kind, Name, Object, Timestamp};
+use rscaler_model::{Actor, Kind, Name, Object, ScalingPolicy, Timestamp};
 use rscaler_querier::Querier;
 use rscaler_state::State;
 use tokio::task::{AbortHandle, JoinSet};
@@ -41,7 +41,7 @@ pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
         let (now, own) = (clock.now(), handle.read(|state| own_policies(state, &handle)));
         last.retain(|name, _| own.contains_key(name));
         for (name, object) in own.into_iter().filter(|_| lease.session().is_some() && clock.is_shared()) {
-            let interval = object.spec.policy().map_or(Duration::MAX, |(_, options)| options.interval());
+            let interval = object.spec.get().map_or(Duration::MAX, ScalingPolicy::interval);
             let version = object.meta.version;
             let is_due = |last: &Last| {
                 last.task.is_finished()
@@ -58,7 +58,7 @@ pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
 fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Arc<Object>> {
     let peers: Vec<_> = state.sessions().map(|(peer, _)| peer).collect();
     let own = state.objects_of(Kind::ScalingPolicy).filter(|(name, object)| {
-        object.spec.policy().is_some_and(|(_, options)| !options.expressions.is_empty())
+        object.spec.get::<ScalingPolicy>().is_some_and(|policy| policy.expressions().next().is_some())
             && responsible_peer(&peers, name.as_str()) == Some(handle.local())
     });
     own.map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
@@ -66,12 +66,12 @@ fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Arc<Object>> {
 
 /// If this fails, the state notices that its readings are old.
 async fn evaluate(handle: Handle, turns: Arc<Turns>, object: Arc<Object>, at: Timestamp) -> Option<()> {
-    let turn = turns.acquire(Some(&object.spec.policy()?.0.cluster)).await?;
+    let turn = turns.acquire(Some(&object.spec.get::<ScalingPolicy>()?.cluster)).await?;
     let reader = handle.clone();
     let evaluated = tokio::task::spawn_blocking(move || {
-        let ((policy, options), deadline, _turn) = (object.spec.policy()?, Instant::now() + TIMEOUT, turn);
+        let (policy, deadline, _turn) = (object.spec.get::<ScalingPolicy>()?, Instant::now() + TIMEOUT, turn);
         let querier = || Querier::new(reader.clone(), deadline, Arc::default(), |_, _| true);
-        let mut readings = rscaler_querier::policy::read(&reader, &policy.cluster, options, at, querier);
+        let mut readings = rscaler_querier::policy::read(&reader, policy, at, querier);
         readings.version = (object.meta.uid, object.meta.version);
         Some(Command::ReadPolicy(Box::new(readings)))
     });

@@ -277,7 +277,8 @@ fn on(subject: &TriggerSubject) -> String {
 }
 
 fn pending_text(trigger: &Resource<Trigger>, subject: &TriggerSubject) -> String {
-    let condition = subject.condition.and_then(|position| trigger.spec.when.get(usize::from(position)));
+    let condition =
+        subject.condition.and_then(|position| trigger.spec.when.as_ref()?.get(usize::from(position)));
     let mut text = format!("{}{} is pending", trigger.name, on(subject));
     if let (Some(condition), Some(value)) = (condition, subject.value) {
         let op = rscaler_model::Operator::from(condition.op).as_str();

@@ -172,7 +172,7 @@ impl Executors {
 #[async_trait]
 impl Executor<ActionKind> for Executors {
     async fn execute(&self, action: &ActionKind, work: &Work) -> Ending {
-        let ended = match action.plain() {
+        let ended = match action {
             ActionKind::Command(action) => self.command.execute(action, work).await,
             ActionKind::Pause(action) => PauseExecutor.execute(action, work).await,
             ActionKind::JmxInvoke(action) => self.jmx_invoke.execute(action, work).await,
@@ -187,7 +187,6 @@ impl Executor<ActionKind> for Executors {
             ActionKind::Webhook(action) => self.messages.execute(action, work).await,
             ActionKind::Email(action) => self.messages.execute(action, work).await,
             ActionKind::SyncProject(action) => self.projects.execute(action, work).await,
-            ActionKind::Extended(_) => ending(EndingResult::Failed, None, "its action has no type"),
             ActionKind::InProject(action) => {
                 match (self.projects.prepare(&action.project, work).await, &action.tool) {
                     (Err(ended), _) => ended,

@@ -91,7 +91,7 @@ impl Targets {
 
     /// The same for the tasks of an action, which may name the profile to log in with.
     pub fn for_action(self: &Arc<Self>, action: &Action) -> Arc<Targets> {
-        match &action.kind.options().ssh_profile {
+        match &action.ssh_profile {
             None => Arc::clone(self),
             Some(login) => {
                 Arc::new(Targets { login: Some(login.clone()), ..Targets::new(self.handle.clone()) })

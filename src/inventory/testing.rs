@@ -286,5 +286,6 @@ pub fn command(script: &str) -> Action {
         result: None,
         peer_labels: Default::default(),
         parameters: Vec::new(),
+        ssh_profile: None,
     }
 }

@@ -89,7 +89,7 @@ pub(crate) struct Config {
     /// The certificate chain and key of the API.
     pub api_tls: Option<TlsFiles>,
     /// The proxies that may name the address of a client.
-    pub trusted_proxies: rscaler_api::server::TrustedProxies,
+    pub trusted_proxies: rscaler_server::server::TrustedProxies,
     /// The `host:port` on which this peer listens for other peers. Port 0 means any free port.
     pub peer: String,
     /// Whether `peer` or `peer_advertise` was set.
@@ -107,7 +107,7 @@ pub(crate) struct Config {
     /// The filter for log lines.
     pub log: String,
     /// The times of heartbeats and elections.
-    pub timers: rscaler_raft::engine::consensus::Timers,
+    pub timers: rscaler_replication::engine::consensus::Timers,
     /// How often the peer's session is renewed: 50 ms to 1 s.
     pub renew_every: Duration,
     /// How many tasks run at once: 1 to 10,000.

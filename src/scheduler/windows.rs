@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rscaler_command::Command;
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Kind, Name, Object, RecurringWindow, Timestamp};
+use rscaler_model::{Actor, Kind, MaintenanceWindow, Name, Object, Recurrence, Timestamp};
 use rscaler_types::cron::Calendar;
 use tokio::time::sleep;
 use tracing::warn;
@@ -31,9 +31,9 @@ pub(super) async fn run(handle: Handle) {
     let mut planned: BTreeMap<Name, ((u64, u64), std::ops::Range<Timestamp>)> = BTreeMap::new();
     loop {
         let (windows, now) = handle.read(|state| {
-            let windows = state
-                .objects_of(Kind::MaintenanceWindow)
-                .filter(|(_, it)| it.spec.get::<RecurringWindow>().is_some());
+            let windows = state.objects_of(Kind::MaintenanceWindow).filter(|(_, it)| {
+                it.spec.get::<MaintenanceWindow>().is_some_and(|window| window.recurrence.is_some())
+            });
             let windows: BTreeMap<Name, Arc<Object>> =
                 windows.map(|(name, it)| (name.clone(), Arc::clone(it))).collect();
             (windows, state.clock().wall)
@@ -61,8 +61,9 @@ pub(super) async fn run(handle: Handle) {
 }
 
 /// The first opening that ends after `now`. If there is none, it is empty and lies in the past.
-fn opening(RecurringWindow { window, times, length }: &RecurringWindow, now: Timestamp) -> Opening {
+fn opening(window: &MaintenanceWindow, now: Timestamp) -> Opening {
     let never = Opening { from: Timestamp(0), to: Timestamp(0), until: Timestamp(i64::MAX) };
+    let Some(Recurrence { times, length }) = &window.recurrence else { return never };
     let Ok(calendar) = Calendar::new(times) else { return never };
     let mut starts = calendar.after(now.max(window.from) - *length);
     let Some(first) = starts.next().filter(|first| now.max(*first) < window.to) else { return never };
@@ -82,7 +83,7 @@ fn opening(RecurringWindow { window, times, length }: &RecurringWindow, now: Tim
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_model::{MaintenanceWindow, Times, WindowScope};
+    use rscaler_model::{Times, WindowScope};
 
     use super::*;
 
@@ -92,12 +93,10 @@ mod tests {
     fn open(cron: &str, length: u64, bounds: (i64, i64), now: i64) -> [i64; 3] {
         let (from, to, scope) =
             (Timestamp(bounds.0 * MINUTE), Timestamp(bounds.1 * MINUTE), WindowScope::Cluster(Name::first()));
-        let window = MaintenanceWindow { scope, from, to, reason: String::new(), only: None };
         let times = Times::Cron { cron: cron.to_string(), time_zone: "UTC".to_string() };
-        let found = opening(
-            &RecurringWindow { window, times, length: Duration::from_secs(length * 60) },
-            Timestamp(now * MINUTE),
-        );
+        let recurrence = Some(Recurrence { times, length: Duration::from_secs(length * 60) });
+        let window = MaintenanceWindow { scope, from, to, reason: String::new(), only: None, recurrence };
+        let found = opening(&window, Timestamp(now * MINUTE));
         [found.from, found.to, found.until].map(|time| time.0 / MINUTE)
     }
 

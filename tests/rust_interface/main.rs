@@ -53,9 +53,9 @@ fn interface() -> BTreeSet<String> {
         read_sources(Path::new(&folder), &mut files);
         lines.extend(signatures::of(files, list).iter().map(|line| format!("{folder}: {line}")));
     };
-    for top in ["raft", "api"] {
-        add(format!("{top}/src"), None);
-        for entry in fs::read_dir(format!("{top}/src/released")).unwrap() {
+    for (top, main) in [("raft", "replication"), ("api", "server")] {
+        add(format!("{top}/{main}"), None);
+        for entry in fs::read_dir(format!("{top}/released")).unwrap() {
             let list = entry.unwrap().path();
             let name = list.file_stem().unwrap().to_str().unwrap();
             if name != "mod" {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rscaler_model::LogPosition;
-use rscaler_raft::engine::store::wal::Record;
+use rscaler_replication::engine::store::wal::Record;
 
 use super::peer::Host;
 use crate::simulated::clock;

@@ -4,7 +4,7 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use rscaler_handle::Engine;
 use rscaler_model::PeerId;
-use rscaler_raft::engine::store::Space;
+use rscaler_replication::engine::store::Space;
 use tokio::time::Instant;
 
 use super::members::Replacement;

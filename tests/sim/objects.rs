@@ -96,21 +96,23 @@ pub(crate) fn all() -> Command {
         clusters: vec![ClusterSelector::All],
     };
     let trigger = Trigger {
+        source: TriggerSource::Conditions(Conditions {
+            cluster: name("web"),
+            when: vec![Condition {
+                counter: name("load"),
+                instance: None,
+                op: Operator::Greater,
+                threshold: THRESHOLD,
+                recover: None,
+            }],
+            matching: Matching::Any,
+            aggregate: Aggregate::Each,
+            no_data: NoData::Ignore,
+        }),
         notify: Default::default(),
-        cluster: name("web"),
-        conditions: vec![Condition {
-            counter: name("load"),
-            instance: None,
-            op: Operator::Greater,
-            threshold: THRESHOLD,
-            recover: None,
-        }],
-        matching: Matching::Any,
         hold: Duration::ZERO,
-        aggregate: Aggregate::Each,
         per: Per::Node,
         cooldown: Duration::ZERO,
-        no_data: NoData::Ignore,
         enabled: true,
         steps: vec![Step {
             action: name("tidy"),
@@ -118,6 +120,9 @@ pub(crate) fn all() -> Command {
             on_failure: OnFailure::Stop,
             options: Default::default(),
         }],
+        job: None,
+        at_once: None,
+        give_up: None,
     };
     let mut changes = vec![
         put("web", Spec::Cluster(Cluster::default())),

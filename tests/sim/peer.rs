@@ -14,14 +14,14 @@ use rscaler_handle::shared_state::SharedState;
 use rscaler_handle::{Engine, Handle};
 use rscaler_model::secrets::{SecretBytes, SharedKeyring};
 use rscaler_model::{Fingerprint, PeerId, PeerRole, Sealed};
-use rscaler_raft::engine::consensus::{
+use rscaler_replication::engine::consensus::{
     Admission, Applier, Digest, LogStore, PeerService, RaftEngine, RaftParts, Snapshots, Timers, Upkeep,
     UpkeepConfig,
 };
-use rscaler_raft::engine::network::client::{Dialer, Lane};
-use rscaler_raft::engine::network::links::Links;
-use rscaler_raft::engine::network::message::{Failure, FailureCode, Join, Joined};
-use rscaler_raft::engine::store::{Fatal, Opened, Space, Store, StoreConfig};
+use rscaler_replication::engine::network::client::{Dialer, Lane};
+use rscaler_replication::engine::network::links::Links;
+use rscaler_replication::engine::network::message::{Failure, FailureCode, Join, Joined};
+use rscaler_replication::engine::store::{Fatal, Opened, Space, Store, StoreConfig};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -271,7 +271,7 @@ struct Start {
 }
 
 impl Start {
-    /// Assembles the parts in the same way as [`rscaler_raft::peer`].
+    /// Assembles the parts in the same way as [`rscaler_replication::peer`].
     async fn run(self) -> Result<Inside, String> {
         let Start { id, log, medium, seeds, is_first, boot, fatal, common } = self;
         let wal = log.open(fatal.clone());

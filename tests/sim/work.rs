@@ -50,7 +50,7 @@ pub(crate) fn start(handle: &Handle, ledger: &Arc<Ledger>) -> Stops {
     let (keeper, lease) = lease_by(clock::moment);
     let options = SessionOptions {
         renew_every: Duration::from_millis(400),
-        election_timeout: rscaler_raft::engine::consensus::Timers::default().election_timeout(),
+        election_timeout: rscaler_replication::engine::consensus::Timers::default().election_timeout(),
         capabilities: Capabilities {
             work: [Capabilities::SSH, Capabilities::PYTHON].map(str::to_string).into(),
             tasks_max: TASKS_MAX,

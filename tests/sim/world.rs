@@ -11,7 +11,7 @@ use rscaler_handle::{EngineError, Handle, SubmitError};
 use rscaler_model::level::FEATURE_LEVEL;
 use rscaler_model::secrets::{Keyring, SharedKeyring};
 use rscaler_model::{Actor, Elapsed, PeerRole, RequestId};
-use rscaler_raft::engine::consensus::UpkeepConfig;
+use rscaler_replication::engine::consensus::UpkeepConfig;
 
 use super::checks::Checks;
 use super::peer::{Common, Host, addr, join_token, key};

@@ -29,12 +29,6 @@ impl Client {
         self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
     }
 
-    /// Like [`Client::node_states`], with all fields.
-    #[doc(hidden)]
-    pub async fn node_state_documents(&self) -> Result<Vec<rscaler_types::NodeStateDocument>, Error> {
-        self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
-    }
-
     /// Counters and triggers that most fleets want, for a cluster.
     pub async fn suggestions(&self, cluster: &Name) -> Result<Vec<Suggestion>, Error> {
         self.read_list(Call::get("/api/v1/suggestions").query("cluster", cluster), ITEMS_MAX).await
@@ -46,7 +40,6 @@ impl Client {
     }
 
     /// The same as [`Client::test_connection`], with the result for each JVM of the host.
-    #[doc(hidden)]
     pub async fn test_host(&self, node: &str) -> Result<HostTest, Error> {
         self.fetch(Call::post(node_path(node, "test-connection"))).await
     }

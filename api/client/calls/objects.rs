@@ -26,7 +26,6 @@ impl Client {
     }
 
     /// Like [`Client::list`], for the objects of one cluster. The error has status 400 if the kind has no such filter.
-    #[doc(hidden)]
     pub async fn list_of_cluster<T: DeserializeOwned>(
         &self,
         kind: Kind,
@@ -39,14 +38,12 @@ impl Client {
     }
 
     /// The objects that use this object. The error has status 404 if the peer is too old to know.
-    #[doc(hidden)]
     pub async fn references(&self, kind: Kind, name: &Name) -> Result<Vec<Reference>, Error> {
         let filter = json!({"kind": kind.as_str(), "name": name});
         self.read_list(Call::get("/api/v1/references").filter(&filter)?, ITEMS_MAX).await
     }
 
     /// Converts a dashboard of Grafana, and tries its queries. Each pair in `jobs` is a job, and the job that replaces it.
-    #[doc(hidden)]
     pub async fn convert_grafana(&self, source: &Value, jobs: &[(String, String)]) -> Result<Value, Error> {
         let pairs = Vec::from_iter(jobs.iter().map(|(from, to)| format!("{from}={to}")));
         let filter = json!({"jobs": (!pairs.is_empty()).then(|| pairs.join(","))});
@@ -118,7 +115,6 @@ impl Client {
     }
 
     /// Up to `most` changes of objects, newest first. With `own`, only those of the caller.
-    #[doc(hidden)]
     pub async fn history(
         &self,
         kind: Option<Kind>,
@@ -131,7 +127,6 @@ impl Client {
     }
 
     /// Undoes a change, or brings back a version of an object.
-    #[doc(hidden)]
     pub async fn undo(&self, undo: &rscaler_types::Undo) -> Result<ApplyAnswer, Error> {
         self.fetch(Call::post("/api/v1/undo").json(undo)?).await
     }

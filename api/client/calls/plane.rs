@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    AllSettings, BackupStatus, Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Kind, Login,
-    LoginAnswer, Mark, Name, NewLeader, PasswordChange, Peer, SavedKeyring, Settings, Steadiness, Usage,
+    BackupStatus, Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Kind, Login, LoginAnswer, Mark,
+    Name, NewLeader, PasswordChange, Peer, SavedKeyring, Settings, Steadiness, Usage,
 };
 
 /// Which events are listed.
@@ -43,7 +43,6 @@ impl Client {
     }
 
     /// The firings on a host or in a cluster, newest first, at most `most`.
-    #[doc(hidden)]
     pub async fn firings(&self, kind: Kind, name: &Name, most: usize) -> Result<Vec<Mark>, Error> {
         self.read_list(Call::get("/api/v1/marks").query("type", "firing").query(kind.as_str(), name), most)
             .await
@@ -66,29 +65,27 @@ impl Client {
 
     /// The settings of the control plane.
     pub async fn settings(&self) -> Result<Settings, Error> {
-        Ok(self.all_settings().await?.0.into())
+        Ok(self.settings_with_warnings().await?.0)
     }
 
-    /// Like [`Client::settings`], with the newer settings, and with warnings of what will soon be deleted.
-    #[doc(hidden)]
-    pub async fn all_settings(&self) -> Result<(AllSettings, Vec<String>), Error> {
+    /// Like [`Client::settings`], with warnings of what will soon be deleted.
+    pub async fn settings_with_warnings(&self) -> Result<(Settings, Vec<String>), Error> {
         let answer = self.read(Call::get("/api/v1/settings")).await?;
         Ok((answer.json()?, answer.warnings))
     }
 
     /// Changes the settings that a JSON merge patch (RFC 7396) names.
     pub async fn change_settings(&self, patch: &Value) -> Result<Settings, Error> {
-        Ok(self.change_all_settings(patch, false).await?.0.into())
+        Ok(self.change_settings_with_warnings(patch, false).await?.0)
     }
 
-    /// Like [`Client::change_settings`], and answers like [`Client::all_settings`]. With `now`, a shorter retention
+    /// Like [`Client::change_settings`], and answers like [`Client::settings_with_warnings`]. With `now`, a shorter retention
     /// does not wait for an hour.
-    #[doc(hidden)]
-    pub async fn change_all_settings(
+    pub async fn change_settings_with_warnings(
         &self,
         patch: &Value,
         now: bool,
-    ) -> Result<(AllSettings, Vec<String>), Error> {
+    ) -> Result<(Settings, Vec<String>), Error> {
         let call = Call::merge("/api/v1/settings", patch);
         let answer = self.read(if now { call.query("now", true) } else { call }).await?;
         Ok((answer.json()?, answer.warnings))
@@ -96,12 +93,6 @@ impl Client {
 
     /// The members of the control plane.
     pub async fn peers(&self) -> Result<Vec<Peer>, Error> {
-        self.read_list(Call::get("/api/v1/peers"), ITEMS_MAX).await
-    }
-
-    /// Like [`Client::peers`], with all fields.
-    #[doc(hidden)]
-    pub async fn peer_documents(&self) -> Result<Vec<rscaler_types::PeerDocument>, Error> {
         self.read_list(Call::get("/api/v1/peers"), ITEMS_MAX).await
     }
 
@@ -167,31 +158,26 @@ impl Client {
     }
 
     /// Like [`Client::backup`], of what the answering peer has. It needs no majority, and may lack the newest changes.
-    #[doc(hidden)]
     pub async fn stale_backup(&self) -> Result<ByteStream, Error> {
         self.bytes(Call::get("/api/v1/backup").query("stale", true).streams()).await
     }
 
     /// Whether there are good backups. The error has status 404 if the peer is too old to know.
-    #[doc(hidden)]
     pub async fn backup_status(&self) -> Result<BackupStatus, Error> {
         self.fetch(Call::get("/api/v1/backups")).await
     }
 
     /// Reports that a downloaded backup was stored.
-    #[doc(hidden)]
     pub async fn backup_written(&self) -> Result<(), Error> {
         self.tell(Call::post("/api/v1/backups/written")).await
     }
 
     /// Confirms that a copy of the keyring opens new backups. The error has status 409 if it does not.
-    #[doc(hidden)]
     pub async fn confirm_keyring(&self, saved: &SavedKeyring) -> Result<(), Error> {
         self.tell(Call::post("/api/v1/backups/keyring").json(saved)?).await
     }
 
     /// Resumes a control plane that was restored as paused.
-    #[doc(hidden)]
     pub async fn resume_plane(&self) -> Result<(), Error> {
         self.tell(Call::post("/api/v1/resume")).await
     }

@@ -8,9 +8,8 @@ use super::objects::object_path;
 use super::segment;
 use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    Decision, Input, JobPlan, JobRequest, JobState, Kind, Name, Output, RetryRequest, Run, RunDocument,
-    RunOutput, RunRequest, RunStarted, ScheduleState, Selected, Selector, Stream, Task, TaskFile,
-    TerminalSession, Time,
+    Decision, Input, JobPlan, JobRequest, JobState, Kind, Name, Output, RetryRequest, Run, RunOutput,
+    RunRequest, RunStarted, ScheduleState, Selected, Selector, Stream, Task, TaskFile, TerminalSession, Time,
 };
 
 /// Which runs are listed.
@@ -154,7 +153,6 @@ impl Client {
     }
 
     /// Runs an action without a target.
-    #[doc(hidden)]
     pub async fn run_action(&self, name: &str, with: &rscaler_types::Arguments) -> Result<RunStarted, Error> {
         self.fetch(
             Call::post(format!("{}/run", object_path(Kind::Action, name))).json(&json!({"with": with}))?,
@@ -163,36 +161,26 @@ impl Client {
     }
 
     /// Starts a job.
-    #[doc(hidden)]
     pub async fn run_job(&self, name: &str, request: &JobRequest) -> Result<RunStarted, Error> {
         self.fetch(Call::post(format!("{}/run", object_path(Kind::Job, name))).json(request)?).await
     }
 
     /// What a job would do.
-    #[doc(hidden)]
     pub async fn plan_job(&self, name: &str, request: &JobRequest) -> Result<JobPlan, Error> {
         self.fetch(Call::post(format!("{}/plan", object_path(Kind::Job, name))).json(request)?).await
     }
 
     /// The last runs of all jobs.
-    #[doc(hidden)]
     pub async fn job_states(&self) -> Result<Vec<JobState>, Error> {
         self.read_list(Call::get("/api/v1/job-states"), ITEMS_MAX).await
     }
 
-    /// Like [`Client::run`], with all fields.
-    #[doc(hidden)]
-    pub async fn run_document(&self, id: u64) -> Result<RunDocument, Error> {
-        self.fetch(Call::get(format!("/api/v1/runs/{id}"))).await
-    }
-
     /// Like [`Client::search_runs`], with all fields, and only those of `job` if that is given.
-    #[doc(hidden)]
-    pub async fn run_documents(
+    pub async fn search_runs_of_job(
         &self,
         (filter, search, job): (&RunFilter, &RunSearch, Option<&Name>),
         most: usize,
-    ) -> Result<Vec<RunDocument>, Error> {
+    ) -> Result<Vec<Run>, Error> {
         self.read_list(
             Call::get("/api/v1/runs").filter(filter)?.filter(search)?.filter(&json!({"job": job}))?,
             most,

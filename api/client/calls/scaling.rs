@@ -6,13 +6,13 @@ use super::objects::object_path;
 use crate::{Call, Client, Error};
 use rscaler_types::{
     CheckMachines, ClusterScaling, Desired, Ec2Check, Ec2Instance, Ec2Policy, Ec2Running, Kind,
-    RenewalRequest, RunStarted, ScalingDocument, ScalingTest, TestDocument, TestScaling,
+    RenewalRequest, RunStarted, ScalingTest, TestScaling,
 };
 
 impl Client {
     /// How many nodes a cluster has and should have, and why.
     pub async fn scaling(&self, cluster: &str) -> Result<ClusterScaling, Error> {
-        Ok(self.scaling_document(cluster).await?.base)
+        self.fetch(Call::get(format!("{}/scaling", object_path(Kind::Cluster, cluster)))).await
     }
 
     /// Changes how many nodes a cluster should have.
@@ -23,7 +23,8 @@ impl Client {
 
     /// What a scaling policy would have done.
     pub async fn test_scaling(&self, policy: &str, request: &TestScaling) -> Result<ScalingTest, Error> {
-        Ok(self.test_document(policy, request).await?.base)
+        let call = Call::post(format!("{}/test", object_path(Kind::ScalingPolicy, policy)));
+        self.fetch(call.json(request)?).await
     }
 
     /// Replaces all machines of a cluster, or changes how that continues.
@@ -32,27 +33,12 @@ impl Client {
         self.fetch(call.json(request)?).await
     }
 
-    /// As [`Client::scaling`], with the releases of the cluster and the warnings about its policy.
-    #[doc(hidden)]
-    pub async fn scaling_document(&self, cluster: &str) -> Result<ScalingDocument, Error> {
-        self.fetch(Call::get(format!("{}/scaling", object_path(Kind::Cluster, cluster)))).await
-    }
-
-    /// As [`Client::test_scaling`], with the time for which the nodes would have been too few.
-    #[doc(hidden)]
-    pub async fn test_document(&self, policy: &str, request: &TestScaling) -> Result<TestDocument, Error> {
-        let call = Call::post(format!("{}/test", object_path(Kind::ScalingPolicy, policy)));
-        self.fetch(call.json(request)?).await
-    }
-
     /// Replaces the machine of one node.
-    #[doc(hidden)]
-    pub async fn replace_node(&self, node: &str) -> Result<ScalingDocument, Error> {
+    pub async fn replace_node(&self, node: &str) -> Result<ClusterScaling, Error> {
         self.fetch(Call::post(format!("{}/replace", object_path(Kind::Node, node)))).await
     }
 
     /// Starts a run that makes a machine of a profile, logs in to it, and deletes it.
-    #[doc(hidden)]
     pub async fn check_machine_profile(
         &self,
         profile: &str,

@@ -4,7 +4,7 @@ use super::objects::object_path;
 use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
     Acknowledge, Alert, DeliveryTrouble, ExecuteTrigger, Kind, RunStarted, TestAction, TestTrigger,
-    TriggerState, TriggerStatus, TriggerTest,
+    TriggerState, TriggerTest,
 };
 
 impl Client {
@@ -18,20 +18,7 @@ impl Client {
         self.fetch(Call::get(format!("{}/state", object_path(Kind::Trigger, name)))).await
     }
 
-    /// The state of every trigger, with the problems of expressions.
-    #[doc(hidden)]
-    pub async fn trigger_statuses(&self) -> Result<Vec<TriggerStatus>, Error> {
-        self.read_list(Call::get("/api/v1/trigger-states"), ITEMS_MAX).await
-    }
-
-    /// The same for one trigger, with everything that it watches.
-    #[doc(hidden)]
-    pub async fn trigger_status(&self, name: &str) -> Result<TriggerStatus, Error> {
-        self.fetch(Call::get(format!("{}/state", object_path(Kind::Trigger, name)))).await
-    }
-
     /// The alerts that fire or are pending: those of one trigger, or those with certain labels.
-    #[doc(hidden)]
     pub async fn alerts(&self, trigger: Option<&str>, selector: Option<&str>) -> Result<Vec<Alert>, Error> {
         let call = Call::get("/api/v1/alerts")
             .filter(&serde_json::json!({"trigger": trigger, "selector": selector}))?;

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use rscaler_labels::{Matcher, NAME};
 use rscaler_promql::{Error, Query, Value};
-use rscaler_types::{Dashboard, SampleCheck};
+use rscaler_types::{Dashboard, JobOffer, LeftOut};
 
 pub(crate) use self::exported::read_exported_labels;
 
@@ -28,6 +28,13 @@ pub trait Store {
 /// Whether any series matches. `None` if the store can't tell.
 fn has_series(store: &dyn Store, matchers: &[Matcher]) -> Option<bool> {
     Some(!store.label_values(matchers, NAME)?.is_empty())
+}
+
+/// What the stored series say about a dashboard.
+#[derive(Default)]
+pub(crate) struct SampleCheck {
+    pub(crate) jobs: Vec<JobOffer>,
+    pub(crate) without_samples: Vec<LeftOut>,
 }
 
 /// Finds the jobs to offer, and the panels that lack series even with these jobs. A variable whose first value would leave most

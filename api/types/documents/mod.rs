@@ -3,7 +3,6 @@
 pub(super) mod accents;
 pub(super) mod apply;
 pub(super) mod echo;
-pub(super) mod extended;
 pub(super) mod read;
 pub(super) mod resource;
 pub(super) mod scalar;

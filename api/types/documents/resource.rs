@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use rscaler_model::{Kind, Meta, Name, ObjectContent, Spec};
-use rscaler_state::State;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -24,7 +23,10 @@ use crate::{Credential, Secret, Time, Token, User};
 pub const NAME_PATTERN: &str = "^[a-z0-9][a-z0-9._-]{0,62}$";
 
 /// A filter of a list: its query parameter, a description, and whether an object passes it for the value that is given.
-pub type Filter<Content> = (&'static str, &'static str, fn(&Content, &State, &str) -> bool);
+pub type Filter<Content> = (&'static str, &'static str, fn(&Content, Lookup<'_>, &str) -> bool);
+
+/// Finds the content of another object, for a filter.
+pub type Lookup<'a> = &'a dyn Fn(Kind, &Name) -> Option<&'a Spec>;
 
 /// The fields of one kind of configuration object, without those that all kinds have. Other code uses this trait, so that
 /// it does not depend on the kinds.
@@ -55,15 +57,8 @@ pub trait Document: Serialize + DeserializeOwned + ToSchema + Send + Sync + 'sta
     fn show(content: &Self::Content) -> Self;
 
     /// What is wrong with the document's `labels`, if they mean something for this kind.
-    #[doc(hidden)]
     fn check_labels(&self, _labels: &BTreeMap<String, String>) -> Vec<FieldError> {
         Vec::new()
-    }
-
-    /// Calls `look` with the content of a stored object. `None` if that is of another kind.
-    #[doc(hidden)]
-    fn look_at<T>(spec: &Spec, look: impl FnOnce(&Self::Content) -> T) -> Option<T> {
-        spec.get().map(look)
     }
 
     /// As [`Document::show`], for lists. Leaves out what is too large for them.
@@ -185,7 +180,7 @@ impl<T: Document> PartialSchema for Resource<T> {
 }
 
 /// The object schemas in a schema: itself, or each alternative of a `oneOf`.
-pub(super) fn objects(schema: &mut RefOr<Schema>) -> Vec<&mut Object> {
+fn objects(schema: &mut RefOr<Schema>) -> Vec<&mut Object> {
     match schema {
         RefOr::T(Schema::Object(object)) => vec![object],
         RefOr::T(Schema::OneOf(one_of)) => one_of.items.iter_mut().flat_map(objects).collect(),

@@ -31,7 +31,7 @@ impl<Of: DeserializeOwned + ToSchema, Rest: DeserializeOwned + ToSchema> Typed<O
     ///
     /// # Errors
     /// What is wrong, with a pointer to the field.
-    pub(crate) fn read(mut fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
+    pub fn read(mut fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
         let names = properties::<Rest>();
         let rest: Map<String, Value> = names.iter().filter_map(|name| fields.remove_entry(name)).collect();
         let known: Vec<&str> =
@@ -124,7 +124,7 @@ fn types<Of: ToSchema>() -> Vec<(String, Object)> {
 }
 
 /// The names of a struct's fields.
-pub(super) fn properties<T: ToSchema>() -> Vec<String> {
+fn properties<T: ToSchema>() -> Vec<String> {
     match T::schema() {
         RefOr::T(Schema::Object(object)) => object.properties.keys().cloned().collect(),
         _ => Vec::new(),

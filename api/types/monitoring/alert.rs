@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use rscaler_model::{Name, Phase};
-use rscaler_state::ActiveAlert;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -43,12 +42,8 @@ pub struct Alert {
 
 impl Alert {
     /// An alert of `trigger` as the API shows it.
-    pub fn new(
-        trigger: &Name,
-        ActiveAlert { phase, alert, .. }: &ActiveAlert,
-        muted_by: Option<Name>,
-    ) -> Alert {
-        let (since, fired) = match *phase {
+    pub fn new(trigger: &Name, phase: Phase, alert: &rscaler_model::Alert, muted_by: Option<Name>) -> Alert {
+        let (since, fired) = match phase {
             Phase::Firing { held_since, since } | Phase::Recovering { held_since, since, .. } => {
                 (held_since, Some(since))
             }
@@ -56,7 +51,7 @@ impl Alert {
         };
         Alert {
             trigger: trigger.clone(),
-            state: rscaler_model::Standing::new(*phase, rscaler_model::Data::Known).into(),
+            state: rscaler_model::Standing::new(phase, rscaler_model::Data::Known).into(),
             node: alert.node.clone(),
             cluster: alert.cluster.clone(),
             summary: alert.summary(),

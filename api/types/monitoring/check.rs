@@ -1,5 +1,4 @@
 use rscaler_model::{FailureKind, Name};
-use rscaler_state::State;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -121,11 +120,12 @@ impl Check {
         node: Name,
         counter: Name,
         status: &rscaler_model::CheckStatus,
-        state: &State,
+        definition: Option<&rscaler_model::Counter>,
+        now: rscaler_model::Timestamp,
         collector: Option<u64>,
     ) -> Check {
-        let failure = CheckFailure::of(status, state.clock().wall);
-        let plugin = PluginAlert::of(state, &counter, status);
+        let failure = CheckFailure::of(status, now);
+        let plugin = PluginAlert::of(definition, status);
         let warning = match &status.failure {
             Some((kind, detail)) if kind.has_samples() => Some(detail.clone()),
             _ => None,
@@ -179,7 +179,10 @@ impl CheckFailure {
 
 impl PluginAlert {
     /// The alert of the last reading of a counter, if the counter is a plugin, could be read, and is not OK.
-    pub fn of(state: &State, counter: &Name, status: &rscaler_model::CheckStatus) -> Option<PluginAlert> {
+    pub fn of(
+        counter: Option<&rscaler_model::Counter>,
+        status: &rscaler_model::CheckStatus,
+    ) -> Option<PluginAlert> {
         let is_read = status.failure.as_ref().is_none_or(|(kind, _)| kind.has_samples());
         let output = status.output.as_ref().filter(|_| is_read)?;
         let named = match output.exit_code? {
@@ -188,7 +191,7 @@ impl PluginAlert {
             3 => "unknown",
             _ => return None,
         };
-        let source = &state.counter(counter)?.source;
+        let source = &counter?.source;
         if !matches!(source, rscaler_model::CounterSource::Ssh(script) if script.parse == rscaler_model::Parse::Nagios)
         {
             return None;

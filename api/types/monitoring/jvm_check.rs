@@ -87,7 +87,6 @@ impl ToSchema for HostTest {
 }
 
 /// A request from one peer to another to test JVMs. Sent as JSON; fields may be added, never removed or changed.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct JvmTestQuestion {
     /// The name of the host, which need not exist.

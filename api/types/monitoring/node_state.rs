@@ -2,7 +2,7 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{CheckFailure, Extended, LaterFields, MachineStage, Time};
+use crate::{CheckFailure, MachineStage, Time};
 
 /// The health of a host, judged by the last reading of each of its counters.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -27,25 +27,7 @@ pub struct NodeState {
     /// When the host was last heard from: the time of the newest reading that it answered, or of the newest sample that
     /// was pushed for it.
     pub last_contact: Option<Time>,
-}
-
-/// The state of a host with all its fields.
-pub type NodeStateDocument = Extended<NodeState, NodeNotes>;
-
-/// The further fields of a host's state.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct NodeNotes {
     /// The stage of the host's machine. Absent unless rscaler has made the machine.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stage: Option<MachineStage>,
-}
-
-impl LaterFields for NodeNotes {}
-
-impl From<&rscaler_model::Machine> for NodeNotes {
-    fn from(machine: &rscaler_model::Machine) -> NodeNotes {
-        NodeNotes { stage: Some(machine.stage.into()) }
-    }
 }

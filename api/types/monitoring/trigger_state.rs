@@ -1,12 +1,10 @@
 //! The state of triggers, and requests to run or test them.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
-use utoipa::openapi::{ObjectBuilder, RefOr, Schema, Type};
-use utoipa::{PartialSchema, ToSchema};
+use utoipa::ToSchema;
 
 use crate::documents::variants::same_variants;
 use crate::{Evidence, RunState, Span, Time};
@@ -72,48 +70,10 @@ pub struct TriggerState {
     /// Who takes care of that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acknowledged: Option<Acknowledgement>,
-}
-
-/// The whole state of a trigger. Programs build [`TriggerState`] field by field, so that can't get another one.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct TriggerStatus {
-    /// The fields of the first release.
-    #[serde(flatten)]
-    pub state: TriggerState,
-    /// Why its expression can find no alerts.
+    /// Why its expression can find no alerts: it fails, or matches no stored series.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub problem: Option<String>,
-}
-
-impl TriggerStatus {
-    /// A state, and the problem of the expression.
-    pub fn new(state: TriggerState, problem: Option<String>) -> TriggerStatus {
-        TriggerStatus { state, problem }
-    }
-}
-
-// Written by hand, because a derived schema would show the flat object as `allOf`.
-impl PartialSchema for TriggerStatus {
-    fn schema() -> RefOr<Schema> {
-        let mut schema = TriggerState::schema();
-        if let RefOr::T(Schema::Object(object)) = &mut schema {
-            let description = "Why its expression can find no alerts: it fails, or matches no stored series.";
-            let problem = ObjectBuilder::new().schema_type(Type::String).description(Some(description));
-            object.properties.insert("problem".to_string(), problem.into());
-        }
-        schema
-    }
-}
-
-impl ToSchema for TriggerStatus {
-    fn name() -> Cow<'static, str> {
-        TriggerState::name()
-    }
-
-    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        TriggerState::schemas(schemas);
-    }
 }
 
 /// Somebody takes care of what a trigger has reported.

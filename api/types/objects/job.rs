@@ -1,13 +1,12 @@
 use std::collections::BTreeMap;
 
-use rscaler_model::{Kind, Name, Spec};
+use rscaler_model::{JobCall, Kind, Name, Spec};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::documents::extended::LaterFields;
 use crate::{
-    Argument, Arguments, Credential, Document, FieldError, Fields, Filter, OneOrMore, Overlap, Parameter,
-    Step, show_arguments,
+    Arguments, Credential, Document, FieldError, Fields, Filter, OneOrMore, Overlap, Parameter, Step,
+    show_arguments,
 };
 
 /// Steps with parameters, such as those of a release. A person, a program, a webhook, a trigger or a schedule starts them.
@@ -135,45 +134,25 @@ impl Document for Job {
     }
 }
 
-/// The fields with which a trigger or a schedule names a job.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct JobCall {
-    /// The job that it runs, in place of `steps`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub(super) job: Option<Name>,
-    /// Values for the parameters of the job.
-    #[serde(skip_serializing_if = "Arguments::is_empty")]
-    #[schema(value_type = BTreeMap<String, Argument>)]
-    pub(super) with: Arguments,
+/// The fields `job` and `with` of a trigger or a schedule.
+pub(super) fn show_call(call: Option<&JobCall>) -> (Option<Name>, Arguments) {
+    call.map(|call| (Some(call.name.clone()), show_arguments(&call.with))).unwrap_or_default()
 }
 
-impl LaterFields for JobCall {
-    const REPLACED: &'static [&'static str] = &["steps"];
-}
-
-impl JobCall {
-    pub(super) fn of(steps: &[rscaler_model::Step]) -> JobCall {
-        let call = |step: &rscaler_model::Step| JobCall {
-            job: Some(step.action.clone()),
-            with: show_arguments(&step.options.with),
-        };
-        rscaler_model::Step::naming_job(steps).map(call).unwrap_or_default()
-    }
-
-    /// Makes the stored steps stand for the job, if one is named.
-    pub(super) fn put_into(self, steps: &mut Vec<rscaler_model::Step>) -> Result<(), Vec<FieldError>> {
-        let wrong = |pointer, detail| Err(vec![FieldError::new(pointer, detail)]);
-        match self.job {
-            None if self.with.is_empty() => Ok(()),
-            None => wrong("/with", "this goes with `job`; each step has a `with` of its own"),
-            Some(_) if !steps.is_empty() => wrong("/job", "give `job` or `steps`, not both"),
-            Some(job) => {
-                let with = self.with.into_iter().map(|(name, argument)| (name, argument.into())).collect();
-                steps.push(rscaler_model::Step::of_job(job, with));
-                Ok(())
-            }
+/// The reverse of [`show_call`], for a document with these steps.
+pub(super) fn convert_call(
+    job: Option<Name>,
+    with: Arguments,
+    steps: &[rscaler_model::Step],
+) -> Result<Option<JobCall>, Vec<FieldError>> {
+    let wrong = |pointer, detail| Err(vec![FieldError::new(pointer, detail)]);
+    match job {
+        None if with.is_empty() => Ok(None),
+        None => wrong("/with", "this goes with `job`; each step has a `with` of its own"),
+        Some(_) if !steps.is_empty() => wrong("/job", "give `job` or `steps`, not both"),
+        Some(name) => {
+            let with = with.into_iter().map(|(name, argument)| (name, argument.into())).collect();
+            Ok(Some(JobCall { name, with }))
         }
     }
 }

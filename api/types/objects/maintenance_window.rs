@@ -1,11 +1,9 @@
-use std::time::Duration;
-
-use rscaler_model::{Kind, Name, RecurringWindow, Spec, Times, Timestamp, WindowScope};
+use rscaler_model::{Kind, Name, Recurrence, Spec, Timestamp, WindowScope};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::documents::variants::same_variants;
-use crate::{Document, FieldError, Fields, Filter, Labels, ScheduleTimes, Span, Time};
+use crate::{Document, FieldError, Fields, Filter, Labels, Lookup, ScheduleTimes, Span, Time};
 
 /// The end of a window that recurs for good: the year 9000.
 const FOR_GOOD: Timestamp = Timestamp(221_845_392_000_000);
@@ -14,76 +12,50 @@ const FOR_GOOD: Timestamp = Timestamp(221_845_392_000_000);
 /// either their messages or their steps are held back.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = MaintenanceWindow)]
-pub struct WindowDocument {
+pub struct MaintenanceWindow {
     /// The cluster whose triggers stay silent. Give one of `cluster`, `node`, `trigger`, `node_labels` and `alert_labels`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    cluster: Option<Name>,
+    pub cluster: Option<Name>,
     /// The host for which no trigger fires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    node: Option<Name>,
+    pub node: Option<Name>,
     /// The trigger that stays silent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    trigger: Option<Name>,
+    pub trigger: Option<Name>,
     /// No trigger fires for the hosts with these labels.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "zone=b", required = false)]
-    node_labels: Labels,
+    pub node_labels: Labels,
     /// The alerts with these labels stay silent. The labels of their hosts count, too.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "mountpoint=/var", required = false)]
-    alert_labels: Labels,
+    pub alert_labels: Labels,
     /// When it begins, such as `2026-02-03T04:05:06Z`. With `cron` it is optional, and the window never opens before it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Time, required = false)]
-    from: Option<Time>,
+    pub from: Option<Time>,
     /// When it ends; must be after `from`. With `cron` it is optional, and the window is never open after it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Time, required = false)]
-    to: Option<Time>,
+    pub to: Option<Time>,
     /// For a recurring window: when it opens, as the five fields of a crontab.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "0 2 * * 0")]
-    cron: Option<String>,
+    pub cron: Option<String>,
     /// The time zone of `cron`. Default: `UTC`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "Europe/Madrid")]
-    time_zone: Option<String>,
+    pub time_zone: Option<String>,
     /// With `cron`: how long it stays open each time.
     #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
-    length: Option<Span>,
+    pub length: Option<Span>,
     /// The reason, for others to read.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    reason: String,
-    /// Holds back only `messages`, so that steps still run, or only `steps`, so that receivers are still notified. Empty: both.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    only: Option<WindowPart>,
-}
-
-/// A window as it was first released. Programs name all its fields to build it, so it can't get more.
-#[allow(missing_docs, reason = "the fields are those of the documents")]
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct MaintenanceWindow {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub cluster: Option<Name>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub node: Option<Name>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub trigger: Option<Name>,
-    #[serde(default, skip_serializing_if = "Labels::is_empty")]
-    #[schema(value_type = String, example = "zone=b", required = false)]
-    pub node_labels: Labels,
-    pub from: Time,
-    pub to: Time,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reason: String,
+    /// Holds back only `messages`, so that steps still run, or only `steps`, so that receivers are still notified. Empty: both.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<WindowPart>,
 }
@@ -122,28 +94,28 @@ impl WindowOpening {
     }
 }
 
-fn is_of_cluster(
-    window: &rscaler_model::MaintenanceWindow,
-    state: &rscaler_state::State,
-    wanted: &str,
-) -> bool {
+fn is_of_cluster(window: &rscaler_model::MaintenanceWindow, find: Lookup<'_>, wanted: &str) -> bool {
     let Ok(wanted) = Name::new(wanted) else { return false };
     match &window.scope {
         WindowScope::Cluster(cluster) => *cluster == wanted,
-        WindowScope::Node(node) => state.node(node).is_some_and(|node| node.cluster == wanted),
-        WindowScope::Trigger(trigger) => state.any_trigger(trigger).is_some_and(|it| it.covers(&wanted)),
+        WindowScope::Node(node) => {
+            matches!(find(Kind::Node, node), Some(Spec::Node(node)) if node.cluster == wanted)
+        }
+        WindowScope::Trigger(name) => {
+            matches!(find(Kind::Trigger, name), Some(Spec::Trigger(trigger)) if trigger.covers(&wanted))
+        }
         WindowScope::Labels(_) | WindowScope::Alerts(_) => true,
     }
 }
 
-const OF_CLUSTER: &str = "Only windows of this cluster, its hosts or its triggers, and those for labels.";
-
-/// A window that does not recur is shown as one with no `length`.
-impl Document for WindowDocument {
+impl Document for MaintenanceWindow {
     const KIND: Kind = Kind::MaintenanceWindow;
-    const FILTERS: &'static [Filter<RecurringWindow>] =
-        &[("cluster", OF_CLUSTER, |it, state, wanted| is_of_cluster(&it.window, state, wanted))];
-    type Content = RecurringWindow;
+    const FILTERS: &'static [Filter<rscaler_model::MaintenanceWindow>] = &[(
+        "cluster",
+        "Only windows of this cluster, its hosts or its triggers, and those for labels.",
+        is_of_cluster,
+    )];
+    type Content = rscaler_model::MaintenanceWindow;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
         let wrong = |field, detail| vec![FieldError::new(field, detail)];
@@ -170,12 +142,13 @@ impl Document for WindowDocument {
                 .ok_or_else(|| wrong(field, "this field is needed"))
         };
         let (from, to) = (time(self.from, "/from", Timestamp(0))?, time(self.to, "/to", FOR_GOOD)?);
-        let window = rscaler_model::MaintenanceWindow {
+        let mut window = rscaler_model::MaintenanceWindow {
             scope,
             from,
             to,
             reason: self.reason,
             only: self.only.map(Into::into),
+            recurrence: None,
         };
         if !recurs {
             return Ok(Fields::Ready(Spec::MaintenanceWindow(window)));
@@ -187,86 +160,27 @@ impl Document for WindowDocument {
             self.length.ok_or_else(|| wrong("/for", "say how long it stays open each time, such as `2h`"))?;
         let (times, _) =
             ScheduleTimes { cron: Some(cron), time_zone: self.time_zone, every: None }.convert()?;
-        Ok(Fields::Ready(Spec::RecurringWindow(Box::new(RecurringWindow {
-            window,
-            times,
-            length: length.into(),
-        }))))
-    }
-
-    fn look_at<T>(spec: &Spec, look: impl FnOnce(&RecurringWindow) -> T) -> Option<T> {
-        let Spec::MaintenanceWindow(window) = spec else { return spec.get().map(look) };
-        Some(look(&RecurringWindow {
-            window: window.clone(),
-            times: Times::Every(Duration::ZERO),
-            length: Duration::ZERO,
-        }))
-    }
-
-    fn show(RecurringWindow { window, times, length }: &RecurringWindow) -> Self {
-        let MaintenanceWindow { cluster, node, trigger, node_labels, from, to, reason, only } =
-            MaintenanceWindow::show(window);
-        let alert_labels = if let WindowScope::Alerts(labels) = &window.scope {
-            Labels(labels.clone())
-        } else {
-            Labels::default()
-        };
-        let ScheduleTimes { cron, time_zone, .. } = ScheduleTimes::of(times);
-        let length = (!length.is_zero()).then(|| (*length).into());
-        let unless = |time: Time, default| Some(time).filter(|it| length.is_none() || it.0 != default);
-        let (from, to) = (unless(from, Timestamp(0)), unless(to, FOR_GOOD));
-        WindowDocument {
-            cluster,
-            node,
-            trigger,
-            node_labels,
-            alert_labels,
-            from,
-            to,
-            cron,
-            time_zone,
-            length,
-            reason,
-            only,
-        }
-    }
-}
-
-impl Document for MaintenanceWindow {
-    const KIND: Kind = Kind::MaintenanceWindow;
-    const FILTERS: &'static [Filter<rscaler_model::MaintenanceWindow>] =
-        &[("cluster", OF_CLUSTER, is_of_cluster)];
-    type Content = rscaler_model::MaintenanceWindow;
-
-    fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let MaintenanceWindow { cluster, node, trigger, node_labels, from, to, reason, only } = self;
-        let (from, to, alert_labels) = (Some(from), Some(to), Labels::default());
-        let (cron, time_zone, length) = (None, None, None);
-        WindowDocument {
-            cluster,
-            node,
-            trigger,
-            node_labels,
-            alert_labels,
-            from,
-            to,
-            cron,
-            time_zone,
-            length,
-            reason,
-            only,
-        }
-        .convert()
+        window.recurrence = Some(Recurrence { times, length: length.into() });
+        Ok(Fields::Ready(Spec::MaintenanceWindow(window)))
     }
 
     fn show(window: &rscaler_model::MaintenanceWindow) -> Self {
+        let recurrence = window.recurrence.as_ref();
+        let ScheduleTimes { cron, time_zone, .. } =
+            recurrence.map(|it| ScheduleTimes::of(&it.times)).unwrap_or_default();
+        let unless =
+            |time: Timestamp, default| (recurrence.is_none() || time != default).then(|| time.into());
         let mut shown = MaintenanceWindow {
             cluster: None,
             node: None,
             trigger: None,
             node_labels: Labels::default(),
-            from: window.from.into(),
-            to: window.to.into(),
+            alert_labels: Labels::default(),
+            from: unless(window.from, Timestamp(0)),
+            to: unless(window.to, FOR_GOOD),
+            cron,
+            time_zone,
+            length: recurrence.map(|it| it.length.into()),
             reason: window.reason.clone(),
             only: window.only.map(Into::into),
         };
@@ -275,7 +189,7 @@ impl Document for MaintenanceWindow {
             WindowScope::Node(node) => shown.node = Some(node),
             WindowScope::Trigger(trigger) => shown.trigger = Some(trigger),
             WindowScope::Labels(labels) => shown.node_labels = Labels(labels),
-            WindowScope::Alerts(_) => {}
+            WindowScope::Alerts(labels) => shown.alert_labels = Labels(labels),
         }
         shown
     }

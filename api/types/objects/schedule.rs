@@ -1,13 +1,11 @@
 use rscaler_model::{Kind, Name, Spec, Times};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
-use super::job::JobCall;
+use super::job::{convert_call, show_call};
 use crate::cron::{Calendar, Cron, normalize};
-use crate::documents::extended::Extended;
 use crate::documents::variants::same_variants;
-use crate::{Document, FieldError, Fields, RunState, Span, Step, Time};
+use crate::{Argument, Arguments, Document, FieldError, Fields, RunState, Span, Step, Time};
 
 /// Runs actions at certain times. Give `cron` or `every`.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -30,7 +28,16 @@ pub struct Schedule {
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
     /// The actions that run, one after the other: 1 to 64. Not with `job`.
+    #[serde(default)]
     pub steps: Vec<Step>,
+    /// The job that it runs, in place of `steps`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub job: Option<Name>,
+    /// Values for the parameters of the job.
+    #[serde(default, skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = std::collections::BTreeMap<String, Argument>)]
+    pub with: Arguments,
     /// What happens to scheduled times that passed while the control plane was down for more than a minute.
     #[serde(default)]
     pub missed: Missed,
@@ -96,6 +103,7 @@ impl Document for Schedule {
         Ok(Fields::Ready(Spec::Schedule(Box::new(rscaler_model::Schedule {
             times,
             cluster: self.cluster,
+            job: convert_call(self.job, self.with, &steps)?,
             steps,
             missed: self.missed.into(),
             overlap: self.overlap.into(),
@@ -106,7 +114,10 @@ impl Document for Schedule {
 
     fn show(schedule: &rscaler_model::Schedule) -> Self {
         let ScheduleTimes { cron, time_zone, every } = ScheduleTimes::of(&schedule.times);
+        let (job, with) = show_call(schedule.job.as_ref());
         Schedule {
+            job,
+            with,
             cron,
             time_zone,
             every,
@@ -117,33 +128,6 @@ impl Document for Schedule {
             enabled: schedule.enabled,
             notify: schedule.notify.clone(),
         }
-    }
-}
-
-/// A schedule with all its fields.
-pub type ScheduleDocument = Extended<Schedule, JobCall>;
-
-impl Document for ScheduleDocument {
-    const KIND: Kind = Kind::Schedule;
-    type Content = rscaler_model::Schedule;
-
-    fn read(mut fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
-        if fields.get("job").is_some_and(|job| !job.is_null()) {
-            fields.entry("steps").or_insert(Value::Array(Vec::new()));
-        }
-        Extended::read_parts(fields)
-    }
-
-    fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let mut fields = self.base.convert()?;
-        if let Fields::Ready(Spec::Schedule(schedule)) = &mut fields {
-            self.later.put_into(&mut schedule.steps)?;
-        }
-        Ok(fields)
-    }
-
-    fn show(schedule: &rscaler_model::Schedule) -> Self {
-        Extended::new(Schedule::show(schedule), JobCall::of(&schedule.steps))
     }
 }
 

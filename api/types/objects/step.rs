@@ -85,9 +85,9 @@ impl When {
 }
 
 impl Step {
-    /// The field `steps` of a document. It is empty if the document names a job.
+    /// The field `steps` of a document.
     pub(crate) fn show_all(steps: &[rscaler_model::Step]) -> Vec<Step> {
-        steps.iter().filter(|step| step.target != rscaler_model::Target::Job).map(Into::into).collect()
+        steps.iter().map(Into::into).collect()
     }
 
     /// Converts the field `steps` of a document.

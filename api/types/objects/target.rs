@@ -187,7 +187,7 @@ impl From<Target> for rscaler_model::Target {
 }
 
 /// Converts a target, or returns `None` if the step runs on no host or on a list of hosts.
-pub(crate) fn target_of(target: &rscaler_model::Target) -> Option<Target> {
+pub fn target_of(target: &rscaler_model::Target) -> Option<Target> {
     Some(match target {
         // The list is in `RunStep::nodes`.
         rscaler_model::Target::Nowhere | rscaler_model::Target::These(_) => return None,

@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Extended, LaterFields, Span, Time};
+use crate::{Span, Time};
 
 /// A peer: one rscaler process of the control plane.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -59,28 +59,9 @@ pub struct Peer {
     /// time stands still, and the whole answer shows the situation at that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub as_of: Option<Time>,
-}
-
-/// A peer with all its fields.
-pub type PeerDocument = Extended<Peer, PeerNotes>;
-
-/// The further fields of a peer.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct PeerNotes {
     /// Its labels, such as `zone=eu-1`, which hosts and actions can require. Absent if it has none, or is not alive.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub labels: Vec<String>,
-}
-
-impl LaterFields for PeerNotes {}
-
-impl From<&rscaler_model::Capabilities> for PeerNotes {
-    fn from(capabilities: &rscaler_model::Capabilities) -> PeerNotes {
-        let labels = capabilities.work.iter().filter(|work| rscaler_model::Capabilities::is_label(work));
-        PeerNotes { labels: labels.cloned().collect() }
-    }
 }
 
 /// The role of a peer in the Raft group:

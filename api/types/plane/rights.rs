@@ -4,9 +4,7 @@ use std::fmt;
 
 use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
-use utoipa::openapi::RefOr;
-use utoipa::openapi::schema::Schema;
-use utoipa::{PartialSchema, ToSchema};
+use utoipa::ToSchema;
 
 use crate::documents::variants::same_variants;
 use crate::{FieldError, Labels};
@@ -40,48 +38,30 @@ impl Role {
     }
 }
 
-/// A role that holds only for some clusters or labels. If both are given, both must fit.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(from = "GrantDocument", into = "GrantDocument")]
+/// A role that holds only for some clusters, labels or jobs. If several of these are given, all must fit.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Grant {
     /// The role there.
     pub role: Role,
     /// It holds for these clusters, with their hosts, triggers, schedules and runs.
-    pub clusters: Vec<Name>,
-    /// It holds for clusters and hosts with these labels, such as `team=shop,zone=b`. Hosts also have the labels of their cluster.
-    /// The `jobs` of its document are among these conditions, too.
-    pub labels: Labels,
-    /// Whether terminals may be opened and replayed there. Default: yes for operators and admins.
-    pub terminals: Option<bool>,
-    /// Whether the secrets of these clusters or with these labels may be set, and given to scripts. Default: yes for admins.
-    pub secrets: Option<bool>,
-}
-
-/// A role that holds only for some clusters, labels or jobs. If several of these are given, all must fit.
-#[derive(Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = Grant)]
-struct GrantDocument {
-    /// The role there.
-    role: Role,
-    /// It holds for these clusters, with their hosts, triggers, schedules and runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
-    clusters: Vec<Name>,
+    pub clusters: Vec<Name>,
     /// It holds for clusters and hosts with these labels, such as `team=shop,zone=b`. Hosts also have the labels of their cluster.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "team=shop")]
-    labels: Labels,
+    pub labels: Labels,
     /// It holds only for these jobs and their runs. An operator can start, follow and cancel them, but approve no step and run nothing else.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "some_jobs")]
     #[schema(value_type = Vec<String>)]
-    jobs: Vec<Name>,
+    pub jobs: Vec<Name>,
     /// Whether terminals may be opened and replayed there. Default: yes for operators and admins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    terminals: Option<bool>,
+    pub terminals: Option<bool>,
     /// Whether the secrets of these clusters or with these labels may be set, and given to scripts. Default: yes for admins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    secrets: Option<bool>,
+    pub secrets: Option<bool>,
 }
 
 /// Who takes the last job out of a grant means to allow less, and not all that the role can do.
@@ -91,34 +71,16 @@ fn some_jobs<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<Na
     if jobs.is_empty() { Err(serde::de::Error::custom(message)) } else { Ok(jobs) }
 }
 
-impl From<GrantDocument> for Grant {
-    fn from(GrantDocument { role, clusters, labels, jobs, terminals, secrets }: GrantDocument) -> Grant {
-        Grant { role, clusters, labels: Labels(labels.0.with_jobs(&jobs)), terminals, secrets }
-    }
-}
-
-impl From<Grant> for GrantDocument {
-    fn from(Grant { role, clusters, labels, terminals, secrets }: Grant) -> GrantDocument {
-        let (labels, jobs) = labels.0.split_jobs();
-        GrantDocument { role, clusters, labels: Labels(labels), jobs, terminals, secrets }
-    }
-}
-
-impl PartialSchema for Grant {
-    fn schema() -> RefOr<Schema> {
-        GrantDocument::schema()
-    }
-}
-
-impl ToSchema for Grant {
-    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        GrantDocument::schemas(schemas);
-    }
-}
-
 impl From<Role> for Grant {
     fn from(role: Role) -> Grant {
-        Grant { role, clusters: Vec::new(), labels: Labels::default(), terminals: None, secrets: None }
+        Grant {
+            role,
+            clusters: Vec::new(),
+            labels: Labels::default(),
+            jobs: Vec::new(),
+            terminals: None,
+            secrets: None,
+        }
     }
 }
 
@@ -131,6 +93,7 @@ impl From<Grant> for rscaler_model::Grant {
             secrets: grant.secrets.unwrap_or(usual.secrets),
             clusters: grant.clusters,
             labels: grant.labels.0,
+            jobs: grant.jobs,
         }
     }
 }
@@ -143,6 +106,7 @@ impl From<&rscaler_model::Grant> for Grant {
             role: grant.role.into(),
             clusters: grant.clusters.clone(),
             labels: Labels(grant.labels.clone()),
+            jobs: grant.jobs.clone(),
             terminals: Some(grant.terminals).filter(|has| *has != usual.terminals),
             secrets: Some(grant.secrets).filter(|has| *has != usual.secrets),
         }
@@ -156,12 +120,11 @@ impl fmt::Display for Grant {
         if !self.clusters.is_empty() {
             write!(f, " of {}", self.clusters.iter().map(Name::as_str).collect::<Vec<_>>().join(","))?;
         }
-        let (labels, jobs) = self.labels.0.split_jobs();
-        if !labels.0.is_empty() {
-            write!(f, " where {labels}")?;
+        if !self.labels.is_empty() {
+            write!(f, " where {}", self.labels.0)?;
         }
-        if !jobs.is_empty() {
-            write!(f, " for job {}", jobs.iter().map(Name::as_str).collect::<Vec<_>>().join(","))?;
+        if !self.jobs.is_empty() {
+            write!(f, " for job {}", self.jobs.iter().map(Name::as_str).collect::<Vec<_>>().join(","))?;
         }
         for (right, has) in [("terminals", self.terminals), ("secrets", self.secrets)] {
             if let Some(has) = has {

@@ -1,6 +1,5 @@
 use std::collections::BTreeMap;
 
-use rscaler_model::PlaneSettings;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -9,9 +8,7 @@ use crate::{Labels, Size, Span};
 /// Settings that apply to the whole control plane.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
-#[schema(as = Settings)]
-#[non_exhaustive]
-pub struct AllSettings {
+pub struct Settings {
     /// How long each single sample is kept: 1h to 10 years.
     #[schema(default = "15d")]
     pub keep_raw: Span,
@@ -64,103 +61,35 @@ pub struct AllSettings {
     pub version: u64,
 }
 
-impl Default for AllSettings {
-    fn default() -> Self {
-        AllSettings::of(&PlaneSettings::default(), 0)
-    }
-}
-
-impl AllSettings {
-    /// Stored settings as the API shows them.
-    pub fn of(all: &PlaneSettings, version: u64) -> Self {
-        let settings = &all.basic;
-        AllSettings {
-            keep_raw: settings.keep_raw.into(),
-            keep_five_minutes: settings.keep_five_minutes.into(),
-            keep_hours: settings.keep_hours.into(),
-            keep_bytes: all.keep_bytes.map(Size),
-            keep_audit: settings.keep_audit.into(),
-            notify: settings.notify.clone(),
-            public_url: settings.public_url.clone(),
-            stall_grace: all.stall_grace.map(Span::from),
-            routes: all.routes.iter().map(|(name, route)| (name.clone(), Labels(route.clone()))).collect(),
-            heartbeat: all.heartbeat.clone(),
-            external_labels: all.external_labels.clone(),
-            raw_only: all.raw_only.clone(),
-            series_max: all.series_max,
-            series_per_node: all.series_per_node,
-            version,
-        }
-    }
-}
-
-impl From<AllSettings> for PlaneSettings {
-    fn from(settings: AllSettings) -> Self {
-        let mut all = PlaneSettings::default();
-        all.keep_bytes = settings.keep_bytes.map(|size| size.0);
-        all.stall_grace = settings.stall_grace.map(Into::into);
-        all.raw_only.clone_from(&settings.raw_only);
-        (all.series_max, all.series_per_node) = (settings.series_max, settings.series_per_node);
-        all.routes = settings.routes.iter().map(|(name, route)| (name.clone(), route.0.clone())).collect();
-        all.heartbeat.clone_from(&settings.heartbeat);
-        all.external_labels.clone_from(&settings.external_labels);
-        all.basic = Settings::from(settings).into();
-        all
-    }
-}
-
-/// The oldest settings of the control plane. Other programs build this struct, so it can't get another field.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct Settings {
-    /// How long each single sample is kept.
-    pub keep_raw: Span,
-    /// How long one value per 5 minutes is kept.
-    pub keep_five_minutes: Span,
-    /// How long one value per hour is kept.
-    pub keep_hours: Span,
-    /// How much disk space the samples may take on each peer.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub keep_bytes: Option<Size>,
-    /// How long the audit trail is kept.
-    pub keep_audit: Span,
-    /// The default receivers of messages.
-    #[schema(value_type = Vec<String>)]
-    pub notify: Vec<rscaler_model::Name>,
-    /// The address at which people reach the web page.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub public_url: Option<String>,
-    /// Increases with each change.
-    pub version: u64,
-}
-
 impl Default for Settings {
     fn default() -> Self {
-        AllSettings::default().into()
+        Settings::of(&rscaler_model::Settings::default(), 0)
     }
 }
 
 impl Settings {
     /// Stored settings as the API shows them.
-    pub fn new(settings: &rscaler_model::Settings, keep_bytes: Option<u64>, version: u64) -> Self {
+    pub fn of(settings: &rscaler_model::Settings, version: u64) -> Self {
         Settings {
-            keep_bytes: keep_bytes.map(Size),
-            ..AllSettings::of(&settings.clone().into(), version).into()
-        }
-    }
-}
-
-impl From<AllSettings> for Settings {
-    fn from(all: AllSettings) -> Self {
-        Settings {
-            keep_raw: all.keep_raw,
-            keep_five_minutes: all.keep_five_minutes,
-            keep_hours: all.keep_hours,
-            keep_bytes: all.keep_bytes,
-            keep_audit: all.keep_audit,
-            notify: all.notify,
-            public_url: all.public_url,
-            version: all.version,
+            keep_raw: settings.keep_raw.into(),
+            keep_five_minutes: settings.keep_five_minutes.into(),
+            keep_hours: settings.keep_hours.into(),
+            keep_bytes: settings.keep_bytes.map(Size),
+            keep_audit: settings.keep_audit.into(),
+            notify: settings.notify.clone(),
+            public_url: settings.public_url.clone(),
+            stall_grace: settings.stall_grace.map(Span::from),
+            routes: settings
+                .routes
+                .iter()
+                .map(|(name, route)| (name.clone(), Labels(route.clone())))
+                .collect(),
+            heartbeat: settings.heartbeat.clone(),
+            external_labels: settings.external_labels.clone(),
+            raw_only: settings.raw_only.clone(),
+            series_max: settings.series_max,
+            series_per_node: settings.series_per_node,
+            version,
         }
     }
 }
@@ -171,9 +100,17 @@ impl From<Settings> for rscaler_model::Settings {
             keep_raw: settings.keep_raw.into(),
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
+            keep_bytes: settings.keep_bytes.map(|size| size.0),
             keep_audit: settings.keep_audit.into(),
             notify: settings.notify,
             public_url: settings.public_url,
+            stall_grace: settings.stall_grace.map(Into::into),
+            routes: settings.routes.into_iter().map(|(name, route)| (name, route.0)).collect(),
+            heartbeat: settings.heartbeat,
+            external_labels: settings.external_labels,
+            raw_only: settings.raw_only,
+            series_max: settings.series_max,
+            series_per_node: settings.series_per_node,
         }
     }
 }

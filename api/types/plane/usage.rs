@@ -16,17 +16,6 @@ pub struct Usage {
     pub bytes_max: u64,
 }
 
-impl From<rscaler_state::Usage> for Usage {
-    fn from(usage: rscaler_state::Usage) -> Self {
-        Usage {
-            what: usage.what.to_string(),
-            count: usage.count as u64,
-            bytes: usage.bytes,
-            bytes_max: usage.bytes_max,
-        }
-    }
-}
-
 /// The size of the fleet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Counts {

@@ -1,16 +1,10 @@
 //! Starts of jobs, and what their runs show.
 
-use rscaler_model::{JobChoices, MachineStage, Name};
-use rscaler_state::{RunExtras, StepPreview};
+use rscaler_model::{JobChoices, JobRun, MachineStage, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::documents::extended::{Extended, LaterFields};
-use crate::objects::target::target_of;
-use crate::{Argument, Arguments, HostOptions, LastRun, Run, Target, When, show_arguments};
-
-/// The most hosts that a plan names for a step.
-const NODES_SHOWN_MAX: usize = 1000;
+use crate::{Argument, Arguments, LastRun, Target, When, show_arguments};
 
 /// What the start of a job chooses.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
@@ -63,7 +57,6 @@ pub struct JobPlan {
 
 /// A step of a plan.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct PlannedStep {
     /// The name of its action.
     #[schema(value_type = Option<String>)]
@@ -94,27 +87,6 @@ pub struct PlannedStep {
     pub problem: Option<String>,
 }
 
-impl From<StepPreview> for PlannedStep {
-    fn from(preview: StepPreview) -> PlannedStep {
-        let (step, problem) = (preview.step, preview.nodes.clone().err());
-        let nodes = preview.nodes.unwrap_or_default();
-        PlannedStep {
-            summary: preview.action.summary(),
-            target: target_of(&step.target),
-            script_chooses: step.target == rscaler_model::Target::Script,
-            count: nodes.len(),
-            nodes: nodes.into_iter().take(NODES_SHOWN_MAX).collect(),
-            left_out: preview.left_out.iter().take(NODES_SHOWN_MAX).map(Into::into).collect(),
-            with: show_arguments(&step.with),
-            when: step.when.into(),
-            approve: step.approval.is_some(),
-            skipped: preview.is_skipped,
-            action: step.action,
-            problem,
-        }
-    }
-}
-
 /// A host that fits the target of a step, and on which the step does not run.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
@@ -128,8 +100,8 @@ pub struct LeftOutNode {
     pub reason: String,
 }
 
-impl From<&rscaler_state::LeftOut> for LeftOutNode {
-    fn from(it: &rscaler_state::LeftOut) -> LeftOutNode {
+impl From<&rscaler_model::LeftOut> for LeftOutNode {
+    fn from(it: &rscaler_model::LeftOut) -> LeftOutNode {
         let reason = match it.stage {
             MachineStage::Leaving => "it is being removed",
             MachineStage::InService => {
@@ -173,58 +145,17 @@ pub struct WebhookAnswer {
     pub ignored: Vec<String>,
 }
 
-/// A run with all its fields.
-pub type RunDocument = Extended<Run, RunNotes>;
-
-/// The further fields of a run.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct RunNotes {
-    /// The job whose steps it has.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub job: Option<Name>,
-    /// With `job`: the values, the ref, the tags and check mode that it was started with.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub started_with: Option<JobRequest>,
-    /// The first 100 hosts that fit the target of a step, but were not in service.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub left_out: Vec<LeftOutNode>,
-    /// How many more there were.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub more_left_out: Option<u32>,
-    /// For each step, the fields of its action that its `details` lack. Only with these, and only if a step has such a field.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub more_details: Vec<HostOptions>,
-    /// Whether the new machines of its cluster get what it has done, in a sentence. Only if that is in question.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub for_new_machines: Option<String>,
-}
-
-impl LaterFields for RunNotes {}
-
-impl From<&RunExtras> for RunNotes {
-    fn from(extras: &RunExtras) -> RunNotes {
-        let started_with = extras.job.as_ref().map(|job| {
-            let JobChoices { reference, tags, skip_tags, check } = job.choices.clone();
-            JobRequest {
-                with: show_arguments(&job.with),
-                cluster: None,
-                node: None,
-                reference,
-                tags,
-                skip_tags,
-                check,
-            }
-        });
-        RunNotes {
-            job: extras.job.as_ref().map(|job| job.name.clone()),
-            started_with,
-            left_out: extras.left_out.iter().map(Into::into).collect(),
-            more_left_out: Some(extras.more_left_out).filter(|count| *count > 0),
-            more_details: Vec::new(),
-            for_new_machines: None,
+impl From<&JobRun> for JobRequest {
+    fn from(job: &JobRun) -> JobRequest {
+        let JobChoices { reference, tags, skip_tags, check } = job.choices.clone();
+        JobRequest {
+            with: show_arguments(&job.with),
+            cluster: None,
+            node: None,
+            reference,
+            tags,
+            skip_tags,
+            check,
         }
     }
 }

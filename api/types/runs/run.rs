@@ -9,7 +9,8 @@ use crate::documents::variants::same_variants;
 use crate::objects::parameter::show_arguments;
 use crate::objects::target::target_of;
 use crate::{
-    Action, Argument, Arguments, Evidence, Labels, OnFailure, Percent, Role, Span, Target, Text, Time, When,
+    Action, Argument, Arguments, Evidence, HostOptions, JobRequest, Labels, LeftOutNode, OnFailure, Percent,
+    Role, Span, Target, Text, Time, When,
 };
 
 /// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of hosts
@@ -193,6 +194,25 @@ pub struct Run {
     /// The version of each project that its steps work in. One that has to be fetched is added when that has happened.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub projects: Vec<crate::UsedProject>,
+    /// The job whose steps it has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub job: Option<Name>,
+    /// With `job`: the values, the ref, the tags and check mode that it was started with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_with: Option<JobRequest>,
+    /// The first 100 hosts that fit the target of a step, but were not in service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<LeftOutNode>,
+    /// How many more there were.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub more_left_out: Option<u32>,
+    /// For each step, the fields of its action that its `details` lack. Only with these, and only if a step has such a field.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub more_details: Vec<HostOptions>,
+    /// Whether the new machines of its cluster get what it has done, in a sentence. Only if that is in question.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub for_new_machines: Option<String>,
 }
 
 /// The state of a run.
@@ -442,6 +462,12 @@ impl Run {
             retry_of: run.retry_of.map(|run| run.0),
             created: run.created.into(),
             finished: run.finished.map(Into::into),
+            job: run.job.as_ref().map(|job| job.name.clone()),
+            started_with: run.job.as_deref().map(Into::into),
+            left_out: run.left_out.iter().map(Into::into).collect(),
+            more_left_out: Some(run.more_left_out).filter(|count| *count > 0),
+            more_details: Vec::new(),
+            for_new_machines: None,
         }
     }
 
@@ -457,6 +483,10 @@ impl Run {
             step.with = show_arguments(&stored.with);
             let (details, stdin_bytes) = action.as_deref().map(details).unzip();
             (step.details, step.stdin_bytes) = (details, stdin_bytes.flatten());
+            shown.more_details.extend(step.details.as_mut().map(HostOptions::take_from));
+        }
+        if shown.more_details.iter().all(|options| *options == HostOptions::default()) {
+            shown.more_details.clear();
         }
         shown
     }

@@ -1,14 +1,12 @@
 pub(super) mod ec2_check;
-pub(super) mod later;
+pub(super) mod trials;
 
-use rscaler_decide::scale::{Held, Verdict};
 use rscaler_model::{MachineSource, Name, Timestamp, Want};
-use rscaler_state::ClusterSize;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::documents::variants::same_variants;
-use super::{Span, Time};
+use super::{ClusterRelease, Span, Time};
 
 /// How many hosts a cluster has and should have, and why.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -51,6 +49,19 @@ pub struct ClusterScaling {
     pub decisions: Vec<ScalingDecision>,
     /// The machines that rscaler has made or makes for it, by the names of their hosts.
     pub machines: Vec<Machine>,
+    /// Its last release, which new machines get before they serve.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<ClusterRelease>,
+    /// The last releases of other jobs, oldest first. New machines get these before that one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_releases: Vec<ClusterRelease>,
+    /// What keeps the policy from doing its work, each in a sentence. The `explanation` has them, too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// Those of the leaving machines that have never served: they have failed on their way, or their orders were withdrawn.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub given_up: Vec<Name>,
 }
 
 /// What a rule of a scaling policy wants.
@@ -229,73 +240,6 @@ impl From<rscaler_model::RuleInput> for RuleWant {
     }
 }
 
-/// Says what a cluster does now and why. `retry` is when it may add a host again after the last one failed.
-pub fn explain(
-    size: ClusterSize,
-    row: &rscaler_model::Scaling,
-    verdict: &Verdict,
-    retry: Timestamp,
-) -> (String, Option<Time>) {
-    let desired = row.desired;
-    if size.coming > 0 || size.leaving > 0 || size.staying() < desired {
-        let mut parts = Vec::new();
-        if size.coming > 0 {
-            parts.push(format!("{} being added", size.coming));
-        }
-        if size.leaving > 0 {
-            parts.push(format!("{} being removed", size.leaving));
-        }
-        let missing = desired.saturating_sub(size.staying());
-        if missing > 0 {
-            parts.push(format!("{missing} missing"));
-        }
-        let text = format!("It should have {}: {}.", nodes(desired), parts.join(", "));
-        let Some(failure) = row.failure.as_ref().filter(|_| missing > 0) else { return (text, None) };
-        let run = failure.run.map_or_else(String::new, |run| format!(" in run {run}"));
-        let why = failure.reason.trim_end_matches('.');
-        return (
-            format!("{text} The last new one failed{run} ({why}), so it waits before it tries again."),
-            Some(retry.into()),
-        );
-    }
-    let wanted = verdict.wants.iter().filter_map(|want| want.nodes());
-    let wanted = wanted.max().unwrap_or(desired);
-    match verdict.held {
-        None if size.serving > desired => {
-            let why = "rscaler removes only hosts whose machine it has made, and that are neither protected nor busy";
-            (format!("It needs only {}, but has {}: {why}.", nodes(desired), size.serving), None)
-        }
-        None => ("It has as many hosts as it needs.".to_string(), None),
-        Some(Held::GrowsAt(at)) => (
-            format!("It needs {}. It grew a moment ago, and waits before it grows again.", nodes(wanted)),
-            Some(at.into()),
-        ),
-        Some(Held::ShrinksAt(at)) => {
-            let to = verdict.low.map_or(wanted, |(_, most)| most);
-            (
-                format!("It needs only {}, and shrinks to {to} if the load stays this low.", nodes(wanted)),
-                Some(at.into()),
-            )
-        }
-        Some(Held::Min(min)) => {
-            (format!("It needs only {}, but must have at least {min}.", nodes(wanted)), None)
-        }
-        Some(Held::Max(max)) => (format!("It needs {}, but may have at most {max}.", nodes(wanted)), None),
-        Some(Held::NoData(rule)) => {
-            (format!("It keeps its size, because rule {} has no data.", rule + 1), None)
-        }
-        Some(Held::Changing) => ("It does not shrink while new hosts warm up.".to_string(), None),
-        Some(Held::Fixed) => {
-            let why = "no host may be removed: each one is busy, is protected, or was added by hand";
-            (format!("It needs only {}, but {why}.", nodes(wanted)), None)
-        }
-    }
-}
-
-fn nodes(count: u32) -> String {
-    if count == 1 { "1 host".to_string() } else { format!("{count} hosts") }
-}
-
 /// How many hosts a cluster should have.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -367,6 +311,12 @@ pub struct ScalingTest {
     /// For each of the next 24 hours, the hosts that were needed in the same hour of earlier weeks. Empty if less than six
     /// days were tested.
     pub forecast: Vec<Forecast>,
+    /// For how many minutes the policy's hosts would have been above a target. `null` if it has no rule of type `target`.
+    #[serde(default)]
+    pub minutes_above_target: Option<f64>,
+    /// The same for the hosts that there were.
+    #[serde(default)]
+    pub real_minutes_above_target: Option<f64>,
 }
 
 /// The most hosts from a time until the next one.

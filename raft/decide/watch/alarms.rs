@@ -31,7 +31,7 @@ impl Watch {
             Some(window) => Some(Held::Maintenance(window)),
             None => {
                 let fired = alarm.and_then(|alarm| alarm.fired);
-                let cooling = fired.is_some_and(|fired| at < fired + self.plan.trigger.cooldown);
+                let cooling = fired.is_some_and(|fired| at < fired + self.plan.cooldown);
                 cooling.then_some(Held::Cooldown)
             }
         };
@@ -46,7 +46,7 @@ impl Watch {
     }
 
     fn window_of(&self, subject: &Subject, env: &impl Environment) -> Option<Name> {
-        env.silences(self.plan.name.as_ref(), &self.plan.trigger.cluster, self.node_of(subject), subject)
+        env.silences(self.plan.name.as_ref(), self.plan.cluster.as_ref(), self.node_of(subject), subject)
     }
 
     fn hold_back(&mut self, unit: &AlarmKey, node: Option<Name>, held: Held, out: &mut Vec<TriggerEvent>) {
@@ -108,12 +108,12 @@ impl Watch {
 
     /// Whether alarms come and go with series, and not with the nodes of a cluster.
     pub(super) fn has_passing_alarms(&self) -> bool {
-        let per = self.plan.trigger.per;
+        let per = self.plan.per;
         per == Per::Series || per == Per::Node && self.plan.mode == Mode::Results
     }
 
     fn kept_until(&self, fired: Timestamp) -> Timestamp {
-        fired + self.plan.trigger.cooldown + PASSING_KEPT
+        fired + self.plan.cooldown + PASSING_KEPT
     }
 
     /// Deletes the passing alarms that have recovered long ago. Returns when the next one is due.
@@ -137,13 +137,11 @@ impl Watch {
     }
 
     /// An alarm that has fired or is held back.
-    #[doc(hidden)]
     pub fn alarm(&self, unit: &AlarmKey) -> Option<&Alarm> {
         self.alarms.get(unit)
     }
 
     /// The subjects of an alarm that have fired and not recovered.
-    #[doc(hidden)]
     pub fn active_of(&self, unit: &AlarmKey) -> impl Iterator<Item = &Subject> + use<'_> {
         self.active.get(unit).into_iter().flatten()
     }
@@ -186,8 +184,7 @@ impl Watch {
         match &alarm.held {
             None => never,
             Some(Held::Cooldown) if is_silent() => {
-                let ready =
-                    alarm.fired.map_or(Timestamp(i64::MIN), |fired| fired + self.plan.trigger.cooldown);
+                let ready = alarm.fired.map_or(Timestamp(i64::MIN), |fired| fired + self.plan.cooldown);
                 ready.min(env.windows_change())
             }
             Some(_) => env.windows_change(),
@@ -200,7 +197,7 @@ impl Watch {
         if alarm.raised {
             return self.release_steps(unit, env, out);
         }
-        let ready = alarm.fired.map(|fired| fired + self.plan.trigger.cooldown);
+        let ready = alarm.fired.map(|fired| fired + self.plan.cooldown);
         let (mut firing, mut at) = (Vec::new(), Timestamp(i64::MIN));
         let mut reason = None;
         for subject in active {
@@ -254,7 +251,7 @@ impl Watch {
     fn release_steps(&mut self, unit: &AlarmKey, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
         let window = |subject: &Subject| {
             let node = self.node_of(subject);
-            env.silences_steps(self.plan.name.as_ref(), &self.plan.trigger.cluster, node, subject)
+            env.silences_steps(self.plan.name.as_ref(), self.plan.cluster.as_ref(), node, subject)
         };
         let free = self.firing(unit).find(|subject| window(subject).is_none()).cloned();
         if let Some(subject) = free {
@@ -348,7 +345,6 @@ impl Watch {
     }
 
     /// What a subject compares now.
-    #[doc(hidden)]
     pub fn present_evidence(&self, subject: &Subject) -> Vec<Evidence> {
         match subject {
             Subject::Cluster { condition } => self.compared(*condition),
@@ -423,7 +419,7 @@ impl Watch {
 
     /// The fresh samples that support a condition most, at most `count`: for `>`, those with the largest values.
     fn telling(&self, position: usize, count: usize) -> Vec<Evidence> {
-        let condition = &self.plan.trigger.conditions[position];
+        let condition = &self.plan.conditions[position];
         let mut samples: Vec<_> = self.fresh(position).collect();
         if samples.is_empty() {
             // There may be no fresh samples: all nodes stopped reporting after the trigger began to fire, or the trigger
@@ -431,7 +427,7 @@ impl Watch {
             samples = self.last_of(position).collect();
         }
         let rises = matches!(condition.op, Operator::Less | Operator::LessOrEqual);
-        if self.plan.trigger.aggregate != Aggregate::Count {
+        if self.plan.aggregate != Aggregate::Count {
             samples.sort_by(|(_, a), (_, b)| {
                 let order = a.value.total_cmp(&b.value);
                 if rises { order } else { order.reverse() }

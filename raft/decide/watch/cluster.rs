@@ -42,15 +42,15 @@ impl Fold {
 impl Watch {
     pub(super) fn judge_cluster(&mut self, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
         let measures = self.measures();
-        let trigger = &self.plan.trigger;
+        let plan = &self.plan;
         let at = self.row.clock;
-        let verdicts: Vec<Verdict> = trigger
+        let verdicts: Vec<Verdict> = plan
             .conditions
             .iter()
             .zip(measures)
             .map(|(condition, measure)| threshold::judge(condition, measure))
             .collect();
-        if trigger.matching == Matching::All && verdicts.len() > 1 {
+        if plan.matching == Matching::All && verdicts.len() > 1 {
             let subject = Subject::Cluster { condition: None };
             self.step_joint(subject, threshold::all(verdicts), at, env, out);
         } else {
@@ -63,7 +63,7 @@ impl Watch {
 
     /// The value of each condition at the time of the cluster's clock. Goes over the series once, in their order.
     pub(super) fn measures(&self) -> Vec<Option<Measure>> {
-        let mut folds = vec![Fold::EMPTY; self.plan.trigger.conditions.len()];
+        let mut folds = vec![Fold::EMPTY; self.plan.conditions.len()];
         for member in self.members.values() {
             let Some(sample) = member.latest else { continue };
             for position in bits(member.conditions) {
@@ -72,14 +72,14 @@ impl Watch {
                 }
             }
         }
-        folds.into_iter().map(|fold| fold.measure(self.plan.trigger.aggregate)).collect()
+        folds.into_iter().map(|fold| fold.measure(self.plan.aggregate)).collect()
     }
 
     /// The conditions of a [`Subject::Cluster`].
     pub(super) fn positions(&self, condition: Option<u8>) -> std::ops::Range<usize> {
         match condition.map(usize::from) {
             Some(position) => position..position + 1,
-            None => 0..self.plan.trigger.conditions.len(),
+            None => 0..self.plan.conditions.len(),
         }
     }
 
@@ -97,7 +97,7 @@ impl Watch {
 
     /// When `count` is evaluated without a new sample, if none comes before; `None` for other aggregates.
     pub(super) fn count_due(&self) -> Option<Timestamp> {
-        if self.plan.trigger.aggregate != Aggregate::Count || self.plan.mode != Mode::Cluster {
+        if self.plan.aggregate != Aggregate::Count || self.plan.mode != Mode::Cluster {
             return None;
         }
         // Once in every interval, but not in the first three intervals of a trigger: the nodes may not have reported yet.

@@ -19,8 +19,8 @@ impl Watch {
         if let Touched::Some(touched) = &mut self.touched {
             touched.insert(node.clone());
         }
-        if let NoData::FireAfter(after) = self.plan.trigger.no_data {
-            let conditions = 0..self.plan.trigger.conditions.len();
+        if let NoData::FireAfter(after) = self.plan.no_data {
+            let conditions = 0..self.plan.conditions.len();
             let mut silences =
                 conditions.map(|p| Subject::Silence { condition: to_u8(p), node: Some(node.clone()) });
             // The change may mean that the counter is no longer measured on the node. Then its data is no longer missing.
@@ -64,7 +64,7 @@ impl Watch {
             .take_while(|s| matches!(s, Subject::Place { node: of, .. } if of == node))
             .cloned()
             .collect();
-        let conditions = 0..self.plan.trigger.conditions.len();
+        let conditions = 0..self.plan.conditions.len();
         gone.extend(conditions.map(|p| Subject::Silence { condition: to_u8(p), node: Some(node.clone()) }));
         for subject in gone {
             self.drop_subject(&subject, at, out);

@@ -75,8 +75,8 @@ use std::time::Duration;
 use super::hold;
 use super::threshold::{self, Measure};
 use rscaler_model::{
-    Aggregate, Alarm, Evidence, Matching, Name, Per, Phase, SeriesId, SeriesKey, Subject, SubjectReport,
-    SubjectState, Timestamp, Trigger, Watched, cluster_of_place, key_for,
+    Aggregate, Alarm, Condition, Evidence, Matching, Name, NoData, Per, Phase, SeriesId, SeriesKey, Subject,
+    SubjectReport, SubjectState, Timestamp, Trigger, Watched, cluster_of_place, key_for,
 };
 
 /// How long a subject without samples is remembered.
@@ -107,27 +107,25 @@ pub trait Environment {
     fn steps_silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
         self.silenced(trigger, cluster, node)
     }
-    /// Like [`Environment::silenced`], but also a window for the labels of the subject's alert.
-    #[doc(hidden)]
+    /// Like [`Environment::silenced`], but also a window for the labels of the subject's alert. An expression has no `cluster`.
     fn silences(
         &self,
         trigger: Option<&Name>,
-        cluster: &Name,
+        cluster: Option<&Name>,
         node: Option<&Name>,
         _: &Subject,
     ) -> Option<Name> {
-        self.silenced(trigger, cluster, node)
+        self.silenced(trigger, cluster?, node)
     }
     /// The same for [`Environment::steps_silenced`].
-    #[doc(hidden)]
     fn silences_steps(
         &self,
         trigger: Option<&Name>,
-        cluster: &Name,
+        cluster: Option<&Name>,
         node: Option<&Name>,
         _: &Subject,
     ) -> Option<Name> {
-        self.steps_silenced(trigger, cluster, node)
+        self.steps_silenced(trigger, cluster?, node)
     }
     /// When the next maintenance window begins or ends. If that is not known, any earlier time will do.
     fn windows_change(&self) -> Timestamp {
@@ -200,12 +198,20 @@ enum Mode {
     Results,
 }
 
-/// A trigger, with the intervals of its counters.
+/// What a watch needs of a trigger, with the intervals of its counters.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Plan {
     /// `None` if the trigger is only tried out.
     name: Option<Name>,
-    trigger: Trigger,
+    /// `None` for an expression: each of its results has its own cluster, which the environment knows.
+    cluster: Option<Name>,
+    conditions: Vec<Condition>,
+    matching: Matching,
+    aggregate: Aggregate,
+    no_data: NoData,
+    hold: Duration,
+    per: Per,
+    cooldown: Duration,
     /// The interval of each condition's counter.
     intervals: Vec<Duration>,
     mode: Mode,
@@ -218,16 +224,24 @@ pub struct Plan {
 impl Plan {
     /// A plan for `trigger`; `interval` gives the interval of a counter.
     pub fn new(trigger: &Trigger, interval: impl Fn(&Name) -> Duration) -> Plan {
-        let mode = match (trigger.aggregate, trigger.matching) {
-            (Aggregate::Each, Matching::All) if trigger.conditions.len() > 1 => Mode::Places,
-            (Aggregate::Each, _) => Mode::Single,
-            _ => Mode::Cluster,
+        let conditions = trigger.conditions();
+        let mode = match conditions {
+            None => Mode::Results,
+            Some(it) if it.aggregate != Aggregate::Each => Mode::Cluster,
+            Some(it) if it.matching == Matching::All && it.when.len() > 1 => Mode::Places,
+            Some(_) => Mode::Single,
         };
-        let intervals = trigger.conditions.iter().map(|c| interval(&c.counter)).collect();
         Plan {
             name: None,
-            trigger: trigger.clone(),
-            intervals,
+            cluster: conditions.map(|it| it.cluster.clone()),
+            conditions: trigger.when().to_vec(),
+            matching: conditions.map_or(Matching::Any, |it| it.matching),
+            aggregate: conditions.map_or(Aggregate::Each, |it| it.aggregate),
+            no_data: conditions.map_or(NoData::Ignore, |it| it.no_data),
+            hold: trigger.hold,
+            per: trigger.per,
+            cooldown: trigger.cooldown,
+            intervals: trigger.when().iter().map(|condition| interval(&condition.counter)).collect(),
             mode,
             may_read_cluster: false,
             answer_for_all: 0,
@@ -247,10 +261,9 @@ impl Plan {
     }
 
     /// The same plan, in which a sample of one of these counters shows that no data is missing on any node.
-    #[doc(hidden)]
     #[must_use]
     pub fn answering_for_all(self, is_such: impl Fn(&Name) -> bool) -> Plan {
-        let such = self.trigger.conditions.iter().enumerate().filter(|(_, it)| is_such(&it.counter));
+        let such = self.conditions.iter().enumerate().filter(|(_, it)| is_such(&it.counter));
         Plan { answer_for_all: such.fold(0, |bits, (position, _)| bits | 1 << position), ..self }
     }
 
@@ -264,12 +277,12 @@ impl Plan {
 
     /// The conditions that read a series, as bits.
     fn conditions_on(&self, key: &SeriesKey) -> u16 {
-        let reads = |(position, condition): (usize, &rscaler_model::Condition)| {
+        let reads = |(position, condition): (usize, &Condition)| {
             let hit = condition.counter.as_str() == &*key.counter
                 && condition.instance.as_ref().is_none_or(|i| key.instance.as_deref() == Some(i));
             if hit { 1 << position } else { 0 }
         };
-        self.trigger.conditions.iter().enumerate().map(reads).fold(0, |mask, bit| mask | bit)
+        self.conditions.iter().enumerate().map(reads).fold(0, |mask, bit| mask | bit)
     }
 }
 
@@ -380,7 +393,8 @@ impl Watch {
         let key = &key.shown();
         let conditions = self.plan.conditions_on(key);
         let node = self.nodes.get_key_value(&*key.node).map(|(name, _)| name.clone());
-        let is_of_cluster = cluster_of_place(&key.node) == Some(self.plan.trigger.cluster.as_str());
+        let is_of_cluster =
+            self.plan.cluster.as_ref().is_some_and(|it| cluster_of_place(&key.node) == Some(it.as_str()));
         let series = match self.nodes.get_mut(&*key.node) {
             _ if conditions == 0 => return false,
             Some(place) => &mut place.series,
@@ -444,7 +458,7 @@ impl Watch {
     }
 
     fn belongs(&self, subject: &Subject) -> bool {
-        let reads = |condition: u8| usize::from(condition) < self.plan.trigger.conditions.len();
+        let reads = |condition: u8| usize::from(condition) < self.plan.conditions.len();
         match (subject, self.plan.mode) {
             (Subject::Series { condition, series }, Mode::Single) => {
                 self.members.get(series).is_some_and(|m| m.conditions & (1 << condition) != 0)
@@ -491,10 +505,8 @@ impl Watch {
         match self.plan.mode {
             Mode::Single => {
                 for position in bits(conditions) {
-                    let verdict = threshold::judge(
-                        &self.plan.trigger.conditions[position],
-                        Some(Measure::Value(sample.value)),
-                    );
+                    let verdict =
+                        threshold::judge(&self.plan.conditions[position], Some(Measure::Value(sample.value)));
                     let gap = hold::gap(last, sample.at, self.plan.intervals[position]);
                     let subject = Subject::Series { condition: to_u8(position), series: id };
                     self.step(subject, verdict, sample.at, gap, env, out);
@@ -604,15 +616,14 @@ impl Watch {
     }
 
     fn is_per_node(&self) -> bool {
-        self.plan.trigger.per == Per::Node && self.plan.mode != Mode::Cluster
+        self.plan.per == Per::Node && self.plan.mode != Mode::Cluster
     }
 
     /// The alarm that a subject belongs to.
-    #[doc(hidden)]
     pub fn unit_of(&self, subject: &Subject) -> AlarmKey {
         match subject {
             _ if self.is_per_node() => self.node_of(subject).cloned(),
-            _ if self.plan.trigger.per != Per::Series => None,
+            _ if self.plan.per != Per::Series => None,
             // The id of a series changes when the clock is set back.
             Subject::Series { series, .. } => Some(key_for(&*self.members.get(series)?.key)),
             _ => Some(key_for(subject)),
@@ -620,7 +631,6 @@ impl Watch {
     }
 
     /// The node that a subject is about.
-    #[doc(hidden)]
     pub fn node_of<'a>(&'a self, subject: &'a Subject) -> Option<&'a Name> {
         match subject {
             Subject::Series { series, .. } => self.members.get(series)?.node.as_ref(),
@@ -639,14 +649,13 @@ impl Watch {
                 self.active.remove(&unit);
             }
         }
-        if let Some(node) = self.node_of(subject).filter(|_| self.plan.trigger.per == Per::Series).cloned() {
+        if let Some(node) = self.node_of(subject).filter(|_| self.plan.per == Per::Series).cloned() {
             self.changed.recovered.insert(unit.clone(), node);
         }
         self.recover(&unit, at, out);
     }
 
     /// With `per: series`: the node of an alarm that has recovered since the changes were last drained.
-    #[doc(hidden)]
     pub fn node_of_recovered(&self, unit: &AlarmKey) -> Option<&Name> {
         self.changed.recovered.get(unit)
     }

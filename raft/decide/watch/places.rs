@@ -42,7 +42,7 @@ impl Watch {
             if !fresh || sample.at < self.row.from {
                 return Verdict::NoData;
             }
-            let condition = &self.plan.trigger.conditions[position];
+            let condition = &self.plan.conditions[position];
             threshold::judge(condition, Some(Measure::Value(sample.value)))
         });
         let verdict = threshold::all(verdicts);
@@ -52,7 +52,7 @@ impl Watch {
 
     /// For each condition, its series on a node that have samples, by their JVM and instance.
     fn spots(&self, node: &Name) -> Vec<BTreeMap<Spot, (SeriesId, Sample)>> {
-        let conditions = &self.plan.trigger.conditions;
+        let conditions = &self.plan.conditions;
         let mut spots = vec![BTreeMap::<Spot, (SeriesId, Sample)>::new(); conditions.len()];
         let Some(place) = self.nodes.get(node) else { return spots };
         for (id, member) in self.members_of(place) {

@@ -62,9 +62,9 @@ impl Watch {
             alarms.sort_unstable_by_key(|(node, _)| *node);
         }
         let alarms = alarms.into_iter().map(|(node, alarm)| {
-            let until = alarm.fired.map(|fired| fired + self.plan.trigger.cooldown);
+            let until = alarm.fired.map(|fired| fired + self.plan.cooldown);
             let cooldown_until = until.filter(|until| *until > wall);
-            let node = match self.plan.trigger.per {
+            let node = match self.plan.per {
                 Per::Series => self.active_of(node).next().and_then(|subject| self.node_of(subject)),
                 _ => node.as_ref(),
             };
@@ -111,8 +111,8 @@ impl Watch {
 
     /// The subjects of a trigger whose `aggregate` is over the cluster.
     pub(super) fn over_cluster(&self) -> Vec<Subject> {
-        let count = self.plan.trigger.conditions.len();
-        if self.plan.trigger.matching == Matching::All && count > 1 {
+        let count = self.plan.conditions.len();
+        if self.plan.matching == Matching::All && count > 1 {
             vec![Subject::Cluster { condition: None }]
         } else {
             (0..count).map(|p| Subject::Cluster { condition: Some(to_u8(p)) }).collect()
@@ -153,10 +153,8 @@ impl Watch {
     fn held(&self, subject: &Subject, at: Option<Timestamp>) -> Duration {
         let Some(SubjectState { phase, .. }) = self.tracked.get(subject) else { return Duration::ZERO };
         match (phase, at) {
-            (Phase::Pending { since, gaps }, Some(at)) => {
-                hold::held(*since, *gaps, at).min(self.plan.trigger.hold)
-            }
-            (Phase::Firing { .. } | Phase::Recovering { .. }, _) => self.plan.trigger.hold,
+            (Phase::Pending { since, gaps }, Some(at)) => hold::held(*since, *gaps, at).min(self.plan.hold),
+            (Phase::Firing { .. } | Phase::Recovering { .. }, _) => self.plan.hold,
             _ => Duration::ZERO,
         }
     }

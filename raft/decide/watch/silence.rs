@@ -27,7 +27,7 @@ impl Watch {
     /// For each condition, the time of the newest sample that stands for all nodes.
     fn heard_for_all(&self) -> Vec<Option<Timestamp>> {
         let heard = |position| self.plan.answers_for_all(position).then(|| self.last_heard(position, None));
-        (0..self.plan.trigger.conditions.len()).map(|position| heard(position).flatten()).collect()
+        (0..self.plan.conditions.len()).map(|position| heard(position).flatten()).collect()
     }
 
     /// Since when a condition has no data: the time of its newest sample, or since when it could have had one.
@@ -48,7 +48,7 @@ impl Watch {
     }
 
     pub(super) fn begin_silences(&mut self, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
-        let NoData::FireAfter(after) = self.plan.trigger.no_data else {
+        let NoData::FireAfter(after) = self.plan.no_data else {
             self.silence_due = Timestamp(i64::MAX);
             return;
         };
@@ -61,7 +61,7 @@ impl Watch {
         let of_all = self.heard_for_all();
         for subject in self.silences() {
             let Subject::Silence { condition, node } = &subject else { continue };
-            let counter = &self.plan.trigger.conditions[usize::from(*condition)].counter;
+            let counter = &self.plan.conditions[usize::from(*condition)].counter;
             let is_measured = node.as_ref().is_none_or(|node| env.is_measured(counter, node));
             match (is_measured, self.tracked.contains_key(&subject)) {
                 (true, true) | (false, false) => {}
@@ -96,10 +96,10 @@ impl Watch {
 
     /// All subjects for missing data, in their order.
     pub(super) fn silences(&self) -> Vec<Subject> {
-        if self.plan.trigger.no_data == NoData::Ignore {
+        if self.plan.no_data == NoData::Ignore {
             return Vec::new();
         }
-        let positions = 0..self.plan.trigger.conditions.len();
+        let positions = 0..self.plan.conditions.len();
         match self.plan.mode {
             Mode::Cluster => {
                 positions.map(|p| Subject::Silence { condition: to_u8(p), node: None }).collect()
@@ -123,7 +123,7 @@ impl Watch {
         env: &impl Environment,
         out: &mut Vec<TriggerEvent>,
     ) {
-        let NoData::FireAfter(after) = self.plan.trigger.no_data else { return };
+        let NoData::FireAfter(after) = self.plan.no_data else { return };
         if at + after <= env.wall() {
             return;
         }
@@ -148,7 +148,7 @@ impl Watch {
     /// no samples while other instances of its counter on the same node have some, no data is missing: the instance no
     /// longer exists.
     pub(super) fn without_data(&self, env: &impl Environment) -> BTreeMap<Subject, Data> {
-        let (wall, conditions) = (env.wall(), &self.plan.trigger.conditions);
+        let (wall, conditions) = (env.wall(), &self.plan.conditions);
         // No samples can be expected from before this time. After a pause of the control plane, the first new samples are
         // awaited, whatever came before.
         let begin = self.row.from.max(env.resumed());
@@ -214,7 +214,7 @@ impl Watch {
                 if at.is_none() && !unheard[position].iter().any(is_read) {
                     note(&mut std::iter::once(silence(None)), data(position, None, begin));
                 }
-            } else if self.plan.trigger.aggregate != Aggregate::Count {
+            } else if self.plan.aggregate != Aggregate::Count {
                 let reads = |subject: &Subject| match subject {
                     Subject::Cluster { condition } => self.positions(*condition).contains(&position),
                     _ => false,
@@ -234,7 +234,7 @@ impl Watch {
 
     /// A key that stands for all series of a condition on a node or, without a node, in the cluster.
     pub(super) fn key_over(&self, condition: usize, node: Option<&Name>) -> SeriesKey {
-        let condition = &self.plan.trigger.conditions[condition];
+        let condition = &self.plan.conditions[condition];
         SeriesKey {
             counter: Arc::clone(condition.counter.as_arc()),
             node: node.map_or_else(|| Arc::from(""), |node| Arc::clone(node.as_arc())),

@@ -37,7 +37,7 @@ impl Watch {
         if verdict == Verdict::NoData || (was == Phase::Ok && verdict != Verdict::Holds) {
             return;
         }
-        let phase = hold::advance(was, verdict, at, gap, self.plan.trigger.hold);
+        let phase = hold::advance(was, verdict, at, gap, self.plan.hold);
         let several = !matches!(subject, Subject::Series { .. });
         let seen = match (phase, verdict) {
             (Phase::Pending { .. }, Verdict::Holds) if several => Some(at),

@@ -9,7 +9,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::replay::replay;
 use rscaler_model::{
-    Condition, Data, Held, NoData, OnFailure, Operator, Per, Standing, Step, Target, TriggerReport,
+    Condition, Conditions, Data, Held, NoData, OnFailure, Operator, Per, Standing, Step, Target,
+    TriggerReport, TriggerSource,
 };
 
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -27,23 +28,21 @@ fn over(counter: &str, threshold: f64) -> Condition {
 }
 
 fn trigger(change: impl FnOnce(&mut Trigger)) -> Trigger {
-    let mut trigger = Trigger {
-        notify: Default::default(),
+    let conditions = Conditions {
         cluster: name("web"),
-        conditions: vec![over("load1", 4.0)],
+        when: vec![over("load1", 4.0)],
         matching: Matching::Any,
-        hold: Duration::ZERO,
         aggregate: Aggregate::Each,
-        per: Per::Trigger,
-        cooldown: Duration::ZERO,
         no_data: NoData::Ignore,
-        enabled: true,
+    };
+    let mut trigger = Trigger {
         steps: vec![Step {
             action: name("tidy"),
             target: Target::Cluster,
             on_failure: OnFailure::Stop,
             options: Default::default(),
         }],
+        ..Trigger::new(TriggerSource::Conditions(conditions))
     };
     change(&mut trigger);
     trigger
@@ -289,7 +288,7 @@ fn a_gap_neither_breaks_the_hold_nor_fills_it() {
 
 #[test]
 fn within_the_recovery_band_it_neither_recovers_nor_fires_again() {
-    let mut rig = Rig::load(trigger(|t| t.conditions[0].recover = Some(3.0)), &["web01"]);
+    let mut rig = Rig::load(trigger(|t| t.conditions_mut().when[0].recover = Some(3.0)), &["web01"]);
     rig.samples(0, 10, &[5.0, 3.5]);
     assert_eq!(rig.phases(), ["recovering"]);
     rig.samples(0, 30, &[5.0, 3.1, 3.0, 3.5]);
@@ -360,7 +359,7 @@ fn samples_from_before_the_trigger_are_not_judged() {
 #[test]
 fn any_judges_each_condition_by_itself() {
     let two = trigger(|t| {
-        t.conditions.push(Condition { op: Operator::Less, ..over("load1", 1.0) });
+        t.conditions_mut().when.push(Condition { op: Operator::Less, ..over("load1", 1.0) });
         t.hold = secs(20);
     });
     let mut rig = Rig::load(two, &["web01"]);
@@ -372,8 +371,9 @@ fn any_judges_each_condition_by_itself() {
 
 #[test]
 fn an_instance_is_watched_alone_where_the_condition_names_it() {
-    let root =
-        trigger(|t| t.conditions = vec![Condition { instance: Some("/".into()), ..over("disk", 90.0) }]);
+    let root = trigger(|t| {
+        t.conditions_mut().when = vec![Condition { instance: Some("/".into()), ..over("disk", 90.0) }]
+    });
     let mut rig = Rig::new(root, &["web01"], &[("disk", "web01", "/"), ("disk", "web01", "/var")]);
     rig.sample(1, 10, 99.0);
     assert!(rig.story().is_empty());
@@ -383,8 +383,8 @@ fn an_instance_is_watched_alone_where_the_condition_names_it() {
 
 fn both(change: impl FnOnce(&mut Trigger)) -> Trigger {
     trigger(|t| {
-        t.conditions = vec![over("load1", 4.0), over("mem", 90.0)];
-        t.matching = Matching::All;
+        t.conditions_mut().when = vec![over("load1", 4.0), over("mem", 90.0)];
+        t.conditions_mut().matching = Matching::All;
         change(t);
     })
 }
@@ -407,8 +407,8 @@ fn conditions_pair_by_instance_and_one_without_counts_for_each() {
     let series =
         [("load1", "web01", ""), ("disk", "web01", "/"), ("disk", "web01", "/var"), ("busy", "web01", "/")];
     let three = trigger(|t| {
-        t.conditions = vec![over("load1", 4.0), over("disk", 90.0), over("busy", 50.0)];
-        t.matching = Matching::All;
+        t.conditions_mut().when = vec![over("load1", 4.0), over("disk", 90.0), over("busy", 50.0)];
+        t.conditions_mut().matching = Matching::All;
     });
     let mut rig = Rig::new(three, &["web01"], &series);
     rig.sample(0, 10, 5.0).sample(2, 10, 95.0).sample(1, 10, 10.0).sample(3, 10, 60.0).until(12);
@@ -421,9 +421,9 @@ fn conditions_pair_by_instance_and_one_without_counts_for_each() {
 #[test]
 fn a_condition_that_names_its_instance_pairs_with_all_of_the_node() {
     let two = trigger(|t| {
-        t.conditions =
+        t.conditions_mut().when =
             vec![over("disk", 90.0), Condition { instance: Some("eth0".into()), ..over("net", 10.0) }];
-        t.matching = Matching::All;
+        t.conditions_mut().matching = Matching::All;
     });
     let mut rig = Rig::new(two, &["web01"], &[("disk", "web01", "/"), ("net", "web01", "eth0")]);
     rig.sample(0, 10, 95.0).sample(1, 10, 20.0).until(12);
@@ -460,8 +460,8 @@ fn a_second_is_judged_as_a_whole_in_whatever_order_it_comes() {
 
 fn over_cluster(aggregate: Aggregate, threshold: f64) -> Trigger {
     trigger(|t| {
-        t.aggregate = aggregate;
-        t.conditions[0].threshold = threshold;
+        t.conditions_mut().aggregate = aggregate;
+        t.conditions_mut().when[0].threshold = threshold;
     })
 }
 
@@ -541,8 +541,8 @@ fn one_sample_of_one_node_is_judged_an_interval_later_without_another() {
 #[test]
 fn count_sees_that_all_are_silent() {
     let few = trigger(|t| {
-        t.aggregate = Aggregate::Count;
-        t.conditions = vec![Condition { op: Operator::Less, ..over("load1", 2.0) }];
+        t.conditions_mut().aggregate = Aggregate::Count;
+        t.conditions_mut().when = vec![Condition { op: Operator::Less, ..over("load1", 2.0) }];
     });
     let mut rig = Rig::load(few, &["web01", "web02"]);
     rig.until(100);
@@ -561,7 +561,8 @@ fn count_sees_that_all_are_silent() {
 #[test]
 fn all_over_a_cluster_compares_both_values() {
     let series = [("load1", "web01", ""), ("mem", "web02", "")];
-    let mut rig = Rig::new(both(|t| t.aggregate = Aggregate::Max), &["web01", "web02"], &series);
+    let mut rig =
+        Rig::new(both(|t| t.conditions_mut().aggregate = Aggregate::Max), &["web01", "web02"], &series);
     for at in [10, 20, 30] {
         rig.sample(0, at, 5.0).sample(1, at, if at == 30 { 95.0 } else { 50.0 });
     }
@@ -620,7 +621,7 @@ fn a_host_that_went_silent_leaves_its_trigger_without_data() {
 
 #[test]
 fn an_instance_that_is_gone_is_not_missing_data() {
-    let full = trigger(|t| t.conditions = vec![over("disk", 90.0)]);
+    let full = trigger(|t| t.conditions_mut().when = vec![over("disk", 90.0)]);
     let mut rig = Rig::new(full, &["web01"], &[("disk", "web01", "/"), ("disk", "web01", "/mnt")]);
     rig.sample(0, 10, 1.0).sample(1, 10, 1.0).sample(0, 100, 1.0);
     assert_eq!(rig.report_at(100).standing(), Standing::Ok);
@@ -691,7 +692,7 @@ fn the_samples_that_say_most_are_the_evidence() {
 
 fn silence(change: impl FnOnce(&mut Trigger)) -> Trigger {
     trigger(|t| {
-        t.no_data = NoData::FireAfter(secs(60));
+        t.conditions_mut().no_data = NoData::FireAfter(secs(60));
         change(t);
     })
 }
@@ -734,7 +735,8 @@ fn one_instance_of_many_that_goes_is_not_missed_unless_it_is_named() {
     let series = [("disk", "web01", "/"), ("disk", "web01", "/mnt")];
     for (instance, expected) in [(None, 0), (Some("/mnt"), 1)] {
         let watched = silence(|t| {
-            t.conditions = vec![Condition { instance: instance.map(String::from), ..over("disk", 90.0) }];
+            t.conditions_mut().when =
+                vec![Condition { instance: instance.map(String::from), ..over("disk", 90.0) }];
         });
         let mut rig = Rig::new(watched, &["web01"], &series);
         rig.sample(1, 10, 1.0);
@@ -845,17 +847,19 @@ fn any_trigger() -> impl Strategy<Value = Trigger> {
             trigger(|t| {
                 let recover = recover.then_some(2.0);
                 let mem = Condition { recover, ..over("mem", 3.0) };
-                t.conditions = vec![Condition { recover, ..over("load1", 4.0) }, mem];
-                t.conditions.truncate(conditions);
+                t.conditions_mut().when = vec![Condition { recover, ..over("load1", 4.0) }, mem];
+                t.conditions_mut().when.truncate(conditions);
                 if named == 1 {
-                    t.conditions[0] = Condition { instance: Some("a".into()), ..over("load1", 4.0) };
+                    t.conditions_mut().when[0] =
+                        Condition { instance: Some("a".into()), ..over("load1", 4.0) };
                 }
-                t.matching = if all { Matching::All } else { Matching::Any };
-                t.aggregate = aggregate;
+                t.conditions_mut().matching = if all { Matching::All } else { Matching::Any };
+                t.conditions_mut().aggregate = aggregate;
                 t.per = if per_node { Per::Node } else { Per::Trigger };
                 t.hold = secs(hold);
                 t.cooldown = secs(cooldown);
-                t.no_data = if no_data { NoData::FireAfter(secs(25)) } else { NoData::Ignore };
+                t.conditions_mut().no_data =
+                    if no_data { NoData::FireAfter(secs(25)) } else { NoData::Ignore };
             })
         },
     )

@@ -66,7 +66,7 @@ impl BackupPlan {
     }
 
     /// The credentials, in the order of [`ObjectContent::credentials`].
-    pub(crate) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+    pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         match &mut self.destination {
             BackupDestination::Bucket(bucket) => vec![&mut bucket.credentials],
             BackupDestination::Directory(_) => Vec::new(),

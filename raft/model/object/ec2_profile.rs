@@ -91,7 +91,7 @@ pub enum Ec2Address {
 
 impl Ec2Profile {
     /// The credentials, in the order of [`ObjectContent::credentials`].
-    pub(crate) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+    pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         vec![&mut self.credentials]
     }
 }

@@ -97,8 +97,26 @@ impl Job {
         steps
     }
 
-    pub(crate) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+    /// The credentials, in the order of [`ObjectContent::credentials`].
+    pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         self.webhook.iter_mut().map(|webhook| &mut webhook.secret).collect()
+    }
+}
+
+/// A job that a trigger or a schedule runs.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct JobCall {
+    /// The name of the job.
+    pub name: Name,
+    /// Values for its parameters.
+    pub with: Arguments,
+}
+
+impl JobCall {
+    pub(super) fn refer(&self, references: &mut References) {
+        references.add("/job", Kind::Job, &self.name);
+        Step::refer_beside_action("", &Target::Nowhere, &self.with, references);
     }
 }
 
@@ -121,7 +139,8 @@ impl ObjectContent for Job {
 
     fn check(&self, errors: &mut ValidationErrors) {
         errors.require(!self.steps.is_empty(), "/steps", "give 1 to 64 steps");
-        errors.require(Step::naming_job(&self.steps).is_none(), "/steps", "a job can't name another job");
+        let names_job = self.steps.first().is_some_and(|step| step.target == Target::Job);
+        errors.require(!names_job, "/steps", "a job can't name another job");
         Step::check_all(&self.steps, errors);
         Parameter::check_all(&self.parameters, is_free_variable, errors);
         let is_for_members = |step: &Step| {

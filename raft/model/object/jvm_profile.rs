@@ -57,7 +57,7 @@ impl JvmTransport {
 
 impl JvmProfile {
     /// The credentials, in the order of [`ObjectContent::credentials`].
-    pub(crate) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+    pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         vec![&mut self.password, &mut self.trust_store_password]
     }
 }

@@ -4,9 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent, Times};
 use crate::level::{ALERTS, FIRST, WINDOW_PARTS};
-use crate::{
-    DAY, KIB, LabelSelector, Leveled, Name, References, Timestamp, ValidationErrors, old_forms, stored,
-};
+use crate::{DAY, KIB, LabelSelector, Name, References, Timestamp, ValidationErrors, old_forms, stored};
 
 /// A period in which triggers do not fire, and remind nobody of what has fired before.
 #[stored(fields = 4)]
@@ -23,6 +21,9 @@ pub struct MaintenanceWindow {
     /// If set, triggers do fire, and the window holds back only this.
     #[since(WINDOW_PARTS, within = scope as old_forms::ScopeAndPart)]
     pub only: Option<WindowPart>,
+    /// If set, it is open only at these times between `from` and `to`.
+    #[since(ALERTS, old_form)]
+    pub recurrence: Option<Recurrence>,
 }
 
 /// One of the two things that follow when a trigger fires.
@@ -52,24 +53,15 @@ pub enum WindowScope {
     Alerts(LabelSelector),
 }
 
-/// A window that opens again and again. The leader enters its next opening into the log, because peers may know different
+/// How a window opens again and again. The leader enters its next opening into the log, because peers may know different
 /// rules for time zones.
-#[stored(fields = 3)]
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct RecurringWindow {
-    /// What it holds back. It is never open before `from` or after `to`.
-    pub window: MaintenanceWindow,
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Recurrence {
     /// When it opens.
     pub times: Times,
-    /// How long it then stays open.
+    /// How long it then stays open (`for`).
     pub length: Duration,
-}
-
-impl MaintenanceWindow {
-    /// The feature level that a peer must support to read it.
-    pub fn level(&self) -> u16 {
-        self.feature_level()
-    }
 }
 
 impl ObjectContent for MaintenanceWindow {
@@ -98,24 +90,8 @@ impl ObjectContent for MaintenanceWindow {
         let is_all = matches!(&self.scope, WindowScope::Alerts(labels) if labels.0.is_empty());
         errors.require(!is_all, "/alert_labels", "give at least one condition, such as `mountpoint=/var`");
         errors.require(self.reason.len() <= 1024, "/reason", "at most 1024 bytes");
-    }
-}
-
-impl ObjectContent for RecurringWindow {
-    fn info() -> KindInfo {
-        KindInfo { level: ALERTS, ..MaintenanceWindow::info() }
-    }
-
-    fn first_form(&self) -> Option<&dyn ObjectContent> {
-        Some(&self.window)
-    }
-
-    fn refer(&self, references: &mut References) {
-        self.window.refer(references);
-    }
-
-    fn check(&self, errors: &mut ValidationErrors) {
-        self.window.check(errors);
-        errors.duration("/for", self.length, Duration::from_secs(1), DAY * 31);
+        if let Some(recurrence) = &self.recurrence {
+            errors.duration("/for", recurrence.length, Duration::from_secs(1), DAY * 31);
+        }
     }
 }

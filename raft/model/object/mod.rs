@@ -1,7 +1,7 @@
 //! Configuration objects: what users write.
 //!
 //! Each kind of object has its own file or folder here, which implements [`ObjectContent`]. To add a kind, add such a file,
-//! and a line in `kinds!` and in `specs!`.
+//! a line in `kinds!`, and a variant of [`Spec`].
 
 mod action;
 mod backup_plan;
@@ -10,8 +10,6 @@ mod counter;
 mod dashboard;
 mod ec2_options;
 mod ec2_profile;
-mod extended_policy;
-mod extended_trigger;
 mod file;
 mod group;
 mod identity_provider;
@@ -38,6 +36,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::action::EncodedActionKind;
 pub use self::action::*;
 pub use self::backup_plan::{BackupBucket, BackupDestination, BackupPlan};
 pub use self::cluster::{Cluster, FollowedTag};
@@ -52,36 +51,40 @@ pub use self::counter::{ClusterSelector, Counter, CounterSource, JmxCounter, Par
 pub use self::dashboard::Dashboard;
 pub use self::ec2_options::{Ec2DiskOptions, Ec2Options};
 pub use self::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile};
-pub use self::extended_policy::{ExtendedPolicy, Measured, PolicyOptions, Purpose, is_share};
-pub use self::extended_trigger::{
-    Brakes, ExpressionTrigger, ExtendedTrigger, GiveUp, TriggerSource, TriggerView,
-};
 pub use self::file::File;
 pub use self::group::Group;
 pub use self::identity_provider::IdentityProvider;
-pub use self::job::{Job, JobWebhook, matches_any};
+pub use self::job::{Job, JobCall, JobWebhook, matches_any};
 pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::machine_profile::{MachineProfile, Supply};
-pub use self::maintenance_window::{MaintenanceWindow, RecurringWindow, WindowPart, WindowScope};
+pub use self::maintenance_window::{MaintenanceWindow, Recurrence, WindowPart, WindowScope};
 pub use self::node::Node;
 pub use self::project::{GitSource, Project, SyncPolicy};
 pub use self::remote_store::RemoteStore;
 pub use self::rule::{RecordCounter, Rule, StoredRule};
-pub use self::scaling_policy::{ScalingChange, ScalingMeasure, ScalingPolicy, ScalingRule};
+pub(crate) use self::scaling_policy::measure::ScalingMeasureFields;
+pub use self::scaling_policy::measure::{
+    HostMeasure, MeasureSource, Measured, Purpose, ScalingMeasure, is_share,
+};
+pub use self::scaling_policy::{ScalingChange, ScalingPolicy, ScalingRule};
 pub use self::schedule::{Missed, Overlap, Schedule, Times};
 pub use self::secret::Secret;
 pub use self::ssh_profile::{HostKeyPolicy, SshOptions, SshProfile};
 pub use self::token::{FederatedLogin, Token, TokenHash};
-pub use self::trigger::{Aggregate, Condition, Matching, NoData, Operator, Per, Trigger};
+pub use self::trigger::conditions::{Aggregate, Condition, Conditions, Matching, NoData, Operator};
+pub(crate) use self::trigger::{EncodedTrigger, TriggerFields};
+pub use self::trigger::{Expression, GiveUp, Per, Trigger, TriggerSource};
 pub use self::user::{PasswordHash, PasswordMark, User};
-use super::{Actor, Credential, Name, References, Timestamp, ValidationErrors, stored};
+use super::{
+    Actor, Credential, Name, References, Step, Timestamp, ValidationErrors, level, old_forms, stored,
+};
 
 /// 1,024 bytes.
 pub const KIB: usize = 1 << 10;
 /// 1,024 KiB.
 pub const MIB: usize = 1 << 20;
 
-/// Declares [`Kind`]. Each is named like the type of its content.
+/// Declares [`Kind`]. Each is named like the type of its content, and like its variant of [`Spec`].
 macro_rules! kinds {
     ($($kind:ident,)+) => {
         /// A kind of configuration object.
@@ -103,29 +106,15 @@ macro_rules! kinds {
                 }
             }
         }
-    };
-}
-
-/// Declares [`Spec`]. Each line names the type of a content, and how a `Spec` holds it. A later form of a kind also names that.
-macro_rules! specs {
-    ($($form:ident($held:ty) $(of $kind:ident)?,)+) => {
-        /// The content of an object, by kind.
-        #[stored]
-        #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-        #[allow(missing_docs, reason = "the names say it all")]
-        pub enum Spec {
-            $(#[since($form::info().level)] $form($held),)+
-        }
 
         impl Spec {
             fn definition(&self) -> (Kind, &dyn ObjectContent) {
                 match self {
-                    $(Spec::$form(content) => (specs!(@kind $($kind)? $form), content as &$form),)+
+                    $(Spec::$kind(content) => (Kind::$kind, content as &$kind),)+
                 }
             }
         }
     };
-    (@kind $kind:ident $($form:ident)?) => { Kind::$kind };
 }
 
 // The order of both lists is part of the stored format: only append.
@@ -155,13 +144,17 @@ kinds! {
     MachineProfile,
 }
 
-// Large contents are boxed, or shared so that writes and runs don't copy their scripts.
-specs! {
+/// The content of an object, by kind. Large ones are boxed, or shared so that writes and runs don't copy their scripts.
+#[stored(variants = 17)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it all")]
+pub enum Spec {
     Cluster(Cluster),
     Node(Node),
     SshProfile(Box<SshProfile>),
     Counter(Arc<Counter>),
-    Trigger(Box<Trigger>),
+    #[since(level::FIRST, old_form)]
+    FirstTrigger(Box<old_forms::Trigger>),
     Action(Arc<Action>),
     File(File),
     Secret(Secret),
@@ -174,15 +167,23 @@ specs! {
     Schedule(Box<Schedule>),
     Group(Box<Group>),
     IdentityProvider(Box<IdentityProvider>),
+    #[since(level::PROJECTS)]
     Project(Box<Project>),
+    #[since(level::DASHBOARDS)]
     Dashboard(Arc<Dashboard>),
+    #[since(level::REMOTE_STORES)]
     RemoteStore(Arc<RemoteStore>),
+    #[since(level::BACKUPS)]
     BackupPlan(Box<BackupPlan>),
-    ExtendedTrigger(Box<ExtendedTrigger>) of Trigger,
-    RecurringWindow(Box<RecurringWindow>) of MaintenanceWindow,
+    Trigger(Box<Trigger>),
+    #[since(level::ALERTS, old_form)]
+    RecurringWindow(Box<old_forms::RecurringWindow>),
+    #[since(level::JOBS)]
     Job(Box<Job>),
+    #[since(level::SCALING)]
     MachineProfile(Box<MachineProfile>),
-    ExtendedPolicy(Box<ExtendedPolicy>) of ScalingPolicy,
+    #[since(level::SCALING, old_form)]
+    ExtendedPolicy(Box<old_forms::ExtendedPolicy>),
 }
 
 impl Kind {
@@ -241,12 +242,6 @@ pub trait ObjectContent: Any {
         Vec::new()
     }
 
-    /// For a later form of a kind: the part of it that the first form holds. [`Spec::get`] finds that, too.
-    #[doc(hidden)]
-    fn first_form(&self) -> Option<&dyn ObjectContent> {
-        None
-    }
-
     /// Adds the objects that its fields refer to, except for the secrets of credentials.
     fn refer(&self, _references: &mut References) {}
 
@@ -267,8 +262,18 @@ impl Spec {
 
     /// The content as its own type. `None` if it is of another kind.
     pub fn get<T: ObjectContent>(&self) -> Option<&T> {
-        let content = self.content();
-        (content as &dyn Any).downcast_ref().or_else(|| (content.first_form()? as &dyn Any).downcast_ref())
+        (self.content() as &dyn Any).downcast_ref()
+    }
+
+    /// The steps of a trigger, a schedule or a job, or the balancers of a policy; and the job that is run in their place.
+    pub fn steps(&self) -> (&[Step], Option<&JobCall>) {
+        match self {
+            Spec::Trigger(trigger) => (&trigger.steps, trigger.job.as_ref()),
+            Spec::Schedule(schedule) => (&schedule.steps, schedule.job.as_ref()),
+            Spec::Job(job) => (&job.steps, None),
+            Spec::ScalingPolicy(policy) => (&policy.balancers, None),
+            _ => (&[], None),
+        }
     }
 
     /// The objects that it refers to, each with the pointer of the field.
@@ -320,12 +325,18 @@ mod tests {
 
     #[test]
     fn all_kinds_are_listed_in_the_order_of_their_variants() {
-        let is_first_form = |spec: &&Spec| {
-            !matches!(spec, Spec::ExtendedTrigger(_) | Spec::RecurringWindow(_) | Spec::ExtendedPolicy(_))
-        };
-        let kinds: Vec<Kind> = crate::testing::specs().iter().filter(is_first_form).map(Spec::kind).collect();
+        let mut kinds: Vec<Kind> = crate::testing::specs().iter().map(Spec::kind).collect();
+        let mut seen = std::collections::BTreeSet::new();
+        kinds.retain(|kind| seen.insert(*kind));
         assert_eq!(kinds, Kind::ALL);
         assert!(Kind::ALL.is_sorted());
+    }
+
+    #[test]
+    fn a_variant_of_spec_has_the_level_of_its_kind() {
+        for spec in crate::testing::specs() {
+            assert!(crate::Leveled::feature_level(&spec) >= spec.kind().info().level, "{}", spec.kind());
+        }
     }
 
     /// Otherwise an object could be deleted although others refer to it.

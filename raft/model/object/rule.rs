@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ClusterSelector, Counter, CounterSource, ExpressionTrigger, Object};
+use super::{ClusterSelector, Counter, CounterSource, Expression, Object, Trigger};
 use crate::{ALERT_NAME, Name, ValidationErrors, stored};
 
 /// A PromQL expression that a peer evaluates again and again.
@@ -67,7 +67,7 @@ pub struct StoredRule<'a> {
     /// How long that may take.
     pub timeout: Duration,
     /// `None` for a recording rule.
-    pub trigger: Option<&'a ExpressionTrigger>,
+    pub trigger: Option<(&'a Trigger, &'a Expression)>,
     labels: &'a BTreeMap<String, String>,
 }
 
@@ -92,14 +92,15 @@ impl<'a> StoredRule<'a> {
                 labels,
             });
         }
-        let trigger = object.spec.trigger()?.expression.filter(|it| it.enabled)?;
+        let trigger = object.spec.get::<Trigger>().filter(|it| it.enabled)?;
+        let expression = trigger.expression()?;
         Some(StoredRule {
             name: labels.get(ALERT_NAME).map_or(name.as_str(), String::as_str),
-            rule: &trigger.rule,
-            clusters: &trigger.clusters,
-            interval: trigger.interval,
+            rule: &expression.rule,
+            clusters: &expression.clusters,
+            interval: expression.interval,
             timeout: Self::TIMEOUT_MAX,
-            trigger: Some(trigger),
+            trigger: Some((trigger, expression)),
             labels,
         })
     }

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Kind, KindInfo, ObjectContent};
-use crate::level::FIRST;
-use crate::{DAY, KIB, Name, References, Step, ValidationErrors, stored};
+use super::{JobCall, Kind, KindInfo, ObjectContent};
+use crate::level::{FIRST, JOBS};
+use crate::{DAY, KIB, Name, References, Step, ValidationErrors, old_forms, stored};
 
 /// Steps, and the times at which they are run.
 #[stored(fields = 7)]
@@ -18,6 +18,9 @@ pub struct Schedule {
     pub cluster: Option<Name>,
     /// 1 to 64, in order.
     pub steps: Vec<Step>,
+    /// The job that is run in place of `steps`.
+    #[since(JOBS, within = steps as old_forms::StepsAndJob)]
+    pub job: Option<JobCall>,
     /// What becomes of times that passed while the control plane could not decide.
     pub missed: Missed,
     /// What happens if its last run has not ended.
@@ -93,13 +96,14 @@ impl ObjectContent for Schedule {
         if let Some(cluster) = &self.cluster {
             references.add("/cluster", Kind::Cluster, cluster);
         }
+        self.job.iter().for_each(|job| job.refer(references));
         Step::refer_all(&self.steps, references);
         references.add_all("/notify", Kind::Action, self.notify.as_deref().unwrap_or_default());
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
         self.times.check(errors);
-        errors.require(!self.steps.is_empty(), "/steps", "give 1 to 64 steps");
+        errors.require(!self.steps.is_empty() || self.job.is_some(), "/steps", "give 1 to 64 steps");
         Step::check_all(&self.steps, errors);
         for (position, Step { target, .. }) in self.steps.iter().enumerate() {
             let pointer = format!("/steps/{position}/target");

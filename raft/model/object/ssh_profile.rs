@@ -60,7 +60,7 @@ impl SshProfile {
     }
 
     /// The credentials, in the order of [`ObjectContent::credentials`].
-    pub(crate) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+    pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         vec![&mut self.key, &mut self.passphrase, &mut self.password, &mut self.sudo_password]
     }
 }

@@ -23,6 +23,16 @@ pub struct JobRun {
     pub choices: JobChoices,
 }
 
+/// The `tags` and `skip_tags` of an action that runs a playbook.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct OwnTags {
+    /// Only tasks with one of these are run.
+    pub tags: Vec<String>,
+    /// No tasks with one of these are run.
+    pub skip_tags: Vec<String>,
+}
+
 /// What the start of a job may choose besides values.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

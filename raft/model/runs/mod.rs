@@ -4,6 +4,7 @@ pub(super) mod job_run;
 pub(super) mod needs;
 pub(super) mod parameter;
 pub(super) mod run;
+pub(super) mod run_alerts;
 pub(super) mod step;
 pub(super) mod summary;
 pub(super) mod task;

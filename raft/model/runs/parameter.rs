@@ -145,7 +145,6 @@ impl Parameter {
     }
 
     /// The same for the parameters of an object of this kind.
-    #[doc(hidden)]
     pub fn unknown_to(kind: Kind, parameters: &[&Parameter], name: &str) -> String {
         let known: Vec<&str> = parameters.iter().map(|parameter| parameter.name.as_str()).collect();
         let known = if known.is_empty() { "none".to_string() } else { known.join(", ") };

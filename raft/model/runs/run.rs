@@ -1,12 +1,13 @@
 //! Runs: executions of ordered steps.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Action, Actor, Approval, Arguments, Elapsed, Evidence, Kind, Name, Notification, OnFailure, Origin,
-    RunId, Target, TaskId, Timestamp, When, stored,
+    Action, Actor, Approval, Arguments, Elapsed, Evidence, JobRun, Kind, MachineStage, Name, Notification,
+    OnFailure, Origin, OwnTags, RunAlerts, RunId, Target, TaskId, Timestamp, When, level, stored,
 };
 
 /// One execution of ordered steps.
@@ -41,6 +42,66 @@ pub struct Run {
     pub created: Timestamp,
     /// When it ended. `None` while it is running.
     pub finished: Option<Timestamp>,
+    /// The alerts that it repairs or tells of. A retry has none of its own.
+    #[since(level::ALERTS, old_form)]
+    pub alerts: Option<Arc<RunAlerts>>,
+    /// The job whose steps it has.
+    #[since(level::JOBS, old_form)]
+    pub job: Option<Arc<JobRun>>,
+    /// Whether it was cancelled twice. Then its steps that clean up don't run either.
+    #[since(level::JOBS, old_form)]
+    pub is_aborted: bool,
+    /// The first nodes that fit the target of a step, but were not in service.
+    #[since(level::JOBS, old_form)]
+    pub left_out: Vec<LeftOut>,
+    /// How many more there were.
+    #[since(level::JOBS, old_form)]
+    pub more_left_out: u32,
+    /// For a machine that catches up with a release: the results of that run.
+    #[since(level::SCALING, old_form)]
+    pub results: BTreeMap<String, String>,
+    /// If its start has chosen tags: the tags that each of its playbooks had itself, by the name of its action.
+    #[since(level::SCALING, old_form)]
+    pub own_tags: BTreeMap<Name, OwnTags>,
+}
+
+impl Run {
+    /// A run that has begun at `created`, and has no steps yet.
+    pub fn new(id: RunId, cause: Cause, scope: Scope, created: Timestamp) -> Run {
+        Run {
+            id,
+            cause,
+            scope,
+            steps: Vec::new(),
+            current: 0,
+            state: RunState::Running,
+            reason: None,
+            cancel_requested: false,
+            is_paused: false,
+            retry_of: None,
+            created,
+            finished: None,
+            alerts: None,
+            job: None,
+            is_aborted: false,
+            left_out: Vec::new(),
+            more_left_out: 0,
+            results: BTreeMap::new(),
+            own_tags: BTreeMap::new(),
+        }
+    }
+}
+
+/// A node on which a step has not run.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct LeftOut {
+    /// The index of the step.
+    pub step: u32,
+    /// The name of the node.
+    pub node: Name,
+    /// What was happening to its machine.
+    pub stage: MachineStage,
 }
 
 /// Why a run was started.

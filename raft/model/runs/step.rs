@@ -16,7 +16,7 @@ pub const STEPS_MAX: usize = 64;
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Step {
-    /// The name of a stored action. With [`Target::Job`], that of a job.
+    /// The name of a stored action.
     pub action: Name,
     /// The nodes on which it acts.
     pub target: Target,
@@ -66,7 +66,6 @@ pub enum When {
 
 impl When {
     /// Whether the step runs after its run was cancelled.
-    #[doc(hidden)]
     pub fn outlasts_cancel(self) -> bool {
         matches!(self, When::Finally | When::Cancelled)
     }
@@ -90,26 +89,11 @@ impl Approval {
 }
 
 impl Step {
-    /// The only step of a trigger or a schedule that names a job.
-    #[doc(hidden)]
-    pub fn of_job(job: Name, with: Arguments) -> Step {
-        let options = StepOptions { with, ..StepOptions::default() };
-        Step { action: job, target: Target::Job, on_failure: OnFailure::Stop, options }
-    }
-
-    /// The step that names a job, if `steps` stand for one.
-    #[doc(hidden)]
-    pub fn naming_job(steps: &[Step]) -> Option<&Step> {
-        steps.first().filter(|step| step.target == Target::Job)
-    }
-
     /// Adds the objects that the field `steps` of an object refers to.
     pub(crate) fn refer_all(steps: &[Step], references: &mut References) {
         for (position, step) in steps.iter().enumerate() {
-            let is_job = step.target == Target::Job;
-            let at = if is_job { String::new() } else { format!("/steps/{position}") };
-            let (field, kind) = if is_job { ("job", Kind::Job) } else { ("action", Kind::Action) };
-            references.add(format!("{at}/{field}"), kind, &step.action);
+            let at = format!("/steps/{position}");
+            references.add(format!("{at}/action"), Kind::Action, &step.action);
             Step::refer_beside_action(&at, &step.target, &step.options.with, references);
         }
     }
@@ -144,11 +128,7 @@ impl Step {
             if let Target::Selected(selector) = target {
                 selector.check(&at("target"), errors);
             }
-            errors.require(
-                *target != Target::Job || steps.len() == 1,
-                "/job",
-                "give `job` or `steps`, not both",
-            );
+            errors.require(*target != Target::Job, "/job", "give `job` or `steps`, not both");
             errors.require(
                 position > 0 || !matches!(options.when, When::Failed | When::Cancelled),
                 &at("when"),
@@ -193,8 +173,7 @@ pub enum Target {
     /// The nodes that the script of the action chooses. Only in runs: a stored step has [`Target::Nowhere`] for this.
     #[since(crate::level::JOBS)]
     Script,
-    /// The step names a job, whose steps take its place. Programs build triggers and schedules field by field, so these have
-    /// no field for a job.
+    /// How the `job` of a trigger or a schedule is encoded: see `old_forms`. No valid step has it.
     #[since(crate::level::JOBS)]
     Job,
 }
@@ -209,7 +188,6 @@ impl Target {
     }
 
     /// Whether the run must have a cluster in its scope.
-    #[doc(hidden)]
     pub fn needs_run_cluster(&self) -> bool {
         matches!(self, Target::Cluster | Target::LastNode)
     }

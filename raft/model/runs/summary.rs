@@ -117,6 +117,7 @@ mod tests {
             result: None,
             peer_labels: Default::default(),
             parameters: Vec::new(),
+            ssh_profile: None,
         }
     }
 

@@ -1,12 +1,14 @@
 //! Machines: what stands behind the nodes that the control plane makes itself.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::level::{MACHINE_FACTS, SCALING};
 use crate::{
-    Capabilities, Elapsed, Kind, Leveled, Name, OrderMiss, PeerId, Registration, RunId, Timestamp, stored,
+    Capabilities, Elapsed, Kind, Leveled, MachineFacts, Name, OrderMiss, PeerId, Registration, RunId, TaskId,
+    Timestamp, stored,
 };
 
 /// A machine that the control plane has made for a node, or is making. Stored under the node's name, which is reserved with
@@ -52,6 +54,32 @@ pub struct Machine {
     pub impaired: bool,
     /// Why another machine is to take its place. It is removed once there are enough others.
     pub replace: Option<ReplaceReason>,
+    /// Where it was ordered, where it is registered, and what it waits for. Machines of earlier releases may have none.
+    #[since(MACHINE_FACTS, old_form)]
+    pub facts: Option<Arc<MachineFacts>>,
+    /// What is known about the application on it.
+    #[since(SCALING, old_form)]
+    pub application: Application,
+}
+
+/// What is known about the application on a machine.
+#[stored(fields = 7)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Application {
+    /// The last task before it came into service. Unlike times, these ids tell exactly which steps it has missed.
+    pub serves_after: Option<TaskId>,
+    /// It has all releases of its cluster up to this number.
+    pub release: u64,
+    /// The run that gives it the release with this number.
+    pub catch_up: Option<(RunId, u64)>,
+    /// Since when it is among the results of the policy's `unhealthy`.
+    pub ailing: Option<Timestamp>,
+    /// Whether that has lasted for `unhealthy_for`.
+    pub is_unhealthy: bool,
+    /// Whether it was ever found healthy after its warm-up.
+    pub is_proven: bool,
+    /// Whether its provider is going to retire it.
+    pub is_retiring: bool,
 }
 
 impl Machine {
@@ -95,7 +123,6 @@ impl MachineSource {
     }
 
     /// The object that describes such machines.
-    #[doc(hidden)]
     pub fn profile(&self) -> Option<(Kind, &Name)> {
         match self {
             MachineSource::Ec2(profile) => Some((Kind::Ec2Profile, profile)),

@@ -47,5 +47,5 @@ variants!(pub revisions: Revision {
     Revision::Object(..) => Revision::Object(None, Some(Arc::new(Object { meta: Meta::default(), spec: Spec::Cluster(Cluster::default()) }))),
     Revision::Steps(_) => Revision::Steps(vec![StartedStep { inline: Some(Arc::new(action())), with: with() }]),
     Revision::Settings(_) => Revision::Settings(Arc::new((settings(), settings()))),
-    Revision::PlaneSettings(_) => Revision::PlaneSettings(Arc::new((settings().into(), super::plane_settings()))),
+    Revision::PlaneSettings(_) => Revision::PlaneSettings(Arc::new((settings(), super::plane_settings()))),
 });

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use rscaler_codec::golden::variants;
-
 use super::{name, selectors, settings, trigger};
 use crate::*;
 
@@ -20,40 +18,51 @@ pub fn rule() -> Rule {
     Rule { expr: "up == 0".to_string(), group, position: 3, offset: Duration::from_secs(5), limit: Some(9) }
 }
 
-variants!(pub trigger_sources: TriggerSource {
-    TriggerSource::Conditions(_) => TriggerSource::Conditions(trigger()),
-    TriggerSource::Expression(_) => TriggerSource::Expression(ExpressionTrigger {
-        rule: rule(),
-        clusters: selectors(),
-        interval: Duration::from_secs(15),
-        hold: Duration::from_secs(60),
-        keep_firing: Duration::from_secs(30),
-        annotations: alert().annotations,
+pub(super) fn expression_trigger() -> Trigger {
+    Trigger {
+        source: TriggerSource::Expression(Expression {
+            rule: rule(),
+            clusters: selectors(),
+            interval: Duration::from_secs(15),
+            keep_firing: Duration::from_secs(30),
+            annotations: alert().annotations,
+        }),
         per: Per::Series,
-        cooldown: Duration::from_secs(300),
-        enabled: true,
-        steps: trigger().steps,
-        notify: trigger().notify,
-    }),
-});
-
-pub(super) fn extended_trigger() -> ExtendedTrigger {
-    let give_up = Some(GiveUp { after: 3, within: Duration::from_secs(3600), is_per_node: true });
-    ExtendedTrigger { source: trigger_sources().remove(1), brakes: Brakes { at_once: Some(2), give_up } }
+        at_once: Some(2),
+        give_up: Some(GiveUp { after: 3, within: Duration::from_secs(3600), is_per_node: true }),
+        ..trigger()
+    }
 }
 
-pub(super) fn recurring_window() -> RecurringWindow {
-    let scope = WindowScope::Trigger(name("hot"));
-    let window =
-        MaintenanceWindow { scope, from: Timestamp(1), to: Timestamp(2), reason: String::new(), only: None };
-    RecurringWindow { window, times: Times::Every(DAY), length: Duration::from_secs(60) }
+pub(super) fn recurring_window() -> MaintenanceWindow {
+    MaintenanceWindow {
+        scope: WindowScope::Trigger(name("hot")),
+        from: Timestamp(1),
+        to: Timestamp(2),
+        reason: String::new(),
+        only: None,
+        recurrence: Some(Recurrence { times: Times::Every(DAY), length: Duration::from_secs(60) }),
+    }
 }
 
-pub(super) fn settings_with_routes() -> PlaneSettings {
-    PlaneSettings {
+pub(super) fn settings_with_routes() -> Settings {
+    Settings {
         routes: [(name("page"), "severity=critical".parse().unwrap())].into(),
         external_labels: [("site".to_string(), "eu".to_string())].into(),
         heartbeat: Some(name("beat")),
-        ..settings().into()
+        ..settings()
+    }
+}
+
+/// For tests that change a trigger.
+impl Trigger {
+    pub fn conditions_mut(&mut self) -> &mut Conditions {
+        let TriggerSource::Conditions(conditions) = &mut self.source else { panic!("it has an expression") };
+        conditions
+    }
+
+    pub fn expression_mut(&mut self) -> &mut Expression {
+        let TriggerSource::Expression(expression) = &mut self.source else { panic!("it has conditions") };
+        expression
     }
 }

@@ -1,7 +1,5 @@
 //! Examples of jobs, and of the settings of actions that came with them.
 
-use std::time::Duration;
-
 use rscaler_codec::golden::variants;
 
 use super::{action, name, sealed, trigger, with};
@@ -12,49 +10,41 @@ variants!(pub fabs: Fab {
     Fab::Each => Fab::Each,
 });
 
-pub(super) fn extended_action() -> ActionKind {
-    let extra_vars = Some(r#"{"n":4}"#.to_string());
-    let options =
-        HostOptions { ssh_profile: Some(name("app")), fab: Some(Fab::Each), extra_vars, inner: Vec::new() };
-    ActionKind::Pause(PauseAction { time: Duration::ZERO }).with_options(options)
-}
-
 pub(super) fn actions_with_later_fields() -> Vec<Action> {
     let kinds = super::action_kinds();
     let in_project =
         |tool| ActionKind::InProject(Box::new(ProjectAction { tool, ..super::projects::action() }));
     let ActionKind::Fabric(script) = kinds[4].clone() else { unreachable!() };
     let ActionKind::Ansible(playbook) = kinds[6].clone() else { unreachable!() };
-    let login = HostOptions { ssh_profile: Some(name("app")), ..HostOptions::default() };
-    let fab = HostOptions { fab: Some(Fab::Each), ..login.clone() };
-    let typed = HostOptions { extra_vars: Some(r#"{"n":4}"#.to_string()), ..HostOptions::default() };
-    let inner = vec![InnerOptions { target: Some(Target::Named(name("lb"))), with: with() }];
-    let elsewhere = HostOptions { inner, ..HostOptions::default() };
+    let script = FabricAction { fab: Some(Fab::Each), ..script };
+    let playbook = AnsibleAction { extra_vars: Some(r#"{"n":4}"#.to_string()), ..playbook };
+    let steps =
+        vec![MachineStep { action: name("tidy"), target: Some(Target::Named(name("lb"))), with: with() }];
+    let ActionKind::DeployNode(deploy) = kinds[9].clone() else { unreachable!() };
+    let ActionKind::RemoveNode(remove) = kinds[10].clone() else { unreachable!() };
     [
-        (kinds[0].clone(), login),
-        (kinds[4].clone(), fab.clone()),
-        (in_project(Tool::Fabric(script)), fab),
-        (kinds[6].clone(), typed.clone()),
-        (in_project(Tool::Ansible(playbook)), typed),
-        (kinds[9].clone(), elsewhere.clone()),
-        (kinds[10].clone(), elsewhere),
+        (kinds[0].clone(), Some("app")),
+        (ActionKind::Fabric(script.clone()), Some("app")),
+        (in_project(Tool::Fabric(script)), Some("app")),
+        (ActionKind::Ansible(playbook.clone()), None),
+        (in_project(Tool::Ansible(playbook)), None),
+        (ActionKind::DeployNode(DeployNodeAction { steps: steps.clone(), ..deploy }), None),
+        (ActionKind::RemoveNode(RemoveNodeAction { steps, ..remove }), None),
     ]
-    .map(|(kind, options)| Action { kind: kind.with_options(options), ..action() })
+    .map(|(kind, profile)| Action { kind, ssh_profile: profile.map(name), ..action() })
     .into()
 }
 
 pub(super) fn objects_with_later_fields() -> Vec<Spec> {
-    let steps = vec![Step::of_job(name("release"), with())];
-    let with_job = Trigger { steps: steps.clone(), ..trigger() };
-    let brakes = Brakes { at_once: Some(1), give_up: None };
+    let job = Some(JobCall { name: name("release"), with: with() });
+    let with_job = Trigger { steps: Vec::new(), job: job.clone(), ..trigger() };
     let schedule = super::specs().iter().find_map(|spec| spec.get::<Schedule>().cloned()).unwrap();
     let mut rights = super::access::rights(Role::Viewer);
-    rights.limited[0].labels =
-        rights.limited[0].labels.clone().with_jobs(&[name("release"), name("restart")]);
+    rights.limited[0].jobs = vec![name("release"), name("restart")];
     vec![
         Spec::Trigger(Box::new(with_job.clone())),
-        ExtendedTrigger { source: TriggerSource::Conditions(with_job), brakes }.into(),
-        Spec::Schedule(Box::new(Schedule { steps, ..schedule })),
+        Spec::Trigger(Box::new(Trigger { at_once: Some(1), ..with_job })),
+        Spec::Schedule(Box::new(Schedule { steps: Vec::new(), job, ..schedule })),
         Spec::Group(Box::new(Group { rights })),
     ]
 }

@@ -37,39 +37,33 @@ pub(super) fn profile() -> MachineProfile {
     }
 }
 
-pub(super) fn extended_policy() -> ExtendedPolicy {
-    let policy = ScalingPolicy {
+pub(super) fn policy_with_expressions() -> ScalingPolicy {
+    let sources = [
+        MeasureSource::Counter { counter: name("load1"), instance: None },
+        MeasureSource::Expression("sum(queue_length)".to_string()),
+        MeasureSource::Host(HostMeasure::Cpu),
+        MeasureSource::Host(HostMeasure::Memory),
+        MeasureSource::Host(HostMeasure::Load),
+    ];
+    let measures = sources.map(|source| ScalingMeasure { source, aggregate: Aggregate::Avg });
+    ScalingPolicy {
         cluster: name("web"),
         min: 1,
         max: 5,
         deploy: name("add"),
         remove: None,
-        rules: ["load1", "queue_length", "cpu", "memory", "load"]
-            .map(|title| ScalingMeasure { counter: name(title), instance: None, aggregate: Aggregate::Avg })
-            .map(|measure| ScalingRule::Target { measure, value: 60.0 })
-            .into(),
+        rules: measures.map(|measure| ScalingRule::Target { measure, value: 60.0 }).into(),
         cooldown_out: Duration::ZERO,
         cooldown_in: Duration::ZERO,
         warm_up: Duration::ZERO,
         replace_unreachable: None,
         dry_run: false,
-    };
-    let options = PolicyOptions {
-        expressions: [
-            (Purpose::Rule(1), "sum(queue_length)"),
-            (Purpose::Rule(2), r#"100 * (1 - sum by (node) (irate(node_cpu_seconds_total{mode="idle"}[5m])) / sum by (node) (irate(node_cpu_seconds_total[5m]))) and on (node) node_cpu_seconds_total{mode="user"}"#),
-            (Purpose::Rule(3), "100 * (1 - max by (node) (node_memory_MemAvailable_bytes) / max by (node) (node_memory_MemTotal_bytes))"),
-            (Purpose::Rule(4), "max by (node) (node_load1)"),
-            (Purpose::Unhealthy, "up == 0"),
-            (Purpose::Busy, "jobs > 0"),
-        ]
-        .map(|(purpose, text)| (purpose, text.to_string()))
-        .into(),
-        interval: Some(Duration::from_secs(5)),
-        unhealthy_for: Some(Duration::from_secs(30)),
         balancers: trigger().steps,
-    };
-    ExtendedPolicy { policy, options }
+        unhealthy: Some("up == 0".to_string()),
+        unhealthy_for: Some(Duration::from_secs(30)),
+        busy: Some("jobs > 0".to_string()),
+        interval: Some(Duration::from_secs(5)),
+    }
 }
 
 pub fn release_job() -> Job {

@@ -84,6 +84,7 @@ variants!(pub action_kinds: ActionKind {
         tasks: vec!["deploy:version=2.5".to_string()],
         files: vec![name("app.conf")],
         network: true,
+        fab: None,
     }),
     ActionKind::Puppet(_) => ActionKind::Puppet(PuppetAction {
         manifest: Value::File(name("site.pp")),
@@ -98,6 +99,7 @@ variants!(pub action_kinds: ActionKind {
         playbook: Value::File(name("site.yml")),
         files: vec![name("roles.tar.gz")],
         variables: [("version".to_string(), Value::Inline("2.5".to_string()))].into(),
+        extra_vars: None,
         tags: vec!["config".to_string()],
         skip_tags: vec!["slow".to_string()],
         check: true,
@@ -117,12 +119,12 @@ variants!(pub action_kinds: ActionKind {
         ssh_profile: name("ops"),
         jvms: vec![name("app")],
         labels: [("role".to_string(), "web".to_string())].into(),
-        steps: vec![name("tidy")],
+        steps: vec![name("tidy").into()],
         part: DeployPart::EnterService,
     }),
     ActionKind::RemoveNode(_) => ActionKind::RemoveNode(RemoveNodeAction {
         choose: Choose::Lowest(name("load1")),
-        steps: vec![name("tidy")],
+        steps: vec![name("tidy").into()],
         part: RemovePart::Terminate,
         source: Some(MachineSource::Demo),
     }),
@@ -150,7 +152,6 @@ variants!(pub action_kinds: ActionKind {
     }),
     ActionKind::InProject(_) => ActionKind::InProject(Box::new(crate::testing::projects::action())),
     ActionKind::SyncProject(_) => ActionKind::SyncProject(SyncProjectAction { project: name("shop") }),
-    ActionKind::Extended(_) => jobs::extended_action(),
 });
 variants!(presets: Preset {
     Preset::Slack => Preset::Slack,
@@ -222,6 +223,7 @@ pub fn question() -> Question {
 pub fn action() -> Action {
     Action {
         kind: action_kinds().remove(0),
+        ssh_profile: None,
         timeout: Duration::from_millis(60_500),
         retry: Retry { attempts: 3, backoff: Duration::from_secs(5), on: retry_ons() },
         on_executor_loss: OnExecutorLoss::Fail,
@@ -305,7 +307,14 @@ variants!(pub window_parts: WindowPart {
 /// A window of feature level 5.
 fn window_for_steps() -> MaintenanceWindow {
     let (scope, only) = (WindowScope::Node(name("web01")), Some(WindowPart::Steps));
-    MaintenanceWindow { scope, from: Timestamp(1), to: Timestamp(2), reason: String::new(), only }
+    MaintenanceWindow {
+        scope,
+        from: Timestamp(1),
+        to: Timestamp(2),
+        reason: String::new(),
+        only,
+        recurrence: None,
+    }
 }
 
 variants!(pub parses: Parse {
@@ -471,20 +480,25 @@ variants!(pub on_failures: OnFailure {
 
 pub fn trigger() -> Trigger {
     Trigger {
-        cluster: name("web"),
-        conditions: vec![Condition {
-            counter: name("load1"),
-            instance: Some("0".to_string()),
-            op: Operator::Greater,
-            threshold: 4.25,
-            recover: Some(2.0),
-        }],
-        matching: Matching::All,
+        source: TriggerSource::Conditions(Conditions {
+            cluster: name("web"),
+            when: vec![Condition {
+                counter: name("load1"),
+                instance: Some("0".to_string()),
+                op: Operator::Greater,
+                threshold: 4.25,
+                recover: Some(2.0),
+            }],
+            matching: Matching::All,
+            aggregate: Aggregate::Avg,
+            no_data: NoData::FireAfter(Duration::from_secs(90)),
+        }),
         hold: Duration::from_secs(60),
-        aggregate: Aggregate::Avg,
         per: Per::Node,
         cooldown: Duration::from_secs(300),
-        no_data: NoData::FireAfter(Duration::from_secs(90)),
+        job: None,
+        at_once: None,
+        give_up: None,
         enabled: true,
         steps: vec![Step {
             action: name("tidy"),
@@ -558,7 +572,7 @@ variants!(pub specs: Spec {
         to: Timestamp(2),
         reason: "work".to_string(),
         only: None,
-    }),
+    recurrence: None, }),
     Spec::JvmProfile(_) => Spec::JvmProfile(Box::new(JvmProfile {
         port: Some(9010),
         url: Some("service:jmx:rmi:///jndi/rmi://h:1/jmxrmi".to_string()),
@@ -609,11 +623,17 @@ variants!(pub specs: Spec {
         warm_up: Duration::from_secs(120),
         replace_unreachable: Some(Duration::from_secs(300)),
         dry_run: true,
+        balancers: Vec::new(),
+        unhealthy: None,
+        unhealthy_for: None,
+        busy: None,
+        interval: None,
     })),
     Spec::Schedule(_) => Spec::Schedule(Box::new(Schedule {
         times: times().remove(0),
         cluster: Some(name("web")),
         steps: trigger().steps,
+        job: None,
         missed: Missed::All,
         overlap: Overlap::Queue,
         notify: Some(vec![name("tell")]),
@@ -638,11 +658,11 @@ variants!(pub specs: Spec {
         keep: 7,
         destination: backup_destinations().remove(1),
     })),
-    Spec::ExtendedTrigger(_) => Spec::ExtendedTrigger(Box::new(alerts::extended_trigger())),
-    Spec::RecurringWindow(_) => Spec::RecurringWindow(Box::new(alerts::recurring_window())),
+    Spec::Trigger(_) => Spec::Trigger(Box::new(alerts::expression_trigger())),
+    Spec::MaintenanceWindow(_) => Spec::MaintenanceWindow(alerts::recurring_window()),
     Spec::Job(_) => Spec::Job(Box::new(jobs::job())),
     Spec::MachineProfile(_) => Spec::MachineProfile(Box::new(machines::profile())),
-    Spec::ExtendedPolicy(_) => Spec::ExtendedPolicy(Box::new(machines::extended_policy())),
+    Spec::ScalingPolicy(_) => Spec::ScalingPolicy(Box::new(machines::policy_with_expressions())),
 });
 variants!(pub backup_destinations: BackupDestination {
     BackupDestination::Directory(_) => BackupDestination::Directory(Some("/mnt/backups".to_string())),
@@ -656,7 +676,8 @@ variants!(pub backup_destinations: BackupDestination {
     })),
 });
 fn measure() -> ScalingMeasure {
-    ScalingMeasure { counter: name("load1"), instance: Some("0".to_string()), aggregate: Aggregate::Avg }
+    let source = MeasureSource::Counter { counter: name("load1"), instance: Some("0".to_string()) };
+    ScalingMeasure { source, aggregate: Aggregate::Avg }
 }
 
 variants!(pub scaling_changes: ScalingChange {
@@ -766,6 +787,8 @@ pub fn machine() -> Machine {
         unreached_by: [PeerId(2)].into(),
         impaired: true,
         replace: Some(ReplaceReason::Renewed),
+        facts: None,
+        application: Application::default(),
     }
 }
 
@@ -952,11 +975,12 @@ pub fn settings() -> Settings {
         keep_audit: Duration::from_secs(86_400_000),
         notify: vec![name("tell")],
         public_url: Some("https://example.com".to_string()),
+        ..Settings::default()
     }
 }
 
-pub fn plane_settings() -> PlaneSettings {
-    PlaneSettings { keep_bytes: Some(1 << 33), ..settings().into() }
+pub fn plane_settings() -> Settings {
+    Settings { keep_bytes: Some(1 << 33), ..settings() }
 }
 
 pub fn check_output() -> CheckOutput {
@@ -977,7 +1001,7 @@ pub fn family() -> Vec<Entry> {
         entries("token", roles().into_iter().map(token).collect()),
         entries("retry-on", retry_ons()),
         entries("executor-loss", losses()),
-        entries("action-kind", action_kinds()[..15].to_vec()),
+        entries("action-kind", action_kinds()),
         entries("action-with-later-fields", jobs::actions_with_later_fields()),
         entries("object-with-later-fields", jobs::objects_with_later_fields()),
         entries("host-key-policy", host_keys()),
@@ -985,7 +1009,7 @@ pub fn family() -> Vec<Entry> {
         entries("ec2-profile-with-options", vec![ec2_profile_with_options()]),
         entries(
             "settings-with-stall-grace",
-            vec![PlaneSettings { stall_grace: Some(Duration::from_secs(15)), ..settings().into() }],
+            vec![Settings { stall_grace: Some(Duration::from_secs(15)), ..settings() }],
         ),
         entries("window-scope", scopes()),
         entries("window-part", window_parts()),
@@ -1032,13 +1056,10 @@ pub fn family() -> Vec<Entry> {
         entries("subject", subjects()),
         entries("held", held()),
         entries("scaling-change", scaling_changes()),
-        entries(
-            "settings-with-raw-only",
-            vec![PlaneSettings { raw_only: vec![name("linux")], ..settings().into() }],
-        ),
+        entries("settings-with-raw-only", vec![Settings { raw_only: vec![name("linux")], ..settings() }]),
         entries(
             "settings-with-series-limits",
-            vec![PlaneSettings { series_max: Some(50_000), series_per_node: Some(700), ..settings().into() }],
+            vec![Settings { series_max: Some(50_000), series_per_node: Some(700), ..settings() }],
         ),
         entries("settings-with-routes", vec![alerts::settings_with_routes()]),
         entries(
@@ -1062,6 +1083,24 @@ pub fn family() -> Vec<Entry> {
     .into_iter()
     .flatten()
     .collect()
+}
+
+/// The golden bytes only show that a value is encoded again as it was read.
+#[test]
+fn each_field_that_an_old_form_stores_is_read_back() {
+    let actions = jobs::actions_with_later_fields().into_iter().map(|action| Spec::Action(Arc::new(action)));
+    for spec in specs().into_iter().chain(jobs::objects_with_later_fields()).chain(actions) {
+        assert_eq!(rscaler_codec::decode_plain(&rscaler_codec::encode_plain(&spec)), Ok(spec));
+    }
+}
+
+#[test]
+fn a_measure_is_known_by_its_name_whatever_text_is_stored_with_it() {
+    let spec = Spec::ScalingPolicy(Box::new(machines::policy_with_expressions()));
+    let mut bytes = rscaler_codec::encode_plain(&spec);
+    let formula = bytes.windows(6).position(|text| text == b"irate(").unwrap();
+    bytes[formula] = b' ';
+    assert_eq!(rscaler_codec::decode_plain(&bytes), Ok(spec));
 }
 
 #[test]

@@ -31,7 +31,7 @@ variants!(pub tools: Tool {
         tasks: vec!["deploy".to_string()],
         files: Vec::new(),
         network: true,
-    }),
+    fab: None, }),
     Tool::Ansible(_) => Tool::Ansible(AnsibleAction {
         playbook: Value::Inline(String::new()),
         files: Vec::new(),
@@ -42,7 +42,7 @@ variants!(pub tools: Tool {
         diff: false,
         vault_password: None,
         network: false,
-    }),
+    extra_vars: None, }),
     Tool::Puppet(_) => Tool::Puppet(PuppetAction {
         manifest: Value::Inline(String::new()),
         modules: Vec::new(),

@@ -109,7 +109,6 @@ impl SeriesStore {
     }
 
     /// The index of all series by each of their labels.
-    #[doc(hidden)]
     pub fn postings(&self) -> &Postings {
         self.dictionary.postings()
     }

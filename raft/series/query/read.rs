@@ -30,7 +30,6 @@ impl SeriesStore {
     }
 
     /// Whether a series may have samples or rollups in `from..=to`.
-    #[doc(hidden)]
     pub fn may_have_samples(&self, id: SeriesId, from: i64, to: i64) -> bool {
         let is_rolled_up = |series: &crate::record::Series| {
             let from = from.max(self.kept_since());
@@ -43,7 +42,6 @@ impl SeriesStore {
 
     /// Like [`SeriesStore::plan_raw`], unless `from` is before the raw samples. Then it plans the finest rollups for that time,
     /// and those of up to `width_ms` wherever there are some.
-    #[doc(hidden)]
     pub fn plan_with_rollups(&self, id: SeriesId, from: i64, to: i64, width_ms: i64) -> RawPlan {
         let Some(series) = self.series(id).filter(|_| from < self.raw_since()) else {
             return self.plan_raw(id, from, to);
@@ -106,7 +104,6 @@ impl RawPlan {
     ///
     /// # Errors
     /// Those of [`crate::execute`].
-    #[doc(hidden)]
     pub fn read_rollups(
         &self,
         blocks: &dyn BlockSource,

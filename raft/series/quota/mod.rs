@@ -166,7 +166,6 @@ impl SeriesStore {
 
     /// From now on only live series count for quotas: there may be `all`, and a counter or a client may have `per_node` on a
     /// node. This is not stored, so it comes before each entry once all peers know it.
-    #[doc(hidden)]
     pub fn limit_live_series(&mut self, all: usize, per_node: usize) {
         if self.settings.replace(Settings { all, per_node }).is_none() {
             self.dictionary.ids().collect::<Vec<_>>().into_iter().for_each(|id| self.recount(id));
@@ -174,19 +173,16 @@ impl SeriesStore {
     }
 
     /// The most live series of one counter or client on one node.
-    #[doc(hidden)]
     pub fn per_node_max(&self) -> usize {
         self.settings.map_or(SERIES_PER_NODE, |settings| settings.per_node)
     }
 
     /// [`MEMORY_MAX`], or more if there may be more series than [`SERIES_MAX`].
-    #[doc(hidden)]
     pub fn memory_max(&self) -> u64 {
         self.grown(MEMORY_MAX)
     }
 
     /// The same for [`INDEX_MAX`].
-    #[doc(hidden)]
     pub fn index_max(&self) -> u64 {
         self.grown(INDEX_MAX)
     }
@@ -220,7 +216,6 @@ impl SeriesStore {
     }
 
     /// The memory that the index will take for the rollups of series with labels. No quota counts it.
-    #[doc(hidden)]
     pub fn index_unreserved_bytes(&self) -> u64 {
         match &self.rules {
             Rules::Large(retention) if self.rolls_up_all => self.reserved.unreserved_bytes(retention),

@@ -45,13 +45,11 @@ pub struct GoodBackup {
 
 impl State {
     /// All backup plans, by name.
-    #[doc(hidden)]
     pub fn backup_plans(&self) -> impl Iterator<Item = (&Name, &BackupPlan)> {
         self.objects_of(Kind::BackupPlan).filter_map(|(name, object)| Some((name, object.spec.get()?)))
     }
 
     /// How far a plan has come. A backup that was begun by a session that is over is left out.
-    #[doc(hidden)]
     pub fn backup_progress(&self, plan: &Name) -> BackupProgress {
         let mut progress = self.backups.by_plan.get(plan).map(|row| (**row).clone()).unwrap_or_default();
         progress.begun.take_if(|(maker, _)| !self.has_session(maker.peer, maker.session));
@@ -59,14 +57,12 @@ impl State {
     }
 
     /// When the newest good backup was made, by a plan or by hand.
-    #[doc(hidden)]
     pub fn last_backup(&self) -> Option<Timestamp> {
         let planned = self.backups.by_plan.iter().filter_map(|(_, row)| Some(row.last.as_ref()?.at));
         planned.chain(self.globals.backup_downloaded).max()
     }
 
     /// The newest key that a confirmed copy of the keyring has.
-    #[doc(hidden)]
     pub fn saved_key(&self) -> Option<u32> {
         self.globals.saved_key
     }

@@ -7,13 +7,11 @@ use rscaler_model::{EventKind, Origin, level};
 
 impl State {
     /// Whether it must not contact hosts, clouds, stores and receivers.
-    #[doc(hidden)]
     pub fn is_plane_paused(&self) -> bool {
         self.globals.is_paused
     }
 
     /// Pauses a restored state. This happens after [`State::refound`], and before the first entry.
-    #[doc(hidden)]
     pub fn pause_plane(&mut self) {
         // An older peer would work, so it must not join.
         self.remember_level(level::BACKUPS);
@@ -25,7 +23,6 @@ impl State {
     ///
     /// # Errors
     /// A conflict that says how to end the pause.
-    #[doc(hidden)]
     pub fn check_not_paused(&self) -> Result<(), Rejection> {
         if !self.is_plane_paused() {
             return Ok(());

@@ -53,7 +53,6 @@ impl State {
     }
 
     /// The events of the request that has caused the event `id` by changing objects. Some may be deleted by now.
-    #[doc(hidden)]
     pub fn batch_of(&self, id: EventId) -> RangeInclusive<EventId> {
         let next = self.history.batches.range(id..).next();
         next.map(|(last, first)| **first..=*last).filter(|batch| batch.contains(&id)).unwrap_or(id..=id)

@@ -143,7 +143,7 @@ impl State {
         let key = key_of(subject);
         let Some(row) = self.messages.alerts.get(&(name.clone(), key.clone())) else { return };
         let is_covered = |node: &Name| {
-            self.node(node).zip(self.any_trigger(name)).is_some_and(|(node, it)| it.covers(&node.cluster))
+            self.node(node).zip(self.trigger(name)).is_some_and(|(node, it)| it.covers(&node.cluster))
         };
         // Neither is a recovery. The next look finds out what has become of the alert.
         if matches!(subject, Subject::Result { .. }) && self.is_first_evaluation(name) {
@@ -210,8 +210,7 @@ impl State {
     }
 
     fn lower(&mut self, name: &Name, key: &AlarmKey) {
-        let (clock, flapping) =
-            (self.globals.clock, self.any_trigger(name).map_or(0, |it| it.notify.flapping));
+        let (clock, flapping) = (self.globals.clock, self.trigger(name).map_or(0, |it| it.notify.flapping));
         if let Some(row) = self.messages.alerts.get_mut(&(name.clone(), key.clone())) {
             row.change(Phase::Ok, clock.elapsed, flapping);
             row.series.iter_mut().for_each(|series| series.ended = Some(clock.wall));
@@ -231,25 +230,21 @@ impl State {
 
     /// Whether a trigger that was changed may still find the alerts that it had before.
     fn is_settling(&self, name: &Name, edited: Option<Elapsed>) -> bool {
-        let Some((edited, trigger)) = edited.zip(self.any_trigger(name).filter(|it| it.enabled)) else {
+        let Some((edited, trigger)) = edited.zip(self.trigger(name).filter(|it| it.enabled)) else {
             return false;
         };
-        let counters = trigger
-            .conditions
-            .into_iter()
-            .flat_map(|it| &it.conditions)
-            .filter_map(|it| self.counter(&it.counter));
-        let interval = counters.map(|it| it.interval).chain(trigger.expression.map(|it| it.interval)).max();
+        let counters = trigger.when().iter().filter_map(|it| self.counter(&it.counter));
+        let interval = counters.map(|it| it.interval).chain(trigger.expression().map(|it| it.interval)).max();
         let unevaluated_for = interval.unwrap_or_default() * rscaler_decide::hold::FRESH_INTERVALS;
         let time = self.globals.clock.elapsed.since(edited);
         let is_pending = || self.phases_of(name).any(|(_, phase)| !phase.is_active());
-        let has_failed = trigger.expression.is_some() && !self.has_evaluated(name);
+        let has_failed = trigger.expression().is_some() && !self.has_evaluated(name);
         time < unevaluated_for || has_failed || time < unevaluated_for + trigger.hold && is_pending()
     }
 
     /// `None` if the trigger has no receivers.
     fn notify_of(&self, name: &Name) -> Option<&Notify> {
-        let notify = self.any_trigger(name)?.notify;
+        let notify = &self.trigger(name)?.notify;
         let has_receivers = !self.receivers(notify.to.as_deref()).is_empty() || notify.escalate.is_some();
         (has_receivers || self.is_built_in(name)).then_some(notify)
     }
@@ -361,7 +356,7 @@ impl State {
             self.adopt_incident(name, incident);
         }
         let now = self.globals.clock.elapsed;
-        let notify = self.any_trigger(name).map(|trigger| trigger.notify.clone()).unwrap_or_default();
+        let notify = self.trigger(name).map(|trigger| trigger.notify.clone()).unwrap_or_default();
         row.edited = row.edited.filter(|_| self.is_settling(name, row.edited));
         let mut alerts = self.alerts_now(name, &notify, row.edited.is_some());
         let has_news = alerts.iter().any(|it| it.row.news(it.is_silenced).is_some())
@@ -424,7 +419,7 @@ impl State {
     fn alerts_now(&self, name: &Name, notify: &Notify, is_settling: bool) -> Vec<Seen> {
         let (clock, around) = (self.globals.clock, Around::new(self));
         let causes = self.causes(&notify.depends_on);
-        let exists = self.any_trigger(name).is_some();
+        let exists = self.trigger(name).is_some();
         let seen = |(key, row): (&AlarmKey, &Arc<AlertRow>)| {
             let mut row = AlertRow::clone(row);
             let mut fires = match &row.series {
@@ -466,7 +461,7 @@ impl State {
         if let Some(alert) = row.alert() {
             return windows.of_part(WindowPart::Messages, WindowTarget::of_alert(name, alert)).is_some();
         }
-        let Some(trigger) = self.trigger(name) else { return false };
+        let Some(trigger) = self.conditions_of(name) else { return false };
         let about =
             WindowTarget { trigger: Some(name), cluster: Some(&trigger.cluster), ..WindowTarget::default() };
         let is_loud = |node: Option<&Name>| {

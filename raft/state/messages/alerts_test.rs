@@ -10,8 +10,10 @@ fn driver(nodes: &[&str], change: impl FnOnce(&mut Notify)) -> Driver {
     driver.fleet(nodes);
     driver.put("tell", webhook());
     driver.put("page", webhook());
-    driver
-        .put("down", trigger(|trigger| (trigger.per, trigger.conditions[0].threshold) = (Per::Node, 100.0)));
+    driver.put(
+        "down",
+        trigger(|trigger| (trigger.per, trigger.conditions_mut().when[0].threshold) = (Per::Node, 100.0)),
+    );
     driver.put("hot", hot(change));
     driver.pass(1000);
     driver

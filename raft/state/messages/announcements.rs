@@ -162,7 +162,6 @@ impl State {
 
     /// The alerts of a trigger that an Alertmanager has been told of, and those that have ended lately. `None` while an
     /// alarm from before the upgrade stands for them.
-    #[doc(hidden)]
     pub fn announced_alerts(&self, trigger: &Name, receiver: &Name) -> Option<Vec<AnnouncedAlert>> {
         if !self.has_series_alerts()
             || self.rows_of(trigger).any(|(_, row)| row.series.is_none() && row.told != Phase::Ok)
@@ -207,9 +206,8 @@ impl State {
     }
 
     /// The webhook of the setting `heartbeat`, if it is the job of `peer` to call it.
-    #[doc(hidden)]
     pub fn heartbeat_of(&self, peer: PeerId) -> Option<(Name, Arc<Action>)> {
-        let name = self.globals.settings.heartbeat.as_ref().filter(|_| !self.is_plane_paused())?;
+        let name = self.settings().heartbeat.as_ref().filter(|_| !self.is_plane_paused())?;
         let Spec::Action(action) = &self.object(Kind::Action, name)?.spec else { return None };
         (self.sender_of(action) == Ok(peer)).then(|| (name.clone(), Arc::clone(action)))
     }

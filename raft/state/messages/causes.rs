@@ -47,7 +47,7 @@ impl State {
     }
 
     fn add_alerts_to(&self, causes: &mut Causes, name: &Name) {
-        let is_whole = self.any_trigger(name).is_some_and(|it| it.per == Per::Trigger);
+        let is_whole = self.trigger(name).is_some_and(|it| it.per == Per::Trigger);
         for (subject, _) in self.phases_of(name).filter(|(_, phase)| phase.is_active()) {
             if is_whole {
                 causes.is_everywhere = true;
@@ -63,7 +63,6 @@ impl State {
     }
 
     /// The nodes for which the triggers in a `depends_on` fire, or are about to.
-    #[doc(hidden)]
     pub fn nodes_with_causes(&self, triggers: &[Name]) -> BTreeSet<Name> {
         let node = |(subject, _): (&Subject, _)| self.node_of_subject(subject);
         triggers.iter().flat_map(|name| self.phases_of(name).filter_map(node)).collect()

@@ -14,7 +14,7 @@ use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::triggers::windows::{OpenWindows, WindowTarget};
 use rscaler_model::level::ALERTS;
 use rscaler_model::{
-    Alert, Cause, Detail, Elapsed, Kind, Name, Notification, Occasion, Run, RunId, Schedule, Status, Step,
+    Alert, Cause, Detail, Elapsed, JobCall, Kind, Name, Notification, Occasion, Run, RunId, Schedule, Status,
     stored,
 };
 
@@ -56,15 +56,13 @@ impl State {
 
     fn receivers_of(&self, (kind, name): &(Kind, Name)) -> &[Name] {
         let of_job = |job: &Name| self.job(job)?.notify.as_deref();
-        let behind = |steps: &[Step]| of_job(&Step::naming_job(steps)?.action);
+        let behind = |call: &Option<JobCall>| of_job(&call.as_ref()?.name);
         self.receivers(match kind {
-            Kind::Trigger => {
-                self.any_trigger(name).and_then(|it| it.notify.to.as_deref().or(behind(it.steps)))
-            }
+            Kind::Trigger => self.trigger(name).and_then(|it| it.notify.to.as_deref().or(behind(&it.job))),
             Kind::Job => of_job(name),
             _ => {
                 let schedule = self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>());
-                schedule.and_then(|it| it.notify.as_deref().or(behind(&it.steps)))
+                schedule.and_then(|it| it.notify.as_deref().or(behind(&it.job)))
             }
         })
     }
@@ -102,7 +100,7 @@ impl State {
             return;
         }
         let now = self.globals.clock.wall;
-        let cluster = self.any_trigger(trigger).and_then(|it| it.only_cluster()).cloned();
+        let cluster = self.trigger(trigger).and_then(|it| it.only_cluster()).cloned();
         let blank = Notification::new((Kind::Trigger, trigger.clone()), cluster, Status::Failed, now);
         let what =
             alert.map(|it| format!("{}; ", shorten(&it.summary(), DETAIL_BYTES_MAX / 2))).unwrap_or_default();
@@ -117,7 +115,7 @@ impl State {
         let now = self.globals.clock.wall;
         // A message must not show the runs of one cluster to those who may see only another.
         let is_of_many = source.0 == Kind::Trigger
-            && self.any_trigger(&source.1).is_some_and(|it| it.only_cluster().is_none());
+            && self.trigger(&source.1).is_some_and(|it| it.only_cluster().is_none());
         let cluster = run.scope.cluster.clone().filter(|_| !is_of_many);
         let text = shorten(text, DETAIL_BYTES_MAX);
         let detail = Detail { node: run.scope.node.clone(), text, at: now, series: None, run: Some(run.id) };
@@ -136,7 +134,7 @@ impl State {
         }
         let alert = alert.unwrap_or_else(|| self.stand_in(&blank, &detail));
         let routed: Vec<Name> =
-            self.globals.settings.routes.keys().filter(|it| self.is_routed(it, &alert)).cloned().collect();
+            self.settings().routes.keys().filter(|it| self.is_routed(it, &alert)).cloned().collect();
         let now = self.globals.clock.elapsed;
         let add = |known: Option<&Arc<Failures>>, wait| {
             let first = || Failures { due: now + wait, message: blank.clone(), routed: BTreeSet::new() };
@@ -170,8 +168,7 @@ impl State {
         let mut due: Vec<_> = failures.iter().filter_map(|key| self.messages.failures.remove(key)).collect();
         due.extend(others.iter().filter_map(|key| self.messages.gathered.remove(key)));
         for row in due {
-            let is_meant =
-                |to: &&Name| !self.globals.settings.routes.contains_key(*to) || row.routed.contains(*to);
+            let is_meant = |to: &&Name| !self.settings().routes.contains_key(*to) || row.routed.contains(*to);
             let receivers: BTreeSet<Name> =
                 self.receivers_of(&row.message.source).iter().filter(is_meant).cloned().collect();
             for receiver in &receivers {

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::alerts::{AlertRow, Alerting, Phase, Seen};
 use crate::clock::in_words;
-use crate::runs::alerts::{RunAlert, RunAlerts};
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::triggers::own_health::{RECEIVER_LABEL, TRIGGER_LABEL};
@@ -14,7 +13,7 @@ use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
 use rscaler_model::{
     Acknowledgement, Alert, Elapsed, EventKind, Held, Kind, Name, Notification, Notify, Occasion, Origin,
-    Per, RunId, Status, Timestamp, stored,
+    Per, RunAlert, RunAlerts, RunId, Status, Timestamp, stored,
 };
 
 const NOTE_BYTES_MAX: usize = 1024;
@@ -54,7 +53,7 @@ impl State {
         }
         let Some(incident) = self.messages.alerting.get_mut(name).and_then(|row| row.incident.as_mut())
         else {
-            return Err(match self.any_trigger(name) {
+            return Err(match self.trigger(name) {
                 Some(_) => Rejection::conflict(format!(
                     "trigger `{name}` has sent no message about anything that still fires"
                 )),
@@ -97,7 +96,7 @@ impl State {
 
     /// For the alert of a built-in trigger: the receivers of the trigger that fails.
     fn receivers_of_failing(&self, alert: &Alert) -> &[Name] {
-        let trigger = Name::new(alert.label(TRIGGER_LABEL)).ok().and_then(|name| self.any_trigger(&name));
+        let trigger = Name::new(alert.label(TRIGGER_LABEL)).ok().and_then(|name| self.trigger(&name));
         trigger.and_then(|it| it.notify.to.as_deref()).unwrap_or_default()
     }
 
@@ -148,7 +147,7 @@ impl State {
         let is_first = row.incident.is_none();
         let mut incident = row.incident.take().unwrap_or(Incident {
             id: clock.wall,
-            cluster: self.any_trigger(name).and_then(|it| it.only_cluster()).cloned(),
+            cluster: self.trigger(name).and_then(|it| it.only_cluster()).cloned(),
             since: clock.elapsed,
             last_message: clock.elapsed,
             is_escalated: false,
@@ -289,7 +288,7 @@ impl State {
         row.detail.text = shorten(&alert.summary(), DETAIL_BYTES_MAX);
         series.alert = alert;
         let Some((trigger, watch)) =
-            self.any_trigger(name).filter(|it| !it.steps.is_empty()).zip(self.working_watch(name))
+            self.trigger(name).filter(|it| it.has_steps()).zip(self.working_watch(name))
         else {
             return;
         };

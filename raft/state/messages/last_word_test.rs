@@ -57,11 +57,11 @@ fn hot(bits: u8) -> Spec {
     let steps = vec![step("tidy", Target::FiringNode, |_| ())];
     match bit(6) {
         true => expression(|it| {
-            it.rule.expr = format!("load1 > {}", 4 + u8::from(bit(7)));
+            it.expression_mut().rule.expr = format!("load1 > {}", 4 + u8::from(bit(7)));
             (it.notify, it.hold, it.cooldown, it.per, it.steps) = (notify, hold, cooldown, per, steps);
         }),
         false => trigger(|it| {
-            it.conditions[0].threshold = 4.0 + f64::from(bit(7));
+            it.conditions_mut().when[0].threshold = 4.0 + f64::from(bit(7));
             (it.notify, it.hold, it.cooldown, it.per, it.steps) = (notify, hold, cooldown, per, steps);
         }),
     }
@@ -81,7 +81,7 @@ impl World {
     /// Lets some seconds pass, in which the trigger is fed.
     fn run(&mut self, seconds: u64) {
         for _ in 0..seconds.div_ceil(4) {
-            let is_expression = self.driver.state.trigger(&name("hot")).is_none();
+            let is_expression = self.driver.state.conditions_of(&name("hot")).is_none();
             let labels = SERIES.map(|(node, instance)| format!("node={node} instance={instance}"));
             let results: Vec<_> =
                 labels.iter().zip(self.holds).filter(|it| it.1).map(|it| (it.0.as_str(), 9.0)).collect();

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::State;
-use crate::runs::alerts::RunAlerts;
 use rscaler_model::{
     Action, Actor, Cause, Detail, EventKind, Kind, Name, Notification, Occasion, OnFailure, Retry, RetryOn,
-    Run, RunId, RunState, Scope, SeriesKey, Status, Target, Task, TaskId, Timestamp,
+    Run, RunAlerts, RunId, RunState, Scope, SeriesKey, Status, Target, Task, TaskId, Timestamp,
 };
 
 /// So many messages can wait for one that is not delivered.
@@ -145,7 +144,7 @@ impl State {
                         run: Some(run.id),
                     })
                 };
-                message.details.extend(self.trigger(trigger).map(detail).or_else(of_alert));
+                message.details.extend(self.conditions_of(trigger).map(detail).or_else(of_alert));
                 Some(Arc::new(message))
             }
             _ => None,

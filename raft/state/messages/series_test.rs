@@ -66,7 +66,7 @@ fn a_changed_threshold_or_query_neither_tells_of_a_recovery_nor_repairs_again() 
     let mut driver = with_trigger(hot(|_| ()));
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.told(3);
-    driver.put("hot", hot(|it| (it.conditions[0].threshold, it.hold) = (5.0, secs(60))));
+    driver.put("hot", hot(|it| (it.conditions_mut().when[0].threshold, it.hold) = (5.0, secs(60))));
     assert_eq!(driver.told(20), NOTHING);
     driver.push_instances(&[("web01", "/a", 9.0)]);
     assert_eq!(driver.told(70), NOTHING);
@@ -139,7 +139,7 @@ fn the_receivers_of_a_trigger_hear_that_its_expression_fails_and_works_again() {
 #[test]
 fn the_others_hear_of_a_receiver_that_has_given_up() {
     let mut driver = with_trigger(hot(|it| it.steps.clear()));
-    driver.change_settings(|it| it.basic.notify = vec![name("tell"), name("page")]).unwrap();
+    driver.change_settings(|it| it.notify = vec![name("tell"), name("page")]).unwrap();
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.pass(1000);
     driver.carry_out(1, EndingResult::Refused);
@@ -153,7 +153,7 @@ fn the_others_hear_of_a_receiver_that_has_given_up() {
 #[test]
 fn a_lost_peer_a_filling_disk_and_a_missing_backup_are_told() {
     let mut driver = driver(3);
-    driver.change_settings(|it| it.basic.notify = vec![name("tell")]).unwrap();
+    driver.change_settings(|it| it.notify = vec![name("tell")]).unwrap();
     driver.alive.remove(&PeerId(3));
     let told = driver.told(200);
     assert!(told.len() == 1 && told[0].contains("peer peer3 does not answer; 2 of 3 peers work"), "{told:?}");

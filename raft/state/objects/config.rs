@@ -12,9 +12,9 @@ use rscaler_command::{
     Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
 };
 use rscaler_model::{
-    Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, Job, JvmProfile, Kind, MaintenanceWindow, Meta,
-    Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec, SshProfile, Token, TokenHash,
-    Trigger,
+    Conditions, Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, Job, JvmProfile, Kind,
+    MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec,
+    SshProfile, Token, TokenHash, Trigger,
 };
 
 /// The most changes in one command.
@@ -202,7 +202,7 @@ impl State {
 
     fn draft(&self, index: u64, changes: &[Change]) -> Result<(Preview, Vec<(Kind, Name)>), Rejection> {
         let (draft, preview, keys) = self.draft_unchecked(index, changes)?;
-        self.check_draft(&draft, &keys, |_, _| false)?;
+        self.check_draft(&draft, &keys, &|_, _| false)?;
         self.check_config_size(&preview.objects)?;
         let created =
             keys.iter().zip(&preview.changed).filter(|(_, changed)| changed.effect == Effect::Created);
@@ -295,7 +295,7 @@ impl State {
         &self,
         draft: &Draft<'_>,
         keys: &[(Kind, Name)],
-        excused: fn(&Spec, &FieldError) -> bool,
+        excused: &dyn Fn(&Spec, &FieldError) -> bool,
     ) -> Result<(), Rejection> {
         let mut errors: Vec<FieldError> = Vec::new();
         for (position, key) in keys.iter().enumerate() {
@@ -375,9 +375,9 @@ impl State {
                     "remote-store `{name}` gets counter `{counter}`, whose new type can't be forwarded"
                 )));
             }
-            if let Some(trigger) = object.spec.get::<Trigger>()
-                && let Some(why) = (trigger.conditions.iter().filter(|it| counters.contains(&it.counter)))
-                    .find_map(|it| validate::why_unreadable(draft, &it.counter, &trigger.cluster))
+            if let Some(conditions) = object.spec.get::<Trigger>().and_then(Trigger::conditions)
+                && let Some(why) = (conditions.when.iter().filter(|it| counters.contains(&it.counter)))
+                    .find_map(|it| validate::why_unreadable(draft, &it.counter, &conditions.cluster))
             {
                 return Err(Rejection::conflict(format!("trigger `{name}` would have no data: {why}")));
             }
@@ -501,10 +501,10 @@ impl State {
             Spec::Action(action) => {
                 self.objects.plans_of_actions.insert(name.clone(), PlanId::of(action));
             }
-            spec if let Some(trigger) = spec.get::<Trigger>() => {
-                let of_cluster = self.objects.triggers_of.entry(trigger.cluster.clone()).or_default();
+            Spec::Trigger(trigger) if let Some(conditions) = trigger.conditions() => {
+                let of_cluster = self.objects.triggers_of.entry(conditions.cluster.clone()).or_default();
                 of_cluster.insert(name.clone());
-                for condition in &trigger.conditions {
+                for condition in &conditions.when {
                     let readers = self.objects.triggers_reading.entry(condition.counter.clone()).or_default();
                     readers.insert(name.clone());
                 }
@@ -542,14 +542,14 @@ impl State {
             Spec::Action(_) => {
                 self.objects.plans_of_actions.remove(name);
             }
-            spec if let Some(trigger) = spec.get::<Trigger>() => {
-                if let Some(of_cluster) = self.objects.triggers_of.get_mut(&trigger.cluster) {
+            Spec::Trigger(trigger) if let Some(conditions) = trigger.conditions() => {
+                if let Some(of_cluster) = self.objects.triggers_of.get_mut(&conditions.cluster) {
                     of_cluster.remove(name);
                     if of_cluster.is_empty() {
-                        self.objects.triggers_of.remove(&trigger.cluster);
+                        self.objects.triggers_of.remove(&conditions.cluster);
                     }
                 }
-                for condition in &trigger.conditions {
+                for condition in &conditions.when {
                     if let Some(readers) = self.objects.triggers_reading.get_mut(&condition.counter) {
                         readers.remove(name);
                     }
@@ -584,9 +584,9 @@ impl State {
         self.spec(Kind::Counter, name)?.get()
     }
 
-    /// The trigger of this name, without its metadata; `None` if there is none, or if it has an expression.
-    pub fn trigger(&self, name: &Name) -> Option<&Trigger> {
-        self.spec(Kind::Trigger, name)?.get()
+    /// The conditions of the trigger of this name. `None` if there is none, or if it has an expression.
+    pub(crate) fn conditions_of(&self, name: &Name) -> Option<&Conditions> {
+        self.spec(Kind::Trigger, name)?.get::<Trigger>()?.conditions()
     }
 
     /// The SSH profile of this name, without its metadata; `None` if there is none.

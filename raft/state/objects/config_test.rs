@@ -250,16 +250,16 @@ fn fields_that_cannot_be_are_refused_with_their_pointer() {
     driver.fleet(&["web01"]);
     let of = |change: fn(&mut Trigger)| trigger(change);
     let table = [
-        (of(|t| t.conditions.clear()), "/when"),
+        (of(|t| t.conditions_mut().when.clear()), "/when"),
         (of(|t| t.steps = vec![t.steps[0].clone(); 65]), "/steps"),
-        (of(|t| t.conditions[0].threshold = f64::NAN), "/when/0/threshold"),
-        (of(|t| t.conditions[0].recover = Some(5.0)), "/when/0/recover"),
-        (of(|t| t.conditions[0].counter = name("nothing")), "/when/0/counter"),
+        (of(|t| t.conditions_mut().when[0].threshold = f64::NAN), "/when/0/threshold"),
+        (of(|t| t.conditions_mut().when[0].recover = Some(5.0)), "/when/0/recover"),
+        (of(|t| t.conditions_mut().when[0].counter = name("nothing")), "/when/0/counter"),
         (of(|t| t.steps[0].target = Target::Named(name("nobody"))), "/steps/0/target"),
         (of(|t| t.steps[0].target = Target::Nowhere), "/steps/0/target"),
-        (of(|t| t.aggregate = Aggregate::Avg), "/steps/0/target"),
-        (of(|t| (t.aggregate, t.per) = (Aggregate::Avg, Per::Node)), "/per"),
-        (of(|t| t.no_data = NoData::FireAfter(secs(0))), "/no_data/fire_after"),
+        (of(|t| t.conditions_mut().aggregate = Aggregate::Avg), "/steps/0/target"),
+        (of(|t| (t.conditions_mut().aggregate, t.per) = (Aggregate::Avg, Per::Node)), "/per"),
+        (of(|t| t.conditions_mut().no_data = NoData::FireAfter(secs(0))), "/no_data/fire_after"),
         (of(|t| t.hold = secs(8 * 86_400)), "/for"),
     ];
     for (spec, pointer) in table {
@@ -267,7 +267,7 @@ fn fields_that_cannot_be_are_refused_with_their_pointer() {
         assert_eq!(refused.fields[0].pointer, pointer, "{refused}");
     }
     driver.put("db", cluster());
-    let elsewhere = driver.refused("busy", of(|t| t.cluster = name("db")));
+    let elsewhere = driver.refused("busy", of(|t| t.conditions_mut().cluster = name("db")));
     assert!(elsewhere.message.contains("not collected on cluster `db`"), "{elsewhere}");
     let mut zero = counter(0);
     let refused = driver.refused("load2", zero.clone());

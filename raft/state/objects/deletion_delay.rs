@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::State;
 use rscaler_command::{Outcome, Reply};
-use rscaler_model::{EventKind, Origin, PlaneSettings, level, stored};
+use rscaler_model::{EventKind, Origin, Settings, level, stored};
 use rscaler_series::Retention;
 
 const DELAY: Duration = Duration::from_secs(3600);
@@ -33,12 +33,12 @@ pub struct KeepLimits {
 
 impl KeepLimits {
     /// The limits that these settings ask for.
-    pub fn of(settings: &PlaneSettings) -> KeepLimits {
+    pub fn of(settings: &Settings) -> KeepLimits {
         KeepLimits {
-            raw: settings.basic.keep_raw,
-            five_minutes: settings.basic.keep_five_minutes,
-            hours: settings.basic.keep_hours,
-            audit: settings.basic.keep_audit,
+            raw: settings.keep_raw,
+            five_minutes: settings.keep_five_minutes,
+            hours: settings.keep_hours,
+            audit: settings.keep_audit,
             bytes: settings.keep_bytes,
         }
     }
@@ -74,27 +74,22 @@ pub(crate) struct DeletionDelay {
 
 impl State {
     /// The limits by which data is deleted now.
-    #[doc(hidden)]
     pub fn keep_limits(&self) -> KeepLimits {
-        self.globals
-            .deletion_delay
-            .map_or_else(|| KeepLimits::of(&self.plane_settings()), |delay| delay.limits)
+        self.globals.deletion_delay.map_or_else(|| KeepLimits::of(self.settings()), |delay| delay.limits)
     }
 
     /// The time until the limits of the settings begin to hold. `None` if they do.
-    #[doc(hidden)]
     pub fn deletion_delay(&self) -> Option<Duration> {
         self.globals.deletion_delay.map(|delay| delay.left)
     }
 
     /// Must be called before the settings become `wanted`.
-    pub(crate) fn delay_deletions(&mut self, origin: &Origin, wanted: &PlaneSettings) {
+    pub(crate) fn delay_deletions(&mut self, origin: &Origin, wanted: &Settings) {
         if self.level_in_log() < level::SLIPS {
             return;
         }
         let wanted = KeepLimits::of(wanted);
-        let is_lowered =
-            origin.actor.is_client() && wanted.keeps_less_than(KeepLimits::of(&self.plane_settings()));
+        let is_lowered = origin.actor.is_client() && wanted.keeps_less_than(KeepLimits::of(self.settings()));
         let left = if is_lowered { Some(DELAY) } else { self.deletion_delay() };
         let limits = self.keep_limits().union(wanted);
         self.globals.deletion_delay =
@@ -136,17 +131,15 @@ mod tests {
         driver
     }
 
-    fn set(driver: &mut Driver, change: impl FnOnce(&mut PlaneSettings)) {
-        let mut settings = Box::new(driver.state.plane_settings());
+    fn set(driver: &mut Driver, change: impl FnOnce(&mut Settings)) {
+        let mut settings = Box::new(driver.state.settings().clone());
         change(&mut settings);
         let command = Command::PutSettings { settings, version: None };
         driver.propose(Proposal { request: None, origin: Actor::User(name("ada")).into(), command }).unwrap();
     }
 
     fn keep_for(driver: &mut Driver, time: Duration) {
-        set(driver, |it| {
-            (it.basic.keep_raw, it.basic.keep_five_minutes, it.basic.keep_hours) = (time, time, time)
-        });
+        set(driver, |it| (it.keep_raw, it.keep_five_minutes, it.keep_hours) = (time, time, time));
     }
 
     fn has_lost_samples(driver: &Driver) -> bool {
@@ -180,11 +173,11 @@ mod tests {
         let mut driver = begin();
         keep_for(&mut driver, DAY);
         driver.until(600);
-        set(&mut driver, |it| it.basic.public_url = Some("https://example.com".to_string()));
+        set(&mut driver, |it| it.public_url = Some("https://example.com".to_string()));
         assert_eq!(driver.state.deletion_delay(), Some(secs(3000)));
-        set(&mut driver, |it| it.basic.keep_audit = DAY);
+        set(&mut driver, |it| it.keep_audit = DAY);
         assert_eq!(driver.state.deletion_delay(), Some(DELAY));
-        assert_eq!(driver.state.keep_limits(), KeepLimits::of(&PlaneSettings::default()));
+        assert_eq!(driver.state.keep_limits(), KeepLimits::of(&Settings::default()));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::validate::receivers;
 use crate::{KeepLimits, STALL_GRACE, SampleRoom, State};
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
-use rscaler_model::{DAY, EventKind, Kind, Origin, PlaneSettings, ValidationErrors};
+use rscaler_model::{DAY, EventKind, Kind, Origin, Settings, ValidationErrors};
 use rscaler_series::{Retention, SERIES_MAX};
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
@@ -18,7 +18,7 @@ impl State {
     pub(crate) fn change_settings(
         &mut self,
         origin: &Origin,
-        wanted: &PlaneSettings,
+        wanted: &Settings,
         version: Option<u64>,
     ) -> Outcome {
         let now = self.globals.settings_version;
@@ -28,12 +28,11 @@ impl State {
             );
             return Err(Rejection::new(RejectionKind::VersionMoved, message));
         }
-        let settings = &wanted.basic;
         let keep_bytes = wanted.keep_bytes;
         let kept = [
-            ("/keep_raw", settings.keep_raw),
-            ("/keep_five_minutes", settings.keep_five_minutes),
-            ("/keep_hours", settings.keep_hours),
+            ("/keep_raw", wanted.keep_raw),
+            ("/keep_five_minutes", wanted.keep_five_minutes),
+            ("/keep_hours", wanted.keep_hours),
         ];
         let mut errors = ValidationErrors::default();
         for (pointer, kept) in kept {
@@ -51,7 +50,7 @@ impl State {
             let (needed, max) = (index >> 20, self.series.index_max() >> 20);
             errors.fail(longer.map_or("/keep_raw", |((pointer, _), _)| pointer), format!("the index of the present series would take {needed} MiB of memory, and may take {max}: keep samples for a shorter time"));
         }
-        errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
+        errors.duration("/keep_audit", wanted.keep_audit, DAY, KEEP_MOST);
         errors.require(wanted.raw_only.len() <= 100, "/raw_only", "at most 100 counters");
         let added = wanted.raw_only.iter().filter(|name| !self.globals.settings.raw_only.contains(name));
         for name in added.take(100).filter(|name| self.counter(name).is_none()) {
@@ -65,9 +64,8 @@ impl State {
             "/keep_bytes",
             "at least 64KiB; write it with a unit, such as 10GB, or leave it empty for no limit",
         );
-        receivers::check(|action| self.spec(Kind::Action, action), &settings.notify, "/notify", &mut errors);
-        if let Some(unknown) =
-            settings.notify.iter().find(|action| self.object(Kind::Action, action).is_none())
+        receivers::check(|action| self.spec(Kind::Action, action), &wanted.notify, "/notify", &mut errors);
+        if let Some(unknown) = wanted.notify.iter().find(|action| self.object(Kind::Action, action).is_none())
         {
             errors.fail("/notify", format!("there is no action `{unknown}`"));
         }
@@ -82,7 +80,7 @@ impl State {
         let is_url =
             |url: &String| url.len() <= 255 && (url.starts_with("https://") || url.starts_with("http://"));
         errors.require(
-            settings.public_url.iter().all(is_url),
+            wanted.public_url.iter().all(is_url),
             "/public_url",
             "an address such as https://rscaler.example.com",
         );
@@ -96,7 +94,7 @@ impl State {
             return Err(Rejection { kind: RejectionKind::Invalid, message, fields });
         }
         self.check_stall_grace(stall_grace)?;
-        let before = self.plane_settings();
+        let before = self.settings().clone();
         if before != *wanted {
             let mut message = "settings were changed".to_string();
             if before.keep_bytes != keep_bytes {
@@ -108,7 +106,7 @@ impl State {
             }
             self.delay_deletions(origin, wanted);
             self.store_settings(wanted.clone());
-            if before.basic.notify.is_empty() && !settings.notify.is_empty() {
+            if before.notify.is_empty() && !wanted.notify.is_empty() {
                 let triggers: Vec<_> = self.triggers.watched().iter().map(|(name, _)| name.clone()).collect();
                 triggers.iter().for_each(|trigger| self.receivers_changed(trigger));
             }
@@ -119,7 +117,7 @@ impl State {
         Ok(Reply::Settings { version: self.globals.settings_version })
     }
 
-    fn check_series_limits(&self, wanted: &PlaneSettings, errors: &mut ValidationErrors) {
+    fn check_series_limits(&self, wanted: &Settings, errors: &mut ValidationErrors) {
         let is_within = |count: Option<u32>, least, most| count.is_none_or(|it| (least..=most).contains(&it));
         errors.require(is_within(wanted.series_max, 1000, 16_000_000), "/series_max", "1000 to 16000000");
         errors.require(is_within(wanted.series_per_node, 10, 1_000_000), "/series_per_node", "10 to 1000000");

@@ -63,10 +63,10 @@ pub(crate) fn object(
                 errors.fail("/jump", why);
             }
         }
-        spec if let Some(trigger) = spec.trigger() => {
+        Spec::Trigger(trigger) => {
             trigger::check(draft, name, trigger, &mut errors);
-            job::check_call(draft, spec, &mut errors);
-            receivers::check_trigger(draft, name, trigger.notify, &mut errors);
+            job::check_call(draft, &object.spec, &mut errors);
+            receivers::check_trigger(draft, name, &trigger.notify, &mut errors);
         }
         Spec::Schedule(schedule) => {
             steps::check(draft, &schedule.steps, &[], &mut errors);
@@ -86,7 +86,7 @@ pub(crate) fn object(
         }
         Spec::Ec2Profile(profile) => ec2_profile::check(draft, name, profile, &mut errors),
         Spec::MachineProfile(profile) => machine_profile::check(draft, name, profile, &mut errors),
-        spec if let Some(policy) = spec.policy() => scaling_policy::check(draft, name, policy, &mut errors),
+        Spec::ScalingPolicy(policy) => scaling_policy::check(draft, name, policy, &mut errors),
         _ => {}
     }
     let found = errors.found.into_iter();

@@ -14,7 +14,7 @@ pub(crate) use self::tables::Tables;
 use crate::State;
 use rscaler_command::Command;
 use rscaler_model::level::TAGS;
-use rscaler_model::{MachineFacts, Name, PlaneSettings, Revision, Settings};
+use rscaler_model::{MachineFacts, Name, Revision, Settings};
 
 /// The most machines that one tick converts.
 const MACHINES_MAX: usize = if cfg!(test) { 3 } else { 1000 };
@@ -24,12 +24,20 @@ impl State {
         self.level_in_log() >= TAGS
     }
 
+    /// Puts together what was loaded from several rows.
+    pub(crate) fn join_old_forms(&mut self) {
+        let keep_bytes = self.globals.settings.keep_bytes.or(self.room_row().keep_bytes);
+        self.old_forms.settings = Settings { keep_bytes, ..self.globals.settings.clone() };
+        self.scaling.join_machines(&|node| self.old_forms.machine_facts.get(node).cloned());
+        self.runs.join_side_rows();
+    }
+
     pub(crate) fn convert_old_forms(&mut self) {
         if !self.uses_tags() {
             return;
         }
         if self.room_row().keep_bytes.is_some() {
-            self.store_settings(self.plane_settings());
+            self.store_settings(self.settings().clone());
         }
         let next = self.old_forms.machine_facts.iter().take(MACHINES_MAX);
         let next: Vec<_> = next.map(|(node, facts)| (node.clone(), Arc::clone(facts))).collect();
@@ -40,16 +48,16 @@ impl State {
 
     /// Where a node's machine was ordered, where it is registered, and what it waits for.
     pub fn machine_facts(&self, node: &Name) -> Option<&Arc<MachineFacts>> {
-        self.scaling.facts(node).or_else(|| self.old_forms.machine_facts.get(node))
+        self.machine(node)?.facts.as_ref()
     }
 
     pub(crate) fn store_facts(&mut self, node: &Name, facts: Arc<MachineFacts>) {
         if self.uses_tags() {
             self.forget_old_facts(node);
-            self.scaling.set_facts(node, facts);
         } else {
-            self.old_forms.machine_facts.insert_shared(node.clone(), facts);
+            self.old_forms.machine_facts.insert_shared(node.clone(), Arc::clone(&facts));
         }
+        self.scaling.set_facts(node, facts, self.uses_tags());
     }
 
     pub(crate) fn forget_old_facts(&mut self, node: &Name) {
@@ -57,24 +65,16 @@ impl State {
     }
 
     pub(crate) fn keep_bytes(&self) -> Option<u64> {
-        self.globals.settings.keep_bytes.or_else(|| self.room_row().keep_bytes)
-    }
-
-    /// All settings of the control plane.
-    #[doc(hidden)]
-    pub fn plane_settings(&self) -> PlaneSettings {
-        self.settings_with(self.settings(), self.keep_bytes())
+        self.settings().keep_bytes
     }
 
     /// All settings as one of the old commands wants them. Those that it can't name stay as they are.
-    pub(crate) fn settings_with(&self, basic: &Settings, keep_bytes: Option<u64>) -> PlaneSettings {
-        let mut settings = self.globals.settings.clone();
-        settings.basic = basic.clone();
-        settings.keep_bytes = keep_bytes;
-        settings
+    pub(crate) fn settings_with(&self, first: &Settings, keep_bytes: Option<u64>) -> Settings {
+        Settings { keep_bytes, ..self.settings().with_first_fields_of(first) }
     }
 
-    pub(crate) fn store_settings(&mut self, mut settings: PlaneSettings) {
+    pub(crate) fn store_settings(&mut self, mut settings: Settings) {
+        self.old_forms.settings = settings.clone();
         let mut room = self.room_row();
         room.keep_bytes = if self.uses_tags() { None } else { settings.keep_bytes.take() };
         if room != self.room_row() {
@@ -84,28 +84,29 @@ impl State {
         self.globals_changed.set();
     }
 
-    pub(crate) fn settings_revision(&self, before: PlaneSettings, after: PlaneSettings) -> Revision {
+    pub(crate) fn settings_revision(&self, before: Settings, after: Settings) -> Revision {
         // Programs for earlier releases know only the old variant, so it is used if it says all.
-        let mut others = after.clone();
-        others.basic = before.basic.clone();
-        if self.uses_tags() && others != before {
+        if self.uses_tags() && after.with_first_fields_of(&before) != before {
             Revision::PlaneSettings(Arc::new((before, after)))
         } else {
-            Revision::Settings(Arc::new((before.basic, after.basic)))
+            Revision::Settings(Arc::new((before.first_fields(), after.first_fields())))
         }
     }
 
     /// The command that changes the settings of `version` to `wanted`. During an upgrade it is the oldest one that
     /// can, so that older peers don't hold up a change that they understand.
-    #[doc(hidden)]
-    pub fn settings_command(&self, wanted: PlaneSettings, version: u64) -> Command {
+    pub fn settings_command(&self, wanted: Settings, version: u64) -> Command {
         let version = Some(version);
-        if self.uses_tags() || wanted != self.settings_with(&wanted.basic, wanted.keep_bytes) {
+        if self.uses_tags() || wanted != self.settings_with(&wanted, wanted.keep_bytes) {
             Command::PutSettings { settings: Box::new(wanted), version }
         } else if wanted.keep_bytes == self.keep_bytes() {
-            Command::ChangeSettings { settings: wanted.basic, version }
+            Command::ChangeSettings { settings: wanted.first_fields(), version }
         } else {
-            Command::ChangeSettingsAndLimit { settings: wanted.basic, keep_bytes: wanted.keep_bytes, version }
+            Command::ChangeSettingsAndLimit {
+                settings: wanted.first_fields(),
+                keep_bytes: wanted.keep_bytes,
+                version,
+            }
         }
     }
 }

@@ -2,21 +2,21 @@
 
 use rscaler_command::Command;
 use rscaler_model::level::{FIRST, PAST, TAGS};
-use rscaler_model::{DAY, PlaneSettings, Settings};
+use rscaler_model::{DAY, Settings};
 
 use crate::testing::Driver;
 
 const LIMIT: Option<u64> = Some(1 << 30);
 
 /// Returns the level of the command that was needed.
-fn change(driver: &mut Driver, change: impl FnOnce(&mut PlaneSettings)) -> u16 {
-    let mut wanted = driver.state.plane_settings();
+fn change(driver: &mut Driver, change: impl FnOnce(&mut Settings)) -> u16 {
+    let mut wanted = driver.state.settings().clone();
     change(&mut wanted);
     let command = driver.state.settings_command(wanted.clone(), driver.state.settings_version());
     let level = command.level();
     driver.apply(command).unwrap();
     driver.restart();
-    assert_eq!(driver.state.plane_settings(), wanted);
+    assert_eq!(driver.state.settings().clone(), wanted);
     level
 }
 
@@ -24,7 +24,7 @@ fn change(driver: &mut Driver, change: impl FnOnce(&mut PlaneSettings)) -> u16 {
 fn the_limit_for_samples_joins_the_settings_once_all_peers_know_tags() {
     let mut driver = Driver::with_peers(1);
     assert_eq!(change(&mut driver, |it| it.keep_bytes = LIMIT), PAST);
-    assert_eq!(change(&mut driver, |it| it.basic.keep_raw = DAY), FIRST);
+    assert_eq!(change(&mut driver, |it| it.keep_raw = DAY), FIRST);
     driver.pass(1000);
     assert_eq!(driver.state.room_row().keep_bytes, LIMIT);
 

@@ -28,7 +28,6 @@ impl State {
     }
 
     /// Whether a counter was made by a release that read the devices and mounts of all containers.
-    #[doc(hidden)]
     pub fn is_early_counter(&self, counter: &Name) -> bool {
         let since = self.globals.services_since;
         self.object(Kind::Counter, counter)

@@ -25,9 +25,8 @@ impl State {
     }
 
     /// How long a stalled session keeps its running tasks.
-    #[doc(hidden)]
     pub fn stall_grace(&self) -> Duration {
-        self.globals.settings.stall_grace.unwrap_or(STALL_GRACE)
+        self.settings().stall_grace.unwrap_or(STALL_GRACE)
     }
 
     /// Refuses a change of the grace while it applies to some task. A peer that is cut off at this moment would go on by the

@@ -138,7 +138,7 @@ fn a_peer_does_not_read_on_past_a_level_that_it_does_not_know() {
 #[test]
 fn the_grace_is_a_setting_that_is_not_shortened_under_a_running_task() {
     let shorten = |driver: &mut Driver| {
-        let mut settings = Box::new(driver.state.plane_settings());
+        let mut settings = Box::new(driver.state.settings().clone());
         settings.stall_grace = Some(secs(10));
         driver.apply(Command::PutSettings { settings, version: None })
     };

@@ -254,7 +254,7 @@ impl State {
 
     fn kinds_of(&self, run: RunId) -> impl Iterator<Item = &ActionKind> {
         let steps = self.runs.by_id().get(&run).into_iter().flat_map(|run| &run.steps);
-        steps.filter_map(|step| Some(self.plan(&step.plan)?.kind.plain()))
+        steps.filter_map(|step| Some(&self.plan(&step.plan)?.kind))
     }
 
     /// Whether a step of the run fetches the project before any works in it.

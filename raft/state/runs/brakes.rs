@@ -53,7 +53,7 @@ impl State {
     /// Skips or holds a step, or drops its run, if the alert or a mute asks for that. Returns whether it has.
     pub(super) fn brake_step(&mut self, run: &Run, index: u32) -> bool {
         let (id, step) = (run.id, &run.steps[index as usize]);
-        let (Cause::Trigger { trigger, .. }, Some(alerts)) = (&run.cause, self.runs.alerts.get(&id)) else {
+        let (Cause::Trigger { trigger, .. }, Some(alerts)) = (&run.cause, &run.alerts) else {
             return false;
         };
         if step.is_inner {
@@ -127,7 +127,8 @@ impl State {
     /// Skips the steps with `when: firing` that wait for an approval although their alerts have ended. They would hold up others.
     pub(super) fn withdraw_approvals(&mut self) {
         let is_needless = |id: &RunId| {
-            let (run, alerts) = (self.run(*id)?, self.runs.alerts.get(id)?);
+            let run = self.run(*id)?;
+            let alerts = run.alerts.as_ref()?;
             let Cause::Trigger { trigger, .. } = &run.cause else { return None };
             let is_over = run.steps.get(run.current as usize)?.when == When::Firing
                 && !self.is_raised(trigger, &alerts.unit);
@@ -142,7 +143,6 @@ impl State {
     }
 
     /// Why the next step of a run has not begun, if a brake holds it.
-    #[doc(hidden)]
     pub fn why_held(&self, id: RunId) -> Option<String> {
         Some(format!("step {} waits {}", self.run(id)?.current + 1, self.runs.held.get(&id)?.in_words()))
     }

@@ -1,26 +1,27 @@
 //! Runs the steps of a trigger because a person asks for it.
 
-use super::alerts::RunAlerts;
 use crate::State;
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
-use rscaler_model::{ActionKind, Cause, Kind, Name, Origin, Scope, Spec, Step, Target, TriggerView, Value};
+use rscaler_model::{
+    ActionKind, Cause, Kind, Name, Origin, RunAlerts, Scope, Spec, Step, Target, Trigger, Value,
+};
 
 impl State {
     /// The steps get the labels of the first alert that fires on the node.
     pub(crate) fn execute_trigger(&mut self, origin: &Origin, name: &Name, node: Option<&Name>) -> Outcome {
-        let Some(trigger) = self.spec(Kind::Trigger, name).and_then(Spec::trigger) else {
+        let Some(trigger) = self.spec(Kind::Trigger, name).and_then(Spec::get::<Trigger>) else {
             return Err(Rejection::not_found("trigger", name));
         };
-        if trigger.steps.is_empty() {
+        if !trigger.has_steps() {
             return Err(Rejection::conflict(format!("trigger `{name}` has no steps")));
         }
         match node {
             Some(node) => self.check_is_watched(node, trigger)?,
-            None => self.check_needs_no_node(self.steps_behind(trigger.steps))?,
+            None => self.check_needs_no_node(self.steps_behind(&trigger.steps, trigger.job.as_ref()))?,
         }
         let scope =
             self.checked_scope(Scope { cluster: trigger.only_cluster().cloned(), node: node.cloned() })?;
-        let steps = self.plan_steps(trigger.steps)?;
+        let steps = self.plan_steps(&trigger.steps, trigger.job.as_ref())?;
         let firing = self
             .phases_of(name)
             .find(|(it, phase)| phase.is_active() && self.node_of_subject(it).as_ref() == node);
@@ -28,7 +29,10 @@ impl State {
             firing.filter(|_| self.has_series_alerts()).and_then(|(subject, _)| self.alert_of(name, subject));
         if alert.is_none()
             && self.has_series_alerts()
-            && self.steps_behind(trigger.steps).iter().any(|step| self.reads_labels(step))
+            && self
+                .steps_behind(&trigger.steps, trigger.job.as_ref())
+                .iter()
+                .any(|step| self.reads_labels(step))
         {
             let place = node.map(|node| format!(" on `{node}`")).unwrap_or(" without a node".to_string());
             return Err(Rejection::conflict(format!(
@@ -45,7 +49,7 @@ impl State {
     /// Whether the script of a step names a label. With an empty one, it might act on the wrong files.
     fn reads_labels(&self, step: &Step) -> bool {
         let Some(Spec::Action(action)) = self.spec(Kind::Action, &step.action) else { return false };
-        matches!(action.kind.plain(), ActionKind::Command(it) if matches!(&it.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
+        matches!(&action.kind, ActionKind::Command(it) if matches!(&it.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
     }
 
     /// Refuses steps that act on the run's node. Called for a run that has none.
@@ -64,7 +68,7 @@ impl State {
     }
 
     /// Refuses a node of another cluster than the trigger's.
-    fn check_is_watched(&self, name: &Name, trigger: TriggerView<'_>) -> Result<(), Rejection> {
+    fn check_is_watched(&self, name: &Name, trigger: &Trigger) -> Result<(), Rejection> {
         let Some(node) = self.node(name).filter(|node| !trigger.covers(&node.cluster)) else { return Ok(()) };
         let watched: Vec<_> = trigger.clusters().flatten().map(Name::as_str).collect();
         let watched = watched.join("`, `");

@@ -19,7 +19,7 @@ impl State {
             let mut earlier = self.steps_with_results(task);
             let is_result = earlier
                 .any(|(_, step, variable)| step.tasks.count > 0 && *variable == parameter.name)
-                || self.extras_of(task.run).is_some_and(|it| it.results.contains_key(&parameter.name));
+                || self.run(task.run).is_some_and(|it| it.results.contains_key(&parameter.name));
             let default = || parameter.default.clone().filter(|_| !is_result).map(Argument::Text);
             Some((parameter.name.clone(), step.with.get(&parameter.name).cloned().or_else(default)?))
         });
@@ -37,7 +37,6 @@ impl State {
     }
 
     /// A variable `RSCALER_LABEL_name` for each label of the alert that a task repairs.
-    #[doc(hidden)]
     pub fn labels_for(&self, task: &Task) -> Vec<(String, String)> {
         let variable = |(name, value): (&String, &String)| {
             let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
@@ -107,7 +106,7 @@ impl State {
                 return all;
             }
         };
-        let compared = match self.trigger(trigger) {
+        let compared = match self.conditions_of(trigger) {
             Some(trigger) => firing::compared(trigger, evidence).first().copied(),
             None => evidence.last().map(|sample| (sample, None)),
         };

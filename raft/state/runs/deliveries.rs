@@ -28,7 +28,6 @@ pub(crate) struct Taken {
 
 impl State {
     /// The run that this request has started before.
-    #[doc(hidden)]
     pub fn run_of_delivery(&self, job: &Name, delivery: &Delivery) -> Option<RunId> {
         let kept =
             self.runs.deliveries.get(job)?.iter().filter(|taken| self.globals.clock.elapsed < taken.until);
@@ -40,7 +39,6 @@ impl State {
 
     /// # Errors
     /// [`RejectionKind::Later`] if the job's webhook has started too many runs.
-    #[doc(hidden)]
     pub fn check_delivery_rate(&self, job: &Name) -> Result<(), Rejection> {
         let oldest = self.runs.deliveries.get(job).and_then(|all| all.iter().rev().nth(RATE_MAX - 1));
         let wait =

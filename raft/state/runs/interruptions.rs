@@ -18,7 +18,7 @@ impl State {
     /// A cancel of this run then ends all of its steps.
     pub(crate) fn forgo_clean_up(&mut self, id: RunId) {
         if self.run(id).is_some_and(|run| cleans_up(run)) {
-            self.change_extras(id, |extras| extras.is_aborted = true);
+            self.runs.change_run(id, |run| run.is_aborted = true);
         }
     }
 
@@ -63,7 +63,7 @@ impl State {
         let cleans_up = || {
             step.when.outlasts_cancel()
                 && earlier.iter().any(|step| step.tasks.count > step.unbegun)
-                && self.extras_of(run.id).is_none_or(|extras| !extras.is_aborted)
+                && self.run(run.id).is_none_or(|present| !present.is_aborted)
         };
         run.cancel_requested && !cleans_up()
     }

@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::brakes::Hold;
-use super::extras::LeftOut;
 use super::plans::Planned;
-use super::{new_run, refuse_fields};
+use super::refuse_fields;
 use crate::State;
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply, StartJob};
 use rscaler_model::{
-    Action, Actor, Approval, Argument, Arguments, Cause, Credential, Job, JobChoices, JobRun, Kind, Name,
-    Origin, Overlap, Run, RunId, RunStep, Scope, Step, Target, ValidationErrors, matches_any,
+    Action, Actor, Approval, Argument, Arguments, Cause, Credential, Job, JobCall, JobChoices, JobRun, Kind,
+    LeftOut, Name, Origin, Overlap, Run, RunId, RunStep, Scope, Step, Target, ValidationErrors, matches_any,
 };
 
 /// What a step would do if its job were started now.
@@ -31,21 +30,28 @@ pub struct StepPreview {
 
 impl State {
     /// The job with this name.
-    #[doc(hidden)]
     pub fn job(&self, name: &Name) -> Option<&Job> {
         self.spec(Kind::Job, name)?.get()
     }
 
+    /// Whether all peers know jobs, and the changes that came with them.
+    pub fn has_jobs(&self) -> bool {
+        self.level_in_log() >= rscaler_model::level::JOBS
+    }
+
+    /// The job whose steps a run has.
+    pub fn job_of(&self, id: RunId) -> Option<&Arc<JobRun>> {
+        self.run(id)?.job.as_ref()
+    }
+
     /// The steps that a trigger or a schedule runs: its own, or those of the job that it names.
-    #[doc(hidden)]
-    pub fn steps_behind<'a>(&'a self, steps: &'a [Step]) -> &'a [Step] {
-        Step::naming_job(steps).and_then(|step| self.job(&step.action)).map_or(steps, |job| &job.steps)
+    pub fn steps_behind<'a>(&'a self, steps: &'a [Step], call: Option<&JobCall>) -> &'a [Step] {
+        call.and_then(|call| self.job(&call.name)).map_or(steps, |job| &job.steps)
     }
 
     /// The newest run of each job that is still kept.
-    #[doc(hidden)]
     pub fn last_runs_of_jobs(&self) -> BTreeMap<&Name, RunId> {
-        let runs = self.runs.extras.iter().filter(|(id, _)| !self.is_catch_up(**id));
+        let runs = self.runs.by_id.iter().filter(|(id, run)| run.job.is_some() && !self.is_catch_up(**id));
         runs.filter_map(|(id, it)| Some((&it.job.as_ref()?.name, *id))).collect()
     }
 
@@ -55,7 +61,6 @@ impl State {
     }
 
     /// The runs of a job that have not ended, oldest first.
-    #[doc(hidden)]
     pub fn open_runs_of(&self, job: &Name) -> impl Iterator<Item = RunId> + use<'_> {
         self.runs.open_of_jobs.get(job).into_iter().flatten().copied()
     }
@@ -80,11 +85,10 @@ impl State {
 
     /// # Errors
     /// Why the start would be refused.
-    #[doc(hidden)]
     pub fn preview_job(&self, start: &StartJob) -> Result<Vec<StepPreview>, Rejection> {
         let (scope, steps) = self.plan_start(start)?;
         let scope = self.scope_for_job(scope, &steps)?;
-        let run = new_run(RunId(0), Cause::Person(Actor::System.into()), scope, self.globals.clock.wall);
+        let run = Run::new(RunId(0), Cause::Person(Actor::System.into()), scope, self.globals.clock.wall);
         let preview = |(index, planned): (u32, Planned)| {
             let (step, action) = planned.into_parts();
             StepPreview {

@@ -92,8 +92,11 @@ fn a_job_may_refuse_a_second_run_or_let_it_overlap() {
 #[test]
 fn a_schedule_runs_the_job_that_it_names_and_keeps_it_from_changes_that_would_break_it() {
     let mut driver = plane(installing);
-    let naming =
-        |with| schedule(|it| (it.cluster, it.steps) = (None, vec![Step::of_job(name("release"), with)]));
+    let naming = |with| {
+        schedule(|it| {
+            (it.cluster, it.steps, it.job) = (None, Vec::new(), Some(JobCall { name: name("release"), with }))
+        })
+    };
     assert_eq!(driver.refused("nightly", naming(Arguments::new())).fields[0].pointer, "/with");
     driver.put("nightly", naming(with("3")));
     let run = start(&mut driver, Command::ExecuteSchedule(name("nightly")));
@@ -227,6 +230,7 @@ fn a_check_waits_for_the_approval_of_a_step_that_it_skips() {
         diff: false,
         vault_password: None,
         network: false,
+        extra_vars: None,
     };
     driver.put("site", Spec::Action(Arc::new(command(|it| it.kind = ActionKind::Ansible(playbook)))));
     let steps = vec![step("plain", ONE(), |it| it.approval = Some(APPROVAL)), step("site", ONE(), |_| ())];

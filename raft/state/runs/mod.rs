@@ -6,9 +6,9 @@ pub(super) mod brakes;
 mod by_hand;
 pub(super) mod context;
 pub(super) mod deliveries;
-pub(super) mod extras;
 mod interruptions;
 pub(super) mod jobs;
+pub(super) mod old_form;
 pub(super) mod plans;
 pub(super) mod results;
 pub(super) mod retries;
@@ -36,13 +36,12 @@ pub(super) use tables::Tables;
 
 use super::{Notice, State};
 use crate::limits::STEPS_MAX;
-use alerts::RunAlerts;
 use plans::Planned;
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply, StartRun, What};
 use rscaler_model::{
     Action, ActionKind, Actor, Argument, Cause, Credential, Elapsed, EventKind, Kind, Name, OnFailure,
-    Origin, OutputTotals, Parameter, RemovePart, Run, RunId, RunOwner, RunState, RunStep, Scope, StepState,
-    StepTasks, Target, Task, TaskId, TaskState, ValidationErrors, When,
+    Origin, OutputTotals, Parameter, RemovePart, Run, RunAlerts, RunId, RunOwner, RunState, RunStep, Scope,
+    StepState, StepTasks, Target, Task, TaskId, TaskState, ValidationErrors, When,
 };
 use shares::Budget;
 
@@ -93,7 +92,6 @@ impl State {
     }
 
     /// The stored action with this name.
-    #[doc(hidden)]
     pub fn action(&self, name: &Name) -> Option<&Action> {
         self.spec(Kind::Action, name)?.get()
     }
@@ -163,17 +161,11 @@ impl State {
         self.take_places(id, &cause, places);
         let steps: Vec<RunStep> = steps.into_iter().map(|planned| self.use_plan(&owner, planned)).collect();
         let own_tags = job.as_ref().map(|job| self.own_tags_of(job, &steps)).unwrap_or_default();
-        let run = Run { steps, retry_of, ..new_run(id, cause, scope, self.globals.clock.wall) };
-        self.runs.by_id.insert(id, run);
-        if let Some(alerts) = alerts {
-            self.runs.alerts.insert(id, alerts);
-        }
-        if job.is_some() {
-            self.change_extras(id, |extras| {
-                (extras.job, extras.results, extras.own_tags) = (job, results, own_tags)
-            });
-            self.index_job_run(id);
-        }
+        let results = if job.is_some() { results } else { Default::default() };
+        let alerts = alerts.map(Arc::new);
+        let begun = Run::new(id, cause, scope, self.globals.clock.wall);
+        self.runs.insert_run(Run { steps, retry_of, alerts, job, results, own_tags, ..begun });
+        self.index_job_run(id);
         self.runs.open.insert(id);
         self.use_projects(id);
         self.runs.shares.add(&owner, Budget::Runs, 1);
@@ -233,7 +225,7 @@ impl State {
         self.tasks_made += self.nodes_searched_for(&step.target) / 10;
         let Some(action) = self.plan(&step.plan) else { return };
         // The label may have been set since the run began.
-        if let (ActionKind::RemoveNode(remove), Target::Named(node)) = (action.kind.plain(), &step.target)
+        if let (ActionKind::RemoveNode(remove), Target::Named(node)) = (&action.kind, &step.target)
             && (remove.part == RemovePart::LeaveService && self.is_protected(node)
                 || step.is_inner && self.is_spared(node))
         {
@@ -587,24 +579,6 @@ fn refuse_fields(errors: ValidationErrors) -> Result<(), Rejection> {
     let fields =
         errors.found.into_iter().map(|(pointer, detail)| FieldError { document: 0, pointer, detail });
     Err(Rejection { kind: RejectionKind::Invalid, message, fields: fields.collect() })
-}
-
-/// A run that has no steps yet.
-fn new_run(id: RunId, cause: Cause, scope: Scope, now: rscaler_model::Timestamp) -> Run {
-    Run {
-        id,
-        cause,
-        scope,
-        steps: Vec::new(),
-        current: 0,
-        state: RunState::Running,
-        reason: None,
-        cancel_requested: false,
-        is_paused: false,
-        retry_of: None,
-        created: now,
-        finished: None,
-    }
 }
 
 fn new_task(id: TaskId, run: RunId, step: u32, node: Option<Name>, now: rscaler_model::Timestamp) -> Task {

@@ -8,9 +8,9 @@ use crate::State;
 use crate::scaling::releases::ReleasedStep;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Approval, Arguments, JobChoices, JobRun, Kind, Name, OnExecutorLoss, OnFailure, PlanId, Revision,
-    Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks, Target,
-    When,
+    Action, Approval, Arguments, JobCall, JobChoices, JobRun, Kind, Name, OnExecutorLoss, OnFailure, PlanId,
+    Revision, Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks,
+    Target, When,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -273,9 +273,13 @@ impl State {
     }
 
     /// Steps with the current versions of their actions, and of the job that they name.
-    pub(crate) fn plan_steps(&self, steps: &[Step]) -> Result<Vec<Planned>, Rejection> {
-        match Step::naming_job(steps) {
-            Some(step) => self.plan_job(&step.action, &step.options.with, &JobChoices::default()),
+    pub(crate) fn plan_steps(
+        &self,
+        steps: &[Step],
+        call: Option<&JobCall>,
+    ) -> Result<Vec<Planned>, Rejection> {
+        match call {
+            Some(call) => self.plan_job(&call.name, &call.with, &JobChoices::default()),
             None => steps.iter().map(|step| self.plan_step(step)).collect(),
         }
     }

@@ -30,13 +30,12 @@ impl State {
     ///
     /// # Errors
     /// A task has printed what can't be passed on.
-    #[doc(hidden)]
     pub fn results_on(
         &self,
         task: &Task,
         node: Option<&Name>,
     ) -> Result<BTreeMap<String, StepResult>, String> {
-        let given = self.extras_of(task.run).into_iter().flat_map(|extras| &extras.results);
+        let given = self.run(task.run).into_iter().flat_map(|run| &run.results);
         let mut results: BTreeMap<_, _> =
             given.map(|(variable, value)| (variable.clone(), Ok(value.clone()))).collect();
         let mut own = BTreeSet::new();

@@ -149,7 +149,7 @@ impl State {
 /// Only the text of an inline script shows that it does not.
 fn may_read(action: &Action, variable: &str) -> bool {
     let may_name = |text: &Value| !matches!(text, Value::Inline(text) if !text.contains(variable));
-    match action.kind.plain() {
+    match &action.kind {
         _ if action.parameters.iter().any(|parameter| parameter.name == variable) => true,
         ActionKind::Command(command) => may_name(&command.script) || command.args.iter().any(may_name),
         _ => action.kind.is_fabric() || action.kind.is_playbook(),

@@ -102,7 +102,7 @@ impl State {
             )));
         }
         let scope = Scope { cluster: schedule.cluster.clone(), node: None };
-        let steps = self.plan_steps(&schedule.steps)?;
+        let steps = self.plan_steps(&schedule.steps, schedule.job.as_ref())?;
         let cause = Cause::ExecuteSchedule { schedule: name.clone(), origin: origin.clone() };
         let run = self.create_run(cause, scope, steps, None)?;
         if let Some(progress) = self.runs.schedules.get_mut(name) {
@@ -196,8 +196,9 @@ impl State {
         let Some((at, schedule)) = self.startable_time(name).zip(self.schedule(name)) else { return false };
         let scope = Scope { cluster: schedule.cluster.clone(), node: None };
         let cause = Cause::Schedule { schedule: name.clone(), at };
-        let run =
-            self.plan_steps(&schedule.steps).and_then(|steps| self.create_run(cause, scope, steps, None));
+        let run = self
+            .plan_steps(&schedule.steps, schedule.job.as_ref())
+            .and_then(|steps| self.create_run(cause, scope, steps, None));
         match &run {
             Err(why) if why.kind == RejectionKind::TooMany => return false,
             Err(why) => self.record_skipped(name, 1, &why.message),

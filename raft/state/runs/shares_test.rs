@@ -89,7 +89,7 @@ fn a_trigger_that_fires_without_end_leaves_room_for_other_triggers() {
     let nodes: Vec<String> = (0..OPEN_RUNS_MAX / 2).map(|number| format!("web{number:03}")).collect();
     driver.fleet(&nodes.iter().map(String::as_str).collect::<Vec<_>>());
     driver.put("flood", trigger(|trigger| trigger.per = Per::Node));
-    driver.put("rare", trigger(|trigger| trigger.conditions[0].threshold = 8.0));
+    driver.put("rare", trigger(|trigger| trigger.conditions_mut().when[0].threshold = 8.0));
     while driver.state.has_work_left() {
         driver.pass(100);
     }

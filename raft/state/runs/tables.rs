@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rscaler_model::{Action, Elapsed, Name, PlanId, Run, RunId};
+use rscaler_model::{Action, Elapsed, Name, PlanId, Run, RunAlerts, RunId};
 
-use super::alerts::RunAlerts;
 use super::brakes::{Hold, Slots};
 use super::deliveries::Taken;
-use super::extras::RunExtras;
+use super::old_form::RunExtras;
 use super::plans::PlanUses;
 use super::schedules::ScheduleProgress;
 use super::shares::{Budget, Shares};

@@ -2,13 +2,27 @@
 
 use std::collections::BTreeSet;
 
-use super::extras::LeftOut;
 use crate::State;
 use rscaler_model::{
-    Action, ActionKind, Cause, DeployPart, Kind, Name, NodeSelector, Order, Run, RunStep, Target, Task,
+    Action, ActionKind, Cause, DeployPart, Kind, LeftOut, Name, NodeSelector, Order, Run, RunId, RunStep,
+    Target, Task,
 };
 
+/// The most nodes that a run names as left out.
+const LEFT_OUT_MAX: usize = 100;
+
 impl State {
+    pub(super) fn note_left_out(&mut self, id: RunId, mut nodes: Vec<LeftOut>) {
+        if nodes.is_empty() || !self.has_jobs() {
+            return;
+        }
+        self.runs.change_run(id, |run| {
+            run.left_out.append(&mut nodes);
+            run.more_left_out += run.left_out.len().saturating_sub(LEFT_OUT_MAX) as u32;
+            run.left_out.truncate(LEFT_OUT_MAX);
+        });
+    }
+
     /// The node of each task of a step, or a single `None` if the action needs no node, or acts on all nodes in one task.
     pub(crate) fn targets(
         &self,
@@ -111,7 +125,7 @@ impl State {
         let adds = |step: &&RunStep| {
             // Such a step has a single task.
             step.tasks.count == 1
-                && self.plan(&step.plan).is_some_and(|action| match action.kind.plain() {
+                && self.plan(&step.plan).is_some_and(|action| match &action.kind {
                     ActionKind::AddNode(_) => true,
                     ActionKind::DeployNode(deploy) => deploy.part == DeployPart::Launch,
                     _ => false,

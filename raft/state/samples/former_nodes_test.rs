@@ -110,7 +110,10 @@ fn triggers_neither_miss_a_removed_node_nor_take_its_namesake_for_it() {
     driver.put("hot", trigger(|trigger| trigger.hold = secs(15)));
     driver.put(
         "silent",
-        trigger(|it| (it.no_data, it.conditions[0].threshold) = (NoData::FireAfter(secs(40)), 99.0)),
+        trigger(|it| {
+            (it.conditions_mut().no_data, it.conditions_mut().when[0].threshold) =
+                (NoData::FireAfter(secs(40)), 99.0)
+        }),
     );
     for at in [0, 10] {
         driver.until(at);
@@ -130,7 +133,7 @@ fn triggers_neither_miss_a_removed_node_nor_take_its_namesake_for_it() {
 fn deleted_samples_go_in_parts_and_are_not_taken_for_silence() {
     let nodes: Vec<String> = (0..40).map(|number| format!("web{number:02}")).collect();
     let mut driver = begin(&nodes.iter().map(String::as_str).collect::<Vec<_>>());
-    driver.put("silent", trigger(|trigger| trigger.no_data = NoData::FireAfter(secs(30))));
+    driver.put("silent", trigger(|trigger| trigger.conditions_mut().no_data = NoData::FireAfter(secs(30))));
     settle(&mut driver);
     for at in [20, 40] {
         driver.until(at);
@@ -155,7 +158,7 @@ fn deleted_samples_go_in_parts_and_are_not_taken_for_silence() {
 fn deleting_the_samples_that_made_a_trigger_fire_is_no_recovery() {
     for no_data in [NoData::Ignore, NoData::FireAfter(secs(60))] {
         let mut driver = begin(&["web01"]);
-        driver.put("hot", trigger(|trigger| trigger.no_data = no_data));
+        driver.put("hot", trigger(|trigger| trigger.conditions_mut().no_data = no_data));
         driver.push(&[("web01", 0, 9.0)]);
         let series = driver.state.series().of_node("web01");
         driver.apply(Command::DeleteSamples { series, what: String::new() }).unwrap();
@@ -254,8 +257,9 @@ fn a_replay_has_each_node_only_for_its_time() {
     // The two nodes called `a` are hot for 50 s together, but neither is for 30 s.
     let all =
         [series("a~1", 0, 100, 80..101), series("a", 110, 500, 110..131), series("b~2", 210, 300, 250..301)];
-    let spec =
-        trigger(|it| (it.hold, it.per, it.no_data) = (secs(30), Per::Node, NoData::FireAfter(secs(40))));
+    let spec = trigger(|it| {
+        (it.hold, it.per, it.conditions_mut().no_data) = (secs(30), Per::Node, NoData::FireAfter(secs(40)))
+    });
     let firings = replay_stays(spec.get().unwrap(), all, &stays, at(0), at(500));
     let firings: Vec<_> = firings.into_iter().map(|it| (it.node, it.at, it.recovered_at)).collect();
     assert_eq!(firings, [(Some(name("b")), at(280), Some(at(301)))]);

@@ -227,7 +227,7 @@ impl State {
 
     /// Whether a trigger can have a series of `ALERTS` with this key.
     fn may_have_alerts(&self, trigger: &Name, key: &SeriesKey) -> bool {
-        let Some(trigger) = self.any_trigger(trigger).filter(|it| it.expression.is_some()) else {
+        let Some(trigger) = self.trigger(trigger).filter(|it| it.expression().is_some()) else {
             return false;
         };
         let is_covered = match key.parts().owner() {
@@ -396,7 +396,6 @@ impl State {
     }
 
     /// Whether the last reading of one of its counters could not reach a node, or log in.
-    #[doc(hidden)]
     pub fn has_unreachable_check(&self, node: &Name) -> bool {
         self.checks_of(node).any(|(_, status)| is_unreachable(status.failure.as_ref()))
     }
@@ -580,7 +579,7 @@ mod tests {
         driver.use_level();
         let (state, origin) = (&mut driver.state, Actor::System.into());
         let mut fill = |series_max, series_per_node| {
-            let mut wanted = state.plane_settings();
+            let mut wanted = state.settings().clone();
             (wanted.series_max, wanted.series_per_node) = (series_max, series_per_node);
             state.change_settings(&origin, &wanted, None).map_err(|refused| refused.message)?;
             state.follow_series_rules();

@@ -62,7 +62,10 @@ fn a_series_of_the_cluster_fires_and_recovers_across_restarts() {
     {
         for nodes in [&["web01", "web02"][..], &[]] {
             let mut driver = queried(nodes);
-            driver.put("busy", alarm(|it| (it.aggregate, it.per, it.hold) = (aggregate, per, secs(20))));
+            driver.put(
+                "busy",
+                alarm(|it| (it.conditions_mut().aggregate, it.per, it.hold) = (aggregate, per, secs(20))),
+            );
             for at in [10, 20, 30, 40, 50, 60] {
                 now(&mut driver, at, "~web", 5.0);
                 driver.restart();
@@ -85,8 +88,10 @@ fn a_series_of_the_cluster_counts_for_every_node() {
     driver.put(
         "busy",
         alarm(|it| {
-            it.conditions.push(Condition { counter: name("own"), ..it.conditions[0].clone() });
-            (it.matching, it.no_data) = (Matching::All, NoData::FireAfter(secs(60)));
+            let second = Condition { counter: name("own"), ..it.when()[0].clone() };
+            it.conditions_mut().when.push(second);
+            (it.conditions_mut().matching, it.conditions_mut().no_data) =
+                (Matching::All, NoData::FireAfter(secs(60)));
         }),
     );
     let round = |driver: &mut Driver, at, of_cluster: Option<f64>| {
@@ -153,7 +158,7 @@ fn only_counters_with_labels_take_series_with_labels() {
     assert_eq!(places.map(|place| write(&mut driver, "load1", place, 1.0)), [false; 4]);
     assert_eq!(driver.push(&[("~web", 0, 1.0), ("", 0, 1.0)]), 0);
     driver.restart();
-    let refused = driver.refused("busy", trigger(|it| it.conditions[0].counter = name("all")));
+    let refused = driver.refused("busy", trigger(|it| it.conditions_mut().when[0].counter = name("all")));
     assert!(refused.fields[0].detail.contains("a counter of type query"), "{refused:?}");
 }
 

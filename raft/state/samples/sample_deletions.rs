@@ -62,7 +62,7 @@ impl State {
     /// Whether a trigger is pending or fires because of this series.
     fn is_tracked(&self, series: SeriesId, key: &SeriesKey) -> bool {
         self.objects.triggers_reading().get(&*key.counter).into_iter().flatten().any(|name| {
-            let conditions = self.trigger(name).map_or(0, |trigger| trigger.conditions.len());
+            let conditions = self.conditions_of(name).map_or(0, |trigger| trigger.when.len());
             let mut positions = (0..conditions).filter_map(|position| u8::try_from(position).ok());
             positions.any(|condition| {
                 self.triggers.tracked().contains(&(name.clone(), Subject::Series { condition, series }))
@@ -79,7 +79,7 @@ impl State {
         let mut triggers = BTreeSet::new();
         for (counter, cluster) in read {
             let readers = self.objects.triggers_reading().get(counter).into_iter().flatten().filter(|name| {
-                self.trigger(name)
+                self.conditions_of(name)
                     .is_some_and(|it| it.cluster == *cluster && matches!(it.no_data, NoData::FireAfter(_)))
             });
             triggers.extend(readers.cloned());

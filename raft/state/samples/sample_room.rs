@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::State;
 use crate::clock::in_words;
 use rscaler_command::{Outcome, Rejection, Reply};
-use rscaler_model::{Actor, DAY, EventKind, PlaneSettings, Timestamp, level, stored};
+use rscaler_model::{Actor, DAY, EventKind, Settings, Timestamp, level, stored};
 use rscaler_series::{Retention, Rules, SERIES_MAX, SERIES_PER_NODE};
 
 /// The limit never deletes samples that are younger than this.
@@ -67,7 +67,7 @@ impl State {
             self.series.roll_up_all(self.globals.settings.raw_only.iter().map(|counter| counter.as_str()));
         }
         if self.level_in_log() >= level::LIVE_SERIES {
-            let PlaneSettings { series_max, series_per_node, .. } = self.globals.settings;
+            let Settings { series_max, series_per_node, .. } = self.globals.settings;
             let or = |setting: Option<u32>, default| setting.map_or(default, |count| count as usize);
             self.series.limit_live_series(or(series_max, SERIES_MAX), or(series_per_node, SERIES_PER_NODE));
         }

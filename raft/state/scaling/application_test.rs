@@ -22,17 +22,16 @@ fn put_command(driver: &mut Driver, action: &str, parameter: Option<&str>) {
     driver.put(action, Spec::Action(Arc::new(spec)));
 }
 
-fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPolicy, &mut PolicyOptions)) {
-    let Spec::ScalingPolicy(first) = policy(|it| (it.min, it.rules) = (0, Vec::new())) else {
-        unreachable!()
-    };
-    let mut extended = ExtendedPolicy { policy: *first, options: PolicyOptions::default() };
-    change(&mut extended.policy, &mut extended.options);
-    driver.put("web", extended.into());
+fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPolicy)) {
+    let policy = policy(|it| {
+        (it.min, it.rules) = (0, Vec::new());
+        change(it);
+    });
+    driver.put("web", policy);
 }
 
 /// A cluster of machines, the node `lb` beside it, and the job `release`, which migrates on `lb` and installs on the cluster.
-fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy, &mut PolicyOptions)) -> Driver {
+fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
     let mut driver = driver();
     driver.use_level();
     driver.put("edge", cluster());
@@ -52,8 +51,8 @@ fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy, &mut Policy
     driver
 }
 
-fn balanced(_: &mut ScalingPolicy, options: &mut PolicyOptions) {
-    options.balancers = vec![step("balance", Target::Named(name("lb")), |_| ())];
+fn balanced(policy: &mut ScalingPolicy) {
+    policy.balancers = vec![step("balance", Target::Named(name("lb")), |_| ())];
 }
 
 fn start_release(driver: &mut Driver, version: &str) -> RunId {
@@ -124,7 +123,7 @@ fn see(driver: &mut Driver, node: &str, state: MachineState) {
 
 #[test]
 fn a_new_machine_gets_the_last_successful_release_before_it_serves_and_no_step_on_other_nodes() {
-    let mut driver = cluster_of(0, |_, _| ());
+    let mut driver = cluster_of(0, |_| ());
     let run = start_release(&mut driver, "2");
     assert_eq!(
         (work(&mut driver, "nothing"), driver.run_state(run)),
@@ -141,7 +140,7 @@ fn a_new_machine_gets_the_last_successful_release_before_it_serves_and_no_step_o
 
 #[test]
 fn a_release_that_comes_while_a_machine_is_set_up_reaches_it_before_it_serves() {
-    let mut driver = cluster_of(1, |_, _| ());
+    let mut driver = cluster_of(1, |_| ());
     start_release(&mut driver, "1");
     set_desired(&mut driver, 2);
     assert_eq!(only(&work(&mut driver, "web-1: install"), "web-2").len(), 2, "it waits for the release");
@@ -158,7 +157,7 @@ fn a_release_that_comes_while_a_machine_is_set_up_reaches_it_before_it_serves() 
 #[test]
 fn a_paused_release_holds_back_no_machine_and_one_that_it_has_missed_catches_up_or_is_replaced() {
     for succeeds in [true, false] {
-        let mut driver = cluster_of(1, |_, _| ());
+        let mut driver = cluster_of(1, |_| ());
         let run = start_release(&mut driver, "2");
         work(&mut driver, "install");
         driver.apply(Command::PauseRun { run, paused: true }).unwrap();
@@ -218,16 +217,20 @@ fn steps_on_other_nodes_run_at_every_kind_of_end() {
     let with_dns = |spec: Spec, verb: &str| {
         let mut action = spec.get::<Action>().unwrap().clone();
         let with = [("verb".to_string(), Argument::Text(verb.to_string()))].into();
-        let inner =
-            vec![InnerOptions { target: Some(Target::Named(name("lb"))), with }, InnerOptions::default()];
-        action.kind = action.kind.with_options(HostOptions { inner, ..HostOptions::default() });
+        let (ActionKind::DeployNode(DeployNodeAction { steps, .. })
+        | ActionKind::RemoveNode(RemoveNodeAction { steps, .. })) = &mut action.kind
+        else {
+            unreachable!()
+        };
+        steps[0].target = Some(Target::Named(name("lb")));
+        steps[0].with = with;
         Spec::Action(Arc::new(action))
     };
-    let steps = vec![name("dns"), name("tidy")];
+    let steps = vec![name("dns").into(), name("tidy").into()];
     let removal =
         RemoveNodeAction { choose: Choose::Oldest, steps, part: RemovePart::LeaveService, source: None };
     for end in ["fails", "is gone", "is impaired"] {
-        let mut driver = cluster_of(0, |policy, _| policy.remove = Some(name("drop")));
+        let mut driver = cluster_of(0, |policy| policy.remove = Some(name("drop")));
         driver.put("add", with_dns(deploy(&["dns", "tidy"]), "add"));
         driver.put(
             "drop",
@@ -261,9 +264,9 @@ fn steps_on_other_nodes_run_at_every_kind_of_end() {
 
 #[test]
 fn a_machine_that_stays_unhealthy_is_replaced_unless_all_are() {
-    let mut driver = cluster_of(2, |_, options| {
-        (options.expressions, options.unhealthy_for) =
-            ([(Purpose::Unhealthy, "up == 0".to_string())].into(), Some(secs(3)));
+    let mut driver = cluster_of(2, |policy| {
+        policy.unhealthy = Some("up == 0".to_string());
+        policy.unhealthy_for = Some(secs(3));
     });
     (0..9).for_each(|_| read(&mut driver, Purpose::Unhealthy, &[("web-1", 0.0), ("web-2", 0.0)]));
     read(&mut driver, Purpose::Unhealthy, &[]);
@@ -276,7 +279,7 @@ fn a_machine_that_stays_unhealthy_is_replaced_unless_all_are() {
 
 #[test]
 fn machines_are_replaced_if_all_are_to_be_retired_and_one_if_a_person_asks() {
-    let mut driver = cluster_of(2, |_, _| ());
+    let mut driver = cluster_of(2, |_| ());
     ["web-1", "web-2"].into_iter().for_each(|node| see(&mut driver, node, MachineState::Retiring));
     assert_eq!(only(&work(&mut driver, "nothing"), "delete").len(), 2);
     let before = nodes(&driver);
@@ -288,8 +291,7 @@ fn machines_are_replaced_if_all_are_to_be_retired_and_one_if_a_person_asks() {
 
 #[test]
 fn a_busy_machine_is_not_chosen_and_one_that_gets_work_while_it_leaves_is_not_deleted() {
-    let mut driver =
-        cluster_of(2, |_, options| options.expressions = [(Purpose::Busy, "jobs > 0".to_string())].into());
+    let mut driver = cluster_of(2, |policy| policy.busy = Some("jobs > 0".to_string()));
     set_desired(&mut driver, 1);
     assert!(open(&driver).is_empty(), "nobody knows yet which is idle");
     read(&mut driver, Purpose::Busy, &[("web-1", 1.0)]);
@@ -313,12 +315,13 @@ fn a_total_of_the_cluster_is_not_taken_for_the_value_of_each_node() {
     for (expression, value, expected) in
         [("sum(queue)", 20.0, 2), ("avg(load)", 10.0, 1), ("avg(load)", 20.0, 5)]
     {
-        let mut driver = cluster_of(0, |policy, options| {
-            let measure =
-                ScalingMeasure { counter: name("no-counter"), instance: None, aggregate: Aggregate::Avg };
+        let mut driver = cluster_of(0, |policy| {
+            let measure = ScalingMeasure {
+                source: MeasureSource::Expression(expression.to_string()),
+                aggregate: Aggregate::Avg,
+            };
             (policy.rules, policy.cooldown_out) =
                 (vec![ScalingRule::Target { measure, value: 10.0 }], secs(1));
-            options.expressions = [(Purpose::Rule(0), expression.to_string())].into();
         });
         for _ in 0..5 {
             read(&mut driver, Purpose::Rule(0), &[("", value)]);
@@ -330,7 +333,7 @@ fn a_total_of_the_cluster_is_not_taken_for_the_value_of_each_node() {
 
 #[test]
 fn each_host_of_a_pool_is_given_to_one_machine_and_none_that_is_a_node() {
-    let mut driver = cluster_of(0, |_, _| ());
+    let mut driver = cluster_of(0, |_| ());
     let taken = driver.state.node(&name("lb")).unwrap().hostname.clone();
     let supply = Supply::Pool {
         hosts: vec![format!("{}:22", taken.to_uppercase()), "a".to_string(), "b:2222".to_string()],
@@ -359,7 +362,7 @@ fn each_host_of_a_pool_is_given_to_one_machine_and_none_that_is_a_node() {
 #[test]
 fn a_release_outlasts_a_machine_that_leaves_and_one_that_is_dead() {
     for is_dead in [false, true] {
-        let mut driver = cluster_of(2, |_, _| ());
+        let mut driver = cluster_of(2, |_| ());
         if is_dead {
             see(&mut driver, "web-1", MachineState::Impaired);
         }
@@ -373,7 +376,7 @@ fn a_release_outlasts_a_machine_that_leaves_and_one_that_is_dead() {
                 "its task has not ended"
             );
         }
-        let left_out = driver.state.extras_of(run).unwrap().left_out.len();
+        let left_out = driver.state.run(run).unwrap().left_out.len();
         work(&mut driver, "nothing");
         assert_eq!((driver.run_state(run), left_out), (RunState::Succeeded, usize::from(is_dead)));
         assert!(!nodes(&driver).contains(&"web-1".to_string()));
@@ -382,7 +385,7 @@ fn a_release_outlasts_a_machine_that_leaves_and_one_that_is_dead() {
 
 #[test]
 fn a_new_machine_gets_what_was_released_whatever_is_edited_later() {
-    let mut driver = cluster_of(0, |_, _| ());
+    let mut driver = cluster_of(0, |_| ());
     driver.put("token", Spec::Secret(Secret { sealed: sealed() }));
     let mut install = driver.state.action(&name("install")).unwrap().clone();
     if let ActionKind::Command(command) = &mut install.kind {
@@ -411,10 +414,11 @@ fn a_release_with_chosen_tags_is_remembered_with_the_whole_playbook_as_it_was_at
             diff: false,
             vault_password: None,
             network: false,
+            extra_vars: None,
         };
         driver.put("site", Spec::Action(Arc::new(command(|it| it.kind = ActionKind::Ansible(playbook)))));
     };
-    let mut driver = cluster_of(0, |_, _| ());
+    let mut driver = cluster_of(0, |_| ());
     put_playbook(&mut driver, "released");
     let steps =
         vec![step("migrate", Target::Named(name("lb")), |_| ()), step("site", Target::Cluster, |_| ())];
@@ -427,14 +431,14 @@ fn a_release_with_chosen_tags_is_remembered_with_the_whole_playbook_as_it_was_at
     put_playbook(&mut driver, "draft");
     work(&mut driver, "nothing");
     let remembered = &driver.state.releases_of(&name("web"))[0].steps[0].action;
-    let ActionKind::Ansible(playbook) = remembered.kind.plain() else { panic!("{remembered:?}") };
+    let ActionKind::Ansible(playbook) = &remembered.kind else { panic!("{remembered:?}") };
     assert_eq!(playbook.playbook, Value::Inline("released".to_string()));
     assert_eq!((&playbook.tags[..], playbook.skip_tags.len()), (&["released".to_string()][..], 0));
 }
 
 #[test]
 fn an_older_run_does_not_become_the_release_again() {
-    let mut driver = cluster_of(1, |_, _| ());
+    let mut driver = cluster_of(1, |_| ());
     let run = start_release(&mut driver, "2");
     work(&mut driver, "install");
     fail(&mut driver, "install");
@@ -447,9 +451,9 @@ fn an_older_run_does_not_become_the_release_again() {
 
 #[test]
 fn machines_that_a_failing_balancer_keeps_count_against_max() {
-    let mut driver = cluster_of(2, |policy, options| {
+    let mut driver = cluster_of(2, |policy| {
         policy.max = 2;
-        balanced(policy, options);
+        balanced(policy);
     });
     for size in [1, 2, 1, 2] {
         set_desired(&mut driver, size);
@@ -463,10 +467,10 @@ fn machines_that_a_failing_balancer_keeps_count_against_max() {
 
 #[test]
 fn an_unhealthy_machine_leaves_the_balancers_and_replacements_that_never_work_come_ever_more_slowly() {
-    let mut driver = cluster_of(2, |policy, options| {
-        balanced(policy, options);
-        (options.expressions, options.unhealthy_for) =
-            ([(Purpose::Unhealthy, "up == 0".to_string())].into(), Some(secs(0)));
+    let mut driver = cluster_of(2, |policy| {
+        balanced(policy);
+        policy.unhealthy = Some("up == 0".to_string());
+        policy.unhealthy_for = Some(secs(0));
     });
     read(&mut driver, Purpose::Unhealthy, &[]);
     read(&mut driver, Purpose::Unhealthy, &[("web-2", 0.0)]);
@@ -484,9 +488,7 @@ fn no_good_machine_makes_way_for_one_that_was_never_healthy() {
     let start =
         Command::Renew { cluster: name("web"), change: rscaler_command::RenewalChange::Start { batch: 1 } };
     for command in [start, Command::ReplaceNode(name("web-1"))] {
-        let mut driver = cluster_of(1, |_, options| {
-            options.expressions = [(Purpose::Unhealthy, "up == 0".to_string())].into()
-        });
+        let mut driver = cluster_of(1, |policy| policy.unhealthy = Some("up == 0".to_string()));
         read(&mut driver, Purpose::Unhealthy, &[]);
         driver.apply(command).unwrap();
         work(&mut driver, "nothing");
@@ -502,7 +504,7 @@ fn no_good_machine_makes_way_for_one_that_was_never_healthy() {
 #[test]
 fn a_trigger_repairs_no_machine_that_leaves_and_a_new_one_only_once_it_serves() {
     for is_leaving in [true, false] {
-        let mut driver = cluster_of(u32::from(is_leaving), |_, _| ());
+        let mut driver = cluster_of(u32::from(is_leaving), |_| ());
         driver.put(
             "hot",
             trigger(|it| (it.hold, it.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])),
@@ -518,8 +520,7 @@ fn a_trigger_repairs_no_machine_that_leaves_and_a_new_one_only_once_it_serves() 
 
 #[test]
 fn no_machine_is_deleted_by_an_expression_without_series_or_behind_the_back_of_its_balancers() {
-    let mut driver =
-        cluster_of(2, |_, options| options.expressions = [(Purpose::Busy, "jbos > 0".to_string())].into());
+    let mut driver = cluster_of(2, |policy| policy.busy = Some("jbos > 0".to_string()));
     read(&mut driver, Purpose::Busy, &[]);
     let unmatched = [(Purpose::Busy, "jbos".to_string())].into();
     let readings = PolicyReadings { unmatched, ..driver.state.fresh_readings(&name("web")).unwrap().clone() };
@@ -527,9 +528,9 @@ fn no_machine_is_deleted_by_an_expression_without_series_or_behind_the_back_of_i
     set_desired(&mut driver, 1);
     assert!(open(&driver).is_empty());
 
-    put_policy(&mut driver, |policy, options| {
+    put_policy(&mut driver, |policy| {
         policy.dry_run = true;
-        balanced(policy, options);
+        balanced(policy);
     });
     let what = rscaler_command::What::Named(name("drop"));
     let step = rscaler_command::StartStep {

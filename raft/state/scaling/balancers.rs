@@ -51,7 +51,6 @@ pub(crate) struct Sending {
 
 impl State {
     /// Why the balancers of a cluster don't have its present members.
-    #[doc(hidden)]
     pub fn balancing_failure(&self, cluster: &Name) -> Option<&ScalingFailure> {
         self.scaling.balancing.get(cluster)?.failure.as_ref()
     }
@@ -86,7 +85,7 @@ impl State {
         if let Some(sent) = own.and_then(|row| row.sent.as_ref()) {
             return Some(lines(&sent.members));
         }
-        let is_balancer = self.options_of(cluster)?.balancers.iter().any(|step| step.action == *action);
+        let is_balancer = self.policy_of(cluster)?.1.balancers.iter().any(|step| step.action == *action);
         is_balancer.then(|| lines(&self.members_of(cluster)))
     }
 
@@ -117,7 +116,7 @@ impl State {
             }
         }
         let members = self.members_of(cluster);
-        let mut steps = self.plan_steps(balancers).unwrap_or_default();
+        let mut steps = self.plan_steps(balancers, None).unwrap_or_default();
         steps.retain(|step| *step.target() != Target::Cluster || !members.is_empty());
         let wanted = Sending { members, steps: steps.iter().map(|step| self.reach_of(step)).collect() };
         let is_sent = self.scaling.balancing.get(cluster).is_some_and(|row| {

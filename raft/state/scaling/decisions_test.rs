@@ -20,7 +20,7 @@ fn cluster(machines: u32, rules: Vec<ScalingRule>) -> Driver {
 }
 
 fn measure(aggregate: Aggregate) -> ScalingMeasure {
-    ScalingMeasure { counter: name("load1"), instance: None, aggregate }
+    ScalingMeasure { source: MeasureSource::Counter { counter: name("load1"), instance: None }, aggregate }
 }
 
 fn near(value: f64) -> Vec<ScalingRule> {

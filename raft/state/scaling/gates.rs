@@ -37,7 +37,7 @@ impl State {
         let Some(machine) = self.machine(node).filter(|it| it.run == Some(run.id)).cloned() else {
             return Gate::Open;
         };
-        let kind_of = |step: &RunStep| self.plan(&step.plan).map(|action| action.kind.plain());
+        let kind_of = |step: &RunStep| self.plan(&step.plan).map(|action| &action.kind);
         let (first, own) = (first_part(run, index).and_then(kind_of), kind_of(&run.steps[index as usize]));
         let since = self.due_since(run, index);
         let gate = match (first, own) {

@@ -39,7 +39,6 @@ impl State {
 
     /// If all of several machines are unhealthy, the cause is probably something that they share, or the health check. A notice of
     /// retirement is no such guess.
-    #[doc(hidden)]
     pub fn is_all_unhealthy(&self, cluster: &Name) -> bool {
         let serving =
             || self.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::InService);

@@ -179,6 +179,8 @@ impl State {
                 unreached_by: Default::default(),
                 impaired: false,
                 replace: None,
+                facts: None,
+                application: Default::default(),
             };
             self.put_machine(&node, Some(machine));
         }
@@ -306,7 +308,7 @@ impl State {
         port: Option<u16>,
     ) -> bool {
         let Some(action) = self.action_of(task.id) else { return false };
-        let (ActionKind::DeployNode(deploy), Some(name)) = (action.kind.plain(), &task.node) else {
+        let (ActionKind::DeployNode(deploy), Some(name)) = (&action.kind, &task.node) else {
             return false;
         };
         let node = Node {

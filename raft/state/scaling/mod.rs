@@ -47,8 +47,8 @@ use rscaler_decide::scale;
 use rscaler_decide::scale::{Reason, Situation, Verdict};
 use rscaler_model::{
     ActionKind, Actor, Cause, Choose, DAY, Elapsed, EventKind, Kind, Load, Name, Object, OnFailure, Origin,
-    PolicyOptions, Purpose, RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingPolicy,
-    ScalingRule, Scope, SeriesId, Spec, Target, Timestamp, cluster_of_place,
+    RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingPolicy, ScalingRule, Scope,
+    SeriesId, Spec, Target, Timestamp, cluster_of_place,
 };
 use rscaler_util::backoff;
 
@@ -141,7 +141,7 @@ impl State {
         }
         let Some(name) = self.scaling.policies.get(cluster).cloned() else { return false };
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
-        let Some((policy, options)) = object.spec.policy() else { return false };
+        let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
         let Some(before) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
         let situation = self.situation(policy, &before);
         let loads = self.loads_in(&situation);
@@ -164,7 +164,7 @@ impl State {
             }
             self.scaling.clusters.insert(cluster.clone(), row);
         }
-        !policy.dry_run && self.meet(cluster, policy) | self.tell_balancers(cluster, &options.balancers)
+        !policy.dry_run && self.meet(cluster, policy) | self.tell_balancers(cluster, &policy.balancers)
     }
 
     /// Records a decision of a person or a schedule.
@@ -251,7 +251,7 @@ impl State {
     fn choose_of(&self, policy: &ScalingPolicy) -> Choose {
         let action = policy.remove.as_ref().and_then(|action| self.spec(Kind::Action, action));
         match action {
-            Some(Spec::Action(action)) => match action.kind.plain() {
+            Some(Spec::Action(action)) => match &action.kind {
                 ActionKind::RemoveNode(remove) => remove.choose.clone(),
                 _ => Choose::Oldest,
             },
@@ -261,7 +261,7 @@ impl State {
 
     fn begin_deployment(&mut self, cluster: &Name, action: &Name, reason: &str) -> Result<(), Rejection> {
         let step = self.plan_named(action, &Target::Nowhere, OnFailure::Stop)?;
-        if !matches!(step.action().kind.plain(), ActionKind::DeployNode(_)) {
+        if !matches!(step.action().kind, ActionKind::DeployNode(_)) {
             return Err(Rejection::conflict(format!(
                 "action `{action}` is not of type deploy-node any more"
             )));
@@ -422,8 +422,8 @@ impl State {
         let policy = |object: Option<&Arc<Object>>| {
             object.and_then(|object| object.spec.get::<ScalingPolicy>().cloned())
         };
-        self.options_changed(before.and_then(|it| it.spec.policy()), after.and_then(|it| it.spec.policy()));
         let (before, after) = (policy(before), policy(after));
+        self.forget_measured(before.as_ref(), after.as_ref());
         if let Some(before) = &before
             && after.as_ref().is_none_or(|after| after.cluster != before.cluster)
             && self.scaling.clusters.get(&before.cluster).is_some_and(|row| row.policy.as_ref() == Some(name))
@@ -437,13 +437,14 @@ impl State {
             ..Scaling::default()
         });
         row.policy = Some(name.clone());
-        let old = before.map(|before| before.rules).unwrap_or_default();
-        if old != after.rules {
+        let old = Vec::from_iter(before.iter().flat_map(|before| &before.rules).map(ScalingRule::by_title));
+        let new = Vec::from_iter(after.rules.iter().map(ScalingRule::by_title));
+        if old != new {
             // The leader then enters the last time of a new schedule, whose bounds hold at once.
             let last = |rule| *row.scheduled.get(old.iter().position(|old| old == rule)?)?;
             let since = self.globals.clock.wall
                 - if self.scales_carefully() { SCHEDULE_PAST } else { Duration::ZERO };
-            row.scheduled = after.rules.iter().map(|rule| last(rule).or(Some(since))).collect();
+            row.scheduled = new.iter().map(|rule| last(rule).or(Some(since))).collect();
             (row.holding, row.low) = (Vec::new(), None);
         }
         row.min = edited_bound(row.min, &old, &after.rules, |(min, _)| min);
@@ -452,32 +453,25 @@ impl State {
     }
 
     /// Forgets what was measured or sent for the old version of a policy.
-    fn options_changed(
-        &mut self,
-        before: Option<(&ScalingPolicy, &PolicyOptions)>,
-        after: Option<(&ScalingPolicy, &PolicyOptions)>,
-    ) {
-        let Some((old, old_options)) = before else { return };
-        let (cluster, after) = (&old.cluster, after.filter(|(new, _)| new.cluster == old.cluster));
-        let expressions = after.map(|(_, options)| &options.expressions);
-        if expressions != Some(&old_options.expressions) {
+    fn forget_measured(&mut self, before: Option<&ScalingPolicy>, after: Option<&ScalingPolicy>) {
+        let Some(old) = before else { return };
+        let cluster = &old.cluster;
+        let after = after.filter(|new| new.cluster == old.cluster);
+        let has_same_expressions = after.is_some_and(|new| new.expressions().eq(old.expressions()));
+        if !has_same_expressions {
             self.scaling.readings.remove(cluster);
         }
-        if after.is_none_or(|(new, options)| {
-            new.rules != old.rules || options.expressions != old_options.expressions
-        }) {
+        if !has_same_expressions || after.is_none_or(|new| new.rules != old.rules) {
             self.scaling.loads.remove(cluster);
         }
-        if expressions.and_then(|all| all.get(&Purpose::Unhealthy))
-            != old_options.expressions.get(&Purpose::Unhealthy)
-        {
+        if after.and_then(|new| new.unhealthy.as_ref()) != old.unhealthy.as_ref() {
             for node in self.machines_of(cluster).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
                 self.scaling.change_application(&node, |it| (it.ailing, it.is_unhealthy) = (None, false));
             }
         }
-        match after.filter(|(new, options)| !new.dry_run && !options.balancers.is_empty()) {
+        match after.filter(|new| !new.dry_run && !new.balancers.is_empty()) {
             None => drop(self.scaling.balancing.remove(cluster)),
-            Some((_, new)) if new.balancers != old_options.balancers => {
+            Some(new) if new.balancers != old.balancers => {
                 self.change_balancing(cluster, |row| row.sent = None)
             }
             Some(_) => {}
@@ -488,10 +482,10 @@ impl State {
     pub(crate) fn index_policies(&mut self) {
         let mut indexed = (BTreeMap::new(), BTreeMap::<Name, BTreeSet<Name>>::new());
         for (name, object) in self.objects_of(Kind::ScalingPolicy) {
-            let Some((policy, _)) = object.spec.policy() else { continue };
+            let Some(policy) = object.spec.get::<ScalingPolicy>() else { continue };
             indexed.0.insert(policy.cluster.clone(), name.clone());
             for measure in policy.rules.iter().filter_map(ScalingRule::measure) {
-                indexed.1.entry(measure.counter.clone()).or_default().insert(policy.cluster.clone());
+                indexed.1.entry(measure.source.title()).or_default().insert(policy.cluster.clone());
             }
         }
         (self.scaling.policies, self.scaling.scaled_by) = indexed;

@@ -13,8 +13,8 @@ use rscaler_command::{Rejection, RejectionKind};
 use rscaler_decide::scale;
 use rscaler_model::{
     Action, ActionKind, Cause, Choose, DeployNodeAction, DeployPart, Kind, Machine, MachineFacts,
-    MachineSource, MachineStage, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, Scope,
-    Target, Timestamp,
+    MachineSource, MachineStage, MachineStep, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart,
+    Scope, Target, Timestamp,
 };
 
 /// An hour in ms, for [`Choose::BillingHour`].
@@ -40,7 +40,7 @@ impl State {
         let mut unfolded = Vec::with_capacity(steps.len());
         for step in steps {
             let action = Arc::clone(step.action());
-            match action.kind.plain() {
+            match &action.kind {
                 ActionKind::DeployNode(deploy) => {
                     let node = self.take_new_place(cause, deploy, scope, &mut places)?;
                     self.push_deployment(&step, deploy, &node, &mut unfolded)?;
@@ -81,12 +81,12 @@ impl State {
             return Ok(());
         }
         steps.push(step.part(part(DeployPart::Launch), &at, false));
-        for (action, options) in step.action().kind.inner() {
-            let target = options.target.as_ref().unwrap_or(&at);
+        for MachineStep { action, target, with } in &deploy.steps {
+            let target = target.as_ref().unwrap_or(&at);
             let named = self.plan_named(action, target, OnFailure::Stop)?;
             // The machine does not serve yet. If the step can't be run twice, it fails, and only then the machine is deleted.
             let repeated = Action { on_executor_loss: OnExecutorLoss::Retry, ..(**named.action()).clone() };
-            steps.push(named.part(Arc::new(repeated), target, false).inside(step).also_with(&options.with));
+            steps.push(named.part(Arc::new(repeated), target, false).inside(step).also_with(with));
         }
         steps.push(step.part(part(DeployPart::EnterService), &at, true));
         Ok(())
@@ -113,11 +113,10 @@ impl State {
         };
         if remove.part == RemovePart::LeaveService {
             steps.push(step.part(part(RemovePart::LeaveService), &at, false));
-            for (action, options) in step.action().kind.inner() {
+            for MachineStep { action, target, with } in &remove.steps {
                 // The node goes in any case.
-                let named =
-                    self.plan_named(action, options.target.as_ref().unwrap_or(&at), OnFailure::Continue)?;
-                steps.push(named.inside(step).also_with(&options.with));
+                let named = self.plan_named(action, target.as_ref().unwrap_or(&at), OnFailure::Continue)?;
+                steps.push(named.inside(step).also_with(with));
             }
         }
         let is_inner = remove.part == RemovePart::LeaveService;
@@ -246,7 +245,7 @@ impl State {
         }
         let cluster = &machine.cluster;
         if let Some((name, _)) = self.policy_of(cluster).filter(|(_, policy)| policy.dry_run)
-            && self.options_of(cluster).is_some_and(|options| !options.balancers.is_empty())
+            && self.policy_of(cluster).is_some_and(|(_, policy)| !policy.balancers.is_empty())
         {
             return Err(Rejection::conflict(format!(
                 "scaling-policy `{name}` has `dry_run: true`, so its balancers would not learn that `{node}` has left"
@@ -325,7 +324,7 @@ impl State {
     }
 }
 
-/// The same action with another kind. It keeps the options of its steps, because a retry unfolds it again.
+/// The same action with another kind.
 fn with_kind(action: &Action, kind: ActionKind) -> Arc<Action> {
-    Arc::new(Action { kind: kind.with_options(action.kind.options().clone()), ..action.clone() })
+    Arc::new(Action { kind, ..action.clone() })
 }

@@ -34,7 +34,6 @@ pub fn profile_check(profile: Name, ssh_profile: Name) -> Action {
 
 impl State {
     /// The machine profile with this name.
-    #[doc(hidden)]
     pub fn machine_profile(&self, name: &Name) -> Option<&MachineProfile> {
         self.spec(Kind::MachineProfile, name)?.get()
     }
@@ -56,7 +55,6 @@ impl State {
     }
 
     /// The host of a pool that a machine has got.
-    #[doc(hidden)]
     pub fn standby_host(&self, node: &Name) -> Option<&String> {
         self.machine_profile_of(self.machine(node)?).filter(|profile| profile.is_pool())?;
         self.machine_facts(node)?.choice.as_ref()?.subnet.as_ref()
@@ -109,7 +107,6 @@ impl State {
     }
 
     /// The node for which a profile's machine with this token was ordered, if that order is known.
-    #[doc(hidden)]
     pub fn node_of_token(&self, profile: &Name, token: &str) -> Option<&Name> {
         let present = self.machines().find(|(_, machine)| machine.token.as_deref() == Some(token));
         let retired =

@@ -6,20 +6,12 @@ use std::sync::Arc;
 use crate::State;
 use rscaler_command::{Outcome, PolicyReadings, Rejection, Reply};
 use rscaler_decide::hold;
-use rscaler_model::{
-    Actor, EventKind, Kind, MachineStage, Name, PolicyOptions, Purpose, ScalingFailure, Timestamp,
-};
+use rscaler_model::{Actor, EventKind, Kind, MachineStage, Name, Purpose, ScalingFailure, Timestamp};
 
 /// The results of one expression, by node.
 pub(super) type Values = BTreeMap<Option<Name>, Vec<f64>>;
 
 impl State {
-    /// The later fields of the scaling policy of a cluster.
-    #[doc(hidden)]
-    pub fn options_of(&self, cluster: &Name) -> Option<&PolicyOptions> {
-        Some(self.spec(Kind::ScalingPolicy, self.scaling.policies.get(cluster)?)?.policy()?.1)
-    }
-
     pub(crate) fn take_policy_readings(&mut self, readings: &PolicyReadings) -> Outcome {
         let cluster = &readings.cluster;
         let object =
@@ -55,10 +47,8 @@ impl State {
 
     /// Notes which machines are among the results of `unhealthy`, and for how long. New ones may fail while they warm up.
     pub(super) fn judge_health(&mut self, cluster: &Name, results: &Values) {
-        let Some(((_, policy), options)) = self.policy_of(cluster).zip(self.options_of(cluster)) else {
-            return;
-        };
-        let (now, warm_up, after) = (self.globals.clock.wall, policy.warm_up, options.unhealthy_for());
+        let Some((_, policy)) = self.policy_of(cluster) else { return };
+        let (now, warm_up, after) = (self.globals.clock.wall, policy.warm_up, policy.unhealthy_for());
         let machines =
             self.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::InService);
         let machines: Vec<_> =
@@ -93,7 +83,7 @@ impl State {
     }
 
     pub(super) fn checks_health(&self, cluster: &Name) -> bool {
-        self.options_of(cluster).is_some_and(|options| options.expressions.contains_key(&Purpose::Unhealthy))
+        self.policy_of(cluster).is_some_and(|(_, policy)| policy.unhealthy.is_some())
     }
 
     /// Whether the policy's `unhealthy` has not shown yet that a machine works, or shows that it does not.
@@ -103,16 +93,15 @@ impl State {
     }
 
     /// The last readings of a cluster, unless they are too old to act on.
-    #[doc(hidden)]
     pub fn fresh_readings(&self, cluster: &Name) -> Option<&PolicyReadings> {
         let (readings, interval) =
-            (self.scaling.readings.get(cluster)?, self.options_of(cluster)?.interval());
+            (self.scaling.readings.get(cluster)?, self.policy_of(cluster)?.1.interval());
         hold::is_fresh(readings.at, self.globals.clock.wall, interval).then_some(readings)
     }
 
     /// Why a node counts as busy. It does unless an evaluation after `since` has found it idle.
     pub(super) fn why_busy(&self, cluster: &Name, node: &Name, since: Timestamp) -> Option<&'static str> {
-        self.options_of(cluster)?.expressions.get(&Purpose::Busy)?;
+        self.policy_of(cluster)?.1.busy.as_ref()?;
         let readings = self.fresh_readings(cluster).filter(|readings| readings.at > since);
         match readings.and_then(|readings| readings.results.get(&Purpose::Busy)) {
             _ if readings.is_some_and(|it| it.unmatched.contains_key(&Purpose::Busy)) => {

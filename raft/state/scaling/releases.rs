@@ -7,14 +7,13 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::healing::is_given_up_for_dead;
-use crate::runs::extras::OwnTags;
 use crate::runs::plans::Planned;
-use crate::{Notice, RunExtras, State};
+use crate::{Notice, State};
 use rscaler_command::Rejection;
 use rscaler_model::{
     Action, Actor, Argument, Arguments, Cause, Credential, EventKind, JobChoices, JobRun, Kind, MIB,
-    MachineStage, Name, ObjectContent, OnFailure, Overlap, References, ReplaceReason, Run, RunId, RunState,
-    RunStep, Scope, SyncPolicy, Target, TaskId, Timestamp, When, stored,
+    MachineStage, Name, ObjectContent, OnFailure, Overlap, OwnTags, References, ReplaceReason, Run, RunId,
+    RunState, RunStep, Scope, SyncPolicy, Target, TaskId, Timestamp, When, stored,
 };
 
 /// The releases of a cluster.
@@ -76,13 +75,11 @@ pub(super) enum CatchUp {
 
 impl State {
     /// What the new machines of a cluster get, oldest first.
-    #[doc(hidden)]
     pub fn releases_of(&self, cluster: &Name) -> &[Release] {
         self.scaling.releases.get(cluster).map_or(&[], |releases| &releases.last)
     }
 
     /// The cluster that will remember this run if it succeeds.
-    #[doc(hidden)]
     pub fn cluster_released_by<'a>(&self, run: &'a Run) -> Option<&'a Name> {
         let of_job = self.job_of(run.id).filter(|job| !job.choices.check)?;
         let is_catch_up = self.is_catch_up(self.first_run(run).id);
@@ -173,9 +170,9 @@ impl State {
         let newest = releases.last.last().map_or(0, |release| release.number);
         let served = self.machines_of(&cluster).filter(|(node, machine)| {
             let application = self.scaling.application(node);
-            let is_named = |extras: &Arc<RunExtras>| extras.left_out.iter().any(|it| it.node == **node);
+            let is_named = |run: &Arc<Run>| run.left_out.iter().any(|it| it.node == **node);
             let was_left_out =
-                [id, self.first_run(run).id].iter().any(|run| self.extras_of(*run).is_some_and(is_named));
+                [id, self.first_run(run).id].iter().any(|run| self.run(*run).is_some_and(is_named));
             let was_target =
                 began.is_some_and(|first| application.serves_after < Some(first)) && !was_left_out;
             machine.stage == MachineStage::InService && was_target && application.release >= newest
@@ -195,7 +192,7 @@ impl State {
     /// A retry has only a part of the steps, so they are those of the first run.
     fn released_steps(&self, run: &Run) -> Vec<ReleasedStep> {
         let first = self.first_run(run);
-        let own_tags = |name: &Name| self.extras_of(first.id)?.own_tags.get(name);
+        let own_tags = |name: &Name| first.own_tags.get(name);
         let released = |step: &RunStep| {
             let mut action = Arc::clone(self.plan(&step.plan)?);
             if step.is_inner || !is_for_members(&action, &step.target) {

@@ -6,9 +6,9 @@ use std::time::Duration;
 use crate::State;
 use crate::runs::plans::Planned;
 use rscaler_model::{
-    Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, DeployPart, EventKind, HostOptions,
-    Machine, MachineSource, MachineStage, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart,
-    Retry, RetryOn, RunId, RunStep, Scope, Spread, StepState, Target,
+    Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, DeployPart, EventKind, Machine,
+    MachineSource, MachineStage, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, Retry,
+    RetryOn, RunId, RunStep, Scope, Spread, StepState, Target,
 };
 use rscaler_util::backoff;
 
@@ -110,7 +110,9 @@ impl State {
         let is_check = |run: RunId| {
             let mut actions =
                 self.run(run).into_iter().flat_map(|run| &run.steps).filter_map(|step| self.plan(&step.plan));
-            actions.any(|action| matches!(action.kind.plain(), ActionKind::DeployNode(it) if it.part == DeployPart::Check))
+            actions.any(
+                |action| matches!(&action.kind, ActionKind::DeployNode(it) if it.part == DeployPart::Check),
+            )
         };
         let named = self.policy_of(&machine.cluster).and_then(|(_, policy)| policy.remove.clone());
         if let Some(name) = named.filter(|name| self.action(name).is_some_and(has_steps_to_come))
@@ -126,13 +128,10 @@ impl State {
     pub(super) fn remove_dead(&mut self, node: &Name, why: &str) -> Option<RunId> {
         let name = self.policy_of(&self.machine(node)?.cluster)?.1.remove.as_ref()?;
         let step = self.plan_named(name, &Target::Named(node.clone()), OnFailure::Stop).ok()?;
-        let ActionKind::RemoveNode(remove) = step.action().kind.plain() else { return None };
-        let elsewhere = step.action().kind.inner().filter(|(_, options)| options.target.is_some());
-        let (steps, inner): (Vec<_>, Vec<_>) =
-            elsewhere.map(|(name, options)| (name.clone(), options.clone())).unzip();
+        let ActionKind::RemoveNode(remove) = &step.action().kind else { return None };
+        let steps = Vec::from_iter(remove.steps.iter().filter(|step| step.target.is_some()).cloned());
         steps.first()?;
         let kind = ActionKind::RemoveNode(RemoveNodeAction { steps, ..remove.clone() });
-        let kind = kind.with_options(HostOptions { inner, ..HostOptions::default() });
         self.run_removal(node, step.changed(|action| Some(Action { kind, ..action.clone() })), why)
     }
 
@@ -149,7 +148,7 @@ impl State {
 
 /// Whether an action takes a node out of service, and then runs steps on it.
 fn has_steps_to_come(action: &Action) -> bool {
-    matches!(action.kind.plain(), ActionKind::RemoveNode(it) if it.part == RemovePart::LeaveService && !it.steps.is_empty())
+    matches!(&action.kind, ActionKind::RemoveNode(it) if it.part == RemovePart::LeaveService && !it.steps.is_empty())
 }
 
 /// The action with which the control plane removes machines by itself.
@@ -172,5 +171,6 @@ pub(super) fn removal(part: RemovePart, source: Option<MachineSource>) -> Action
         result: None,
         peer_labels: Default::default(),
         parameters: Vec::new(),
+        ssh_profile: None,
     }
 }

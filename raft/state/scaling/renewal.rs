@@ -33,10 +33,12 @@ impl State {
         });
         // A counter that no old machine has, such as one that is pushed for another node, says nothing about the new ones.
         let old = self.left_to_renew(cluster);
-        let (options, readings) = (self.options_of(cluster), self.fresh_readings(cluster));
+        let readings = self.fresh_readings(cluster);
         let rules = policy.rules.iter().enumerate();
         let mut measures: Vec<_> = rules
-            .filter_map(|(at, rule)| Some((rule.measure()?, Source::of(at, options, readings))))
+            .filter_map(|(at, rule)| {
+                rule.measure().map(|measure| (measure, Source::of(at, measure, readings)))
+            })
             .collect();
         measures.retain(|(measure, source)| old.iter().any(|node| self.has_series(measure, *source, node)));
         let unproven = new.find(|(node, machine)| {

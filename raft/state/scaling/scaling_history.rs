@@ -24,9 +24,9 @@ pub fn scaling_place(cluster: &Name) -> String {
 
 /// The instance of the series with what a rule measures, such as `avg(load1)` or `max(queue{mail})`.
 pub fn measure_instance(measure: &ScalingMeasure) -> String {
-    let ScalingMeasure { counter, instance, aggregate } = measure;
-    let aggregate = aggregate.as_str();
-    match instance {
+    let counter = measure.source.title();
+    let aggregate = measure.aggregate.as_str();
+    match measure.source.instance() {
         Some(instance) => format!("{aggregate}({counter}{{{instance}}})"),
         None => format!("{aggregate}({counter})"),
     }

@@ -19,7 +19,7 @@ pub(crate) fn deploy(steps: &[&str]) -> Spec {
             ssh_profile: name("ops"),
             jvms: Vec::new(),
             labels: Default::default(),
-            steps: steps.iter().map(|step| name(step)).collect(),
+            steps: steps.iter().map(|step| name(step).into()).collect(),
             part: DeployPart::Launch,
         });
         action.on_executor_loss = OnExecutorLoss::Retry;
@@ -38,7 +38,10 @@ fn remove(choose: Choose) -> Spec {
 }
 
 pub(crate) fn policy(change: impl FnOnce(&mut ScalingPolicy)) -> Spec {
-    let measure = ScalingMeasure { counter: name("load1"), instance: None, aggregate: Aggregate::Avg };
+    let measure = ScalingMeasure {
+        source: MeasureSource::Counter { counter: name("load1"), instance: None },
+        aggregate: Aggregate::Avg,
+    };
     let mut policy = ScalingPolicy {
         cluster: name("web"),
         min: 1,
@@ -51,6 +54,11 @@ pub(crate) fn policy(change: impl FnOnce(&mut ScalingPolicy)) -> Spec {
         warm_up: secs(0),
         replace_unreachable: Some(secs(60)),
         dry_run: false,
+        balancers: Vec::new(),
+        unhealthy: None,
+        unhealthy_for: None,
+        busy: None,
+        interval: None,
     };
     change(&mut policy);
     Spec::ScalingPolicy(Box::new(policy))

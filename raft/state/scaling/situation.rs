@@ -6,7 +6,7 @@ use rscaler_command::PolicyReadings;
 use rscaler_decide::hold;
 use rscaler_decide::scale::{self, Situation, Verdict};
 use rscaler_model::{
-    Aggregate, CounterSource, MachineStage, Name, Operator, PolicyOptions, Purpose, RuleInput, Scaling,
+    Aggregate, CounterSource, MachineStage, MeasureSource, Name, Operator, Purpose, RuleInput, Scaling,
     ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy, ScalingRule, SeriesId, Timestamp,
     cluster_place, is_share, level,
 };
@@ -24,10 +24,10 @@ pub(super) enum Source<'a> {
 impl<'a> Source<'a> {
     pub(super) fn of(
         position: usize,
-        options: Option<&'a PolicyOptions>,
+        measure: &'a ScalingMeasure,
         readings: Option<&'a PolicyReadings>,
     ) -> Source<'a> {
-        let Some(expression) = options.and_then(|options| options.of_rule(position)) else {
+        let Some(expression) = measure.source.expression() else {
             return Source::Counter;
         };
         let result = readings.and_then(|readings| readings.results.get(&Purpose::of_rule(position)));
@@ -37,17 +37,15 @@ impl<'a> Source<'a> {
 
 impl State {
     /// Whether all peers know the decisions of [`level::SCALING`].
-    #[doc(hidden)]
     pub fn scales_carefully(&self) -> bool {
         self.level_in_log() >= level::SCALING
     }
 
     /// What a policy that is not stored would decide at once, with these results of its expressions. `schedules` are the
     /// positions of those whose bounds hold, oldest first.
-    #[doc(hidden)]
     pub fn preview_policy(
         &self,
-        (policy, options): (&ScalingPolicy, &PolicyOptions),
+        policy: &ScalingPolicy,
         schedules: &[usize],
         readings: &PolicyReadings,
     ) -> (Verdict, Vec<RuleInput>, Option<ScalingDecision>) {
@@ -55,26 +53,20 @@ impl State {
         let desired = stored.map_or_else(|| self.size_of(&policy.cluster).staying(), |row| row.desired);
         let mut row = Scaling { desired, ..Scaling::default() };
         schedules.iter().for_each(|rule| scale::set_bounds(policy, &mut row, *rule));
-        let situation = self.situation_with(policy, &row, Some(options), Some(readings));
+        let situation = self.situation_with(policy, &row, Some(readings));
         let verdict = scale::decide_with(&situation, &scale::observe(&situation, &[]), level::FEATURE_LEVEL);
         let (inputs, decision) = (verdict.inputs(&situation), verdict.decision(&situation));
         (verdict, inputs, decision)
     }
 
     pub(super) fn situation<'a>(&self, policy: &'a ScalingPolicy, row: &'a Scaling) -> Situation<'a> {
-        self.situation_with(
-            policy,
-            row,
-            self.options_of(&policy.cluster),
-            self.fresh_readings(&policy.cluster),
-        )
+        self.situation_with(policy, row, self.fresh_readings(&policy.cluster))
     }
 
     fn situation_with<'a>(
         &self,
         policy: &'a ScalingPolicy,
         row: &'a Scaling,
-        options: Option<&PolicyOptions>,
         readings: Option<&PolicyReadings>,
     ) -> Situation<'a> {
         let cluster = &policy.cluster;
@@ -93,8 +85,9 @@ impl State {
         let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
         let is_careful = self.scales_carefully();
         let reading = |(at, rule): (usize, &ScalingRule)| {
-            let source = Source::of(at, options, readings);
-            match self.read_whole(cluster, &warm, rule.measure()?, source) {
+            let measure = rule.measure()?;
+            let source = Source::of(at, measure, readings);
+            match self.read_whole(cluster, &warm, measure, source) {
                 Some(whole) if is_careful => {
                     self.for_each_node(whole, rule, source, (warm.len(), is_warming))
                 }
@@ -152,7 +145,8 @@ impl State {
         (warm, is_warming): (usize, bool),
     ) -> Option<f64> {
         let ScalingRule::Target { measure, .. } = rule else { return Some(whole) };
-        let expression = match (source, self.counter(&measure.counter).map(|counter| &counter.source)) {
+        let counter = measure.source.counter().and_then(|counter| self.counter(counter));
+        let expression = match (source, counter.map(|counter| &counter.source)) {
             (Source::Expression(text, _), _) => text,
             (Source::Counter, Some(CounterSource::Query(counter))) => &counter.query,
             (Source::Counter, _) => "",
@@ -201,7 +195,9 @@ impl State {
     /// Whether a node is expected to have a value.
     pub(super) fn has_series(&self, measure: &ScalingMeasure, source: Source<'_>, node: &Name) -> bool {
         match source {
-            Source::Counter => !self.series.of_counter_on(measure.counter.as_str(), node.as_str()).is_empty(),
+            Source::Counter => measure.source.counter().is_some_and(|counter| {
+                !self.series.of_counter_on(counter.as_str(), node.as_str()).is_empty()
+            }),
             Source::Expression(..) => self.value_on(measure, source, node).is_some(),
         }
     }
@@ -216,15 +212,16 @@ impl State {
 
     fn value_at(&self, measure: &ScalingMeasure, place: &str) -> Option<f64> {
         let now = self.globals.clock.wall;
-        let interval = self.counter(&measure.counter)?.interval;
-        let is_meant = |id: &SeriesId| match &measure.instance {
+        let counter = measure.source.counter()?;
+        let interval = self.counter(counter)?.interval;
+        let is_meant = |id: &SeriesId| match measure.source.instance() {
             None => true,
             Some(instance) => self
                 .series
                 .key(*id)
-                .is_some_and(|key| key.parts().instance_text().is_some_and(|it| it == *instance)),
+                .is_some_and(|key| key.parts().instance_text().is_some_and(|it| it == instance)),
         };
-        let series = self.series.of_counter_on(measure.counter.as_str(), place);
+        let series = self.series.of_counter_on(counter.as_str(), place);
         let fresh = series.into_iter().filter(is_meant).filter_map(|id| {
             let (at, value) = self.series.live_at(id).and_then(|_| self.series.latest(id))?;
             // A query that divides by zero has measured nothing. Its infinity is stored as the largest value.
@@ -237,7 +234,10 @@ impl State {
 
     /// The last value of a counter on a node.
     pub(crate) fn latest_on(&self, counter: &Name, node: &Name) -> Option<f64> {
-        let measure = ScalingMeasure { counter: counter.clone(), instance: None, aggregate: Aggregate::Avg };
+        let measure = ScalingMeasure {
+            source: MeasureSource::Counter { counter: counter.clone(), instance: None },
+            aggregate: Aggregate::Avg,
+        };
         self.value_at(&measure, node.as_str())
     }
 }

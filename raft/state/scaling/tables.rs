@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rscaler_command::PolicyReadings;
 use rscaler_model::level::{SCALING, TAGS};
 use rscaler_model::{
-    Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RunId, Scaling, TaskId, Timestamp, stored,
+    Application, Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RunId, Scaling, stored,
 };
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +16,7 @@ use crate::storage::prefix;
 use crate::storage::table::Table;
 use crate::storage::topic::tables;
 
-/// All that is stored about a machine. Other programs build the two parts, so a new field belongs here.
+/// How a machine is encoded: its fields with the mark `old_form` have their tags here.
 #[stored(fields = 1)]
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct MachineRow {
@@ -27,29 +27,9 @@ pub(crate) struct MachineRow {
     pub(crate) application: Application,
 }
 
-/// What is known about the application on a machine.
-#[stored(fields = 7)]
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Application {
-    /// The last task before it came into service. Unlike times, these ids tell exactly which steps it has missed.
-    pub(crate) serves_after: Option<TaskId>,
-    /// It has all releases of its cluster up to this number.
-    pub(crate) release: u64,
-    /// The run that gives it the release with this number.
-    pub(crate) catch_up: Option<(RunId, u64)>,
-    /// Since when it is among the results of the policy's `unhealthy`.
-    pub(crate) ailing: Option<Timestamp>,
-    /// Whether that has lasted for `unhealthy_for`.
-    pub(crate) is_unhealthy: bool,
-    /// Whether it was ever found healthy after its warm-up.
-    pub(crate) is_proven: bool,
-    /// Whether its provider is going to retire it.
-    pub(crate) is_retiring: bool,
-}
-
 impl From<Machine> for MachineRow {
     fn from(machine: Machine) -> MachineRow {
-        MachineRow { machine: Arc::new(machine), facts: None, application: Application::default() }
+        MachineRow { application: machine.application, machine: Arc::new(machine), facts: None }
     }
 }
 
@@ -86,7 +66,7 @@ tables! {
 }
 
 impl Tables {
-    /// Keeps the rest of the row, and returns the machine that was in it.
+    /// Returns the machine that was there. Its facts and its application change only through the methods below.
     pub(super) fn set_machine(&mut self, node: &Name, machine: Machine) -> Option<Arc<Machine>> {
         if let Some(row) = self.machines.get_mut(node) {
             return Some(std::mem::replace(&mut row.machine, Arc::new(machine)));
@@ -95,13 +75,22 @@ impl Tables {
         None
     }
 
-    pub(crate) fn facts(&self, node: &Name) -> Option<&Arc<MachineFacts>> {
-        self.machines.get(node)?.facts.as_ref()
+    /// `is_in_row` is false as long as the facts are stored in a table of their own.
+    pub(crate) fn set_facts(&mut self, node: &Name, facts: Arc<MachineFacts>, is_in_row: bool) {
+        if let Some(row) = self.machines.get_mut(node) {
+            row.facts = is_in_row.then(|| Arc::clone(&facts));
+            Arc::make_mut(&mut row.machine).facts = Some(facts);
+        }
     }
 
-    pub(crate) fn set_facts(&mut self, node: &Name, facts: Arc<MachineFacts>) {
-        if let Some(row) = self.machines.get_mut(node) {
-            row.facts = Some(facts);
+    /// Gives each loaded machine the fields that are not in its own bytes. `apart` finds the facts that are not in its row.
+    pub(crate) fn join_machines(&mut self, apart: &dyn Fn(&Name) -> Option<Arc<MachineFacts>>) {
+        for node in Vec::from_iter(self.machines.iter().map(|(node, _)| node.clone())) {
+            self.machines.complete(&node, |row| {
+                let machine = Arc::make_mut(&mut row.machine);
+                machine.facts = row.facts.clone().or_else(|| apart(&node));
+                machine.application = row.application;
+            });
         }
     }
 
@@ -110,7 +99,7 @@ impl Tables {
     }
 
     pub(super) fn application(&self, node: &Name) -> Application {
-        self.machines.get(node).map(|row| row.application).unwrap_or_default()
+        self.machines.get(node).map(|row| row.machine.application).unwrap_or_default()
     }
 
     /// Only for [`rscaler_model::level::SCALING`].
@@ -121,6 +110,7 @@ impl Tables {
             && let Some(row) = self.machines.get_mut(node)
         {
             row.application = application;
+            Arc::make_mut(&mut row.machine).application = application;
         }
     }
 

@@ -451,7 +451,7 @@ fn a_machine_with_termination_protection_stays_in_service_and_another_one_leaves
 fn a_removal_that_ends_before_its_steps_is_repeated_with_them() {
     let mut world = World::new(&["a1"], |_| ());
     let removal = |steps: &[&str]| {
-        let steps = steps.iter().map(|step| name(step)).collect();
+        let steps = steps.iter().map(|step| name(step).into()).collect();
         let (choose, part) = (Choose::Oldest, RemovePart::LeaveService);
         let kind = ActionKind::RemoveNode(RemoveNodeAction { choose, steps, part, source: None });
         Spec::Action(Arc::new(command(|action| action.kind = kind)))

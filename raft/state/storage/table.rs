@@ -228,6 +228,13 @@ impl<K: RowKey, V: Clone> Table<K, V> {
         Some(row.will_change(key, &mut self.changed, &mut self.sizes))
     }
 
+    /// Gives a loaded row the fields that are not in its own bytes. It does not count as changed.
+    pub(crate) fn complete(&mut self, key: &K, complete: impl FnOnce(&mut V)) {
+        if let Some(row) = self.rows.get_mut(key) {
+            complete(Arc::make_mut(&mut row.value));
+        }
+    }
+
     /// A row to read and perhaps to change with a single lookup.
     pub fn row_mut<'a>(&'a mut self, key: &'a K) -> Option<RowMut<'a, K, V>> {
         rows_touched(1);

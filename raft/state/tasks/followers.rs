@@ -93,7 +93,7 @@ mod tests {
             driver.use_level();
             driver.fleet(&["web01", "web02", "web03"]);
             let (fabfile, tasks) = (Value::Inline("import fabric".to_string()), vec!["deploy".to_string()]);
-            let fabric = FabricAction { fabfile, tasks, files: Vec::new(), network: false };
+            let fabric = FabricAction { fabfile, tasks, files: Vec::new(), network: false, fab: None };
             let run = driver.run_on_web(command(|action| action.kind = ActionKind::Fabric(fabric)));
             assert_eq!(driver.task_states(), [Assigned, Assigned, Queued], "the peer has room for two");
 

@@ -76,6 +76,7 @@ fn a_playbook_runs_on_a_peer_with_the_labels_of_all_its_nodes() {
                 diff: false,
                 vault_password: None,
                 network: false,
+                extra_vars: None,
             });
         })
     };

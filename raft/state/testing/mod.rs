@@ -454,6 +454,7 @@ pub fn command(change: impl FnOnce(&mut Action)) -> Action {
         result: None,
         peer_labels: Default::default(),
         parameters: Vec::new(),
+        ssh_profile: None,
     };
     change(&mut action);
     action
@@ -469,20 +470,22 @@ pub fn pause(time: Duration) -> Action {
 /// `load1 > 4` on cluster `web`, which runs `tidy` on the firing node.
 pub fn trigger(change: impl FnOnce(&mut Trigger)) -> Spec {
     let mut trigger = Trigger {
-        cluster: name("web"),
-        conditions: vec![Condition {
-            counter: name("load1"),
-            instance: None,
-            op: Operator::Greater,
-            threshold: 4.0,
-            recover: None,
-        }],
-        matching: Matching::Any,
+        source: TriggerSource::Conditions(Conditions {
+            cluster: name("web"),
+            when: vec![Condition {
+                counter: name("load1"),
+                instance: None,
+                op: Operator::Greater,
+                threshold: 4.0,
+                recover: None,
+            }],
+            matching: Matching::Any,
+            aggregate: Aggregate::Each,
+            no_data: NoData::Ignore,
+        }),
         hold: Duration::ZERO,
-        aggregate: Aggregate::Each,
         per: Per::Trigger,
         cooldown: Duration::ZERO,
-        no_data: NoData::Ignore,
         enabled: true,
         notify: Notify::default(),
         steps: vec![Step {
@@ -491,6 +494,9 @@ pub fn trigger(change: impl FnOnce(&mut Trigger)) -> Spec {
             on_failure: OnFailure::Stop,
             options: Default::default(),
         }],
+        job: None,
+        at_once: None,
+        give_up: None,
     };
     change(&mut trigger);
     Spec::Trigger(Box::new(trigger))
@@ -527,6 +533,7 @@ pub fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
         overlap: Overlap::Allow,
         notify: None,
         enabled: true,
+        job: None,
     };
     change(&mut schedule);
     Spec::Schedule(Box::new(schedule))
@@ -571,7 +578,14 @@ pub fn user(role: Role) -> Spec {
 pub fn window(scope: WindowScope, from: i64, to: i64) -> Spec {
     let at = |secs: i64| Timestamp((BEGIN + secs) * 1000);
     let (from, to) = (at(from), at(to));
-    Spec::MaintenanceWindow(MaintenanceWindow { scope, from, to, reason: String::new(), only: None })
+    Spec::MaintenanceWindow(MaintenanceWindow {
+        scope,
+        from,
+        to,
+        reason: String::new(),
+        only: None,
+        recurrence: None,
+    })
 }
 
 pub fn join_token(hash: [u8; 32], ttl_ms: u32, role: PeerRole) -> Command {

@@ -6,32 +6,23 @@ use super::*;
 use rscaler_command::{Evaluation, RuleHealth};
 
 /// Watches all clusters every ten seconds, and has neither steps nor receivers.
-pub fn expression(change: impl FnOnce(&mut ExpressionTrigger)) -> Spec {
-    let mut trigger = ExpressionTrigger {
+pub fn expression(change: impl FnOnce(&mut Trigger)) -> Spec {
+    let source = TriggerSource::Expression(Expression {
         rule: Rule { expr: "disk > 90".to_string(), ..Rule::default() },
         clusters: vec![ClusterSelector::All],
         interval: secs(10),
-        hold: Duration::ZERO,
         keep_firing: Duration::ZERO,
         annotations: BTreeMap::new(),
-        per: Per::Series,
-        cooldown: Duration::ZERO,
-        enabled: true,
-        steps: Vec::new(),
-        notify: Notify::default(),
-    };
+    });
+    let mut trigger = Trigger { per: Per::Series, ..Trigger::new(source) };
     change(&mut trigger);
-    ExtendedTrigger { source: TriggerSource::Expression(trigger), brakes: Brakes::default() }.into()
+    Spec::Trigger(Box::new(trigger))
 }
 
-/// The same trigger with brakes.
-pub fn braked(trigger: Spec, brakes: Brakes) -> Spec {
-    let source = match trigger {
-        Spec::Trigger(trigger) => TriggerSource::Conditions(*trigger),
-        Spec::ExtendedTrigger(trigger) => trigger.source,
-        other => panic!("{other:?} is no trigger"),
-    };
-    ExtendedTrigger { source, brakes }.into()
+/// The same trigger with limits on its runs.
+pub fn braked(trigger: Spec, at_once: Option<u32>, give_up: Option<GiveUp>) -> Spec {
+    let Spec::Trigger(trigger) = trigger else { panic!("{trigger:?} is no trigger") };
+    Spec::Trigger(Box::new(Trigger { at_once, give_up, ..*trigger }))
 }
 
 impl Driver {
@@ -120,8 +111,8 @@ impl Driver {
         self.deliver(seconds).into_iter().map(text).collect()
     }
 
-    pub fn change_settings(&mut self, change: impl FnOnce(&mut PlaneSettings)) -> Outcome {
-        let mut settings = Box::new(self.state.plane_settings());
+    pub fn change_settings(&mut self, change: impl FnOnce(&mut Settings)) -> Outcome {
+        let mut settings = Box::new(self.state.settings().clone());
         change(&mut settings);
         self.apply(Command::PutSettings { settings, version: None })
     }

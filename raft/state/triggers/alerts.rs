@@ -8,7 +8,7 @@ use super::{firing, own_health};
 use crate::State;
 use rscaler_model::level::ALERTS;
 use rscaler_model::{
-    ALERT_NAME, Alert, Kind, Name, Phase, SeriesId, SeriesKey, Subject, TriggerView, WindowPart,
+    ALERT_NAME, Alert, Kind, Name, Phase, SeriesId, SeriesKey, Subject, Trigger, WindowPart,
 };
 
 /// An alert that is pending or fires.
@@ -25,28 +25,24 @@ pub struct ActiveAlert {
 
 impl State {
     /// Whether each series has its own alert, and runs have brakes. True once all peers know this.
-    #[doc(hidden)]
     pub fn has_series_alerts(&self) -> bool {
         self.level_in_log() >= ALERTS
     }
 
-    /// The stored or built-in trigger of this name, in any form.
-    #[doc(hidden)]
-    pub fn any_trigger(&self, name: &Name) -> Option<TriggerView<'_>> {
+    /// The stored or built-in trigger of this name.
+    pub fn trigger(&self, name: &Name) -> Option<&Trigger> {
         match self.spec(Kind::Trigger, name) {
-            Some(spec) => spec.trigger(),
-            None => own_health::trigger(name).filter(|_| self.has_series_alerts()).map(Into::into),
+            Some(spec) => spec.get(),
+            None => own_health::trigger(name).filter(|_| self.has_series_alerts()),
         }
     }
 
     /// The enabled triggers, and the built-in ones that have ever had an alert.
-    #[doc(hidden)]
     pub fn watching_triggers(&self) -> impl Iterator<Item = &Name> {
         self.triggers.watched.iter().map(|(name, _)| name)
     }
 
     /// The alerts of a trigger, in the order of their subjects.
-    #[doc(hidden)]
     pub fn alerts_of<'a>(&'a self, trigger: &'a Name) -> impl Iterator<Item = ActiveAlert> + 'a {
         self.phases_of(trigger).filter_map(move |(subject, phase)| {
             Some(ActiveAlert { subject: subject.clone(), phase, alert: self.alert_of(trigger, subject)? })
@@ -79,9 +75,9 @@ impl State {
             return self.triggers.results.get(&(name.clone(), *id)).cloned();
         }
         let object = self.object(Kind::Trigger, name)?;
-        let trigger = self.trigger(name)?;
+        let trigger = self.conditions_of(name)?;
         let node = self.node_of_subject(subject);
-        let counter = |condition: u8| Some(trigger.conditions.get(usize::from(condition))?.counter.as_str());
+        let counter = |condition: u8| Some(trigger.when.get(usize::from(condition))?.counter.as_str());
         let key = match subject {
             Subject::Series { series, .. } => self.series.key(*series).map(SeriesKey::shown),
             _ => None,
@@ -115,7 +111,8 @@ impl State {
     /// The alert of a subject, with its present value.
     pub(crate) fn alert_of(&self, name: &Name, subject: &Subject) -> Option<Arc<Alert>> {
         let identity = self.identify(name, subject)?;
-        let Some((trigger, watch)) = self.trigger(name).zip(self.triggers.watching.watches.get(name)) else {
+        let Some((trigger, watch)) = self.conditions_of(name).zip(self.triggers.watching.watches.get(name))
+        else {
             return Some(identity);
         };
         let evidence = watch.present_evidence(subject);
@@ -136,7 +133,6 @@ impl State {
     }
 
     /// For each of these alerts of a trigger, the maintenance window that holds back its messages.
-    #[doc(hidden)]
     pub fn mutes_of<'a>(&self, trigger: &Name, alerts: impl Iterator<Item = &'a Alert>) -> Vec<Option<Name>> {
         let windows = OpenWindows::new(self);
         let window = |alert| windows.of_part(WindowPart::Messages, WindowTarget::of_alert(trigger, alert));

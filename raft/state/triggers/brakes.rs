@@ -10,8 +10,8 @@ impl State {
     /// # Errors
     /// `TooMany` if the run has to wait, and a conflict if the trigger has given up.
     pub(super) fn check_brakes(&self, due: &DueRun) -> Result<(), Rejection> {
-        let brakes = self.any_trigger(&due.trigger).map(|it| it.brakes).unwrap_or_default();
-        if let Some(give_up @ GiveUp { after, within, .. }) = brakes.give_up {
+        let Some(trigger) = self.trigger(&due.trigger) else { return Ok(()) };
+        if let Some(give_up @ GiveUp { after, within, .. }) = trigger.give_up {
             let now = self.globals.clock.elapsed;
             let times =
                 self.triggers.repairs.get(&counted_as(due, give_up)).into_iter().flat_map(|it| it.iter());
@@ -24,7 +24,7 @@ impl State {
             }
         }
         let open = self.runs.shares().open_runs(&RunOwner::Trigger(due.trigger.clone()));
-        match brakes.at_once {
+        match trigger.at_once {
             Some(most) if open >= u64::from(most) => Err(State::too_many(format!("`at_once` is {most}"))),
             _ => Ok(()),
         }
@@ -32,7 +32,7 @@ impl State {
 
     /// Counts a run that has begun.
     pub(super) fn count_repair(&mut self, due: &DueRun) {
-        let Some(give_up) = self.any_trigger(&due.trigger).and_then(|it| it.brakes.give_up) else { return };
+        let Some(give_up) = self.trigger(&due.trigger).and_then(|it| it.give_up) else { return };
         let key = counted_as(due, give_up);
         let mut times = self.triggers.repairs.get(&key).map(|it| it.to_vec()).unwrap_or_default();
         times.push(self.globals.clock.elapsed);
@@ -43,7 +43,7 @@ impl State {
     /// Takes back the count of a run.
     pub(crate) fn uncount_repair(&mut self, run: &Run) {
         let Some(trigger) = run.cause.trigger() else { return };
-        let Some(give_up) = self.any_trigger(trigger).and_then(|it| it.brakes.give_up) else { return };
+        let Some(give_up) = self.trigger(trigger).and_then(|it| it.give_up) else { return };
         let key = (trigger.clone(), run.scope.node.clone().filter(|_| give_up.is_per_node));
         if let Some(times) = self.triggers.repairs.get_mut(&key) {
             times.pop();
@@ -53,7 +53,7 @@ impl State {
     pub(super) fn expire_repairs(&mut self) {
         let now = self.globals.clock.elapsed;
         let expired = self.triggers.repairs.iter().filter(|((trigger, _), times)| {
-            let give_up = self.any_trigger(trigger).and_then(|it| it.brakes.give_up);
+            let give_up = self.trigger(trigger).and_then(|it| it.give_up);
             give_up.zip(times.last()).is_none_or(|(give_up, last)| now.since(*last) >= give_up.within)
         });
         for key in expired.map(|(key, _)| key.clone()).collect::<Vec<_>>() {

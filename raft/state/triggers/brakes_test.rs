@@ -9,7 +9,7 @@ use rscaler_model::*;
 const NODES: [&str; 3] = ["web01", "web02", "web03"];
 
 /// A trigger `hot` with these steps for each node, which tells `tell`.
-fn driver(steps: Vec<Step>, brakes: Brakes) -> Driver {
+fn driver(steps: Vec<Step>, at_once: Option<u32>, give_up: Option<GiveUp>) -> Driver {
     let mut driver = Driver::with_peers(1);
     driver.use_level();
     driver.fleet(&NODES);
@@ -17,8 +17,10 @@ fn driver(steps: Vec<Step>, brakes: Brakes) -> Driver {
     driver.put("singly", Spec::Action(Arc::new(command(|action| action.spread.parallelism = 1))));
     driver.put("grace", Spec::Action(Arc::new(pause(secs(5)))));
     let notify = Notify { to: Some(vec![name("tell")]), ..Notify::default() };
-    driver
-        .put("hot", braked(trigger(|it| (it.per, it.steps, it.notify) = (Per::Node, steps, notify)), brakes));
+    driver.put(
+        "hot",
+        braked(trigger(|it| (it.per, it.steps, it.notify) = (Per::Node, steps, notify)), at_once, give_up),
+    );
     driver
 }
 
@@ -48,9 +50,8 @@ const NONE: [&str; 0] = [];
 
 #[test]
 fn hosts_take_turns_and_one_that_has_recovered_meanwhile_is_left_alone() {
-    let one_at_once = Brakes { at_once: Some(1), give_up: None };
-    for (action, brakes) in [("singly", Brakes::default()), ("tidy", one_at_once)] {
-        let mut driver = driver(vec![on_node(action)], brakes);
+    for (action, at_once) in [("singly", None), ("tidy", Some(1))] {
+        let mut driver = driver(vec![on_node(action)], at_once, None);
         load(&mut driver, &NODES, 9.0);
         load(&mut driver, &["web02"], 1.0);
         assert_eq!(repair(&mut driver), ["web01"], "{action}");
@@ -63,7 +64,7 @@ fn hosts_take_turns_and_one_that_has_recovered_meanwhile_is_left_alone() {
 fn a_trigger_gives_up_tells_a_person_and_repairs_again_after_the_period() {
     for (is_per_node, of_other) in [(false, &NONE[..]), (true, &["web02"])] {
         let give_up = Some(GiveUp { after: 2, within: secs(600), is_per_node });
-        let mut driver = driver(vec![on_node("tidy")], Brakes { at_once: None, give_up });
+        let mut driver = driver(vec![on_node("tidy")], None, give_up);
         let round = |driver: &mut Driver, node| {
             load(driver, &[node], 1.0);
             load(driver, &[node], 9.0);
@@ -83,7 +84,7 @@ fn a_trigger_gives_up_tells_a_person_and_repairs_again_after_the_period() {
 #[test]
 fn a_mute_holds_back_the_next_step_until_it_ends() {
     for (first, again) in [(on_node("tidy"), &[][..]), (step("grace", Target::Nowhere, |_| ()), &["pause"])] {
-        let mut driver = driver(vec![first, on_node("singly")], Brakes::default());
+        let mut driver = driver(vec![first, on_node("singly")], None, None);
         load(&mut driver, &["web01"], 9.0);
         driver.put("mute", window(WindowScope::Node(name("web01")), 0, 30));
         assert_eq!(repair(&mut driver).len(), 1);
@@ -98,7 +99,7 @@ fn a_mute_holds_back_the_next_step_until_it_ends() {
 #[test]
 fn a_step_can_ask_whether_the_alert_still_fires() {
     let if_firing = step("singly", Target::FiringNode, |it| it.when = When::Firing);
-    let mut driver = driver(vec![on_node("tidy"), if_firing.clone()], Brakes::default());
+    let mut driver = driver(vec![on_node("tidy"), if_firing.clone()], None, None);
     load(&mut driver, &["web01", "web02"], 9.0);
     load(&mut driver, &["web01"], 1.0);
     assert_eq!(repair(&mut driver), ["web01", "web02"]);
@@ -112,7 +113,7 @@ fn a_step_can_ask_whether_the_alert_still_fires() {
 fn an_approval_is_announced_and_one_that_comes_after_the_recovery_can_start_nothing() {
     let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
     let asks = step("tidy", Target::FiringNode, |it| (it.approval, it.when) = (approval, When::Firing));
-    let mut driver = driver(vec![asks], Brakes::default());
+    let mut driver = driver(vec![asks], None, None);
     load(&mut driver, &["web01"], 9.0);
     let expected = "tell: A run of trigger hot waits for approval: load1 is 9, > 4. Approve `tidy` within 60 minutes: `rscaler runs approve 1`";
     assert_eq!(driver.told(15).last().unwrap(), expected);
@@ -125,17 +126,17 @@ fn an_approval_is_announced_and_one_that_comes_after_the_recovery_can_start_noth
 fn the_receivers_of_a_job_hear_of_an_approval_if_its_trigger_names_none() {
     let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
     let steps = vec![step("tidy", Target::FiringNode, |it| it.approval = approval)];
-    let mut driver = driver(Vec::new(), Brakes::default());
+    let mut driver = driver(Vec::new(), None, None);
     driver.put("repair", job(|it| (it.steps, it.notify) = (steps, Some(vec![name("tell")]))));
-    let steps = vec![Step::of_job(name("repair"), Arguments::new())];
-    driver.put("hot", trigger(|it| (it.per, it.steps) = (Per::Node, steps)));
+    let job = Some(JobCall { name: name("repair"), with: Arguments::new() });
+    driver.put("hot", trigger(|it| (it.per, it.steps, it.job) = (Per::Node, Vec::new(), job)));
     load(&mut driver, &["web01"], 9.0);
     assert!(driver.told(15).concat().starts_with("tell: A run of trigger hot waits for approval"));
 }
 
 #[test]
 fn a_trigger_with_conditions_can_repair_each_series() {
-    let mut driver = driver(Vec::new(), Brakes::default());
+    let mut driver = driver(Vec::new(), None, None);
     driver.put("hot", trigger(|it| it.per = Per::Series));
     driver.pass(1000);
     driver.push_instances(&[("web01", "/var", 9.0), ("web01", "/home", 9.0)]);
@@ -148,7 +149,7 @@ fn a_trigger_with_conditions_can_repair_each_series() {
 #[test]
 fn a_mute_lets_a_step_clean_up() {
     let always = step("singly", Target::FiringNode, |it| it.when = When::Always);
-    let mut driver = driver(vec![on_node("tidy"), always, on_node("tidy")], Brakes::default());
+    let mut driver = driver(vec![on_node("tidy"), always, on_node("tidy")], None, None);
     load(&mut driver, &["web01"], 9.0);
     driver.put("mute", window(WindowScope::Node(name("web01")), 0, 60));
     assert_eq!([0; 3].map(|_| repair(&mut driver).len()), [1, 1, 0]);
@@ -162,13 +163,13 @@ fn a_mute_lets_a_step_clean_up() {
 fn a_run_that_has_done_nothing_neither_holds_up_others_nor_counts() {
     let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
     let asks = step("tidy", Target::FiringNode, |it| (it.approval, it.when) = (approval, When::Firing));
-    let mut asking = driver(vec![asks], Brakes { at_once: Some(1), give_up: None });
+    let mut asking = driver(vec![asks], Some(1), None);
     load(&mut asking, &["web01", "web02"], 9.0);
     load(&mut asking, &["web01"], 1.0);
     assert!(asking.told(15).last().unwrap().contains(" | "), "web02 asks, too");
 
     let give_up = Some(GiveUp { after: 1, within: secs(600), is_per_node: true });
-    let mut driver = driver(vec![on_node("singly")], Brakes { at_once: None, give_up });
+    let mut driver = driver(vec![on_node("singly")], None, give_up);
     load(&mut driver, &["web01", "web02"], 9.0);
     load(&mut driver, &["web02"], 1.0);
     assert_eq!([repair(&mut driver).len(), repair(&mut driver).len()], [1, 0]);
@@ -178,7 +179,7 @@ fn a_run_that_has_done_nothing_neither_holds_up_others_nor_counts() {
 
 #[test]
 fn a_second_alert_of_a_host_does_not_claim_the_run_of_the_first() {
-    let mut driver = driver(vec![on_node("tidy")], Brakes::default());
+    let mut driver = driver(vec![on_node("tidy")], None, None);
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.told(3);
@@ -189,7 +190,7 @@ fn a_second_alert_of_a_host_does_not_claim_the_run_of_the_first() {
 
 #[test]
 fn a_failed_repair_is_told_by_the_routes_and_one_by_hand_needs_its_labels() {
-    let mut driver = driver(vec![on_node("tidy")], Brakes::default());
+    let mut driver = driver(vec![on_node("tidy")], None, None);
     driver.change_settings(|it| it.routes = [(name("tell"), "node=web02".parse().unwrap())].into()).unwrap();
     load(&mut driver, &["web01", "web02"], 9.0);
     driver.pass(1000);

@@ -11,12 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use super::windows::{OpenWindows, WindowTarget};
 use crate::limits::DUE_RUNS_BYTES;
-use crate::runs::alerts::RunAlerts;
 use crate::{Notice, State};
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_decide::watch::AlarmKey;
 use rscaler_model::{
-    Actor, Alert, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope, Subject, WindowPart, stored,
+    Actor, Alert, Cause, EventId, Evidence, Name, RunAlerts, RunId, RunOwner, Scope, Subject, WindowPart,
+    stored,
 };
 
 /// The most runs that one tick begins, or tries to begin.
@@ -44,12 +44,12 @@ impl State {
             }
             return Err(why);
         }
-        let Some(trigger) = self.any_trigger(&due.trigger) else {
+        let Some(trigger) = self.trigger(&due.trigger) else {
             return Err(Rejection::not_found("trigger", &due.trigger));
         };
         let cluster = alert.as_ref().and_then(|it| it.cluster.as_ref()).or(trigger.only_cluster());
         let scope = Scope { cluster: cluster.cloned(), node: due.node.clone() };
-        let steps = self.plan_steps(trigger.steps)?;
+        let steps = self.plan_steps(&trigger.steps, trigger.job.as_ref())?;
         let cause = Cause::Trigger { trigger: due.trigger.clone(), evidence: due.evidence.clone() };
         let alerts = self.has_series_alerts().then(|| RunAlerts::of_repair(due.unit.clone(), alert));
         let run = self.create_run_for(alerts, cause, scope, steps, None)?;
@@ -70,7 +70,7 @@ impl State {
     /// The maintenance window, if any, that holds back `part` of a firing or, without a part, all of it.
     pub(crate) fn window_of_due(&self, due: &DueRun, part: Option<WindowPart>) -> Option<Name> {
         let alert = self.alert_of_due(due);
-        let cluster = self.any_trigger(&due.trigger)?.only_cluster();
+        let cluster = self.trigger(&due.trigger)?.only_cluster();
         let about = match &alert {
             Some(alert) => WindowTarget::of_alert(&due.trigger, alert),
             None => {
@@ -101,7 +101,7 @@ impl State {
 
     /// Begins the run of a firing whose steps a maintenance window has held back until now.
     pub(crate) fn begin_held_run(&mut self, due: DueRun) {
-        if self.any_trigger(&due.trigger).is_none_or(|trigger| trigger.steps.is_empty()) {
+        if self.trigger(&due.trigger).is_none_or(|trigger| !trigger.has_steps()) {
             return;
         }
         let run = self.begin_run_of(&due);
@@ -188,10 +188,10 @@ impl State {
             return false;
         }
         let alarm = (due.trigger.clone(), due.unit.clone());
-        let is_wanted = self.any_trigger(&due.trigger).is_some_and(|trigger| {
+        let is_wanted = self.trigger(&due.trigger).is_some_and(|trigger| {
             // While it waited for other hosts, the cause may have passed.
-            let is_over = trigger.brakes.at_once.is_some() && !self.is_raised(&due.trigger, &due.unit);
-            !trigger.steps.is_empty() && !is_over
+            let is_over = trigger.at_once.is_some() && !self.is_raised(&due.trigger, &due.unit);
+            trigger.has_steps() && !is_over
         });
         if !is_wanted || due.node.as_ref().is_some_and(|node| self.node(node).is_none()) {
             self.forget_due_run(&alarm);

@@ -99,8 +99,9 @@ impl State {
         present: &[(u64, Arc<Alert>)],
         absent: &[u64],
     ) {
-        let Some(trigger) = self.any_trigger(name).and_then(|it| it.expression) else { return };
-        let (hold, keep_firing) = (trigger.hold, trigger.keep_firing);
+        let Some(trigger) = self.trigger(name) else { return };
+        let Some(keep_firing) = trigger.expression().map(|expression| expression.keep_firing) else { return };
+        let hold = trigger.hold;
         let mut rows = Vec::new();
         for (id, alert) in present {
             if self.may_keep(name, *id, alert) {
@@ -135,7 +136,7 @@ impl State {
     fn may_keep(&mut self, name: &Name, id: u64, alert: &Alert) -> bool {
         let has_room = self.triggers.settle_results() < 2 * ALERTS_BYTES;
         let known = self.triggers.results.get(&(name.clone(), id));
-        let is_covered = |cluster: &Name| self.any_trigger(name).is_some_and(|it| it.covers(cluster));
+        let is_covered = |cluster: &Name| self.trigger(name).is_some_and(|it| it.covers(cluster));
         let is_in_place = alert.node.as_ref().is_none_or(|it| {
             self.node(it).map(|it| &it.cluster) == alert.cluster.as_ref() && alert.cluster.is_some()
         });
@@ -146,7 +147,6 @@ impl State {
     }
 
     /// The last evaluation with news of the present version of a rule.
-    #[doc(hidden)]
     pub fn rule_progress(&self, kind: Kind, name: &Name) -> Option<&Arc<RuleProgress>> {
         let meta = &self.object(kind, name)?.meta;
         self.triggers.rules.get(&(kind, name.clone())).filter(|it| it.version == (meta.uid, meta.version))
@@ -163,7 +163,6 @@ impl State {
     }
 
     /// The bytes that the alerts of all expressions take.
-    #[doc(hidden)]
     pub fn alert_bytes(&self) -> u64 {
         self.triggers.results.bytes()
     }
@@ -171,7 +170,7 @@ impl State {
     /// Adds to the report of a trigger with an expression what its watch does not know.
     pub(super) fn add_results_to(&self, name: &Name, report: &mut TriggerReport) {
         let progress = self.rule_progress(Kind::Trigger, name);
-        let hold = self.any_trigger(name).map(|it| it.hold).unwrap_or_default();
+        let hold = self.trigger(name).map(|it| it.hold).unwrap_or_default();
         for one in &mut report.subjects {
             let Some(alert) = self.identify(name, &one.subject) else { continue };
             let node = alert.node.as_ref().map_or("", Name::as_str).into();

@@ -7,7 +7,7 @@ use rscaler_model::*;
 const VAR: (&str, f64) = ("node=web01 mountpoint=/var", 95.0);
 const HOME: (&str, f64) = ("node=web01 mountpoint=/home", 99.0);
 
-fn driver(change: impl FnOnce(&mut ExpressionTrigger)) -> Driver {
+fn driver(change: impl FnOnce(&mut Trigger)) -> Driver {
     let mut driver = Driver::with_peers(1);
     driver.fleet(&["web01", "web02"]);
     driver.put("disk", disk(change));
@@ -15,7 +15,7 @@ fn driver(change: impl FnOnce(&mut ExpressionTrigger)) -> Driver {
     driver
 }
 
-fn disk(change: impl FnOnce(&mut ExpressionTrigger)) -> Spec {
+fn disk(change: impl FnOnce(&mut Trigger)) -> Spec {
     expression(|trigger| {
         trigger.steps = vec![step("tidy", Target::FiringNode, |_| ())];
         change(trigger);
@@ -53,7 +53,8 @@ fn per_node_gives_the_alerts_of_a_node_one_run() {
 
 #[test]
 fn an_alert_is_pending_for_its_time_and_keeps_firing_for_another() {
-    let mut driver = driver(|trigger| (trigger.hold, trigger.keep_firing) = (secs(2), secs(2)));
+    let mut driver =
+        driver(|trigger| (trigger.hold, trigger.expression_mut().keep_firing) = (secs(2), secs(2)));
     let mut seen = Vec::new();
     for results in [&[VAR][..], &[], &[VAR], &[VAR], &[VAR], &[], &[VAR], &[], &[], &[]] {
         driver.evaluate("disk", results);
@@ -88,7 +89,7 @@ fn a_second_peer_or_an_old_evaluation_changes_nothing() {
     driver.apply(Command::Evaluated(vec![early])).unwrap();
     driver.pass(1000);
     let of_old_version = driver.evaluation("disk", &[]);
-    driver.put("disk", disk(|trigger| trigger.rule.expr = "disk > 91".to_string()));
+    driver.put("disk", disk(|trigger| trigger.expression_mut().rule.expr = "disk > 91".to_string()));
     driver.apply(Command::Evaluated(vec![of_old_version])).unwrap();
     driver.evaluate("disk", &[VAR]);
     assert_eq!((phases(&driver), runs(&driver)), (vec!["firing"], 1));
@@ -107,7 +108,8 @@ fn a_failing_expression_keeps_its_alerts_and_has_no_data() {
 
 #[test]
 fn an_alert_can_not_lead_steps_to_another_cluster() {
-    let mut driver = driver(|trigger| trigger.clusters = vec![ClusterSelector::Named(name("web"))]);
+    let mut driver =
+        driver(|trigger| trigger.expression_mut().clusters = vec![ClusterSelector::Named(name("web"))]);
     driver.put("db", cluster());
     driver.put("db01", node("db"));
     driver.evaluate("disk", &[("node=db01", 99.0)]);
@@ -154,8 +156,8 @@ fn a_window_for_labels_holds_back_only_the_steps_of_those_alerts() {
 fn a_window_that_recurs_is_open_at_the_times_that_the_leader_has_planned() {
     let mut driver = driver(|_| ());
     let window = window(WindowScope::Cluster(name("web")), 0, 1000).get().cloned().unwrap();
-    let recurring = RecurringWindow { window, times: Times::Every(secs(100)), length: secs(10) };
-    driver.put("night", Spec::RecurringWindow(Box::new(recurring)));
+    let recurrence = Some(Recurrence { times: Times::Every(secs(100)), length: secs(10) });
+    driver.put("night", Spec::MaintenanceWindow(MaintenanceWindow { recurrence, ..window }));
     let meta = &driver.state.object(Kind::MaintenanceWindow, &name("night")).unwrap().meta;
     let (version, at) = ((meta.uid, meta.version), |secs: i64| Timestamp((BEGIN + secs) * 1000));
     driver.apply(Command::PlanWindow { window: name("night"), version, from: at(10), to: at(20) }).unwrap();

@@ -3,7 +3,7 @@
 use crate::State;
 use crate::tasks::shorten;
 use rscaler_model::{
-    Aggregate, Condition, Detail, Evidence, Matching, Name, RunId, Timestamp, Trigger, cluster_of_place,
+    Aggregate, Condition, Conditions, Detail, Evidence, Matching, Name, RunId, Timestamp, cluster_of_place,
     rounded,
 };
 
@@ -19,45 +19,45 @@ pub(crate) fn message(name: &Name, node: Option<&Name>, why: &str, followed: &st
 
 /// What a notification says about a firing.
 pub(crate) fn detail(
-    trigger: &Trigger,
+    conditions: &Conditions,
     node: Option<Name>,
     evidence: &[Evidence],
     at: Timestamp,
     run: Option<RunId>,
 ) -> Detail {
-    let text = shorten(&why(trigger, node.as_ref(), evidence, None), DETAIL_BYTES_MAX);
+    let text = shorten(&why(conditions, node.as_ref(), evidence, None), DETAIL_BYTES_MAX);
     Detail { node, text, at, series: evidence.first().map(|sample| sample.series.clone()), run }
 }
 
 /// The values that were compared. With a `state`, they are rounded and have the units of their counters.
 pub(crate) fn why(
-    trigger: &Trigger,
+    conditions: &Conditions,
     node: Option<&Name>,
     evidence: &[Evidence],
     state: Option<&State>,
 ) -> String {
-    let told = compared(trigger, evidence)
+    let told = compared(conditions, evidence)
         .into_iter()
-        .map(|(one, condition)| tell(trigger, node, one, condition, state));
+        .map(|(one, condition)| tell(conditions, node, one, condition, state));
     told.collect::<Vec<_>>().join(" and ")
 }
 
 /// The samples that were compared, each with its condition. With `match: all` one for each condition, otherwise only the one
 /// that fired.
 pub(crate) fn compared<'a>(
-    trigger: &'a Trigger,
+    conditions: &'a Conditions,
     evidence: &'a [Evidence],
 ) -> Vec<(&'a Evidence, Option<&'a Condition>)> {
-    if trigger.matching == Matching::All && trigger.conditions.len() > 1 {
+    if conditions.matching == Matching::All && conditions.when.len() > 1 {
         let met = |condition| Some((evidence.iter().find(|one| is_met(condition, one))?, Some(condition)));
-        let all: Vec<_> = trigger.conditions.iter().filter_map(met).collect();
+        let all: Vec<_> = conditions.when.iter().filter_map(met).collect();
         if !all.is_empty() {
             return all;
         }
     }
     // The samples of the series that fired come first, and the newest of them last.
     let telling = evidence.iter().take_while(|one| one.series == evidence[0].series).last();
-    let with_condition = |one| (one, trigger.conditions.iter().find(|condition| is_met(condition, one)));
+    let with_condition = |one| (one, conditions.when.iter().find(|condition| is_met(condition, one)));
     telling.into_iter().map(with_condition).collect()
 }
 
@@ -68,7 +68,7 @@ fn is_met(condition: &Condition, one: &Evidence) -> bool {
 }
 
 fn tell(
-    trigger: &Trigger,
+    conditions: &Conditions,
     node: Option<&Name>,
     one: &Evidence,
     condition: Option<&Condition>,
@@ -84,19 +84,19 @@ fn tell(
         _ => String::new(),
     };
     let Some(value) = one.value else { return format!("{}{place} has no data", series.counter) };
-    let how = match trigger.aggregate {
+    let how = match conditions.aggregate {
         Aggregate::Each => String::new(),
         _ if !series.node.is_empty() => String::new(),
         aggregate => format!("{} of ", aggregate.as_str()),
     };
     let bound = condition.map_or_else(String::new, |c| format!(", {} {}", c.op.as_str(), c.threshold));
-    let value = state.map_or(value.to_string(), |state| readable(state, trigger, one, value, condition));
+    let value = state.map_or(value.to_string(), |state| readable(state, conditions, one, value, condition));
     format!("{how}{}{place} is {value}{bound}", series.counter)
 }
 
 fn readable(
     state: &State,
-    trigger: &Trigger,
+    conditions: &Conditions,
     one: &Evidence,
     value: f64,
     condition: Option<&Condition>,
@@ -107,7 +107,7 @@ fn readable(
         condition.is_none_or(|it| short.parse().is_ok_and(|short| it.op.holds(short, it.threshold)));
     let number = if still_holds { short } else { value.to_string() };
     let counter = Name::new(&one.series.counter).ok().and_then(|name| state.counter(&name));
-    match counter.map(|it| it.unit.as_str()).filter(|_| trigger.aggregate != Aggregate::Count) {
+    match counter.map(|it| it.unit.as_str()).filter(|_| conditions.aggregate != Aggregate::Count) {
         Some("%" | "percent") => format!("{number} %"),
         Some(unit @ ("bytes" | "s" | "ms" | "seconds")) => format!("{number} {unit}"),
         _ => number,

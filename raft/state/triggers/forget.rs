@@ -155,7 +155,7 @@ mod tests {
         trigger(|trigger| {
             trigger.per = Per::Node;
             trigger.cooldown = secs(60);
-            trigger.conditions[0].threshold = threshold;
+            trigger.conditions_mut().when[0].threshold = threshold;
             trigger.enabled = enabled;
         })
     }

@@ -43,8 +43,8 @@ use forget::{ALL_CONDITIONS, AlarmsLeft};
 use rscaler_command::RejectionKind;
 use rscaler_decide::watch::{AlarmKey, Environment, Sample, TriggerEvent, Watch};
 use rscaler_model::{
-    Actor, CounterSource, EventKind, Evidence, Kind, Name, Object, Parse, Per, SeriesId, Spec, Subject,
-    Timestamp, Trigger, TriggerReport, TriggerView, Watched, WindowPart,
+    Actor, Conditions, CounterSource, EventKind, Evidence, Kind, Name, Object, Parse, Per, SeriesId, Spec,
+    Subject, Timestamp, Trigger, TriggerReport, Watched, WindowPart,
 };
 use watches::ChangedNodes;
 use windows::{OpenWindows, WindowTarget};
@@ -110,26 +110,26 @@ impl Environment for Around<'_> {
     fn silences(
         &self,
         trigger: Option<&Name>,
-        cluster: &Name,
+        cluster: Option<&Name>,
         node: Option<&Name>,
         subject: &Subject,
     ) -> Option<Name> {
         match trigger.filter(|_| self.state.has_series_alerts()) {
             Some(trigger) => self.windows().of_subject(None, trigger, subject).cloned(),
-            None => self.silenced(trigger, cluster, node),
+            None => self.silenced(trigger, cluster?, node),
         }
     }
 
     fn silences_steps(
         &self,
         trigger: Option<&Name>,
-        cluster: &Name,
+        cluster: Option<&Name>,
         node: Option<&Name>,
         subject: &Subject,
     ) -> Option<Name> {
         match trigger.filter(|_| self.state.has_series_alerts()) {
             Some(trigger) => self.windows().of_subject(Some(WindowPart::Steps), trigger, subject).cloned(),
-            None => self.steps_silenced(trigger, cluster, node),
+            None => self.steps_silenced(trigger, cluster?, node),
         }
     }
 
@@ -241,7 +241,7 @@ impl State {
         match key.0 {
             Kind::Trigger => {
                 let [before, after] =
-                    [before, after].map(|it| it.and_then(Spec::trigger).filter(|it| it.enabled));
+                    [before, after].map(|it| it.and_then(Spec::get::<Trigger>).filter(|it| it.enabled));
                 self.trigger_changed(&key.1, before, after);
                 self.receivers_changed(&key.1);
             }
@@ -258,7 +258,7 @@ impl State {
             }
             Kind::MaintenanceWindow => {
                 // A window that is open stays so until the leader has planned it anew.
-                if !matches!(after, Some(Spec::RecurringWindow(_))) {
+                if !matches!(after, Some(Spec::MaintenanceWindow(window)) if window.recurrence.is_some()) {
                     self.triggers.openings.remove(&key.1);
                 }
                 self.triggers.watching.windows_changed = true;
@@ -269,12 +269,7 @@ impl State {
 
     /// If a trigger watches something else than before, it starts from the beginning. Only the cooldown of its last firing
     /// continues.
-    fn trigger_changed(
-        &mut self,
-        name: &Name,
-        before: Option<TriggerView<'_>>,
-        after: Option<TriggerView<'_>>,
-    ) {
+    fn trigger_changed(&mut self, name: &Name, before: Option<&Trigger>, after: Option<&Trigger>) {
         self.triggers.watching.stale.insert(name.clone());
         if let (Some(before), Some(after)) = (before, after)
             && self.watches_the_same(before, after)
@@ -297,22 +292,23 @@ impl State {
 
     /// Whether what was tracked for one version of a trigger is still valid for the other. A new threshold or expression then
     /// decides about the alerts with the next sample or evaluation.
-    fn watches_the_same(&self, one: TriggerView<'_>, other: TriggerView<'_>) -> bool {
-        let (Some(one), Some(other)) = (one.conditions, other.conditions) else {
-            return one.expression.is_some() && other.expression.is_some() && one.per == other.per;
+    fn watches_the_same(&self, one: &Trigger, other: &Trigger) -> bool {
+        let (is_held_alike, is_per_alike) = (one.hold == other.hold, one.per == other.per);
+        let (Some(one), Some(other)) = (one.conditions(), other.conditions()) else {
+            return one.expression().is_some() && other.expression().is_some() && is_per_alike;
         };
-        let read = |it: &Trigger| {
-            Vec::from_iter(it.conditions.iter().map(|it| (it.counter.clone(), it.instance.clone())))
+        let read = |it: &Conditions| {
+            Vec::from_iter(it.when.iter().map(|it| (it.counter.clone(), it.instance.clone())))
         };
         let compares_the_same = match self.has_series_alerts() {
             true => read(one) == read(other),
-            false => one.conditions == other.conditions && one.hold == other.hold,
+            false => one.when == other.when && is_held_alike,
         };
         compares_the_same
+            && is_per_alike
             && one.cluster == other.cluster
             && one.matching == other.matching
             && one.aggregate == other.aggregate
-            && one.per == other.per
             && one.no_data == other.no_data
     }
 
@@ -327,9 +323,9 @@ impl State {
         for trigger in readers {
             if anew
                 && before.is_some()
-                && let Some(Trigger { conditions, .. }) = self.trigger(&trigger)
+                && let Some(Conditions { when, .. }) = self.conditions_of(&trigger)
             {
-                let reads = conditions.iter().enumerate().filter(|(_, c)| c.counter == *name);
+                let reads = when.iter().enumerate().filter(|(_, c)| c.counter == *name);
                 let conditions = reads.fold(0, |conditions, (position, _)| conditions | (1 << position));
                 self.start_forgetting(&trigger, conditions, AlarmsLeft::Stay);
             }
@@ -427,17 +423,17 @@ impl State {
 
     /// The node of an alarm that has just recovered.
     fn node_of_unit(&self, name: &Name, unit: AlarmKey) -> Option<Name> {
-        if self.any_trigger(name).is_none_or(|it| it.per != Per::Series) {
+        if self.trigger(name).is_none_or(|it| it.per != Per::Series) {
             return unit;
         }
         self.triggers.watching.watches.get(name)?.node_of_recovered(&unit).cloned()
     }
 
     fn fire(&mut self, name: &Name, unit: &AlarmKey, node: Option<Name>, evidence: Vec<Evidence>) {
-        let Some(trigger) = self.any_trigger(name) else { return };
-        let conditions = trigger.conditions.cloned();
+        let Some(trigger) = self.trigger(name) else { return };
+        let conditions = trigger.conditions().cloned();
         let due = DueRun { trigger: name.clone(), unit: unit.clone(), node, evidence };
-        let has_steps = !trigger.steps.is_empty();
+        let has_steps = trigger.has_steps();
         let window = has_steps.then(|| self.window_of_due(&due, Some(WindowPart::Steps))).flatten();
         let run = (has_steps && window.is_none()).then(|| self.begin_run_of(&due));
         let followed = match &run {
@@ -501,12 +497,12 @@ impl State {
         name: &Name,
         report: impl Fn(&Watch, &Around<'_>) -> TriggerReport,
     ) -> Option<TriggerReport> {
-        let trigger = self.spec(Kind::Trigger, name)?.trigger()?;
+        let trigger = self.spec(Kind::Trigger, name)?.get::<Trigger>()?;
         let Some(watch) = self.working_watch(name) else {
             return Some(TriggerReport::unwatched(trigger.enabled));
         };
         let mut report = report(watch, &Around::new(self));
-        if trigger.expression.is_some() {
+        if trigger.expression().is_some() {
             self.add_results_to(name, &mut report);
         }
         Some(report)

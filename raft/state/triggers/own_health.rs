@@ -9,8 +9,8 @@ use crate::State;
 use crate::clock::in_words;
 use rscaler_command::{Evaluation, RuleHealth};
 use rscaler_model::{
-    ALERT_NAME, Alert, Brakes, ClusterSelector, CounterSource, DAY, ExpressionTrigger, ExtendedTrigger, Kind,
-    Name, Notify, PeerId, Per, Phase, Rule, RunState, Subject, Times, TriggerSource, Want, Watched,
+    ALERT_NAME, Alert, ClusterSelector, CounterSource, DAY, Expression, Kind, Name, Notify, PeerId, Per,
+    Phase, Rule, RunState, Subject, Times, Trigger, TriggerSource, Want, Watched,
 };
 
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -47,28 +47,28 @@ const CHECKS: [Check; 6] = [
     Check { name: "rscaler.scaling-fails", severity: "warning", hold_secs: 300, find: failing_scaling },
 ];
 
-static TRIGGERS: LazyLock<BTreeMap<Name, ExtendedTrigger>> = LazyLock::new(|| {
+static TRIGGERS: LazyLock<BTreeMap<Name, Trigger>> = LazyLock::new(|| {
     let trigger = |check: &Check| {
-        let source = TriggerSource::Expression(ExpressionTrigger {
+        let source = TriggerSource::Expression(Expression {
             rule: Rule::default(),
             clusters: vec![ClusterSelector::All],
             interval: INTERVAL,
-            hold: Duration::from_secs(check.hold_secs),
             keep_firing: Duration::ZERO,
             annotations: BTreeMap::new(),
-            per: Per::Series,
-            cooldown: Duration::ZERO,
-            enabled: true,
-            steps: Vec::new(),
-            notify: Notify { group_wait: INTERVAL, repeat: Some(DAY), flapping: 6, ..Notify::default() },
         });
-        Some((Name::new(check.name).ok()?, ExtendedTrigger { source, brakes: Brakes::default() }))
+        let trigger = Trigger {
+            hold: Duration::from_secs(check.hold_secs),
+            per: Per::Series,
+            notify: Notify { group_wait: INTERVAL, repeat: Some(DAY), flapping: 6, ..Notify::default() },
+            ..Trigger::new(source)
+        };
+        Some((Name::new(check.name).ok()?, trigger))
     };
     CHECKS.iter().filter_map(trigger).collect()
 });
 
 /// The built-in trigger of this name.
-pub(crate) fn trigger(name: &Name) -> Option<&'static ExtendedTrigger> {
+pub(crate) fn trigger(name: &Name) -> Option<&'static Trigger> {
     TRIGGERS.get(name)
 }
 
@@ -150,7 +150,7 @@ fn failing_rules(state: &State) -> Vec<Trouble> {
         let is_query = matches!(state.counter(counter)?.source, CounterSource::Query(_));
         let trigger = state
             .triggers_on(counter)
-            .find(|it| state.trigger(it).is_some_and(|it| it.enabled && it.cluster == *cluster))?;
+            .find(|it| state.trigger(it).is_some_and(|it| it.enabled && it.covers(cluster)))?;
         let summary =
             format!("trigger {trigger} may miss alerts, because counter {counter} has trouble: {why}");
         let labels = vec![("counter", counter.to_string()), (TRIGGER_LABEL, trigger.to_string())];

@@ -119,7 +119,7 @@ fn a_changed_trigger_begins_anew_within_its_cooldown() {
         "busy",
         trigger(|t| {
             t.cooldown = secs(60);
-            t.conditions[0].threshold = 3.0;
+            t.conditions_mut().when[0].threshold = 3.0;
         }),
     );
     assert_eq!(driver.state.trigger_state(&name("busy")).unwrap().phase, Phase::Ok);
@@ -237,7 +237,7 @@ fn once_a_window_is_deleted_the_next_ticks_fire_all_that_it_held_back() {
 #[test]
 fn missing_data_is_found_by_ticks_alone() {
     let mut driver = watched(|t| {
-        t.no_data = NoData::FireAfter(secs(60));
+        t.conditions_mut().no_data = NoData::FireAfter(secs(60));
         t.per = Per::Node;
     });
     now(&mut driver, 10, "web01", 1.0);
@@ -257,8 +257,8 @@ fn missing_data_is_found_by_ticks_alone() {
 #[test]
 fn a_cluster_is_silent_as_soon_as_the_node_that_was_heard_last_is_deleted() {
     let mut driver = watched(|t| {
-        t.no_data = NoData::FireAfter(secs(20));
-        t.aggregate = Aggregate::Avg;
+        t.conditions_mut().no_data = NoData::FireAfter(secs(20));
+        t.conditions_mut().aggregate = Aggregate::Avg;
         t.steps[0].target = Target::Cluster;
     });
     now(&mut driver, 10, "web02", 1.0);
@@ -273,7 +273,7 @@ fn a_cluster_is_silent_as_soon_as_the_node_that_was_heard_last_is_deleted() {
 
 #[test]
 fn a_control_plane_that_stood_still_does_not_take_that_for_silence() {
-    let mut driver = watched(|t| t.no_data = NoData::FireAfter(secs(60)));
+    let mut driver = watched(|t| t.conditions_mut().no_data = NoData::FireAfter(secs(60)));
     now(&mut driver, 10, "web01", 1.0);
     now(&mut driver, 11, "web02", 1.0);
     driver.stand_still_until(5000);
@@ -287,7 +287,7 @@ fn a_control_plane_that_stood_still_does_not_take_that_for_silence() {
 #[test]
 fn the_mean_over_a_cluster_is_judged_with_all_that_reported_in_the_second() {
     let mut driver = watched(|t| {
-        t.aggregate = Aggregate::Avg;
+        t.conditions_mut().aggregate = Aggregate::Avg;
         t.steps[0].target = Target::Cluster;
     });
     for at in [10, 20, 30] {
@@ -307,8 +307,9 @@ fn the_mean_over_a_cluster_is_judged_with_all_that_reported_in_the_second() {
 #[test]
 fn a_firing_names_the_values_that_were_compared() {
     let mut driver = watched(|t| {
-        t.aggregate = Aggregate::Count;
-        t.conditions[0] = Condition { op: Operator::Less, threshold: 2.0, ..t.conditions[0].clone() };
+        t.conditions_mut().aggregate = Aggregate::Count;
+        t.conditions_mut().when[0] =
+            Condition { op: Operator::Less, threshold: 2.0, ..t.conditions_mut().when[0].clone() };
         t.steps[0].target = Target::Cluster;
     });
     driver.until(60);
@@ -317,8 +318,9 @@ fn a_firing_names_the_values_that_were_compared() {
     assert_eq!((evidence[0].series.node.as_ref(), evidence[0].value), ("", Some(0.0)));
 
     let mut driver = watched(|t| {
-        t.matching = Matching::All;
-        t.conditions.push(Condition { op: Operator::Less, threshold: 6.0, ..t.conditions[0].clone() });
+        t.conditions_mut().matching = Matching::All;
+        let second = Condition { op: Operator::Less, threshold: 6.0, ..t.when()[0].clone() };
+        t.conditions_mut().when.push(second);
     });
     now(&mut driver, 10, "web01", 5.0);
     driver.until(12);
@@ -368,9 +370,9 @@ fn a_thousand_nodes_cost_a_sample_no_walk_over_them() {
     driver.put(
         "busy",
         trigger(|t| {
-            t.aggregate = Aggregate::Sum;
+            t.conditions_mut().aggregate = Aggregate::Sum;
             t.steps[0].target = Target::LastNode;
-            t.conditions[0].threshold = 1999.0;
+            t.conditions_mut().when[0].threshold = 1999.0;
         }),
     );
     for at in [10, 20] {
@@ -394,7 +396,7 @@ fn a_thousand_nodes_cost_a_sample_no_walk_over_them() {
 fn a_replay_of_stored_samples_finds_what_fired() {
     let mut driver = watched(|t| {
         t.hold = secs(20);
-        t.conditions[0].recover = Some(2.0);
+        t.conditions_mut().when[0].recover = Some(2.0);
     });
     for (at, value) in (10..).step_by(10).zip([5.0, 5.0, 5.0, 3.0, 1.0, 5.0, 5.0, 5.0]) {
         now(&mut driver, at, "web01", value);
@@ -452,17 +454,17 @@ fn play(events: &[Event], restarts: &std::collections::BTreeSet<usize>) -> Drive
     driver.fleet(&NODES);
     let kinds: [fn(&mut Trigger); 4] = [
         |t| t.hold = secs(4),
-        |t| t.aggregate = Aggregate::Avg,
+        |t| t.conditions_mut().aggregate = Aggregate::Avg,
         |t| {
             t.per = Per::Node;
             t.cooldown = secs(9);
-            t.conditions[0].recover = Some(2.0);
+            t.conditions_mut().when[0].recover = Some(2.0);
         },
         |t| {
-            t.no_data = NoData::FireAfter(secs(12));
-            t.matching = Matching::All;
-            let more = t.conditions[0].clone();
-            t.conditions.push(Condition { threshold: 5.0, ..more });
+            t.conditions_mut().no_data = NoData::FireAfter(secs(12));
+            t.conditions_mut().matching = Matching::All;
+            let more = t.conditions_mut().when[0].clone();
+            t.conditions_mut().when.push(Condition { threshold: 5.0, ..more });
         },
     ];
     let spec = |kind: usize, enabled: bool| {
@@ -542,7 +544,7 @@ proptest! {
     ) {
         let run = |cuts: &[usize]| {
             let mut driver = watched(|t| {
-                t.aggregate = aggregate;
+                t.conditions_mut().aggregate = aggregate;
                 t.hold = secs(3);
                 t.steps[0].target = Target::LastNode;
             });

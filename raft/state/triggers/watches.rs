@@ -178,7 +178,7 @@ impl State {
     }
 
     fn counters_read_by(&self, trigger: &Name) -> BTreeSet<&Name> {
-        self.trigger(trigger).into_iter().flat_map(|t| &t.conditions).map(|c| &c.counter).collect()
+        self.conditions_of(trigger).into_iter().flat_map(|t| &t.when).map(|c| &c.counter).collect()
     }
 
     fn add_to(&self, watch: &mut Watch, id: SeriesId) {
@@ -347,7 +347,7 @@ impl State {
     fn empty_watch(&self, name: &Name) -> Option<Watch> {
         let row = Watched { waits: true, ..**self.triggers.watched.get(name)? };
         let mut watch = Watch::new(self.plan_of_watch(name)?, row, []);
-        let place = self.trigger(name).map(|it| cluster_place(it.cluster.as_str())).unwrap_or_default();
+        let place = self.conditions_of(name).map(|it| cluster_place(it.cluster.as_str())).unwrap_or_default();
         for counter in self.counters_read_by(name) {
             let series = self.series.of_counter_on(counter.as_str(), &place);
             series.into_iter().for_each(|id| self.add_to(&mut watch, id));
@@ -362,9 +362,6 @@ impl State {
     }
 
     fn plan_of_watch(&self, name: &Name) -> Option<Plan> {
-        if let Some(trigger) = self.any_trigger(name)?.expression {
-            return Some(Plan::of_results(trigger).named(name));
-        }
         let interval = |c: &Name| self.counter(c).map_or(INTERVAL_UNKNOWN, |counter| counter.interval);
         let mut counters =
             self.counters_read_by(name).into_iter().filter_map(|counter| self.counter(counter));
@@ -375,7 +372,7 @@ impl State {
 
     /// The nodes of a trigger's cluster from `from` on, each with when it was last changed.
     fn nodes_watched_by(&self, name: &Name, from: Name) -> impl Iterator<Item = (&Name, Timestamp)> {
-        let nodes = self.trigger(name).and_then(|trigger| self.objects.nodes().get(&trigger.cluster));
+        let nodes = self.conditions_of(name).and_then(|trigger| self.objects.nodes().get(&trigger.cluster));
         let nodes = nodes.into_iter().flat_map(move |nodes| nodes.range(from.clone()..));
         nodes.map(|node| {
             let updated = self.object(Kind::Node, node).map(|object| object.meta.updated);
@@ -428,7 +425,7 @@ impl State {
             if let Some(watch) = self.triggers.watching.watches.get_mut(&name) {
                 watch.replace_series(old, new);
             }
-            let conditions = self.trigger(&name).map_or(0, |trigger| trigger.conditions.len());
+            let conditions = self.conditions_of(&name).map_or(0, |trigger| trigger.when.len());
             for condition in (0..conditions).filter_map(|position| u8::try_from(position).ok()) {
                 let row = |series| (name.clone(), Subject::Series { condition, series });
                 if let Some(tracked) = self.triggers.tracked.remove(&row(old)) {
@@ -520,8 +517,8 @@ mod tests {
         let samples = |at: i64| nodes.iter().map(move |node| (node.as_str(), at, 1.0)).collect::<Vec<_>>();
         driver.push(&samples(0));
         let sum = trigger(|trigger| {
-            trigger.aggregate = rscaler_model::Aggregate::Sum;
-            trigger.conditions[0].threshold = (nodes.len() * 2 - 1) as f64;
+            trigger.conditions_mut().aggregate = rscaler_model::Aggregate::Sum;
+            trigger.conditions_mut().when[0].threshold = (nodes.len() * 2 - 1) as f64;
             trigger.steps[0].target = rscaler_model::Target::LastNode;
         });
         let (made, rows) = rscaler_util::work::count_rows(|| driver.try_put("large", sum));
@@ -586,14 +583,14 @@ mod tests {
             driver.fleet(&nodes.iter().map(String::as_str).collect::<Vec<_>>());
             driver.push(&nodes.iter().map(|node| (node.as_str(), 0, 1.0)).collect::<Vec<_>>());
             driver.put("large", trigger(|trigger| {
-                trigger.aggregate = rscaler_model::Aggregate::Max;
+                trigger.conditions_mut().aggregate = rscaler_model::Aggregate::Max;
                 trigger.steps[0].target = rscaler_model::Target::LastNode;
             }));
             let on_each = |change: u8| {
                 trigger(|trigger| {
                     trigger.per = rscaler_model::Per::Node;
                     trigger.cooldown = secs(20);
-                    trigger.conditions[0].threshold = f64::from(change % 4);
+                    trigger.conditions_mut().when[0].threshold = f64::from(change % 4);
                     trigger.enabled = !change.is_multiple_of(3);
                 })
             };

@@ -98,10 +98,9 @@ impl<'a> OpenWindows<'a> {
 
 impl State {
     /// When a window opens and closes. For one that recurs, that is its present or next opening, if it is planned yet.
-    #[doc(hidden)]
     pub fn opening_of(&self, name: &Name, object: &Object) -> Option<(Timestamp, Timestamp)> {
         match &object.spec {
-            Spec::MaintenanceWindow(window) => Some((window.from, window.to)),
+            Spec::MaintenanceWindow(window) if window.recurrence.is_none() => Some((window.from, window.to)),
             _ => self.triggers.openings.get(name).map(|times| **times),
         }
     }
@@ -125,7 +124,6 @@ impl State {
     }
 
     /// The labels by which windows and routes choose an alert: its own, those of its node, and its place.
-    #[doc(hidden)]
     pub fn matched_labels(&self, alert: &Alert) -> BTreeMap<String, String> {
         let node = alert.node.as_ref().and_then(|node| self.object(Kind::Node, node));
         let mut labels = node.map(|node| node.meta.labels.clone()).unwrap_or_default();

@@ -146,7 +146,7 @@ fn a_restart_changes_nothing_whatever_windows_labels_and_samples_come() {
         driver.use_level();
         let notify = Notify { to: Some(vec![name("tell")]), flapping: 0, ..Notify::default() };
         let spec = trigger(|one| {
-            (one.per, one.aggregate, one.notify, one.hold, one.cooldown) =
+            (one.per, one.conditions_mut().aggregate, one.notify, one.hold, one.cooldown) =
                 (per, aggregate, notify, secs(1), secs(5));
             one.steps[0].target = Target::Cluster;
         });

@@ -5,7 +5,6 @@ use std::io::{IsTerminal, Read};
 
 use clap::{Args, Subcommand, ValueEnum};
 use rscaler_client::Client;
-use rscaler_model::LabelSelector;
 use rscaler_types::{Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Token, User};
 use serde_json::{Value, json};
 
@@ -76,10 +75,7 @@ impl From<RightsArgs> for GivenRights {
     fn from(RightsArgs { role, grant, job, group, terminals, secrets }: RightsArgs) -> GivenRights {
         // With groups alone, the API says that there is no role for them to go with.
         let is_meant = role.is_some() || grant.is_empty();
-        let of_jobs = Grant {
-            labels: Labels(LabelSelector::default().with_jobs(&job)),
-            ..rscaler_types::Role::Operator.into()
-        };
+        let of_jobs = Grant { jobs: job.clone(), ..rscaler_types::Role::Operator.into() };
         let grants = grant.into_iter().map(|grant| Grant { terminals, secrets, ..grant });
         GivenRights {
             role: role.map(Into::into),

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use rscaler_client::Client;
 use rscaler_types::{
     ClusterScaling, Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant, ScalingDecision,
-    ScalingDocument, Span, TestDocument, TestScaling, TestedSize,
+    ScalingTest, Span, TestScaling, TestedSize,
 };
 
 use crate::complete;
@@ -107,10 +107,10 @@ const MACHINES: &[Column<Machine>] = &[
 pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> Done {
     let shown = match (args.command, args.cluster, args.nodes.or(args.replicas)) {
         (Some(ScaleCommand::Explain { cluster }), ..) | (None, Some(cluster), None) => {
-            client.scaling_document(cluster.as_str()).await?
+            client.scaling(cluster.as_str()).await?
         }
         (Some(ScaleCommand::Test { policy, since }), ..) => {
-            let tested = client.test_document(policy.as_str(), &TestScaling { since: Some(since) }).await?;
+            let tested = client.test_scaling(policy.as_str(), &TestScaling { since: Some(since) }).await?;
             return show_test(format, &tested);
         }
         (Some(ScaleCommand::Replace { cluster, node: Some(node), .. }), ..) => {
@@ -145,14 +145,16 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
 }
 
 /// Adds the warnings and releases to the answer of a change. The change is made, so the command does not fail without them.
-async fn with_notes(client: &Client, changed: ClusterScaling) -> ScalingDocument {
-    let read = client.scaling_document(changed.cluster.as_str()).await;
-    ScalingDocument::new(changed, read.map(|document| document.later).unwrap_or_default())
+async fn with_notes(client: &Client, changed: ClusterScaling) -> ClusterScaling {
+    let read = client.scaling(changed.cluster.as_str()).await;
+    let Ok(ClusterScaling { release, earlier_releases, warnings, given_up, .. }) = read else {
+        return changed;
+    };
+    ClusterScaling { release, earlier_releases, warnings, given_up, ..changed }
 }
 
 /// The size of a cluster, the reason for it, and what is in progress.
-pub(crate) fn summary(document: &ScalingDocument) -> String {
-    let scaling = &document.base;
+pub(crate) fn summary(scaling: &ClusterScaling) -> String {
     let mut text = format!("{}: {} in service", scaling.cluster, nodes(scaling.actual));
     if let (Some(desired), Some(min), Some(max)) = (scaling.desired, scaling.min, scaling.max) {
         text += &format!(", {desired} wanted, {min} to {max} allowed");
@@ -175,7 +177,7 @@ pub(crate) fn summary(document: &ScalingDocument) -> String {
             text += &format!(" It waits until {node} has warmed up and works.");
         }
     }
-    for release in document.later.earlier_releases.iter().chain(&document.later.release) {
+    for release in scaling.earlier_releases.iter().chain(&scaling.release) {
         let values = release.with.iter().map(|(name, value)| format!(", {name}={}", cell(value)));
         text += &format!(
             "\nNew hosts get job {} as in run {}{}.",
@@ -192,12 +194,11 @@ pub(crate) fn summary(document: &ScalingDocument) -> String {
     output::printable(&text)
 }
 
-fn show(format: Format, document: &ScalingDocument) -> Done {
+fn show(format: Format, scaling: &ClusterScaling) -> Done {
     if format != Format::Table {
-        return output::object(format, document);
+        return output::object(format, scaling);
     }
-    let scaling = &document.base;
-    output::say(&summary(document))?;
+    output::say(&summary(scaling))?;
     show_forecast(&scaling.forecast)?;
     if !scaling.rules.is_empty() {
         output::say("")?;
@@ -214,11 +215,10 @@ fn show(format: Format, document: &ScalingDocument) -> Done {
     Ok(())
 }
 
-fn show_test(format: Format, document: &TestDocument) -> Done {
+fn show_test(format: Format, tested: &ScalingTest) -> Done {
     if format != Format::Table {
-        return output::object(format, document);
+        return output::object(format, tested);
     }
-    let (tested, shortage) = (&document.base, document.later);
     if !tested.decisions.is_empty() {
         output::items(format, &tested.decisions, &DECISIONS[..3])?;
         output::say("")?;
@@ -231,7 +231,7 @@ fn show_test(format: Format, document: &TestDocument) -> Done {
         tested.node_hours,
         tested.real_node_hours
     ))?;
-    if let (Some(minutes), Some(real)) = (shortage.minutes_above_target, shortage.real_minutes_above_target) {
+    if let (Some(minutes), Some(real)) = (tested.minutes_above_target, tested.real_minutes_above_target) {
         output::say(&format!(
             "The load would have been above the target for {minutes} minutes. The real load was above it for {real} minutes."
         ))?;

@@ -95,7 +95,7 @@ fn own_labels(alert: &Alert) -> String {
 pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Done {
     if let Some(trigger) = args.trigger.as_ref().filter(|name| !name.as_str().starts_with("rscaler.")) {
         // A mistyped name must not read as "all is well".
-        client.trigger_status(trigger.as_str()).await?;
+        client.trigger_state(trigger.as_str()).await?;
     }
     let hint = args.selector.as_deref().and_then(hint_on_columns);
     let mut selectors = Vec::from_iter(args.selector);

@@ -65,7 +65,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: SamplesCommand
             usage if format == Format::Table => {
                 output::say(&usage_text(&usage))?;
                 // A lowered limit holds only after a delay. Not everybody may read the settings.
-                let coming = client.all_settings().await.map(|(_, warnings)| warnings);
+                let coming = client.settings_with_warnings().await.map(|(_, warnings)| warnings);
                 crate::objects::warn(&coming.unwrap_or_default());
                 Ok(())
             }

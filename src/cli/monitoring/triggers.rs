@@ -7,7 +7,7 @@ use clap::Subcommand;
 use rscaler_client::{Client, RunFilter, TaskFilter};
 use rscaler_types::{
     Acknowledge, Evidence, ExecuteTrigger, Kind, Name, RunState, Span, Standing, TestFiring, TestTrigger,
-    TriggerFiring, TriggerState, TriggerStatus, TriggerSubject,
+    TriggerFiring, TriggerState, TriggerSubject,
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -90,8 +90,8 @@ const TEST_FIRINGS: &[Column<TestFiring>] = &[
 
 /// A cell for a trigger that has its live state.
 pub(crate) fn status_cell(trigger: &Value, cell: fn(&TriggerState) -> String) -> String {
-    let status = TriggerStatus::deserialize(&trigger["status"]);
-    status.map_or_else(|_| "-".to_string(), |status| cell(&status.state))
+    let status = TriggerState::deserialize(&trigger["status"]);
+    status.map_or_else(|_| "-".to_string(), |status| cell(&status))
 }
 
 /// What `triggers list` prints of a trigger for programs.
@@ -184,11 +184,11 @@ fn saw(evidence: &[Evidence]) -> String {
 }
 
 /// The state of a trigger, and then a line for its condition, its problem and each of its last firings.
-pub(crate) fn summary(status: &TriggerStatus, trigger: &Value) -> Vec<String> {
-    let mut lines = vec![state(&status.state), format!("fires when {}", kind::condition(trigger))];
+pub(crate) fn summary(status: &TriggerState, trigger: &Value) -> Vec<String> {
+    let mut lines = vec![state(&status), format!("fires when {}", kind::condition(trigger))];
     lines.extend(status.problem.iter().map(|problem| coloured(&printable(problem), 33)));
-    lines.extend(last_firings(&status.state));
-    if let Some(one) = &status.state.acknowledged {
+    lines.extend(last_firings(&status));
+    if let Some(one) = &status.acknowledged {
         lines.push(format!("acknowledged by {} at {}: {}", one.by, moment(&one.at), printable(&one.note)));
     }
     lines
@@ -198,7 +198,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
     match command {
         TriggerCommand::List(args) => args.print(client, format, Kind::Trigger, listed).await,
         TriggerCommand::Show { name } => {
-            let status = client.trigger_status(name.as_str()).await?;
+            let status = client.trigger_state(name.as_str()).await?;
             if format != Format::Table {
                 return output::object(format, &status);
             }
@@ -226,7 +226,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
             if trigger["expr"].is_string() {
                 return super::alerts::print(format, &super::alerts::read(client, Some(&name), None).await?);
             }
-            output::items(format, &status.state.subjects, SUBJECTS)
+            output::items(format, &status.subjects, SUBJECTS)
         }
         TriggerCommand::Execute { name, node, waiting } => {
             let started = client.execute_trigger(name.as_str(), &ExecuteTrigger { node }).await;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
-use rscaler_types::{Event, Kind, Mark, Name, NodeStateDocument, Reference, RunDocument, Standing, Time};
+use rscaler_types::{Event, Kind, Mark, Name, NodeState, Reference, Run, Standing, Time};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -58,7 +58,7 @@ struct Description {
     state: Option<State>,
     alerts: Option<Vec<ListedAlert>>,
     used_by: Option<Vec<Reference>>,
-    runs: Option<Vec<RunDocument>>,
+    runs: Option<Vec<Run>>,
     tasks: Option<Vec<ListedTask>>,
     events: Option<Vec<Event>>,
     firings: Option<Vec<Mark>>,
@@ -143,7 +143,7 @@ pub(crate) async fn newest_runs(
     kind: Kind,
     name: &Name,
     most: usize,
-) -> Result<Option<Vec<RunDocument>>, Error> {
+) -> Result<Option<Vec<Run>>, Error> {
     let mut filter = RunFilter::default();
     let mut search = RunSearch::default();
     match kind {
@@ -155,7 +155,7 @@ pub(crate) async fn newest_runs(
         _ => return Ok(None),
     }
     let job = (kind == Kind::Job).then_some(name);
-    client.run_documents((&filter, &search, job), most).await.map(Some)
+    client.search_runs_of_job((&filter, &search, job), most).await.map(Some)
 }
 
 /// The newest tasks of a host. Unlike its runs, they include the work that was started for its whole cluster.
@@ -170,11 +170,11 @@ async fn newest_tasks(client: &Client, kind: Kind, name: &Name) -> Result<Option
 async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Result<Option<State>, Error> {
     let (data, lines) = match kind {
         Kind::Node => {
-            let health = client.node_state_documents().await?.into_iter().find(|it| it.base.node == *name);
+            let health = client.node_states().await?.into_iter().find(|it| it.node == *name);
             let readings = client.checks(name.as_str()).await?;
             let mut lines = Vec::new();
             if let Some(health) = &health {
-                let contact = health.base.last_contact.map(|at| format!(", last contact {} ago", ago(&at)));
+                let contact = health.last_contact.map(|at| format!(", last contact {} ago", ago(&at)));
                 lines.push(format!("{}{}", state_of_host(health), contact.unwrap_or_default()));
             }
             lines.extend(table(&readings, &checks::COLUMNS[1..]));
@@ -185,11 +185,11 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
             let hosts: Vec<&str> = hosts.iter().filter_map(|host| host["name"].as_str()).collect();
             let mut counts = BTreeMap::<String, usize>::new();
             let mut shown = counts.clone();
-            for state in client.node_state_documents().await? {
+            for state in client.node_states().await? {
                 // Lists are sorted by name.
-                if hosts.binary_search(&state.base.node.as_str()).is_ok() {
+                if hosts.binary_search(&state.node.as_str()).is_ok() {
                     *shown.entry(state_of_host(&state)).or_default() += 1;
-                    *counts.entry(state.base.state).or_default() += 1;
+                    *counts.entry(state.state).or_default() += 1;
                 }
             }
             let parts: Vec<String> = shown.iter().map(|(state, count)| format!("{count} {state}")).collect();
@@ -211,7 +211,7 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
             (json!({"failing": failing}), lines)
         }
         Kind::Trigger => {
-            let status = client.trigger_status(name.as_str()).await?;
+            let status = client.trigger_state(name.as_str()).await?;
             (json!(status), triggers::summary(&status, object))
         }
         Kind::Schedule => {
@@ -223,7 +223,7 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
             (json!(state), vec![line])
         }
         Kind::ScalingPolicy => {
-            let scaling = client.scaling_document(object["cluster"].as_str().unwrap_or_default()).await?;
+            let scaling = client.scaling(object["cluster"].as_str().unwrap_or_default()).await?;
             (json!(scaling), crate::fleet::scale::summary(&scaling).lines().map(str::to_string).collect())
         }
         Kind::Project => {
@@ -240,8 +240,8 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
     Ok(Some(State { data, lines }))
 }
 
-fn state_of_host(state: &NodeStateDocument) -> String {
-    cell(&state.base.state) + &live::remark(&json!(state.later.stage))
+fn state_of_host(state: &NodeState) -> String {
+    cell(&state.state) + &live::remark(&json!(state.stage))
 }
 
 /// The lines of a table without its margin, and none if it has no rows.

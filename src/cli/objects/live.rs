@@ -16,8 +16,8 @@ pub(crate) const FIELDS: [&str; 2] = ["state", "status"];
 /// Adds the live state to objects of one kind, if the kind has one.
 pub(crate) async fn add(client: &Client, kind: Kind, objects: &mut [Value]) -> Done {
     let (name_field, statuses) = match kind {
-        Kind::Node => ("node", value(&client.node_state_documents().await?)?),
-        Kind::Trigger => ("trigger", value(&client.trigger_statuses().await?)?),
+        Kind::Node => ("node", value(&client.node_states().await?)?),
+        Kind::Trigger => ("trigger", value(&client.trigger_states().await?)?),
         Kind::Job => ("name", value(&client.job_states().await?)?),
         Kind::Schedule => ("name", value(&client.schedule_states().await?)?),
         Kind::Project => ("project", value(&client.project_states(ITEMS_MAX).await?)?),
@@ -54,8 +54,8 @@ pub(crate) fn remark(stage: &Value) -> String {
 
 /// The hosts whose machines rscaler has made.
 pub(crate) async fn launched_hosts(client: &Client) -> Result<BTreeSet<String>, Failure> {
-    let states = client.node_state_documents().await?.into_iter();
-    Ok(states.filter(|state| state.later.stage.is_some()).map(|state| state.base.node.to_string()).collect())
+    let states = client.node_states().await?.into_iter();
+    Ok(states.filter(|state| state.stage.is_some()).map(|state| state.node.to_string()).collect())
 }
 
 /// Removes the live state again, because `apply` would refuse it.

@@ -120,8 +120,7 @@ async fn newest_runs_end(client: &Client, format: Format, kind: Kind, names: &[N
     for name in names {
         client.get::<Value>(kind, name.as_str()).await?;
         let newest = newest_runs(client, kind, name, 1).await?.unwrap_or_default().pop();
-        let id =
-            newest.ok_or_else(|| Failure::Failed(format!("{kind}/{name} has no run to wait for")))?.base.id;
+        let id = newest.ok_or_else(|| Failure::Failed(format!("{kind}/{name} has no run to wait for")))?.id;
         eprintln!("run {id}");
         ids.push(id);
     }

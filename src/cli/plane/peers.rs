@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Subcommand;
 use rscaler_client::{Client, ITEMS_MAX};
 use rscaler_model::{LabelSelector, Token};
-use rscaler_types::{JoinToken, Kind, Peer, PeerDocument, PeerRole, Span};
+use rscaler_types::{JoinToken, Kind, Peer, PeerRole, Span};
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -102,40 +102,36 @@ pub enum PeersCommand {
 }
 
 /// The columns of a table of peers.
-const COLUMNS: &[Column<PeerDocument>] = &[
-    ("id", |peer| cell(&peer.base.id)),
-    ("name", |peer| cell(&peer.base.name)),
-    ("role", |peer| match peer.base.role {
+const COLUMNS: &[Column<Peer>] = &[
+    ("id", |peer| cell(&peer.id)),
+    ("name", |peer| cell(&peer.name)),
+    ("role", |peer| match peer.role {
         PeerRole::Leader => coloured("leader", 36),
         role => cell(&role),
     }),
-    ("alive", |peer| match (peer.base.alive, peer.base.draining) {
+    ("alive", |peer| match (peer.alive, peer.draining) {
         (false, _) => coloured("no", 31),
         (true, true) => coloured("draining", 33),
         (true, false) => "yes".to_string(),
     }),
-    ("api", |peer| cell(&peer.base.api)),
-    ("peer", |peer| cell(&peer.base.peer)),
-    ("applied", |peer| cell(&peer.base.applied)),
-    ("lag", |peer| cell(&peer.base.lag)),
-    ("hosts", |peer| cell(&peer.base.nodes)),
-    ("tasks", |peer| cell(&peer.base.tasks)),
-    ("keys", |peer| if peer.base.has_keys { "new".to_string() } else { coloured("old", 33) }),
-    ("version", |peer| cell(&peer.base.version)),
-    ("labels", |peer| {
-        if peer.later.labels.is_empty() { "-".to_string() } else { cell(&peer.later.labels.join(",")) }
-    }),
+    ("api", |peer| cell(&peer.api)),
+    ("peer", |peer| cell(&peer.peer)),
+    ("applied", |peer| cell(&peer.applied)),
+    ("lag", |peer| cell(&peer.lag)),
+    ("hosts", |peer| cell(&peer.nodes)),
+    ("tasks", |peer| cell(&peer.tasks)),
+    ("keys", |peer| if peer.has_keys { "new".to_string() } else { coloured("old", 33) }),
+    ("version", |peer| cell(&peer.version)),
+    ("labels", |peer| if peer.labels.is_empty() { "-".to_string() } else { cell(&peer.labels.join(",")) }),
 ];
 
 /// Prints the table of peers without their labels.
 pub(crate) fn print_table(peers: &[Peer]) -> Done {
-    let peers: Vec<_> =
-        peers.iter().map(|peer| PeerDocument::new(peer.clone(), Default::default())).collect();
-    output::items(Format::Table, &peers, &COLUMNS[..COLUMNS.len() - 1])
+    output::items(Format::Table, peers, &COLUMNS[..COLUMNS.len() - 1])
 }
 
-fn has_labels(peer: &PeerDocument, selector: &LabelSelector) -> bool {
-    let labels = peer.later.labels.iter().filter_map(|label| label.split_once('='));
+fn has_labels(peer: &Peer, selector: &LabelSelector) -> bool {
+    let labels = peer.labels.iter().filter_map(|label| label.split_once('='));
     selector.matches(&labels.map(|(key, value)| (key.to_string(), value.to_string())).collect())
 }
 
@@ -155,12 +151,12 @@ pub fn upgrade_notice(peers: &[Peer]) -> Option<String> {
 }
 
 /// The peer that has this id or name.
-async fn find_document(client: &Client, wanted: &str) -> Result<PeerDocument, Failure> {
+async fn find_document(client: &Client, wanted: &str) -> Result<Peer, Failure> {
     let wanted = values::without_noun("peer", wanted);
-    let peers = client.peer_documents().await?;
-    let found = peers.iter().find(|peer| peer.base.id.to_string() == wanted || peer.base.name == wanted);
+    let peers = client.peers().await?;
+    let found = peers.iter().find(|peer| peer.id.to_string() == wanted || peer.name == wanted);
     found.cloned().ok_or_else(|| {
-        let similar = suggest::did_you_mean(wanted, peers.iter().map(|peer| peer.base.name.as_str()));
+        let similar = suggest::did_you_mean(wanted, peers.iter().map(|peer| peer.name.as_str()));
         let advice = similar.as_deref().unwrap_or("`rscaler peers list` shows them");
         Failure::Failed(format!("there is no peer `{wanted}`: {advice}"))
     })
@@ -168,7 +164,7 @@ async fn find_document(client: &Client, wanted: &str) -> Result<PeerDocument, Fa
 
 /// The id and the name of the peer that has this id or name.
 async fn find(client: &Client, wanted: &str) -> Result<(u64, String), Failure> {
-    let peer = find_document(client, wanted).await?.base;
+    let peer = find_document(client, wanted).await?;
     Ok((peer.id, cell(&peer.name)))
 }
 
@@ -194,13 +190,13 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
         PeersCommand::Show { peer } => output::object(format, &find_document(client, &peer).await?),
         PeersCommand::List { label, options } => {
             let read = async || {
-                let mut peers = client.peer_documents().await?;
+                let mut peers = client.peers().await?;
                 peers.retain(|peer| label.as_ref().is_none_or(|label| has_labels(peer, label)));
                 Ok(peers)
             };
-            let list = List::new(COLUMNS, |peer| format!("peer/{}", peer.base.name));
+            let list = List::new(COLUMNS, |peer| format!("peer/{}", peer.name));
             let peers: Vec<Peer> =
-                list.print(format, &options, read).await?.into_iter().map(|it| it.base).collect();
+                list.print(format, &options, read).await?.into_iter().map(|it| it).collect();
             if let Some(notice) = upgrade_notice(&peers) {
                 eprintln!("{notice}");
             }
@@ -323,6 +319,7 @@ pub(crate) mod tests {
     /// A live voter.
     pub(crate) fn peer(id: u64) -> Peer {
         Peer {
+            labels: Vec::new(),
             id,
             name: format!("p{id}"),
             api: String::new(),

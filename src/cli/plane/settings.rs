@@ -55,7 +55,7 @@ pub enum HostKeysCommand {
 
 pub(crate) async fn settings(client: &Client, format: Format, command: SettingsCommand) -> Done {
     let (settings, warnings) = match command {
-        SettingsCommand::Show => client.all_settings().await?,
+        SettingsCommand::Show => client.settings_with_warnings().await?,
         SettingsCommand::Set { changes, now } => {
             let mut patch = Map::new();
             for change in changes {
@@ -77,7 +77,7 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                 };
                 patch.insert(name.to_string(), value);
             }
-            client.change_all_settings(&Value::Object(patch), now).await?
+            client.change_settings_with_warnings(&Value::Object(patch), now).await?
         }
     };
     output::object(format, &settings)?;

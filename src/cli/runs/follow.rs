@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use rscaler_client::{Client, Error, ITEMS_MAX, TaskFilter};
-use rscaler_types::{
-    Output, Run, RunDocument, RunState, StepState, Stream, Task, TaskOutput, TaskState, Transcript,
-};
+use rscaler_types::{Output, Run, RunState, StepState, Stream, Task, TaskOutput, TaskState, Transcript};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -35,7 +33,7 @@ fn pauses() -> impl Iterator<Item = Duration> {
 
 /// Prints the output of a run as it is written, until the run ends. With `names_nodes`, each line begins with its host.
 /// Returns the run.
-pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<RunDocument, Failure> {
+pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<Run, Failure> {
     let mut followed = BTreeSet::new();
     let mut readers: JoinSet<Done> = JoinSet::new();
     let places = Arc::new(Semaphore::new(FOLLOWED_MAX));
@@ -44,9 +42,8 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
     let (mut pauses, mut questions) = (pauses(), Questions::new(client));
     let (mut held, mut shown_step) = (None, None);
     loop {
-        let document = client.run_document(id).await?;
-        let run = &document.base;
-        if std::mem::replace(&mut held, why_held(run)) != held {
+        let run = client.run(id).await?;
+        if std::mem::replace(&mut held, why_held(&run)) != held {
             held.iter().for_each(|why| eprintln!("{why}"));
         }
         let over = run.state != RunState::Running;
@@ -76,7 +73,7 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
         }
         read = read.and(join(&mut readers, over).await?);
         if over {
-            return read.map(|()| document);
+            return read.map(|()| run);
         }
         tokio::time::sleep(pauses.next().unwrap_or(LOOK_INTERVAL)).await;
     }
@@ -115,11 +112,11 @@ pub(crate) fn why_held(run: &Run) -> Option<String> {
 }
 
 /// Waits until a run ends, and returns it.
-pub(crate) async fn end(client: &Client, id: u64) -> Result<RunDocument, Failure> {
+pub(crate) async fn end(client: &Client, id: u64) -> Result<Run, Failure> {
     let (mut pauses, mut questions) = (pauses(), Questions::new(client));
     loop {
-        let run = client.run_document(id).await?;
-        if run.base.state != RunState::Running {
+        let run = client.run(id).await?;
+        if run.state != RunState::Running {
             return Ok(run);
         }
         questions.look(&client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?);
@@ -161,9 +158,9 @@ fn last_lines(text: &[u8], count: usize) -> &[u8] {
 }
 
 /// The JSON value of a run, with its `tasks` and the `stdout` and `stderr` of each.
-pub(crate) async fn with_output(client: &Client, run: &RunDocument) -> Result<Value, Failure> {
+pub(crate) async fn with_output(client: &Client, run: &Run) -> Result<Value, Failure> {
     let mut tasks = Vec::new();
-    for task in client.tasks(&TaskFilter::of_run(run.base.id), ITEMS_MAX).await?.iter().rev() {
+    for task in client.tasks(&TaskFilter::of_run(run.id), ITEMS_MAX).await?.iter().rev() {
         let output = client.output(task.id, 0).await?;
         let mut shown = value(task)?;
         for (name, stream) in [("stdout", Stream::Stdout), ("stderr", Stream::Stderr)] {

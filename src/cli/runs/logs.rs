@@ -233,5 +233,5 @@ async fn find(client: &Client, noun: Noun, text: &str, args: &LogsArgs) -> Resul
         return Ok(Source::Task(task.id));
     }
     let runs = newest_runs(client, kind, &name, SEARCHED_MAX).await?.unwrap_or_default();
-    first_fitting(client, runs.iter().map(|run| &run.base).collect(), args).await?.ok_or_else(none)
+    first_fitting(client, runs.iter().collect(), args).await?.ok_or_else(none)
 }

@@ -15,8 +15,8 @@ use clap::{Args, Subcommand};
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
 use rscaler_model::Timestamp;
 use rscaler_types::{
-    ActionDocument, Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunDocument,
-    RunOutput, RunState, StepState, Stream, Target, Task, TaskFile, TaskState,
+    Action, Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunOutput, RunState,
+    StepState, Stream, Target, Task, TaskFile, TaskState,
 };
 use serde::Serialize;
 use serde_json::Value;
@@ -236,14 +236,14 @@ pub struct ListTasksArgs {
     options: ListOptions,
 }
 
-pub(crate) const RUN_COLUMNS: &[Column<RunDocument>] = &[
-    ("run", |run| cell(&run.base.id)),
-    ("state", |run| state(&run.base.state)),
-    ("steps", |run| run.later.job.as_ref().map_or_else(|| steps(&run.base), |job| format!("job {job}"))),
-    ("on", |run| place(&run.base)),
-    ("started by", |run| cause(&run.base.cause)),
-    ("age", |run| ago(&run.base.created)),
-    ("reason", |run| follow::why_held(&run.base).unwrap_or_else(|| cell(&run.base.reason))),
+pub(crate) const RUN_COLUMNS: &[Column<Run>] = &[
+    ("run", |run| cell(&run.id)),
+    ("state", |run| state(&run.state)),
+    ("steps", |run| run.job.as_ref().map_or_else(|| steps(&run), |job| format!("job {job}"))),
+    ("on", |run| place(&run)),
+    ("started by", |run| cause(&run.cause)),
+    ("age", |run| ago(&run.created)),
+    ("reason", |run| follow::why_held(&run).unwrap_or_else(|| cell(&run.reason))),
 ];
 
 /// A task in a list.
@@ -335,14 +335,14 @@ fn without_defaults(action: Value) -> Value {
     let is_default = |name: &str| {
         let mut rest = all.clone();
         rest.remove(name);
-        let read = serde_json::from_value::<ActionDocument>(rest.into());
+        let read = serde_json::from_value::<Action>(rest.into());
         read.is_ok_and(|read| output::value(&read).is_ok_and(|read| read == action))
     };
     all.clone().into_iter().filter(|(name, _)| !is_default(name)).collect()
 }
 
 /// What each step of a run does.
-fn details(RunDocument { base: run, later, .. }: &RunDocument) -> Result<String, Failure> {
+fn details(run: &Run) -> Result<String, Failure> {
     let mut text = String::new();
     for used in &run.projects {
         let commit =
@@ -378,8 +378,11 @@ fn details(RunDocument { base: run, later, .. }: &RunDocument) -> Result<String,
         {
             text += &format!("  # {} by {by}\n", if approved { "approved" } else { "rejected" });
         }
-        let more = later.more_details.get(number - 1).cloned().unwrap_or_default();
-        let action = step.details.clone().map(|action| ActionDocument::new(action, more));
+        let more = run.more_details.get(number - 1).cloned().unwrap_or_default();
+        let mut action = step.details.clone();
+        if let Some(action) = &mut action {
+            more.put_into(action);
+        }
         for line in output::yaml(&without_defaults(output::value(&action)?))?.lines() {
             text += &format!("  {}\n", printable(line));
         }
@@ -403,7 +406,7 @@ pub(crate) async fn with_peers(client: &Client, tasks: Vec<Task>) -> Vec<ListedT
 /// Prints the output of a run: what its tasks have written so far, or with `follows` until the run ends.
 async fn print_output(client: &Client, format: Format, id: u64, follows: bool, tail: Option<usize>) -> Done {
     if format != Format::Table {
-        let run = if follows { follow::end(client, id).await? } else { client.run_document(id).await? };
+        let run = if follows { follow::end(client, id).await? } else { client.run(id).await? };
         return output::object(format, &follow::with_output(client, &run).await?);
     }
     // A run that does not exist has no tasks, and would look like a run without output.
@@ -412,7 +415,7 @@ async fn print_output(client: &Client, format: Format, id: u64, follows: bool, t
         say_where_session_is(id);
     }
     if follows {
-        say_why_failed(&follow::run(client, id, run.node.is_none()).await?.base);
+        say_why_failed(&follow::run(client, id, run.node.is_none()).await?);
         return Ok(());
     }
     let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
@@ -494,11 +497,11 @@ pub(crate) async fn attach(client: &Client, format: Format, ids: &[u64]) -> Done
 }
 
 async fn show(client: &Client, id: u64) -> Done {
-    let run = client.run_document(id).await?;
+    let run = client.run(id).await?;
     output::items(Format::Table, std::slice::from_ref(&run), RUN_COLUMNS)?;
     let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
     output::say(&details(&run)?)?;
-    run::left_out(&run.later).try_for_each(|line| output::say(&line))?;
+    run::left_out(&run).try_for_each(|line| output::say(&line))?;
     output::items(Format::Table, &with_peers(client, tasks).await, TASK_COLUMNS)
 }
 
@@ -533,15 +536,16 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             let [from, to] =
                 [args.since, args.until].map(|time| Some(Timestamp(query::ms(time?, now)).into()));
             let search = RunSearch { action: args.action, by: args.by, text: args.text, from, to };
-            let read =
-                async || Ok(client.run_documents((&filter, &search, args.job.as_ref()), args.limit).await?);
-            let list = List::new(RUN_COLUMNS, |run| format!("run/{}", run.base.id)).of_newest(args.limit);
+            let read = async || {
+                Ok(client.search_runs_of_job((&filter, &search, args.job.as_ref()), args.limit).await?)
+            };
+            let list = List::new(RUN_COLUMNS, |run| format!("run/{}", run.id)).of_newest(args.limit);
             list.print(format, &args.options, read).await.map(|_| ())
         }
         RunsCommand::Show { ids } if format == Format::Table => {
             for_each(&ids, async |id| show(client, id).await).await
         }
-        RunsCommand::Show { ids } => print_each(format, &ids, async |id| client.run_document(id).await).await,
+        RunsCommand::Show { ids } => print_each(format, &ids, async |id| client.run(id).await).await,
         RunsCommand::Attach { ids, timeout, .. } => timeout.limit(attach(client, format, &ids)).await,
         RunsCommand::Output { id, group, search, .. } if group || search.is_some() => {
             let found = client.run_output(id, search.as_deref()).await?;

@@ -8,8 +8,8 @@ use std::time::Duration;
 use clap::Args;
 use rscaler_client::{Client, ITEMS_MAX, TaskFilter};
 use rscaler_types::{
-    ActionDocument, Kind, Labels, Name, Parameter, Resource, RunDocument, RunNotes, RunRequest, RunStarted,
-    RunState, Selector, Span, TaskState, Text,
+    Action, Kind, Labels, MachineStep, Name, Parameter, Resource, Run, RunRequest, RunStarted, RunState,
+    Selector, Span, TaskState, Text,
 };
 
 use tokio::signal::unix::{SignalKind, signal};
@@ -226,12 +226,12 @@ fn has_unread_input() -> bool {
 /// The parameters of an action and of its inner steps. If one can't be read, the request to run it says why.
 pub(crate) async fn parameters_of(client: &Client, name: &Name) -> Vec<Parameter> {
     let get = async |name: &Name| {
-        Some(client.get::<Resource<ActionDocument>>(Kind::Action, name.as_str()).await.ok()?.spec)
+        Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
     };
     let Some(action) = get(name).await else { return Vec::new() };
-    let mut parameters = action.base.rest.parameters.clone();
-    for (step, with) in action.later.steps() {
-        let asked = get(step).await.into_iter().flat_map(|action| action.base.rest.parameters);
+    let mut parameters = action.rest.parameters.clone();
+    for MachineStep { action: step, with, .. } in action.of.steps() {
+        let asked = get(step).await.into_iter().flat_map(|action| action.rest.parameters);
         parameters.extend(asked.filter(|parameter| !with.contains_key(&parameter.name)));
     }
     parameters
@@ -351,19 +351,18 @@ pub(crate) async fn show(client: &Client, format: Format, id: u64, names_nodes: 
 }
 
 /// A line for each host that a step has left out, and one about the hosts that are yet to come.
-pub(super) fn left_out(notes: &RunNotes) -> impl Iterator<Item = String> {
-    let named = notes
+pub(super) fn left_out(run: &Run) -> impl Iterator<Item = String> {
+    let named = run
         .left_out
         .iter()
         .map(|it| format!("step {} left out {}: {}", it.step + 1, it.node, printable(&it.reason)));
-    let more = notes.more_left_out.map(|more| format!("{more} more hosts were left out"));
-    named.chain(more).chain(notes.for_new_machines.as_deref().map(printable))
+    let more = run.more_left_out.map(|more| format!("{more} more hosts were left out"));
+    named.chain(more).chain(run.for_new_machines.as_deref().map(printable))
 }
 
 /// Prints which tasks of a run failed, and the warnings of the others. Fails with the exit status of the worst of them.
-async fn verdict(client: &Client, document: &RunDocument) -> Done {
-    let run = &document.base;
-    left_out(&document.later).for_each(|line| eprintln!("{line}"));
+async fn verdict(client: &Client, run: &Run) -> Done {
+    left_out(run).for_each(|line| eprintln!("{line}"));
     let tasks = client.tasks(&TaskFilter::of_run(run.id), ITEMS_MAX).await?;
     let mut worst = 0;
     for task in &tasks {

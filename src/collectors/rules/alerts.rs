@@ -7,7 +7,7 @@ use std::time::Duration;
 use rscaler_decide::hold::advance_result;
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, NAME};
-use rscaler_model::{Alert, ClusterSelector, ExpressionTrigger, Kind, Name, Phase, Subject, Timestamp};
+use rscaler_model::{Alert, ClusterSelector, Expression, Kind, Name, Phase, Subject, Timestamp, Trigger};
 use rscaler_promql::{Query, Value};
 use rscaler_querier::results::locate;
 use rscaler_rules::{Context, Rule, Series};
@@ -41,7 +41,8 @@ type Place = (Option<Name>, Option<Name>);
 /// The alerts take too much room.
 pub(super) fn compare(
     handle: &Handle,
-    (name, trigger): (&Name, &ExpressionTrigger),
+    name: &Name,
+    (trigger, expression): (&Trigger, &Expression),
     rule: &Rule,
     context: &Context<'_>,
     results: &[Series],
@@ -50,12 +51,12 @@ pub(super) fn compare(
     let (mut known, is_first, mut bytes) = handle.read(|state| {
         (known_alerts(state, name), state.rule_progress(Kind::Trigger, name).is_none(), state.alert_bytes())
     });
-    let begins_minute = at.0.rem_euclid(REFRESH.as_millis() as i64) < trigger.interval.as_millis() as i64;
+    let begins_minute = at.0.rem_euclid(REFRESH.as_millis() as i64) < expression.interval.as_millis() as i64;
     let refreshes = is_first || results.len() <= FEW_MAX || begins_minute;
     let advance =
-        |phase, is_present| advance_result(phase, is_present, at, trigger.hold, trigger.keep_firing);
+        |phase, is_present| advance_result(phase, is_present, at, trigger.hold, expression.keep_firing);
     let (mut news, mut active) = (News::default(), Vec::new());
-    for (series, place) in results.iter().zip(places(handle, &trigger.clusters, results)) {
+    for (series, place) in results.iter().zip(places(handle, &expression.clusters, results)) {
         let Some(place) = place else { continue };
         let id = id_of(series, &place);
         let old = known.remove(&id);
@@ -79,7 +80,7 @@ pub(super) fn compare(
             news.present.push((id, Arc::new(alert)));
         }
     }
-    let unmeasured = unmeasured(handle, (name, trigger), context, &known);
+    let unmeasured = unmeasured(handle, name, (trigger, expression), context, &known);
     for (id, ActiveAlert { phase: before, alert, .. }) in &known {
         let phase = if unmeasured.binary_search(id).is_ok() { *before } else { advance(*before, false) };
         news.absent.extend((phase != *before).then_some(*id));
@@ -145,7 +146,8 @@ fn alert(
 /// The ids of the firing alerts that have no result only because nothing was measured, ascending.
 fn unmeasured(
     handle: &Handle,
-    (name, trigger): (&Name, &ExpressionTrigger),
+    name: &Name,
+    (trigger, expression): (&Trigger, &Expression),
     context: &Context<'_>,
     gone: &BTreeMap<u64, ActiveAlert>,
 ) -> Vec<u64> {
@@ -160,7 +162,7 @@ fn unmeasured(
         let resumed = state.resumed_at();
         let is_older = state.object(Kind::Trigger, name).is_some_and(|it| it.meta.updated < resumed);
         let has_just_resumed = is_older
-            && Timestamp(context.at_ms).since(resumed) < GRACE_MAX.min(trigger.interval * GRACE_INTERVALS);
+            && Timestamp(context.at_ms).since(resumed) < GRACE_MAX.min(expression.interval * GRACE_INTERVALS);
         let explained = state.nodes_with_causes(causes);
         let is_down = |alert: &Alert| {
             // What is read on the host itself has the name of its node as `instance`.

@@ -62,7 +62,7 @@ impl Member {
             is_alert: stored.trigger.is_some(),
             expr: stored.rule.expr.clone(),
             labels: stored.series_labels(),
-            annotations: stored.trigger.map(|it| it.annotations.clone()).unwrap_or_default(),
+            annotations: stored.trigger.map(|(_, it)| it.annotations.clone()).unwrap_or_default(),
             offset_ms: stored.rule.offset.as_millis() as i64,
             limit: stored.rule.limit.map(|limit| limit as usize),
         });
@@ -99,7 +99,7 @@ impl Member {
             Querier::new(handle.clone(), Instant::now() + stored.timeout, Arc::default(), |_, _| true);
         let querier = querier.within_any(stored.clusters);
         let (external_labels, url) = handle
-            .read(|state| (state.plane_settings().external_labels, state.settings().public_url.clone()));
+            .read(|state| (state.settings().external_labels.clone(), state.settings().public_url.clone()));
         let (options, external_url) = (&querier.options(), url.as_deref().unwrap_or_default());
         let context = Context {
             storage: &querier,
@@ -116,7 +116,7 @@ impl Member {
         let (news, rows) = match stored.trigger {
             Some(trigger) => {
                 let (news, mut active) =
-                    alerts::compare(handle, (&self.name, trigger), rule, &context, &results.series)?;
+                    alerts::compare(handle, &self.name, trigger, rule, &context, &results.series)?;
                 active.retain(|(labels, _)| {
                     handle.read(|state| !series::is_foreign(state, stored.clusters, labels))
                 });

@@ -36,7 +36,13 @@ impl Job<'_> {
                 .map_err(|error| error.to_string())
         };
         // A secret may have `{{` by chance, and people who may only run the playbook give the parameters.
-        let typed = work.action.kind.options().extra_vars.as_deref().map(serde_json::from_str).transpose();
+        let typed = work
+            .action
+            .kind
+            .playbook()
+            .and_then(|playbook| playbook.extra_vars.as_deref())
+            .map(serde_json::from_str)
+            .transpose();
         let mut variables: Map<_, _> = typed.map_err(|error| error.to_string())?.unwrap_or_default();
         let mut literals = Map::new();
         for (name, value) in &action.variables {
@@ -66,7 +72,7 @@ impl Job<'_> {
             "ssh_config": self.ssh_config,
             "nodes": self.nodes(handle, targets, (&own, &others), has_target)?,
             "has_target": has_target,
-            "names_login": work.action.kind.options().ssh_profile.is_some(),
+            "names_login": work.action.ssh_profile.is_some(),
             "results": Results::of(handle, work, &own)?,
             "is_test": is_test,
             "check": action.check,

@@ -115,7 +115,7 @@ impl CommandExecutor {
         let mut request = resolve::request(&self.handle, &targets, node, action, variables, &work.output)
             .map_err(|error| error.to_string())?;
         // The scripts that copy files and run Puppet are our own, and use no results.
-        if matches!(work.action.kind.plain(), ActionKind::Command(_)) {
+        if matches!(work.action.kind, ActionKind::Command(_)) {
             missing.check(&request)?;
         }
         request.patient_bytes = PATIENT_BYTES;

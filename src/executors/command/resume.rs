@@ -95,8 +95,7 @@ impl ScriptAttempt<'_> {
 
     /// A script takes the end of its connection for the end of its input. Those that copy files and run Puppet check it.
     fn may_lack_input(&self) -> bool {
-        matches!(self.work.action.kind.plain(), ActionKind::Command(_))
-            && self.request.stdin.len() > INPUT_AT_ONCE
+        matches!(self.work.action.kind, ActionKind::Command(_)) && self.request.stdin.len() > INPUT_AT_ONCE
     }
 
     /// Whether the time limit has passed for the script: of this attempt, or of the lost one that it follows.

@@ -50,7 +50,7 @@ impl Step {
             Target::Selected(selector) => selector.names.is_empty() && selector.labels.0.is_empty(),
             target => *target == Target::Cluster,
         };
-        let fab = work.action.kind.options().fab;
+        let fab = work.action.kind.fab();
         let fields = [
             ("canary", spread.canary > 0),
             ("batch", spread.batch > 0),

@@ -93,8 +93,7 @@ impl MachineExecutor {
         let (order, round) = self.stored_order(job, work).await?.ok_or("its order was not stored")?;
         if let Some((_, reason)) = missed {
             if before.is_some_and(|(_, before)| round > before) {
-                if matches!(work.action.kind.plain(), ActionKind::DeployNode(it) if it.part == DeployPart::Check)
-                {
+                if matches!(&work.action.kind, ActionKind::DeployNode(it) if it.part == DeployPart::Check) {
                     return Err(reason);
                 }
                 job.waits(work, "waiting", &format!("no choice of its profile can be launched: {reason}"))

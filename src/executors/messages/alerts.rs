@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_model::Name;
-use rscaler_state::RunAlert;
+use rscaler_model::{Name, RunAlert};
 use rscaler_types::Time;
 use serde::Serialize;
 

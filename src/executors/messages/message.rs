@@ -187,7 +187,7 @@ impl Message {
         if let Some(trigger) = self.trigger.as_ref().filter(|_| is_of_incident) {
             self.alert.series = state.announced_alerts(trigger, receiver);
         }
-        self.alert.external_labels = state.plane_settings().external_labels;
+        self.alert.external_labels = state.settings().external_labels.clone();
     }
 
     /// The last message of an incident, to be sent again without a run.
@@ -246,7 +246,7 @@ impl Message {
         self.schedule = (*kind == Kind::Schedule).then(|| name.clone());
         // A built-in trigger has no page of its own.
         let object = state.object(*kind, name);
-        let is_built_in = object.is_none() && state.any_trigger(name).is_some();
+        let is_built_in = object.is_none() && state.trigger(name).is_some();
         self.url = link(state, &if is_built_in { String::new() } else { format!("{kind}s/{name}") });
         if let Some(object) = object {
             (self.description, self.labels) = (object.meta.description.clone(), object.meta.labels.clone());
@@ -257,7 +257,7 @@ impl Message {
         };
         let (since, is_sent_again) = (notification.incident.into(), state.tracks_deliveries());
         let is_of_expression =
-            *kind == Kind::Trigger && state.any_trigger(name).is_some_and(|it| it.expression.is_some());
+            *kind == Kind::Trigger && state.trigger(name).is_some_and(|it| it.expression().is_some());
         self.alert = AlertFacts { since, labels, is_sent_again, is_of_expression, ..AlertFacts::default() };
         let firing = || self.alerts.iter().filter(|it| it.status == "firing");
         self.severity = firing().map(|it| Severity::of(&it.labels).unwrap_or(Severity::Critical)).max();

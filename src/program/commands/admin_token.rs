@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use rscaler_cli::failure::{Done, Failure};
 use rscaler_cli::output;
-use rscaler_raft::engine::identity::is_taken;
+use rscaler_replication::engine::identity::is_taken;
 use tokio::time::{sleep, timeout};
 
 use super::setup::read_of_peer;

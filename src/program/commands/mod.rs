@@ -265,7 +265,7 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Fleet(command) => command.run(at, format).await,
         Command::Admin(command) => command.run(at, format).await,
         Command::Explain(args) => {
-            rscaler_cli::explain(&serde_json::json!(rscaler_api::openapi::describe()), format, args)
+            rscaler_cli::explain(&serde_json::json!(rscaler_server::openapi::describe()), format, args)
         }
         Command::Version(args) => version::show(&at, format, args, crate::VERSION).await,
         Command::Init(args) => setup::init(&at, format, args).await,

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use rscaler_raft::peer::{self, LogDamage, Survivor};
+use rscaler_replication::peer::{self, LogDamage, Survivor};
 use serde_json::json;
 use tokio::net::TcpStream;
 

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use clap::Args;
-use rscaler_raft::engine::identity::DataDir;
+use rscaler_replication::engine::identity::DataDir;
 
 use crate::config::{Config, Flags, Start};
 use crate::server::reload::Reloader;

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use rscaler_documents::{decode, parse_flag};
 use rscaler_model::Capabilities;
-use rscaler_raft::engine::consensus::Timers;
-use rscaler_raft::engine::identity::is_taken;
+use rscaler_replication::engine::consensus::Timers;
+use rscaler_replication::engine::identity::is_taken;
 use rscaler_types::Span;
 
 use super::{Config, ENV_PREFIX, Flags, SETTINGS, Start, TlsFiles};

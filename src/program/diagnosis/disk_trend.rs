@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use rscaler_command::{Activity, Command};
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, DAY};
-use rscaler_raft::engine::store::enough_bytes;
+use rscaler_replication::engine::store::enough_bytes;
 use rscaler_state::State;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};

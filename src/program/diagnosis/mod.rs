@@ -10,8 +10,8 @@ mod storage;
 
 use std::path::PathBuf;
 
-use rscaler_api::server::{Certificate, server_config};
 use rscaler_model::Timestamp;
+use rscaler_server::server::{Certificate, server_config};
 use rscaler_types::{Diagnosis, DiagnosisFinding as Finding, Time};
 
 pub(crate) use self::disk_trend::DiskTrend;

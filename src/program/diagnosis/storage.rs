@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use rscaler_raft::engine::store::{damaged_states, enough_bytes};
+use rscaler_replication::engine::store::{damaged_states, enough_bytes};
 use rscaler_types::DiagnosisFinding as Finding;
 use rustix::process::{Resource, getrlimit};
 

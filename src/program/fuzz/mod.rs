@@ -1,5 +1,5 @@
 //! Fuzz targets for the code that parses the output of managed hosts, and what SSH clients send to a gateway. See
-//! `tests/fuzz`; `rscaler_raft::testing::fuzz` has the targets of that package.
+//! `tests/fuzz`; `rscaler_replication::testing::fuzz` has the targets of that package.
 #![allow(clippy::unwrap_used)]
 
 mod parsers;
@@ -69,8 +69,8 @@ mod tests {
         let manifest = include_str!("../../../tests/fuzz/Cargo.toml");
         let all = [
             ("program", TARGETS),
-            ("raft", rscaler_raft::testing::fuzz::TARGETS),
-            ("api", rscaler_api::fuzz::TARGETS),
+            ("raft", rscaler_replication::testing::fuzz::TARGETS),
+            ("api", rscaler_server::fuzz::TARGETS),
         ];
         let all: Vec<_> =
             all.iter().flat_map(|(folder, all)| all.iter().map(move |(name, _)| (folder, name))).collect();

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use rscaler_api::node_access::Visitor;
 use rscaler_handle::wall_clock;
 use rscaler_model::Stream;
+use rscaler_server::node_access::Visitor;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 

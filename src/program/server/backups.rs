@@ -5,11 +5,11 @@ use std::path::Path;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::FutureExt;
-use rscaler_api::context::{Backup, CopyStream};
 use rscaler_backups::Maker;
 use rscaler_handle::Handle;
-use rscaler_raft::engine::store::{SnapshotHandle, SpaceWatch, enough_bytes};
-use rscaler_raft::peer::{Backups, Peer};
+use rscaler_replication::engine::store::{SnapshotHandle, SpaceWatch, enough_bytes};
+use rscaler_replication::peer::{Backups, Peer};
+use rscaler_server::context::{Backup, CopyStream};
 use tokio::sync::mpsc;
 
 /// How many pieces of a backup are read before the previous ones were taken.

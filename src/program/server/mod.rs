@@ -26,10 +26,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use rscaler_api::node_access::NodeAccess;
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::Capabilities;
+use rscaler_server::node_access::NodeAccess;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
@@ -123,7 +123,7 @@ impl Options {
         Options {
             api_url: api_url.into(),
             renew_every: Duration::from_millis(400),
-            election_timeout: rscaler_raft::engine::consensus::Timers::default().election_timeout(),
+            election_timeout: rscaler_replication::engine::consensus::Timers::default().election_timeout(),
             tasks_max: 64,
             labels: Vec::new(),
             grace: Duration::from_secs(30),

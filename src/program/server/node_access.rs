@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use rscaler_api::node_access::{Duplex, NodeAccess, NodeSession, NotConnected, TerminalInput, Visitor};
+use rscaler_server::node_access::{Duplex, NodeAccess, NodeSession, NotConnected, TerminalInput, Visitor};
 use rscaler_types::{TerminalEnd, TerminalSize};
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt;

@@ -7,13 +7,13 @@ use std::time::Duration;
 use anyhow::Context as _;
 use async_trait::async_trait;
 use futures::FutureExt;
-use rscaler_api::server::answer_not_ready;
 use rscaler_handle::Handle;
 use rscaler_model::Actor;
 use rscaler_model::secrets::join_token::JoinToken;
-use rscaler_raft::engine::identity::Origin;
-use rscaler_raft::engine::store::damaged_states;
-use rscaler_raft::peer::{Peer, PeerConfig, Stopped};
+use rscaler_replication::engine::identity::Origin;
+use rscaler_replication::engine::store::damaged_states;
+use rscaler_replication::peer::{Peer, PeerConfig, Stopped};
+use rscaler_server::server::answer_not_ready;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -170,7 +170,7 @@ async fn limit_samples(handle: &Handle, data_dir: &Path) -> anyhow::Result<()> {
     let half = crate::diagnosis::free_bytes(data_dir)? / 2;
     let unit = if half < 8 << 30 { 1 << 20 } else { 1 << 30 };
     let command = handle.read(|state| {
-        let mut settings = state.plane_settings();
+        let mut settings = state.settings().clone();
         settings.keep_bytes = Some((half / unit).max(1) * unit);
         state.settings_command(settings, state.settings_version())
     });

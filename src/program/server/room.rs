@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use rscaler_api::server::answer_not_ready;
-use rscaler_raft::engine::identity::DataDir;
-use rscaler_raft::engine::store::{Error, SpaceWatch, enough_bytes, is_disk_full, make_room};
+use rscaler_replication::engine::identity::DataDir;
+use rscaler_replication::engine::store::{Error, SpaceWatch, enough_bytes, is_disk_full, make_room};
+use rscaler_server::server::answer_not_ready;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};

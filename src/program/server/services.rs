@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use rscaler_raft::engine::priority::raise_priority;
+use rscaler_replication::engine::priority::raise_priority;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio::task::{Id, JoinError, JoinSet};

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use rscaler_handle::Handle;
 use rscaler_model::level;
 use rscaler_model::{Event, EventId, EventKind, PeerId, Timestamp};
-use rscaler_raft::engine::store::wal::SyncTimes;
+use rscaler_replication::engine::store::wal::SyncTimes;
 use rscaler_types::{PeerQuestion, Steadiness, Subject, Time};
 use tokio::time::sleep;
 use tracing::{info, warn};

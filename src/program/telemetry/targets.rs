@@ -21,12 +21,15 @@ const TARGETS: &[(&str, &str)] = &[
     ("rscaler::scheduler", "rscaler_scheduler"),
     ("rscaler::ssh", "rscaler_ssh"),
     ("rscaler_api::error", "rscaler_types::problem"),
-    ("rscaler_api::routes::oidc_login", "rscaler_api::routes::logins::oidc_login"),
-    ("rscaler_api::routes::peers", "rscaler_api::routes::plane::peers"),
-    ("rscaler_api::routes::remote_write", "rscaler_api::routes::samples::remote_write"),
-    ("rscaler_api::server::upgrade", "rscaler_api::server::pending_upgrade"),
-    ("rscaler_api::streams", "rscaler_api::limits::streams"),
-    ("rscaler_raft::engine::consensus::mend", "rscaler_raft::engine::consensus::integrity::mend"),
+    ("rscaler_api::routes::oidc_login", "rscaler_server::routes::logins::oidc_login"),
+    ("rscaler_api::routes::peers", "rscaler_server::routes::plane::peers"),
+    ("rscaler_api::routes::remote_write", "rscaler_server::routes::samples::remote_write"),
+    ("rscaler_api::server::upgrade", "rscaler_server::server::pending_upgrade"),
+    ("rscaler_api::streams", "rscaler_server::limits::streams"),
+    ("rscaler_raft::engine::consensus::mend", "rscaler_replication::engine::consensus::integrity::mend"),
+    // The first row that fits counts, so whole crates come after their modules.
+    ("rscaler_api", "rscaler_server"),
+    ("rscaler_raft", "rscaler_replication"),
 ];
 
 /// Adds a directive for each module that a directive of `filter` means, such as `rscaler_ssh=debug` for `rscaler::ssh=debug`.
@@ -149,6 +152,8 @@ mod tests {
             assert!(line.contains(expected), "{line:?}");
         }
         assert_eq!(target_of("rscaler_ec2::choices").unwrap(), "rscaler::providers::ec2::choices");
+        assert_eq!(target_of("rscaler_server::limits::streams").unwrap(), "rscaler_api::streams");
+        assert_eq!(target_of("rscaler_replication::peer").unwrap(), "rscaler_raft::peer");
         assert_eq!(target_of("rscaler_ssh_agent"), None);
     }
 
@@ -163,9 +168,8 @@ mod tests {
             let folder =
                 workspace.split_once(&declared).map_or(PROGRAM, |(_, rest)| rest.split('"').next().unwrap());
             let files = [".rs", "/mod.rs"].map(|ending| inner.replace("::", "/") + ending);
-            let exists =
-                |within: &str| files.iter().any(|file| root.join(folder).join(within).join(file).exists());
-            assert!((folder != PROGRAM || package == "rscaler") && (exists("") || exists("src")), "{module}");
+            let exists = files.iter().any(|file| root.join(folder).join(file).exists());
+            assert!((folder != PROGRAM || package == "rscaler") && exists, "{module}");
         }
     }
 }

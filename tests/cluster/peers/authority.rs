@@ -4,8 +4,8 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
-use rscaler_api::server::{Authority, Certificate};
 use rscaler_model::secrets::Keyring;
+use rscaler_server::server::{Authority, Certificate};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 

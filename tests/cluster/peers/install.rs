@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 
 use rscaler_model::{Fingerprint, Neighbour, PeerId};
-use rscaler_raft::engine::identity::DataDir;
+use rscaler_replication::engine::identity::DataDir;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::net::UnixDatagram;

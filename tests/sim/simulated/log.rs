@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use rscaler_model::LogPosition;
-use rscaler_raft::engine::store::wal::{Completion, Record, Vote, WalState};
-use rscaler_raft::engine::store::{Fatal, Log};
+use rscaler_replication::engine::store::wal::{Completion, Record, Vote, WalState};
+use rscaler_replication::engine::store::{Fatal, Log};
 
 use super::faults::{DiskFault, FaultPlan};
 

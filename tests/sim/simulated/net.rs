@@ -1,7 +1,7 @@
 //! The simulated network between peers. Frames need time, and can be lost, duplicated and reordered. If a link is cut, nothing
 //! arrives. Connections that need ordered delivery get it.
 //!
-//! The real connections of [`rscaler_raft::engine::network`] use it at both ends. A frame is taken from the stream of the sender, waits
+//! The real connections of [`rscaler_replication::engine::network`] use it at both ends. A frame is taken from the stream of the sender, waits
 //! here until it is due, and is written to the stream of the receiver, on the receiver's runtime.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,10 +14,10 @@ use parking_lot::Mutex;
 use rand::Rng;
 use rand::rngs::StdRng;
 use rscaler_model::PeerId;
-use rscaler_raft::engine::network::client::{Connected, Lane, Wire};
-use rscaler_raft::engine::network::frame;
-use rscaler_raft::engine::network::frame::{Bounds, FRAME_BYTES_MAX, Frame, Kind};
-use rscaler_raft::engine::network::server::{Limits, Service, serve};
+use rscaler_replication::engine::network::client::{Connected, Lane, Wire};
+use rscaler_replication::engine::network::frame;
+use rscaler_replication::engine::network::frame::{Bounds, FRAME_BYTES_MAX, Frame, Kind};
+use rscaler_replication::engine::network::server::{Limits, Service, serve};
 use tokio::io::{AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf, duplex, split};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 

@@ -9,8 +9,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use rscaler_raft::engine::store::Error;
-use rscaler_raft::engine::store::volume::{Batch, Bytes, Database, Entries, File, Jobs, Mode, Tree, Volume};
+use rscaler_replication::engine::store::Error;
+use rscaler_replication::engine::store::volume::{
+    Batch, Bytes, Database, Entries, File, Jobs, Mode, Tree, Volume,
+};
 
 use super::faults::{DiskFault, FaultPlan};
 

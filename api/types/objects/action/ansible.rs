@@ -2,10 +2,11 @@ use std::collections::BTreeMap;
 
 use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 use super::in_project::{ScriptSource, is_no_script, no_script};
-use crate::Text;
+use crate::{FieldError, Text};
 
 /// Runs an Ansible playbook once for all hosts of a step. Each cluster is a group of the inventory, and so is each label, such as
 /// `role_web`. The playbook needs no keys, passwords or known hosts, because all its connections go through the peer that runs it.
@@ -62,9 +63,33 @@ pub struct AnsibleAction {
     /// reaches the hosts.
     #[serde(default)]
     pub network: bool,
+    /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
+    /// Empty: the user of that profile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub ssh_profile: Option<Name>,
+    /// Variables that keep their types: numbers, booleans, lists and maps. Those in `variables` are texts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub extra_vars: Option<ExtraVars>,
 }
 
+/// Variables of Ansible, with values of any type.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(value_type = std::collections::BTreeMap<String, Value>, example = json!({"workers": 4, "debug": false}))]
+pub struct ExtraVars(Map<String, Value>);
+
 impl AnsibleAction {
+    /// Refuses a variable with two values.
+    pub(super) fn check_variables(&self) -> Result<(), FieldError> {
+        let mut typed = self.extra_vars.iter().flat_map(|variables| variables.0.keys());
+        match typed.find(|name| self.variables.contains_key(*name)) {
+            Some(name) => {
+                Err(FieldError::new("/extra_vars", format!("`{name}` is in `variables`, too: keep one")))
+            }
+            None => Ok(()),
+        }
+    }
+
     pub(super) fn source(&self) -> ScriptSource {
         ScriptSource {
             project: self.project.clone(),
@@ -93,6 +118,10 @@ impl From<AnsibleAction> for rscaler_model::AnsibleAction {
             skip_tags,
             check,
             diff,
+            extra_vars: action
+                .extra_vars
+                .filter(|it| !it.0.is_empty())
+                .map(|it| Value::Object(it.0).to_string()),
             vault_password: action.vault_password.map(Into::into),
             network,
         }
@@ -104,6 +133,7 @@ impl From<&rscaler_model::AnsibleAction> for AnsibleAction {
         let rscaler_model::AnsibleAction { files, tags, skip_tags, check, diff, network, .. } =
             action.clone();
         AnsibleAction {
+            ssh_profile: None,
             playbook: (&action.playbook).into(),
             project: None,
             path: None,
@@ -116,6 +146,7 @@ impl From<&rscaler_model::AnsibleAction> for AnsibleAction {
             skip_tags,
             check,
             diff,
+            extra_vars: action.extra_vars.as_ref().and_then(|json| serde_json::from_str(json).ok()),
             vault_password: action.vault_password.as_ref().map(Into::into),
             network,
         }

@@ -25,6 +25,11 @@ pub struct CommandAction {
     /// Run it as root, through sudo.
     #[serde(default)]
     pub sudo: bool,
+    /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
+    /// Empty: the user of that profile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub ssh_profile: Option<rscaler_model::Name>,
 }
 
 impl super::LongTexts for CommandAction {
@@ -53,6 +58,7 @@ impl From<CommandAction> for rscaler_model::CommandAction {
 impl From<&rscaler_model::CommandAction> for CommandAction {
     fn from(action: &rscaler_model::CommandAction) -> Self {
         CommandAction {
+            ssh_profile: None,
             script: (&action.script).into(),
             args: action.args.iter().map(Into::into).collect(),
             env: action.env.iter().map(|(name, value)| (name.clone(), value.into())).collect(),

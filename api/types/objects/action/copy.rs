@@ -23,6 +23,11 @@ pub struct CopyAction {
     /// Write the file as root, through sudo.
     #[serde(default)]
     pub sudo: bool,
+    /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
+    /// Empty: the user of that profile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub ssh_profile: Option<Name>,
 }
 
 fn default_mode() -> String {
@@ -33,7 +38,7 @@ impl super::LongTexts for CopyAction {}
 
 impl From<CopyAction> for rscaler_model::CopyAction {
     fn from(action: CopyAction) -> Self {
-        let CopyAction { file, to, mode, owner, sudo } = action;
+        let CopyAction { file, to, mode, owner, sudo, .. } = action;
         rscaler_model::CopyAction { file, to, mode, owner, sudo }
     }
 }
@@ -41,6 +46,6 @@ impl From<CopyAction> for rscaler_model::CopyAction {
 impl From<&rscaler_model::CopyAction> for CopyAction {
     fn from(action: &rscaler_model::CopyAction) -> Self {
         let rscaler_model::CopyAction { file, to, mode, owner, sudo } = action.clone();
-        CopyAction { file, to, mode, owner, sudo }
+        CopyAction { ssh_profile: None, file, to, mode, owner, sudo }
     }
 }

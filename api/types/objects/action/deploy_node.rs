@@ -4,6 +4,9 @@ use rscaler_model::{DeployPart, MachineSource, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::MachineStep;
+use crate::FieldError;
+
 /// Adds a host to the run's cluster: starts a machine for it, waits until a peer can log in, runs the `steps` that set it up, and
 /// registers it with its load balancers. The host is named after the cluster, such as `web-4`. If anything fails, the machine is
 /// deleted again. The `timeout` applies to each of these parts separately.
@@ -14,6 +17,10 @@ pub struct DeployNodeAction {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ec2_profile: Option<Name>,
+    /// The profile from which the machine comes: standby hosts, or scripts. Give this or `ec2_profile`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub machine_profile: Option<Name>,
     /// `demo`: a simulated host of `rscaler demo`, in place of an `ec2_profile`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<Provider>,
@@ -31,7 +38,7 @@ pub struct DeployNodeAction {
     /// The actions that set the host up before it gets requests, in order, such as commands, playbooks, Fabric scripts and
     /// Puppet manifests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub steps: Vec<NodeStep>,
+    pub steps: Vec<MachineStep>,
 }
 
 /// Where machines come from without a profile.
@@ -42,22 +49,14 @@ pub enum Provider {
     Demo,
 }
 
-/// A step on a host that is deployed or removed.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NodeStep {
-    /// The action to run on the host.
-    #[schema(value_type = String)]
-    pub action: Name,
-}
-
-impl NodeStep {
-    pub(super) fn names(steps: Vec<NodeStep>) -> Vec<Name> {
-        steps.into_iter().map(|step| step.action).collect()
-    }
-
-    pub(super) fn all(names: &[Name]) -> Vec<NodeStep> {
-        names.iter().map(|action| NodeStep { action: action.clone() }).collect()
+impl DeployNodeAction {
+    pub(super) fn check_source(&self) -> Result<(), FieldError> {
+        let sources = [self.ec2_profile.is_some(), self.provider.is_some(), self.machine_profile.is_some()];
+        if sources.into_iter().filter(|is_given| *is_given).count() == 1 {
+            return Ok(());
+        }
+        let detail = "name either the `machine_profile` or the `ec2_profile` of the machines (in `rscaler demo`: `provider: demo`)";
+        Err(FieldError::new("/ec2_profile", detail))
     }
 }
 
@@ -65,16 +64,17 @@ impl super::LongTexts for DeployNodeAction {}
 
 impl From<DeployNodeAction> for rscaler_model::DeployNodeAction {
     fn from(action: DeployNodeAction) -> Self {
-        let source = match (action.ec2_profile, action.provider) {
+        let source = match (action.ec2_profile, action.machine_profile) {
             (Some(profile), _) => MachineSource::Ec2(profile),
-            (None, _) => MachineSource::Demo,
+            (None, Some(profile)) => MachineSource::Profile(profile),
+            (None, None) => MachineSource::Demo,
         };
         rscaler_model::DeployNodeAction {
             source,
             ssh_profile: action.ssh_profile,
             jvms: action.jvms,
             labels: action.node_labels,
-            steps: NodeStep::names(action.steps),
+            steps: action.steps.into_iter().map(Into::into).collect(),
             part: DeployPart::Launch,
         }
     }
@@ -82,18 +82,19 @@ impl From<DeployNodeAction> for rscaler_model::DeployNodeAction {
 
 impl From<&rscaler_model::DeployNodeAction> for DeployNodeAction {
     fn from(action: &rscaler_model::DeployNodeAction) -> Self {
-        let (ec2_profile, provider) = match &action.source {
-            MachineSource::Ec2(profile) => (Some(profile.clone()), None),
-            MachineSource::Demo => (None, Some(Provider::Demo)),
-            MachineSource::Profile(_) => (None, None),
+        let (ec2_profile, machine_profile, provider) = match action.source.clone() {
+            MachineSource::Ec2(profile) => (Some(profile), None, None),
+            MachineSource::Profile(profile) => (None, Some(profile), None),
+            MachineSource::Demo => (None, None, Some(Provider::Demo)),
         };
         DeployNodeAction {
             ec2_profile,
+            machine_profile,
             provider,
             ssh_profile: action.ssh_profile.clone(),
             jvms: action.jvms.clone(),
             node_labels: action.labels.clone(),
-            steps: NodeStep::all(&action.steps),
+            steps: action.steps.iter().map(Into::into).collect(),
         }
     }
 }

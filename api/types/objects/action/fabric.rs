@@ -4,6 +4,7 @@ use utoipa::ToSchema;
 
 use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
+use crate::documents::variants::same_variants;
 
 /// Runs tasks of a Fabric script for a host. Scripts for Fabric 1 and for Fabric 2 and 3 run unchanged. They need no keys,
 /// passwords or known hosts, because all their connections go through the peer that runs them.
@@ -39,7 +40,28 @@ pub struct FabricAction {
     /// Whether the script itself can open TCP connections, for example with `local("curl …")`. It always reaches the hosts.
     #[serde(default)]
     pub network: bool,
+    /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
+    /// Empty: the user of that profile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub ssh_profile: Option<Name>,
+    /// Whether one `fab` serves all hosts, as in a checkout (`one`), or each host has its own (`each`), which `canary`, `batch`,
+    /// `health` and `max_failures` need. Empty: `one` for a project without these; without a project, the code of the script decides.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fab: Option<Fab>,
 }
+
+/// How many `fab` processes serve the hosts of a step: `one` for all, or one for `each`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Fab {
+    /// One for all hosts.
+    One,
+    /// One for each host.
+    Each,
+}
+
+same_variants! { Fab { One, Each } }
 
 impl FabricAction {
     pub(super) fn source(&self) -> ScriptSource {
@@ -61,15 +83,22 @@ impl super::LongTexts for FabricAction {
 
 impl From<FabricAction> for rscaler_model::FabricAction {
     fn from(action: FabricAction) -> Self {
-        let FabricAction { fabfile, tasks, files, network, .. } = action;
-        rscaler_model::FabricAction { fabfile: fabfile.into(), tasks, files, network }
+        let FabricAction { fabfile, tasks, files, network, fab, .. } = action;
+        rscaler_model::FabricAction {
+            fabfile: fabfile.into(),
+            tasks,
+            files,
+            network,
+            fab: fab.map(Into::into),
+        }
     }
 }
 
 impl From<&rscaler_model::FabricAction> for FabricAction {
     fn from(action: &rscaler_model::FabricAction) -> Self {
-        let rscaler_model::FabricAction { fabfile, tasks, files, network } = action.clone();
+        let rscaler_model::FabricAction { fabfile, tasks, files, network, fab } = action.clone();
         FabricAction {
+            ssh_profile: None,
             fabfile: (&fabfile).into(),
             project: None,
             path: None,
@@ -78,6 +107,7 @@ impl From<&rscaler_model::FabricAction> for FabricAction {
             tasks,
             files,
             network,
+            fab: fab.map(Into::into),
         }
     }
 }

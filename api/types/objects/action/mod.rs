@@ -11,12 +11,15 @@ mod fabric;
 mod host_options;
 mod in_project;
 mod jmx_invoke;
+mod machine_step;
 mod pause;
 mod puppet;
 mod remove_node;
 mod retry;
 mod sync_project;
 mod terminal;
+#[cfg(test)]
+mod tests;
 mod webhook;
 
 use std::collections::BTreeSet;
@@ -24,7 +27,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_model::{Kind, MachineSource, Name, Spec, Spread};
+use rscaler_model::{Kind, Name, Spec, Spread};
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
@@ -33,14 +36,15 @@ use utoipa::openapi::schema::{ObjectBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
 pub use self::add_node::AddNodeAction;
-pub use self::ansible::AnsibleAction;
+pub use self::ansible::{AnsibleAction, ExtraVars};
 pub use self::command::CommandAction;
 pub use self::copy::CopyAction;
-pub use self::deploy_node::{DeployNodeAction, NodeStep, Provider};
+pub use self::deploy_node::{DeployNodeAction, Provider};
 pub use self::email::{EmailAction, SmtpSecurity};
-pub use self::fabric::FabricAction;
-pub use self::host_options::{ActionDocument, HostOptions};
+pub use self::fabric::{Fab, FabricAction};
+pub use self::host_options::HostOptions;
 pub use self::jmx_invoke::JmxInvokeAction;
+pub use self::machine_step::MachineStep;
 pub use self::pause::PauseAction;
 pub use self::puppet::PuppetAction;
 pub use self::remove_node::{Choose, RemoveNodeAction};
@@ -113,6 +117,35 @@ pub(crate) trait LongTexts {
 }
 
 impl ActionKind {
+    /// The steps of a deployment or a removal.
+    pub fn steps(&self) -> &[MachineStep] {
+        match self {
+            ActionKind::DeployNode(deploy) => &deploy.steps,
+            ActionKind::RemoveNode(remove) => &remove.steps,
+            _ => &[],
+        }
+    }
+
+    fn steps_mut(&mut self) -> Option<&mut Vec<MachineStep>> {
+        match self {
+            ActionKind::DeployNode(deploy) => Some(&mut deploy.steps),
+            ActionKind::RemoveNode(remove) => Some(&mut remove.steps),
+            _ => None,
+        }
+    }
+
+    /// The field `ssh_profile` of the types that log in to a host. Those that add a host mean its own profile by that name.
+    fn login_mut(&mut self) -> Option<&mut Option<Name>> {
+        match self {
+            ActionKind::Command(action) => Some(&mut action.ssh_profile),
+            ActionKind::Copy(action) => Some(&mut action.ssh_profile),
+            ActionKind::Fabric(action) => Some(&mut action.ssh_profile),
+            ActionKind::Ansible(action) => Some(&mut action.ssh_profile),
+            ActionKind::Puppet(action) => Some(&mut action.ssh_profile),
+            _ => None,
+        }
+    }
+
     pub(crate) fn long_texts(&mut self) -> &mut dyn LongTexts {
         match self {
             ActionKind::Command(action) => action,
@@ -172,7 +205,6 @@ impl From<&rscaler_model::ActionKind> for ActionKind {
             rscaler_model::ActionKind::Email(action) => ActionKind::Email(action.into()),
             rscaler_model::ActionKind::InProject(action) => (&**action).into(),
             rscaler_model::ActionKind::SyncProject(action) => ActionKind::SyncProject(action.into()),
-            rscaler_model::ActionKind::Extended(_) => kind.plain().into(),
         }
     }
 }
@@ -238,41 +270,39 @@ impl Document for Action {
     type Content = rscaler_model::Action;
 
     fn read(fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
-        Typed::read(fields)
+        let is_text =
+            |value: &Value| value.is_string() || value.get("secret").or(value.get("file")).is_some();
+        let variables = fields.get("variables").and_then(Value::as_object).into_iter().flatten();
+        let typed =
+            variables.filter(|(_, value)| !is_text(value)).map(|(name, _)| format!("/variables/{name}"));
+        let typed: Vec<String> = typed.collect();
+        Typed::read(fields).map_err(|mut errors| {
+            for error in
+                errors.iter_mut().filter(|error| typed.iter().any(|at| error.pointer.starts_with(at)))
+            {
+                error.detail += "; a number, a boolean, a list or a map keeps its type in `extra_vars`";
+            }
+            errors
+        })
     }
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        Ok(Fields::Ready(Spec::Action(Arc::new(self.checked(None)?))))
+        match &self.of {
+            ActionKind::Ansible(playbook) => playbook.check_variables().map_err(|error| vec![error])?,
+            ActionKind::DeployNode(deploy) => deploy.check_source().map_err(|error| vec![error])?,
+            ActionKind::Email(email) => email.check_addresses()?,
+            _ => {}
+        }
+        in_project::check(&self.of).map_err(|error| vec![error])?;
+        let action = rscaler_model::Action::from(self);
+        match action.idle_field() {
+            Some((field, why)) => Err(vec![FieldError::new(format!("/{field}"), why)]),
+            None => Ok(Fields::Ready(Spec::Action(Arc::new(action)))),
+        }
     }
 
     fn show(action: &rscaler_model::Action) -> Self {
         action.into()
-    }
-}
-
-impl Action {
-    fn checked(self, machine_profile: Option<Name>) -> Result<rscaler_model::Action, Vec<FieldError>> {
-        if let ActionKind::DeployNode(deploy) = &self.of
-            && [deploy.ec2_profile.is_some(), deploy.provider.is_some(), machine_profile.is_some()]
-                .iter()
-                .filter(|it| **it)
-                .count()
-                != 1
-        {
-            let detail = "name either the `machine_profile` or the `ec2_profile` of the machines (in `rscaler demo`: `provider: demo`)";
-            return Err(vec![FieldError::new("/ec2_profile", detail)]);
-        }
-        if let ActionKind::Email(email) = &self.of {
-            email.check_addresses()?;
-        }
-        in_project::check(&self.of).map_err(|error| vec![error])?;
-        let mut action = rscaler_model::Action::from(self);
-        if let (rscaler_model::ActionKind::DeployNode(deploy), Some(profile)) =
-            (&mut action.kind, machine_profile)
-        {
-            deploy.source = MachineSource::Profile(profile);
-        }
-        Ok(action)
     }
 }
 
@@ -338,7 +368,8 @@ impl ToSchema for Percent {}
 
 impl From<Action> for rscaler_model::Action {
     fn from(action: Action) -> Self {
-        let Typed { of, rest: options } = action;
+        let Typed { mut of, rest: options } = action;
+        let ssh_profile = of.login_mut().and_then(Option::take);
         let kind: rscaler_model::ActionKind = of.into();
         let again_when_lost = options.on_executor_loss == ExecutorLoss::Retry
             || options.retry.on.contains(&RetryOn::Lost)
@@ -347,6 +378,7 @@ impl From<Action> for rscaler_model::Action {
         rscaler_model::Action {
             timeout: timeout.max(kind.content().timeout_min()),
             kind,
+            ssh_profile,
             retry: options.retry.into(),
             on_executor_loss: if again_when_lost {
                 rscaler_model::OnExecutorLoss::Retry
@@ -396,7 +428,11 @@ impl From<&rscaler_model::Action> for Action {
             result: action.result.clone(),
             peer_labels: action.peer_labels.clone(),
         };
-        Typed { of: (&action.kind).into(), rest: options }
+        let mut of = ActionKind::from(&action.kind);
+        if let Some(profile) = of.login_mut() {
+            profile.clone_from(&action.ssh_profile);
+        }
+        Typed { of, rest: options }
     }
 }
 

@@ -50,6 +50,11 @@ pub struct PuppetAction {
     #[serde(default = "yes")]
     #[schema(default = true)]
     pub sudo: bool,
+    /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
+    /// Empty: the user of that profile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub ssh_profile: Option<Name>,
 }
 
 fn yes() -> bool {
@@ -85,6 +90,7 @@ impl From<&rscaler_model::PuppetAction> for PuppetAction {
         let rscaler_model::PuppetAction { manifest, modules, hiera, facts, noop, install, sudo } =
             action.clone();
         PuppetAction {
+            ssh_profile: None,
             manifest: (&manifest).into(),
             project: None,
             path: None,

@@ -2,7 +2,7 @@ use rscaler_model::{Name, RemovePart};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::NodeStep;
+use super::MachineStep;
 
 /// Removes a host that rscaler has deployed: takes it out of its load balancers, waits until they have ended its connections, runs
 /// `steps` on it, and deletes its machine. The target of the step names the host. If the target is `cluster` or is missing,
@@ -18,7 +18,7 @@ pub struct RemoveNodeAction {
     /// What runs on the host before it is deleted, such as a command that saves its logs. If a step fails, the host is deleted
     /// nevertheless.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub steps: Vec<NodeStep>,
+    pub steps: Vec<MachineStep>,
 }
 
 /// Which host of a cluster is removed first:
@@ -52,7 +52,7 @@ impl From<RemoveNodeAction> for rscaler_model::RemoveNodeAction {
                 Choose::BillingHour => rscaler_model::Choose::BillingHour,
                 Choose::Lowest(counter) => rscaler_model::Choose::Lowest(counter),
             },
-            steps: NodeStep::names(action.steps),
+            steps: action.steps.into_iter().map(Into::into).collect(),
             part: RemovePart::LeaveService,
             source: None,
         }
@@ -68,7 +68,7 @@ impl From<&rscaler_model::RemoveNodeAction> for RemoveNodeAction {
                 rscaler_model::Choose::BillingHour => Choose::BillingHour,
                 rscaler_model::Choose::Lowest(counter) => Choose::Lowest(counter.clone()),
             },
-            steps: NodeStep::all(&action.steps),
+            steps: action.steps.iter().map(Into::into).collect(),
         }
     }
 }

@@ -18,8 +18,7 @@ pub const LINUX_GROUPS: &str = "arp bonding conntrack cpu cpufreq diskstats edac
 /// A counter that reads the metrics of a Linux host, without an agent.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = LinuxCounter)]
-pub struct Linux {
+pub struct LinuxCounter {
     /// Further groups of metrics, such as `vmstat`, `netstat`, `meminfo` or `hwmon`; `all` reads them all. CPU, load, memory,
     /// pressure, file systems, disks, network, failed units, the clock and text files are always read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -54,8 +53,7 @@ pub struct Linux {
 /// A counter that takes the metrics that agents send to `/prometheus/api/v1/write`.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = RemoteWriteCounter)]
-pub struct RemoteWrite {
+pub struct RemoteWriteCounter {
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
@@ -82,8 +80,7 @@ pub struct PeersCounter {
 /// A counter that reads a URL.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = ScrapeCounter)]
-pub struct Scrape {
+pub struct ScrapeCounter {
     /// The address to read. `{host}` stands for the hostname of each host. Without it, a peer reads the address once for each cluster.
     /// A probe can also try a port: `tcp://{host}:5432`.
     #[schema(example = "http://{host}:9100/metrics")]
@@ -151,7 +148,7 @@ same_variants! {
     Via { Peer, Ssh }
 }
 
-impl Linux {
+impl LinuxCounter {
     pub(super) fn errors(&self) -> Vec<FieldError> {
         let is_known = |group: &str| group == "all" || LINUX_GROUPS.split(' ').any(|known| known == group);
         let unknown = self.collect.iter().enumerate().filter(|(_, group)| !is_known(group));
@@ -166,9 +163,9 @@ pub(super) fn patterns(filter: &MetricFilter) -> (Vec<String>, Vec<String>) {
     (keep.to_vec(), drop.to_vec())
 }
 
-impl From<Linux> for rscaler_model::LinuxCounter {
-    fn from(counter: Linux) -> Self {
-        let Linux {
+impl From<LinuxCounter> for rscaler_model::LinuxCounter {
+    fn from(counter: LinuxCounter) -> Self {
+        let LinuxCounter {
             collect,
             keep,
             drop,
@@ -191,7 +188,7 @@ impl From<Linux> for rscaler_model::LinuxCounter {
     }
 }
 
-impl From<&rscaler_model::LinuxCounter> for Linux {
+impl From<&rscaler_model::LinuxCounter> for LinuxCounter {
     fn from(counter: &rscaler_model::LinuxCounter) -> Self {
         let (collect, (keep, drop)) = (counter.collect.clone(), patterns(&counter.filter));
         let LinuxOptions {
@@ -202,7 +199,7 @@ impl From<&rscaler_model::LinuxCounter> for Linux {
             exclude_mounts,
             containers,
         } = counter.options().clone();
-        Linux {
+        LinuxCounter {
             collect,
             keep,
             drop,
@@ -229,22 +226,22 @@ impl From<&MetricFilter> for PeersCounter {
     }
 }
 
-impl From<RemoteWrite> for rscaler_model::RemoteWriteCounter {
-    fn from(RemoteWrite { keep, drop, metric_relabel_configs }: RemoteWrite) -> Self {
+impl From<RemoteWriteCounter> for rscaler_model::RemoteWriteCounter {
+    fn from(RemoteWriteCounter { keep, drop, metric_relabel_configs }: RemoteWriteCounter) -> Self {
         let filter = MetricFilter::new(keep, drop).with_relabelling(relabel::convert(metric_relabel_configs));
         rscaler_model::RemoteWriteCounter { filter }
     }
 }
 
-impl From<&rscaler_model::RemoteWriteCounter> for RemoteWrite {
+impl From<&rscaler_model::RemoteWriteCounter> for RemoteWriteCounter {
     fn from(counter: &rscaler_model::RemoteWriteCounter) -> Self {
         let (keep, drop) = patterns(&counter.filter);
-        RemoteWrite { keep, drop, metric_relabel_configs: relabel::show(counter.filter.relabelling()) }
+        RemoteWriteCounter { keep, drop, metric_relabel_configs: relabel::show(counter.filter.relabelling()) }
     }
 }
 
-impl From<Scrape> for rscaler_model::ScrapeCounter {
-    fn from(counter: Scrape) -> Self {
+impl From<ScrapeCounter> for rscaler_model::ScrapeCounter {
+    fn from(counter: ScrapeCounter) -> Self {
         let options = ScrapeOptions {
             honor_labels: counter.honor_labels,
             headers: counter.headers.into_iter().map(|(name, text)| (name, text.into())).collect(),
@@ -264,10 +261,10 @@ impl From<Scrape> for rscaler_model::ScrapeCounter {
     }
 }
 
-impl From<&rscaler_model::ScrapeCounter> for Scrape {
+impl From<&rscaler_model::ScrapeCounter> for ScrapeCounter {
     fn from(counter: &rscaler_model::ScrapeCounter) -> Self {
         let (options, (keep, drop)) = (counter.options(), patterns(&counter.filter));
-        Scrape {
+        ScrapeCounter {
             url: counter.url.clone(),
             via: counter.via.into(),
             probe: counter.probe,

@@ -1,5 +1,4 @@
 pub(crate) mod exporters;
-pub(crate) mod first_forms;
 mod jvm;
 pub(crate) mod query;
 mod relabel;
@@ -15,8 +14,7 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use self::exporters::{Linux, PeersCounter, RemoteWrite, Scrape};
-use self::first_forms::CounterSource;
+use self::exporters::{LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter};
 use self::jvm::JvmCounter;
 use self::query::{QueryCounter, RecordCounter};
 use super::rule::{cluster_selectors, show_clusters};
@@ -29,9 +27,7 @@ pub type Counter = Typed<CounterSource, CounterOptions>;
 /// Where a counter's samples come from.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[schema(as = CounterSource)]
-#[non_exhaustive]
-pub enum Source {
+pub enum CounterSource {
     /// Runs a script on each host and reads the values from its output.
     Ssh(SshCounter),
     /// Takes values that clients send with `POST /api/v1/samples`.
@@ -39,13 +35,13 @@ pub enum Source {
     /// Reads an attribute of an MBean from each JVM of the host.
     Jmx(JmxCounter),
     /// Reads CPU, memory, disks, network and more from each host over SSH, under the names of Prometheus's node exporter.
-    Linux(Box<Linux>),
+    Linux(Box<LinuxCounter>),
     /// Reads memory, garbage collection, threads, Tomcat and more from each JVM of the host, under the names of Prometheus's JMX exporter.
     Jvm(Box<JvmCounter>),
     /// Reads the metrics of a Prometheus exporter, or probes a URL.
-    Scrape(Box<Scrape>),
+    Scrape(Box<ScrapeCounter>),
     /// Takes all metrics that agents send by Prometheus's remote write.
-    RemoteWrite(RemoteWrite),
+    RemoteWrite(RemoteWriteCounter),
     /// Computes values from other series with PromQL.
     Query(QueryCounter),
     /// A recording rule: stores the results of a PromQL expression as a metric, with all their labels.
@@ -234,48 +230,53 @@ impl From<rscaler_model::Parse> for Parse {
     }
 }
 
-impl From<Source> for rscaler_model::CounterSource {
-    fn from(source: Source) -> Self {
+impl From<CounterSource> for rscaler_model::CounterSource {
+    fn from(source: CounterSource) -> Self {
         match source {
-            Source::Ssh(SshCounter { script, parse }) => {
+            CounterSource::Ssh(SshCounter { script, parse }) => {
                 rscaler_model::CounterSource::Ssh(rscaler_model::SshCounter {
                     script: script.into(),
                     parse: parse.into(),
                 })
             }
-            Source::Push(PushCounter {}) => rscaler_model::CounterSource::Push,
-            Source::Jmx(JmxCounter { mbean, attribute, key, rate }) => {
+            CounterSource::Push(PushCounter {}) => rscaler_model::CounterSource::Push,
+            CounterSource::Jmx(JmxCounter { mbean, attribute, key, rate }) => {
                 rscaler_model::CounterSource::Jmx(rscaler_model::JmxCounter { mbean, attribute, key, rate })
             }
-            Source::Linux(linux) => rscaler_model::CounterSource::Linux((*linux).into()),
-            Source::Jvm(jvm) => rscaler_model::CounterSource::Jvm(Box::new((*jvm).into())),
-            Source::Scrape(scrape) => rscaler_model::CounterSource::Scrape(Box::new((*scrape).into())),
-            Source::RemoteWrite(sent) => rscaler_model::CounterSource::RemoteWrite(sent.into()),
-            Source::Query(query) => rscaler_model::CounterSource::Query(query.into()),
-            Source::Record(record) => rscaler_model::CounterSource::Record(Box::new((*record).into())),
-            Source::Peers(peers) => rscaler_model::CounterSource::Peers(peers.into()),
+            CounterSource::Linux(linux) => rscaler_model::CounterSource::Linux((*linux).into()),
+            CounterSource::Jvm(jvm) => rscaler_model::CounterSource::Jvm(Box::new((*jvm).into())),
+            CounterSource::Scrape(scrape) => rscaler_model::CounterSource::Scrape(Box::new((*scrape).into())),
+            CounterSource::RemoteWrite(sent) => rscaler_model::CounterSource::RemoteWrite(sent.into()),
+            CounterSource::Query(query) => rscaler_model::CounterSource::Query(query.into()),
+            CounterSource::Record(record) => rscaler_model::CounterSource::Record(Box::new((*record).into())),
+            CounterSource::Peers(peers) => rscaler_model::CounterSource::Peers(peers.into()),
         }
     }
 }
 
-impl From<&rscaler_model::CounterSource> for Source {
+impl From<&rscaler_model::CounterSource> for CounterSource {
     fn from(source: &rscaler_model::CounterSource) -> Self {
         match source {
-            rscaler_model::CounterSource::Ssh(ssh) => {
-                Source::Ssh(SshCounter { script: (&ssh.script).into(), parse: ssh.parse.clone().into() })
-            }
-            rscaler_model::CounterSource::Push => Source::Push(PushCounter {}),
+            rscaler_model::CounterSource::Ssh(ssh) => CounterSource::Ssh(SshCounter {
+                script: (&ssh.script).into(),
+                parse: ssh.parse.clone().into(),
+            }),
+            rscaler_model::CounterSource::Push => CounterSource::Push(PushCounter {}),
             rscaler_model::CounterSource::Jmx(jmx) => {
                 let rscaler_model::JmxCounter { mbean, attribute, key, rate } = jmx.clone();
-                Source::Jmx(JmxCounter { mbean, attribute, key, rate })
+                CounterSource::Jmx(JmxCounter { mbean, attribute, key, rate })
             }
-            rscaler_model::CounterSource::Linux(linux) => Source::Linux(Box::new(linux.into())),
-            rscaler_model::CounterSource::Jvm(jvm) => Source::Jvm(Box::new((&**jvm).into())),
-            rscaler_model::CounterSource::Scrape(scrape) => Source::Scrape(Box::new((&**scrape).into())),
-            rscaler_model::CounterSource::RemoteWrite(sent) => Source::RemoteWrite(sent.into()),
-            rscaler_model::CounterSource::Query(query) => Source::Query(query.into()),
-            rscaler_model::CounterSource::Record(record) => Source::Record(Box::new((&**record).into())),
-            rscaler_model::CounterSource::Peers(filter) => Source::Peers(filter.into()),
+            rscaler_model::CounterSource::Linux(linux) => CounterSource::Linux(Box::new(linux.into())),
+            rscaler_model::CounterSource::Jvm(jvm) => CounterSource::Jvm(Box::new((&**jvm).into())),
+            rscaler_model::CounterSource::Scrape(scrape) => {
+                CounterSource::Scrape(Box::new((&**scrape).into()))
+            }
+            rscaler_model::CounterSource::RemoteWrite(sent) => CounterSource::RemoteWrite(sent.into()),
+            rscaler_model::CounterSource::Query(query) => CounterSource::Query(query.into()),
+            rscaler_model::CounterSource::Record(record) => {
+                CounterSource::Record(Box::new((&**record).into()))
+            }
+            rscaler_model::CounterSource::Peers(filter) => CounterSource::Peers(filter.into()),
         }
     }
 }
@@ -338,15 +339,15 @@ impl TryFrom<Counter> for rscaler_model::Counter {
     type Error = Vec<FieldError>;
 
     fn try_from(counter: Counter) -> Result<Self, Self::Error> {
-        let (source, options) = (Source::from(counter.of), counter.rest);
+        let Typed { of: source, rest: options } = counter;
         let mut errors = match &source {
-            Source::Linux(linux) => linux.errors(),
-            Source::Query(query) => query.errors(),
-            Source::Record(record) => record.errors(),
+            CounterSource::Linux(linux) => linux.errors(),
+            CounterSource::Query(query) => query.errors(),
+            CounterSource::Record(record) => record.errors(),
             _ => Vec::new(),
         };
         let clusters = cluster_selectors(&options.clusters, &mut errors);
-        let is_sent = matches!(source, Source::Push(_) | Source::RemoteWrite(_));
+        let is_sent = matches!(source, CounterSource::Push(_) | CounterSource::RemoteWrite(_));
         let usual_interval = Span::secs(if is_sent { 60 } else { 10 });
         let counter = rscaler_model::Counter {
             source: source.into(),
@@ -403,21 +404,17 @@ mod tests {
     }
 
     #[test]
-    fn a_document_has_its_first_form_unless_that_would_lose_a_field() {
-        for (document, is_later) in [
-            ("{type: linux, collect: [vmstat]}", false),
-            ("{type: linux, units: [nginx], containers: false}", true),
-            ("{type: scrape, url: 'tcp://a:1', probe: true}", false),
-            ("{type: scrape, url: 'http://a', headers: {A: b}, expect_status: [401], instance: x}", true),
-            ("{type: remote-write, metric_relabel_configs: [{target_label: a, replacement: ''}]}", true),
-            (
-                "{type: jvm, rules: [{pattern: a, name: b, type: COUNTER}], whitelistObjectNames: ['a:*']}",
-                true,
-            ),
+    fn a_counter_reads_back_as_it_was() {
+        for document in [
+            "{type: linux, collect: [vmstat]}",
+            "{type: linux, units: [nginx], containers: false}",
+            "{type: scrape, url: 'tcp://a:1', probe: true}",
+            "{type: scrape, url: 'http://a', headers: {A: b}, expect_status: [401], instance: x}",
+            "{type: remote-write, metric_relabel_configs: [{target_label: a, replacement: ''}]}",
+            "{type: jvm, rules: [{pattern: a, name: b, type: COUNTER}], whitelistObjectNames: ['a:*']}",
         ] {
             let stored = read(document).unwrap();
             let shown = Counter::show(&stored);
-            assert_eq!(matches!(shown.of, CounterSource::Later(_)), is_later, "{document}");
             assert_eq!(read(&serde_json::to_string(&shown).unwrap()), Ok(stored), "{document}");
         }
     }

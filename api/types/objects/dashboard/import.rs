@@ -3,8 +3,6 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::documents::extended::LaterFields;
-
 /// A dashboard of Grafana, converted.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct GrafanaImport {
@@ -15,6 +13,12 @@ pub struct GrafanaImport {
     pub panels: usize,
     /// What is missing, or is drawn in another way.
     pub left_out: Vec<LeftOut>,
+    /// The jobs that the queries ask for, and that have none of their metrics.
+    #[serde(default)]
+    pub jobs: Vec<JobOffer>,
+    /// The panels that lack series when the dashboard is opened with the offered jobs, and why.
+    #[serde(default)]
+    pub without_samples: Vec<LeftOut>,
 }
 
 /// Something of a Grafana dashboard that was not taken over.
@@ -25,19 +29,6 @@ pub struct LeftOut {
     /// What it was, and what is there instead.
     pub what: String,
 }
-
-/// How the queries of an imported dashboard fit the stored series.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
-pub struct SampleCheck {
-    /// The jobs that the queries ask for, and that have none of their metrics.
-    #[serde(default)]
-    pub jobs: Vec<JobOffer>,
-    /// The panels that lack series when the dashboard is opened with the offered jobs, and why.
-    #[serde(default)]
-    pub without_samples: Vec<LeftOut>,
-}
-
-impl LaterFields for SampleCheck {}
 
 /// A job that queries ask for in vain.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]

@@ -1,5 +1,5 @@
 //! The document of a dashboard. It is stored as JSON, so its fields are a format: one that is added needs a feature level.
-//! `rscaler-api` has copies of these structs with the released fields, and refuses other fields while a peer is too old.
+//! The server refuses later fields while a peer is too old for them: see `resources/dashboard_level.rs`.
 
 mod check;
 mod import;
@@ -12,7 +12,7 @@ use rscaler_model::{Kind, Name, Spec};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-pub use self::import::{GrafanaImport, JobOffer, LeftOut, SampleCheck};
+pub use self::import::{GrafanaImport, JobOffer, LeftOut};
 pub use self::panel::{
     DrawStyle, LegendContent, NumberContent, Panel, PanelPosition, PanelQuery, PanelType, Reduction, Stacking,
 };

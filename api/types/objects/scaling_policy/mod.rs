@@ -1,17 +1,15 @@
-pub(crate) mod later;
+mod amount;
 mod rule;
 
-use std::fmt;
+use rscaler_model::{Kind, Name, Purpose, Spec};
+use rscaler_promql::Query;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
-use rscaler_model::{Kind, Name, Spec};
-use serde::de::{self, Visitor};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use utoipa::openapi::RefOr;
-use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
-use utoipa::{PartialSchema, ToSchema};
-
-use crate::cron::{Cron, normalize};
-use crate::{Aggregate, Document, FieldError, Fields, Filter, Operator, Span};
+pub use self::amount::Amount;
+pub use self::rule::{HostMeasure, ScalingRule};
+use crate::objects::counter::query::expression_error;
+use crate::{Document, FieldError, Fields, Filter, Span, Step};
 
 /// Keeps the number of a cluster's hosts between two bounds, as its rules ask for. It grows if any rule wants more hosts, and
 /// shrinks only if every rule asks for fewer hosts. Each cluster has at most one policy.
@@ -54,6 +52,23 @@ pub struct ScalingPolicy {
     /// Only record the decisions, without adding or removing hosts.
     #[serde(default)]
     pub dry_run: bool,
+    /// Steps that get all members of the cluster in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub balancers: Vec<Step>,
+    /// PromQL whose results are the hosts that don't work. They are replaced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "probe_success == 0")]
+    pub unhealthy: Option<String>,
+    /// How long a host must be among those results. Default: 1m.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unhealthy_for: Option<Span>,
+    /// PromQL whose results are the hosts that have work. They are not chosen to leave, and are not deleted until they are idle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "jobs_running > 0")]
+    pub busy: Option<String>,
+    /// How often the policy's expressions and measures are evaluated. Default: 15s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interval: Option<Span>,
 }
 
 fn cooldown_out() -> Span {
@@ -67,156 +82,6 @@ fn cooldown_in() -> Span {
 fn warm_up() -> Span {
     Span::secs(120)
 }
-
-/// A rule of a scaling policy:
-///
-/// - `target`: keeps the value of a counter for each host near a target, such as a load of 2.5.
-/// - `step`: adds or removes hosts while the value of a counter is above or below a threshold.
-/// - `schedule`: sets the bounds or the number of hosts at certain times.
-/// - `forecast`: says how many hosts were needed at this time of earlier weeks, and can add them before the load comes.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(tag = "type", rename_all = "kebab-case", deny_unknown_fields)]
-pub enum ScalingRule {
-    /// Keeps the value of a counter for each host near a target.
-    Target {
-        /// The name of the counter to keep near `value`. Give this, `measure` or `expr`.
-        #[schema(value_type = String, example = "load1")]
-        counter: Name,
-        /// If the counter has several values for a host: the one that counts. Empty: all of them.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        instance: Option<String>,
-        /// How the values of the hosts are combined: `avg`, `min`, `max`, or `sum`, which is divided by the number of hosts.
-        #[serde(default = "average")]
-        #[schema(default = "avg")]
-        aggregate: Aggregate,
-        /// The target for each host, in the unit of the counter.
-        #[schema(example = 2.5)]
-        value: f64,
-    },
-    /// Adds or removes hosts while a condition holds.
-    Step {
-        /// The name of the counter to compare with `threshold`. Give this, `measure` or `expr`.
-        #[schema(value_type = String, example = "queue")]
-        counter: Name,
-        /// If the counter has several values for a host: the one that counts. Empty: all of them.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        instance: Option<String>,
-        /// How the values of the hosts are combined: `avg`, `min`, `max`, `sum` or `count`.
-        #[serde(default = "average")]
-        #[schema(default = "avg")]
-        aggregate: Aggregate,
-        /// How the value is compared with the threshold.
-        op: Operator,
-        /// The number to compare with.
-        threshold: f64,
-        /// How long the condition must hold.
-        #[serde(default, rename = "for")]
-        #[schema(default = "0s")]
-        hold: Span,
-        /// Add this many hosts, such as `2`, or this share of the present ones, such as `50%`. Give `add` or `remove`.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        add: Option<Amount>,
-        /// Remove this many hosts, or this share of them.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        remove: Option<Amount>,
-    },
-    /// Sets the bounds or the number of hosts at certain times.
-    Schedule {
-        /// The times as in a crontab: minute, hour, day of the month, month, day of the week.
-        #[schema(example = "0 7 * * 1-5")]
-        cron: String,
-        /// The time zone, such as `Europe/Madrid`.
-        #[serde(default = "utc")]
-        #[schema(default = "UTC")]
-        time_zone: String,
-        /// The minimum number of hosts from then on, until another schedule changes it.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        min: Option<u32>,
-        /// The maximum number of hosts from then on, until another schedule changes it.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        max: Option<u32>,
-        /// The number of hosts from then on. The other rules may change it again.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        desired: Option<u32>,
-    },
-    /// Expects as many hosts as the policy's targets wanted in the same hour of the last three weeks.
-    Forecast {
-        /// How far ahead of the expected load hosts are added. Give at least the time that a new host needs to start.
-        #[serde(default = "ahead")]
-        #[schema(default = "15m")]
-        ahead: Span,
-        /// Add the hosts that the forecast asks for, and keep them. Otherwise the forecast is only shown as advice.
-        #[serde(default)]
-        act: bool,
-    },
-}
-
-fn ahead() -> Span {
-    Span::secs(900)
-}
-
-fn average() -> Aggregate {
-    Aggregate::Avg
-}
-
-fn utc() -> String {
-    "UTC".to_string()
-}
-
-/// A number of hosts, or a share of the present ones such as `50%`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Amount {
-    /// A fixed number of hosts, written as a number such as `2`.
-    Nodes(u32),
-    /// A percentage of the current hosts, written as a string such as `"50%"`.
-    Percent(u32),
-}
-
-impl Serialize for Amount {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match self {
-            Amount::Nodes(nodes) => serializer.serialize_u32(*nodes),
-            Amount::Percent(share) => serializer.collect_str(&format_args!("{share}%")),
-        }
-    }
-}
-
-impl<'de> Deserialize<'de> for Amount {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Amount, D::Error> {
-        struct AmountVisitor;
-        impl Visitor<'_> for AmountVisitor {
-            type Value = Amount;
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a number of hosts such as 2, or a share such as \"50%\"")
-            }
-            fn visit_u64<E: de::Error>(self, nodes: u64) -> Result<Amount, E> {
-                let number = u32::try_from(nodes).map(Amount::Nodes);
-                number.map_err(|_| E::invalid_value(de::Unexpected::Unsigned(nodes), &self))
-            }
-            fn visit_i64<E: de::Error>(self, nodes: i64) -> Result<Amount, E> {
-                let number = u32::try_from(nodes).map(Amount::Nodes);
-                number.map_err(|_| E::invalid_value(de::Unexpected::Signed(nodes), &self))
-            }
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<Amount, E> {
-                let share = text.strip_suffix('%').and_then(|share| share.trim().parse().ok());
-                share.map(Amount::Percent).ok_or_else(|| E::invalid_value(de::Unexpected::Str(text), &self))
-            }
-        }
-        deserializer.deserialize_any(AmountVisitor)
-    }
-}
-
-impl PartialSchema for Amount {
-    fn schema() -> RefOr<Schema> {
-        OneOfBuilder::new()
-            .item(ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(1)))
-            .item(ObjectBuilder::new().schema_type(Type::String).pattern(Some("^[0-9]+ ?%$")))
-            .description(Some("A number of hosts, or a share of the present ones such as `50%`."))
-            .into()
-    }
-}
-
-impl ToSchema for Amount {}
 
 impl Document for ScalingPolicy {
     const KIND: Kind = Kind::ScalingPolicy;
@@ -243,6 +108,11 @@ impl Document for ScalingPolicy {
             warm_up: policy.warm_up.into(),
             replace_unreachable: policy.replace_unreachable.map(Into::into),
             dry_run: policy.dry_run,
+            balancers: Step::show_all(&policy.balancers),
+            unhealthy: policy.unhealthy.clone(),
+            unhealthy_for: policy.unhealthy_for.map(Into::into),
+            busy: policy.busy.clone(),
+            interval: policy.interval.map(Into::into),
         }
     }
 }
@@ -259,7 +129,12 @@ impl ScalingPolicy {
         if !errors.is_empty() {
             return Err(errors);
         }
-        Ok(rscaler_model::ScalingPolicy {
+        let in_balancers = |error: FieldError| {
+            FieldError::new(error.pointer.replacen("/steps", "/balancers", 1), error.detail)
+        };
+        let balancers = Step::convert_all(self.balancers)
+            .map_err(|errors| Vec::from_iter(errors.into_iter().map(in_balancers)))?;
+        let policy = rscaler_model::ScalingPolicy {
             cluster: self.cluster,
             min: self.min,
             max: self.max,
@@ -271,85 +146,87 @@ impl ScalingPolicy {
             warm_up: self.warm_up.into(),
             replace_unreachable: self.replace_unreachable.map(Into::into),
             dry_run: self.dry_run,
-        })
+            balancers,
+            unhealthy: self.unhealthy,
+            unhealthy_for: self.unhealthy_for.map(Into::into),
+            busy: self.busy,
+            interval: self.interval.map(Into::into),
+        };
+        errors.extend(policy.expressions().filter_map(|(purpose, text)| mistake(purpose, text)));
+        if errors.is_empty() { Ok(policy) } else { Err(errors) }
     }
 }
 
-impl ScalingRule {
-    /// Converts a rule, or returns the field that is wrong and the reason.
-    fn convert(self) -> Result<rscaler_model::ScalingRule, (&'static str, String)> {
-        Ok(match self {
-            ScalingRule::Target { counter, instance, aggregate, value } => {
-                rscaler_model::ScalingRule::Target {
-                    measure: rscaler_model::ScalingMeasure { counter, instance, aggregate: aggregate.into() },
-                    value,
-                }
-            }
-            ScalingRule::Step { counter, instance, aggregate, op, threshold, hold, add, remove } => {
-                let change = match (add, remove) {
-                    (Some(Amount::Nodes(nodes)), None) => rscaler_model::ScalingChange::Add(nodes),
-                    (Some(Amount::Percent(share)), None) => rscaler_model::ScalingChange::AddPercent(share),
-                    (None, Some(Amount::Nodes(nodes))) => rscaler_model::ScalingChange::Remove(nodes),
-                    (None, Some(Amount::Percent(share))) => {
-                        rscaler_model::ScalingChange::RemovePercent(share)
-                    }
-                    _ => return Err(("add", "give `add` or `remove`: how many hosts".to_string())),
-                };
-                rscaler_model::ScalingRule::Step {
-                    measure: rscaler_model::ScalingMeasure { counter, instance, aggregate: aggregate.into() },
-                    op: op.into(),
-                    threshold,
-                    hold: hold.into(),
-                    change,
-                }
-            }
-            ScalingRule::Forecast { ahead, act } => {
-                rscaler_model::ScalingRule::Forecast { ahead: ahead.into(), act }
-            }
-            ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
-                let cron = normalize(&cron).map_err(|why| ("cron", why))?;
-                Cron::new(&cron, &time_zone)?;
-                rscaler_model::ScalingRule::Schedule { cron, time_zone, min, max, desired }
-            }
-        })
-    }
+fn mistake(purpose: Purpose, text: &str) -> Option<FieldError> {
+    let pointer = purpose.pointer();
+    let detail = if matches!(purpose, Purpose::Rule(_)) || Query::parse(text).is_ok_and(|it| it.filters()) {
+        None
+    } else if text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "bool") {
+        Some("each result counts, even if its value is 0: leave out `bool`")
+    } else {
+        Some("each result counts, even if its value is 0: add a comparison, such as `> 0`")
+    };
+    expression_error(&pointer, text).or_else(|| detail.map(|detail| FieldError::new(pointer, detail)))
 }
 
-impl From<&rscaler_model::ScalingRule> for ScalingRule {
-    fn from(rule: &rscaler_model::ScalingRule) -> Self {
-        match rule.clone() {
-            rscaler_model::ScalingRule::Target { measure, value } => ScalingRule::Target {
-                counter: measure.counter,
-                instance: measure.instance,
-                aggregate: measure.aggregate.into(),
-                value,
-            },
-            rscaler_model::ScalingRule::Step { measure, op, threshold, hold, change } => {
-                let (add, remove) = match change {
-                    rscaler_model::ScalingChange::Add(nodes) => (Some(Amount::Nodes(nodes)), None),
-                    rscaler_model::ScalingChange::AddPercent(share) => (Some(Amount::Percent(share)), None),
-                    rscaler_model::ScalingChange::Remove(nodes) => (None, Some(Amount::Nodes(nodes))),
-                    rscaler_model::ScalingChange::RemovePercent(share) => {
-                        (None, Some(Amount::Percent(share)))
-                    }
-                };
-                ScalingRule::Step {
-                    counter: measure.counter,
-                    instance: measure.instance,
-                    aggregate: measure.aggregate.into(),
-                    op: op.into(),
-                    threshold,
-                    hold: hold.into(),
-                    add,
-                    remove,
-                }
-            }
-            rscaler_model::ScalingRule::Forecast { ahead, act } => {
-                ScalingRule::Forecast { ahead: ahead.into(), act }
-            }
-            rscaler_model::ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
-                ScalingRule::Schedule { cron, time_zone, min, max, desired }
-            }
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::read_document;
+
+    fn read(fields: &str) -> Result<Spec, FieldError> {
+        let document =
+            read_document::<ScalingPolicy>(serde_norway::from_str(&format!("{{{fields}}}")).unwrap());
+        match document.and_then(|document| document.spec.convert()) {
+            Ok(Fields::Ready(spec)) => Ok(spec),
+            Ok(_) => panic!("it has no credentials"),
+            Err(mut errors) => Err(errors.remove(0)),
+        }
+    }
+
+    const COMMON: &str = "cluster: web, min: 1, max: 2, deploy: add";
+
+    #[test]
+    fn a_policy_reads_back_as_it_was() {
+        for (fields, shows) in [
+            ("rules: [{type: target, counter: load1, value: 2}]", r#""counter":"load1""#),
+            ("rules: [{type: target, measure: cpu, value: 60%}]", r#""measure":"cpu""#),
+            (
+                "rules: [{type: step, expr: 'sum(queue_length)', op: '>', threshold: 9, add: 1}]",
+                r#""expr":"sum("#,
+            ),
+            ("busy: 'count by (node) (jobs > 0)', unhealthy: 'node_load1 unless on (node) app_up'", "app_up"),
+            (
+                "busy: jobs > 0, unhealthy: up == 0, unhealthy_for: 5s, balancers: [{action: a, target: {node: lb}}]",
+                "5s",
+            ),
+        ] {
+            let stored = read(&format!("{COMMON}, {fields}")).unwrap();
+            let shown = serde_json::to_string(&ScalingPolicy::show(stored.get().unwrap())).unwrap();
+            assert!(shown.contains(shows), "{shown}");
+            assert_eq!(read(&shown[1..shown.len() - 1]), Ok(stored), "{shown}");
+        }
+    }
+
+    #[test]
+    fn what_could_mean_something_else_is_refused_with_what_would_be_right() {
+        for (fields, pointer, advice) in [
+            ("rules: [{type: target, measure: cpu, value: 0.6}]", "/rules/0", "`60%`"),
+            ("rules: [{type: target, measure: cpu, value: 100}]", "/rules/0", "below 100"),
+            ("rules: [{type: target, value: 6}]", "/rules/0/counter", "`measure`"),
+            ("rules: [{type: target, measure: disk, value: 6}]", "/rules/0", "cpu"),
+            ("rules: [{type: target, measure: cpu, counter: a, value: 6}]", "/rules/0", "only one"),
+            ("rules: [{type: target, expr: 'max(queue)', value: 6}]", "/rules/0", "`aggregate: sum`"),
+            ("rules: [{type: target, expr: a, instance: b, value: 6}]", "/rules/0", "matcher"),
+            ("rules: [{type: target, expr: 'a[1m]', value: 6}]", "/rules/0/expr", "rate()"),
+            ("busy: jobs > bool 0", "/busy", "leave out `bool`"),
+            ("busy: jobs", "/busy", "`> 0`"),
+            (r#"busy: 'jobs{queue="a"}'"#, "/busy", "`> 0`"),
+            ("unhealthy: 'sum by (node) (rate(errors[1m]))'", "/unhealthy", "`> 0`"),
+        ] {
+            let error = read(&format!("{COMMON}, {fields}")).unwrap_err();
+            assert!(error.pointer == pointer && error.detail.contains(advice), "{fields}: {error:?}");
         }
     }
 }

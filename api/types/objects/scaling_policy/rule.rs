@@ -1,143 +1,310 @@
-//! A rule that may have an expression or a ready measure in place of a counter.
+//! The rules of a scaling policy.
 
-use std::borrow::Cow;
-
-use rscaler_model::{Name, is_share};
+use rscaler_model::{MeasureSource, Name, ScalingMeasure, is_share};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value, json};
-use utoipa::openapi::RefOr;
-use utoipa::openapi::schema::Schema;
-use utoipa::{PartialSchema, ToSchema};
+use utoipa::ToSchema;
 
-use super::ScalingRule;
-use crate::documents::extended::{Extended, LaterFields};
+use super::Amount;
+use crate::cron::{Cron, normalize};
+use crate::documents::variants::same_variants;
+use crate::{Aggregate, Operator, Span};
 
-/// If it has a source, the released part has the title of that as its `counter`.
-#[derive(Clone, PartialEq, Debug)]
-pub(super) struct Rule(Extended<ScalingRule, Source>);
+/// A rule of a scaling policy:
+///
+/// - `target`: keeps the value of a counter for each host near a target, such as a load of 2.5.
+/// - `step`: adds or removes hosts while the value of a counter is above or below a threshold.
+/// - `schedule`: sets the bounds or the number of hosts at certain times.
+/// - `forecast`: says how many hosts were needed at this time of earlier weeks, and can add them before the load comes.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(remote = "Self", tag = "type", rename_all = "kebab-case", deny_unknown_fields)]
+pub enum ScalingRule {
+    /// Keeps the value of a counter for each host near a target.
+    Target {
+        /// The name of the counter to keep near `value`. Give this, `measure` or `expr`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = String, example = "load1", required = false)]
+        counter: Option<Name>,
+        /// A ready measure of each host. The cluster needs a counter of type `linux`, or a node exporter.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        measure: Option<HostMeasure>,
+        /// PromQL over the series of the cluster, with a result for each host or one for the whole cluster.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(example = "sum by (node) (rate(http_requests_total[1m]))")]
+        expr: Option<String>,
+        /// If the counter has several values for a host: the one that counts. Empty: all of them.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        instance: Option<String>,
+        /// How the values of the hosts are combined: `avg`, `min`, `max`, or `sum`, which is divided by the number of hosts.
+        #[serde(default = "average")]
+        #[schema(default = "avg")]
+        aggregate: Aggregate,
+        /// The target for each host, in the unit of the counter.
+        #[schema(example = 2.5)]
+        value: f64,
+    },
+    /// Adds or removes hosts while a condition holds.
+    Step {
+        /// The name of the counter to compare with `threshold`. Give this, `measure` or `expr`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = String, example = "queue", required = false)]
+        counter: Option<Name>,
+        /// A ready measure of each host. The cluster needs a counter of type `linux`, or a node exporter.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        measure: Option<HostMeasure>,
+        /// PromQL over the series of the cluster, with a result for each host or one for the whole cluster.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(example = "sum by (node) (rate(http_requests_total[1m]))")]
+        expr: Option<String>,
+        /// If the counter has several values for a host: the one that counts. Empty: all of them.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        instance: Option<String>,
+        /// How the values of the hosts are combined: `avg`, `min`, `max`, `sum` or `count`.
+        #[serde(default = "average")]
+        #[schema(default = "avg")]
+        aggregate: Aggregate,
+        /// How the value is compared with the threshold.
+        op: Operator,
+        /// The number to compare with.
+        threshold: f64,
+        /// How long the condition must hold.
+        #[serde(default, rename = "for")]
+        #[schema(default = "0s")]
+        hold: Span,
+        /// Add this many hosts, such as `2`, or this share of the present ones, such as `50%`. Give `add` or `remove`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        add: Option<Amount>,
+        /// Remove this many hosts, or this share of them.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        remove: Option<Amount>,
+    },
+    /// Sets the bounds or the number of hosts at certain times.
+    Schedule {
+        /// The times as in a crontab: minute, hour, day of the month, month, day of the week.
+        #[schema(example = "0 7 * * 1-5")]
+        cron: String,
+        /// The time zone, such as `Europe/Madrid`.
+        #[serde(default = "utc")]
+        #[schema(default = "UTC")]
+        time_zone: String,
+        /// The minimum number of hosts from then on, until another schedule changes it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        min: Option<u32>,
+        /// The maximum number of hosts from then on, until another schedule changes it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        max: Option<u32>,
+        /// The number of hosts from then on. The other rules may change it again.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        desired: Option<u32>,
+    },
+    /// Expects as many hosts as the policy's targets wanted in the same hour of the last three weeks.
+    Forecast {
+        /// How far ahead of the expected load hosts are added. Give at least the time that a new host needs to start.
+        #[serde(default = "ahead")]
+        #[schema(default = "15m")]
+        ahead: Span,
+        /// Add the hosts that the forecast asks for, and keep them. Otherwise the forecast is only shown as advice.
+        #[serde(default)]
+        act: bool,
+    },
+}
 
-/// What a rule measures if it names no counter.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
-struct Source {
-    /// A ready measure of each host. The cluster needs a counter of type `linux`, or a node exporter.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    measure: Option<Measure>,
-    /// PromQL over the series of the cluster, with a result for each host or one for the whole cluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = "sum by (node) (rate(http_requests_total[1m]))")]
-    expr: Option<String>,
+fn ahead() -> Span {
+    Span::secs(900)
+}
+
+fn average() -> Aggregate {
+    Aggregate::Avg
+}
+
+fn utc() -> String {
+    "UTC".to_string()
 }
 
 /// `cpu` and `memory` in use, in percent; or the `load` average of one minute.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schema(as = ScalingMeasure)]
-enum Measure {
+pub enum HostMeasure {
+    /// The CPU in use.
     Cpu,
+    /// The memory in use.
     Memory,
+    /// The load average.
     Load,
 }
 
-impl Measure {
-    const ALL: [Measure; 3] = [Measure::Cpu, Measure::Memory, Measure::Load];
+same_variants! { HostMeasure { Cpu, Memory, Load } }
 
-    fn expression(self) -> &'static str {
+/// The fields of a rule that say what it measures.
+#[derive(Default)]
+struct Source {
+    counter: Option<Name>,
+    instance: Option<String>,
+    measure: Option<HostMeasure>,
+    expr: Option<String>,
+}
+
+impl Source {
+    fn convert(self) -> Result<MeasureSource, (&'static str, String)> {
         match self {
-            // `irate` fits any interval of the counter. Its range would keep the last value of a silent host, so `and` drops that.
-            // It also drops a host that stores only idle time, which would always read 0 %.
-            Measure::Cpu => {
-                r#"100 * (1 - sum by (node) (irate(node_cpu_seconds_total{mode="idle"}[5m])) / sum by (node) (irate(node_cpu_seconds_total[5m]))) and on (node) node_cpu_seconds_total{mode="user"}"#
+            Source { counter: Some(counter), instance, .. } => {
+                Ok(MeasureSource::Counter { counter, instance })
             }
-            Measure::Memory => {
-                "100 * (1 - max by (node) (node_memory_MemAvailable_bytes) / max by (node) (node_memory_MemTotal_bytes))"
-            }
-            Measure::Load => "max by (node) (node_load1)",
+            Source { measure: Some(measure), .. } => Ok(MeasureSource::Host(measure.into())),
+            Source { expr: Some(expr), .. } => Ok(MeasureSource::Expression(expr)),
+            _ => Err(("counter", "give `counter`, `measure` or `expr`".to_string())),
         }
     }
 }
 
-impl LaterFields for Source {
-    const REPLACED: &'static [&'static str] = &["counter"];
-
-    fn belongs(_: &str, type_name: &str) -> bool {
-        matches!(type_name, "target" | "step")
+impl From<MeasureSource> for Source {
+    fn from(source: MeasureSource) -> Source {
+        match source {
+            MeasureSource::Counter { counter, instance } => {
+                Source { counter: Some(counter), instance, ..Source::default() }
+            }
+            MeasureSource::Host(measure) => Source { measure: Some(measure.into()), ..Source::default() },
+            MeasureSource::Expression(expr) => Source { expr: Some(expr), ..Source::default() },
+        }
     }
 }
 
-impl Rule {
-    pub(super) fn new(base: ScalingRule, expression: Option<&String>) -> Rule {
-        let title = json!(base)["counter"].clone();
-        let is_it = |measure: &Measure| {
-            expression.is_some_and(|it| it == measure.expression()) && json!(measure) == title
-        };
-        let measure = Measure::ALL.into_iter().find(is_it);
-        Rule(Extended::new(base, Source { measure, expr: expression.filter(|_| measure.is_none()).cloned() }))
-    }
-
-    pub(super) fn expression(&self) -> Option<String> {
-        self.0
-            .later
-            .measure
-            .map(|measure| measure.expression().to_string())
-            .or_else(|| self.0.later.expr.clone())
-    }
-
-    pub(super) fn into_base(self) -> ScalingRule {
-        self.0.base
+impl ScalingRule {
+    /// Converts a rule, or returns the field that is wrong and the reason.
+    pub(super) fn convert(self) -> Result<rscaler_model::ScalingRule, (&'static str, String)> {
+        Ok(match self {
+            ScalingRule::Target { counter, measure, expr, instance, aggregate, value } => {
+                rscaler_model::ScalingRule::Target {
+                    measure: ScalingMeasure {
+                        source: Source { counter, instance, measure, expr }.convert()?,
+                        aggregate: aggregate.into(),
+                    },
+                    value,
+                }
+            }
+            ScalingRule::Step {
+                counter,
+                measure,
+                expr,
+                instance,
+                aggregate,
+                op,
+                threshold,
+                hold,
+                add,
+                remove,
+            } => {
+                let change = match (add, remove) {
+                    (Some(Amount::Nodes(nodes)), None) => rscaler_model::ScalingChange::Add(nodes),
+                    (Some(Amount::Percent(share)), None) => rscaler_model::ScalingChange::AddPercent(share),
+                    (None, Some(Amount::Nodes(nodes))) => rscaler_model::ScalingChange::Remove(nodes),
+                    (None, Some(Amount::Percent(share))) => {
+                        rscaler_model::ScalingChange::RemovePercent(share)
+                    }
+                    _ => return Err(("add", "give `add` or `remove`: how many hosts".to_string())),
+                };
+                rscaler_model::ScalingRule::Step {
+                    measure: ScalingMeasure {
+                        source: Source { counter, instance, measure, expr }.convert()?,
+                        aggregate: aggregate.into(),
+                    },
+                    op: op.into(),
+                    threshold,
+                    hold: hold.into(),
+                    change,
+                }
+            }
+            ScalingRule::Forecast { ahead, act } => {
+                rscaler_model::ScalingRule::Forecast { ahead: ahead.into(), act }
+            }
+            ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
+                let cron = normalize(&cron).map_err(|why| ("cron", why))?;
+                Cron::new(&cron, &time_zone)?;
+                rscaler_model::ScalingRule::Schedule { cron, time_zone, min, max, desired }
+            }
+        })
     }
 }
 
-impl Serialize for Rule {
+impl From<&rscaler_model::ScalingRule> for ScalingRule {
+    fn from(rule: &rscaler_model::ScalingRule) -> Self {
+        match rule.clone() {
+            rscaler_model::ScalingRule::Target { measure, value } => {
+                let aggregate = measure.aggregate.into();
+                let Source { counter, instance, measure, expr } = measure.source.into();
+                ScalingRule::Target { counter, measure, expr, instance, aggregate, value }
+            }
+            rscaler_model::ScalingRule::Step { measure, op, threshold, hold, change } => {
+                let (add, remove) = match change {
+                    rscaler_model::ScalingChange::Add(nodes) => (Some(Amount::Nodes(nodes)), None),
+                    rscaler_model::ScalingChange::AddPercent(share) => (Some(Amount::Percent(share)), None),
+                    rscaler_model::ScalingChange::Remove(nodes) => (None, Some(Amount::Nodes(nodes))),
+                    rscaler_model::ScalingChange::RemovePercent(share) => {
+                        (None, Some(Amount::Percent(share)))
+                    }
+                };
+                let aggregate = measure.aggregate.into();
+                let Source { counter, instance, measure, expr } = measure.source.into();
+                ScalingRule::Step {
+                    counter,
+                    measure,
+                    expr,
+                    instance,
+                    aggregate,
+                    op: op.into(),
+                    threshold,
+                    hold: hold.into(),
+                    add,
+                    remove,
+                }
+            }
+            rscaler_model::ScalingRule::Forecast { ahead, act } => {
+                ScalingRule::Forecast { ahead: ahead.into(), act }
+            }
+            rscaler_model::ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
+                ScalingRule::Schedule { cron, time_zone, min, max, desired }
+            }
+        }
+    }
+}
+
+impl Serialize for ScalingRule {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if self.0.later == Source::default() {
-            return self.0.base.serialize(serializer);
-        }
-        let Value::Object(mut fields) = json!(self.0) else { unreachable!("a rule must be an object") };
-        fields.retain(|name, _| name != "counter");
-        fields.serialize(serializer)
+        ScalingRule::serialize(self, serializer)
     }
 }
 
-impl<'de> Deserialize<'de> for Rule {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Rule, D::Error> {
+impl<'de> Deserialize<'de> for ScalingRule {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ScalingRule, D::Error> {
         let mut fields = Map::<String, Value>::deserialize(deserializer)?;
-        if Source::belongs("", fields.get("type").and_then(Value::as_str).unwrap_or_default()) {
-            put_title(&mut fields).map_err(D::Error::custom)?;
+        if fields.get("type").is_some_and(|name| name == "target" || name == "step") {
+            check_source(&mut fields).map_err(D::Error::custom)?;
         }
-        serde_json::from_value(Value::Object(fields)).map(Rule).map_err(D::Error::custom)
+        ScalingRule::deserialize(Value::Object(fields)).map_err(D::Error::custom)
     }
 }
 
-/// Gives a rule with a source the field `counter`, which the released part needs.
-fn put_title(fields: &mut Map<String, Value>) -> Result<(), &'static str> {
+/// This needs the fields as they were written, before they get their defaults.
+fn check_source(fields: &mut Map<String, Value>) -> Result<(), &'static str> {
     let given = |name: &str| fields.get(name).filter(|value| !value.is_null()).cloned();
     let is_target = given("type") == Some(json!("target"));
-    let title = match (given("counter"), given("measure"), given("expr")) {
-        (_, None, None) => return Ok(()),
-        (Some(_), ..) | (_, Some(_), Some(_)) => {
-            return Err("give only one of `counter`, `measure` and `expr`");
+    match (given("counter"), given("measure"), given("expr")) {
+        (_, None, None) => Ok(()),
+        (Some(_), ..) | (_, Some(_), Some(_)) => Err("give only one of `counter`, `measure` and `expr`"),
+        _ if given("instance").is_some() => Err("`instance` is for a counter: write a matcher into `expr`"),
+        (_, Some(measure), _) if measure == "cpu" || measure == "memory" => read_percent(fields, is_target),
+        (_, _, Some(Value::String(expr)))
+            if is_target && given("aggregate").is_none() && is_ambiguous(&expr) =>
+        {
+            Err(
+                "this is one value for the whole cluster: write `aggregate: sum` if it is a total, such as the length \
+             of a queue, or `aggregate: avg` if it is what each host has",
+            )
         }
-        _ if given("instance").is_some() => {
-            return Err("`instance` is for a counter: write a matcher into `expr`");
-        }
-        (None, Some(measure), None) => measure,
-        (None, None, Some(expr)) => {
-            let expr = expr.as_str().unwrap_or_default();
-            if is_target && given("aggregate").is_none() && is_ambiguous(expr) {
-                return Err(
-                    "this is one value for the whole cluster: write `aggregate: sum` if it is a total, such as the length \
-                            of a queue, or `aggregate: avg` if it is what each host has",
-                );
-            }
-            json!(title_of(expr))
-        }
-    };
-    if (title == "cpu" || title == "memory") && given("measure").is_some() {
-        read_percent(fields, is_target)?;
+        _ => Ok(()),
     }
-    fields.insert("counter".to_string(), title);
-    Ok(())
 }
 
 fn read_percent(fields: &mut Map<String, Value>, is_target: bool) -> Result<(), &'static str> {
@@ -166,38 +333,12 @@ fn is_ambiguous(expression: &str) -> bool {
     aggregates && is_share(expression) && !words.any(|word| matches!(word, "by" | "without"))
 }
 
-/// The first metric of an expression, as far as its text tells.
-fn title_of(expression: &str) -> String {
-    let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    let words = expression.split_inclusive(|c| !is_part(c)).filter(|word| !word.ends_with('('));
-    let mut names = words.map(|word| word.trim_end_matches(|c| !is_part(c)));
-    names.find(|name| name.contains('_') && Name::new(name).is_ok()).unwrap_or("expr").to_string()
-}
-
-impl PartialSchema for Rule {
-    fn schema() -> RefOr<Schema> {
-        Extended::<ScalingRule, Source>::schema()
-    }
-}
-
-impl ToSchema for Rule {
-    fn name() -> Cow<'static, str> {
-        ScalingRule::name()
-    }
-
-    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        Extended::<ScalingRule, Source>::schemas(schemas);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
 
     use rscaler_labels::Labels;
     use rscaler_promql::{Memory, Options, Query, Value};
-
-    use super::*;
 
     #[test]
     fn a_host_that_stores_only_idle_time_does_not_count_as_idle() {
@@ -207,7 +348,7 @@ mod tests {
             let labels = [("__name__", "node_cpu_seconds_total"), ("node", node), ("mode", mode)];
             store.add(Labels::new(labels), [(0, 0.0), (4000, seconds)]);
         }
-        let query = Query::parse(Measure::Cpu.expression()).unwrap();
+        let query = Query::parse(rscaler_model::HostMeasure::Cpu.expression()).unwrap();
         let Value::Vector(_, series) = query.instant(&store, 4000, &Options::default()).unwrap().value else {
             panic!("the result is no vector");
         };

@@ -5,138 +5,149 @@ pub(crate) mod conditions;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rscaler_model::{
-    Brakes, ExpressionTrigger, ExtendedTrigger, Kind, Name, Spec, TriggerSource, TriggerView,
-};
+use rscaler_model::{Conditions, Expression, Kind, Name, Notify, Spec, TriggerSource};
 use rscaler_rules::Template;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
-use self::conditions::{Aggregate, Condition, Escalation, FLAPPING, Match, NoData, Per, Trigger, yes};
+use self::conditions::{Aggregate, Condition, Match, NoData, Per};
 use super::counter::query::expression_error;
-use super::job::JobCall;
+use super::job::{convert_call, show_call};
 use super::rule::{cluster_selectors, is_zero, show_clusters};
 use crate::documents::read::read_beside;
 use crate::documents::resource::COMMON;
-use crate::{Argument, Arguments, Document, FieldError, Fields, Filter, Span, Step};
+use crate::{Argument, Arguments, Document, FieldError, Fields, Filter, Span, Step, Target};
 
 const INTERVAL: Span = Span::secs(15);
-/// As in Alertmanager. The alerts of one evaluation come together anyway.
-const GROUP_WAIT: Span = Span::secs(30);
+const FLAPPING: u8 = 6;
 
 /// Finds alerts, tells people of them, and runs actions. Give either `expr`, or `cluster` and `when`.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Trigger)]
-pub struct TriggerDocument {
+pub struct Trigger {
     /// A PromQL expression. Each of its results is an alert, with the labels of the result and those of the trigger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "node_load1 > 8")]
-    expr: Option<String>,
+    pub expr: Option<String>,
     /// With `expr`: the clusters whose series it sees. Default: `*`, which means all series, also of later clusters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    clusters: Option<Vec<String>>,
+    pub clusters: Option<Vec<String>>,
     /// With `expr`: how often it is evaluated. Default: 15s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    interval: Option<Span>,
+    pub interval: Option<Span>,
     /// With `expr`: texts for people, such as `summary`. They are templates of Prometheus: `{{ $labels.mountpoint }} is at {{ $value }}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    annotations: BTreeMap<String, String>,
+    pub annotations: BTreeMap<String, String>,
     /// With `expr`: how long an alert goes on firing after its result has gone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    keep_firing_for: Option<Span>,
+    pub keep_firing_for: Option<Span>,
     /// With `expr`: the triggers and recording rules of a group are evaluated one after the other, if they have the same interval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    group: Option<String>,
+    pub group: Option<String>,
     /// Its place in the order of its `group`.
     #[serde(default, skip_serializing_if = "is_zero")]
-    position: u32,
+    pub position: u32,
     /// With `expr`: how far in the past it is evaluated, for samples that arrive late.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    query_offset: Option<Span>,
+    pub query_offset: Option<Span>,
     /// With `expr`: it fails if it has more results than this. Empty: 20000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    limit: Option<u32>,
+    pub limit: Option<u32>,
     /// The cluster whose hosts it watches. `when` needs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, example = "web", required = false)]
-    cluster: Option<Name>,
+    pub cluster: Option<Name>,
     /// In place of `expr`: what is compared with which threshold, in 1 to 16 conditions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Vec<Condition>, required = false)]
-    when: Option<Vec<Condition>>,
+    pub when: Option<Vec<Condition>>,
     /// With several conditions: whether one of them is enough (`any`) or all must hold at the same time (`all`).
     #[serde(default, rename = "match", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Match, required = false)]
-    matching: Option<Match>,
+    pub matching: Option<Match>,
     /// How long an alert must last before it fires. `0s` fires at the first value; a longer time ignores short peaks. With `when`,
     /// time without data does not count.
     #[serde(default, rename = "for")]
     #[schema(default = "0s")]
-    hold: Span,
+    pub hold: Span,
     /// With `when`: whether the value of each host is compared by itself (`each`), or one value over the whole cluster, such
     /// as its average (`avg`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Aggregate, required = false)]
-    aggregate: Option<Aggregate>,
+    pub aggregate: Option<Aggregate>,
     /// Whether its steps run once for all alerts (`trigger`), for each host (`node`), or for each alert (`series`). Empty: `series` with
     /// `expr`. With `when`, `node` if a step acts on the host that fired or if it has no steps, and otherwise `trigger`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    per: Option<Per>,
+    pub per: Option<Per>,
     /// How long it waits after it has run its steps until it may run them again for the same trigger, host or series. Messages don't wait.
     #[serde(default)]
     #[schema(default = "0s")]
-    cooldown: Span,
+    pub cooldown: Span,
     /// With `when`: what happens if a host sends no values: nothing (`ignore`), or it fires after a time that you choose (`fire_after`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = NoData, required = false)]
-    no_data: Option<NoData>,
+    pub no_data: Option<NoData>,
     /// Turn this off to stop the trigger without deleting it.
     #[serde(default = "yes")]
     #[schema(default = true)]
-    enabled: bool,
+    pub enabled: bool,
     /// The actions that run when it fires, one after the other: up to 64.
     #[serde(default)]
-    steps: Vec<Step>,
+    pub steps: Vec<Step>,
     /// The job that it runs, in place of `steps`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    job: Option<Name>,
+    pub job: Option<Name>,
     /// Values for the parameters of the job.
     #[serde(default, skip_serializing_if = "Arguments::is_empty")]
     #[schema(value_type = BTreeMap<String, Argument>)]
-    with: Arguments,
+    pub with: Arguments,
     /// How many of its runs may be open at a time, and so how many hosts it repairs at once. The others wait. Empty: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    at_once: Option<u32>,
+    pub at_once: Option<u32>,
     /// When it stops its repairs, and tells a person. Empty: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    give_up: Option<GiveUp>,
+    pub give_up: Option<GiveUp>,
     /// Actions of type email or webhook that send a message when it fires, when it recovers, and when its runs fail. Absent:
     /// the default receivers from the settings. An empty list: nobody is notified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
-    notify: Option<Vec<Name>>,
+    pub notify: Option<Vec<Name>>,
     /// How long it gathers news for one message, at most 1h. Empty: 30s with `expr`. With `when`, 1m if it fires for each host or has
     /// `depends_on`, and otherwise 0s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    group_wait: Option<Span>,
+    pub group_wait: Option<Span>,
     /// The time after which it sends a message again, while it fires and nobody has acknowledged that. Empty: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    repeat: Option<Span>,
+    pub repeat: Option<Span>,
     /// Whom else it tells if nobody acknowledges.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    escalate: Option<Escalation>,
+    pub escalate: Option<Escalation>,
     /// Other triggers. While one of them fires for a host, or has `per: trigger` and fires, this one sends no message about
     /// it. Its steps still run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
-    depends_on: Vec<Name>,
+    pub depends_on: Vec<Name>,
     /// After this many firings and recoveries of an alert in an hour, it says once that it flaps, and tells no more changes until it has been
     /// calm for 15 minutes. 0: never. Empty: 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    flapping: Option<u8>,
+    pub flapping: Option<u8>,
+}
+
+fn yes() -> bool {
+    true
+}
+
+/// Further receivers of the messages of a trigger.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Escalation {
+    /// How long after the first message they are told.
+    pub after: Span,
+    /// Actions of type email or webhook.
+    #[schema(value_type = Vec<String>)]
+    pub to: Vec<Name>,
 }
 
 /// A limit on the repairs of a trigger. An alert beyond it gets no run, and the receivers are told.
@@ -144,26 +155,25 @@ pub struct TriggerDocument {
 #[serde(deny_unknown_fields)]
 pub struct GiveUp {
     /// How many runs it may begin: 1 to 1000.
-    after: u32,
+    pub after: u32,
     /// In which time: 1m to 30d.
-    within: Span,
+    pub within: Span,
     /// Turn this on to count the runs for each host by themselves.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    per_node: bool,
+    pub per_node: bool,
 }
 
-impl Document for TriggerDocument {
+impl Document for Trigger {
     const KIND: Kind = Kind::Trigger;
-    const FILTERS: &'static [Filter<ExtendedTrigger>] = &[
+    const FILTERS: &'static [Filter<rscaler_model::Trigger>] = &[
         ("cluster", "Only triggers that watch this cluster.", |trigger, _, name| {
-            Name::new(name).is_ok_and(|name| TriggerView::from(trigger).covers(&name))
+            Name::new(name).is_ok_and(|name| trigger.covers(&name))
         }),
         ("counter", "Only triggers whose conditions read this counter.", |trigger, _, counter| {
-            let conditions = TriggerView::from(trigger).conditions.into_iter().flat_map(|it| &it.conditions);
-            conditions.into_iter().any(|condition| condition.counter.as_str() == counter)
+            trigger.when().iter().any(|condition| condition.counter.as_str() == counter)
         }),
     ];
-    type Content = ExtendedTrigger;
+    type Content = rscaler_model::Trigger;
 
     fn read(fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
         if fields.get("cluster").is_some_and(|cluster| cluster == "*") {
@@ -176,21 +186,15 @@ impl Document for TriggerDocument {
     }
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        Ok(Fields::Ready(ExtendedTrigger::try_from(self)?.into()))
+        Ok(Fields::Ready(Spec::Trigger(Box::new(self.try_into()?))))
     }
 
-    fn look_at<T>(spec: &Spec, look: impl FnOnce(&ExtendedTrigger) -> T) -> Option<T> {
-        let Spec::Trigger(first) = spec else { return spec.get().map(look) };
-        Some(look(&ExtendedTrigger {
-            source: TriggerSource::Conditions((**first).clone()),
-            brakes: Brakes::default(),
-        }))
-    }
-
-    fn show(trigger: &ExtendedTrigger) -> Self {
-        let view = TriggerView::from(trigger);
-        let (first, expression, notify) = (view.conditions.map(Trigger::show), view.expression, view.notify);
-        let JobCall { job, with } = JobCall::of(view.steps);
+    fn show(trigger: &rscaler_model::Trigger) -> Self {
+        let conditions = trigger.conditions();
+        let expression = trigger.expression();
+        let notify = &trigger.notify;
+        let usual_wait = usual_group_wait(&trigger.source, trigger.per, &notify.depends_on);
+        let (job, with) = show_call(trigger.job.as_ref());
         let rule = expression.map(|it| &it.rule);
         let unless_zero = |time: Option<Duration>| time.filter(|it| !it.is_zero()).map(Span::from);
         let give_up = |it: rscaler_model::GiveUp| GiveUp {
@@ -198,7 +202,7 @@ impl Document for TriggerDocument {
             within: it.within.into(),
             per_node: it.is_per_node,
         };
-        TriggerDocument {
+        Trigger {
             expr: rule.map(|it| it.expr.clone()),
             clusters: expression.map(|it| show_clusters(&it.clusters)),
             interval: expression.map(|it| it.interval.into()),
@@ -208,23 +212,22 @@ impl Document for TriggerDocument {
             position: rule.map_or(0, |it| it.position),
             query_offset: unless_zero(rule.map(|it| it.offset)),
             limit: rule.and_then(|it| it.limit),
-            cluster: first.as_ref().map(|it| it.cluster.clone()),
-            when: first.as_ref().map(|it| it.when.clone()),
-            matching: first.as_ref().map(|it| it.matching),
-            hold: view.hold.into(),
-            aggregate: first.as_ref().map(|it| it.aggregate),
-            per: Some(view.per.into()),
-            cooldown: view.cooldown.into(),
-            no_data: first.as_ref().map(|it| it.no_data),
-            enabled: view.enabled,
-            steps: Step::show_all(view.steps),
+            cluster: conditions.map(|it| it.cluster.clone()),
+            when: conditions.map(|it| it.when.iter().map(Into::into).collect()),
+            matching: conditions.map(|it| it.matching.into()),
+            hold: trigger.hold.into(),
+            aggregate: conditions.map(|it| it.aggregate.into()),
+            per: Some(trigger.per.into()),
+            cooldown: trigger.cooldown.into(),
+            no_data: conditions.map(|it| it.no_data.into()),
+            enabled: trigger.enabled,
+            steps: Step::show_all(&trigger.steps),
             job,
             with,
-            at_once: view.brakes.at_once,
-            give_up: view.brakes.give_up.map(give_up),
+            at_once: trigger.at_once,
+            give_up: trigger.give_up.map(give_up),
             notify: notify.to.clone(),
-            group_wait: first
-                .map_or(Some(notify.group_wait.into()).filter(|it| *it != GROUP_WAIT), |it| it.group_wait),
+            group_wait: Some(notify.group_wait.into()).filter(|wait| *wait != usual_wait),
             repeat: notify.repeat.map(Into::into),
             escalate: notify
                 .escalate
@@ -247,31 +250,63 @@ fn template_errors(field: &str, texts: &BTreeMap<String, String>) -> impl Iterat
     })
 }
 
-impl TryFrom<TriggerDocument> for ExtendedTrigger {
-    type Error = Vec<FieldError>;
-
-    fn try_from(mut trigger: TriggerDocument) -> Result<Self, Vec<FieldError>> {
-        trigger.check_form().map_err(|error| vec![error])?;
-        let give_up = trigger.give_up.take().map(|it| rscaler_model::GiveUp {
-            after: it.after,
-            within: it.within.into(),
-            is_per_node: it.per_node,
-        });
-        let brakes = Brakes { at_once: trigger.at_once, give_up };
-        let call = JobCall { job: trigger.job.take(), with: std::mem::take(&mut trigger.with) };
-        let mut source = match trigger.expr.take() {
-            Some(expr) => TriggerSource::Expression(trigger.with_expression(expr)?),
-            None => TriggerSource::Conditions(trigger.with_conditions()?.try_into()?),
-        };
-        call.put_into(match &mut source {
-            TriggerSource::Expression(trigger) => &mut trigger.steps,
-            TriggerSource::Conditions(trigger) => &mut trigger.steps,
-        })?;
-        Ok(ExtendedTrigger { source, brakes })
+fn usual_group_wait(source: &TriggerSource, per: rscaler_model::Per, depends_on: &[Name]) -> Span {
+    match source {
+        // As in Alertmanager. The alerts of one evaluation come together anyway.
+        TriggerSource::Expression(_) => Span::secs(30),
+        TriggerSource::Conditions(_) if per == rscaler_model::Per::Trigger && depends_on.is_empty() => {
+            Span::secs(0)
+        }
+        // Other hosts, or a trigger that it depends on, may be about to fire.
+        TriggerSource::Conditions(_) => Span::secs(60),
     }
 }
 
-impl TriggerDocument {
+impl TryFrom<Trigger> for rscaler_model::Trigger {
+    type Error = Vec<FieldError>;
+
+    fn try_from(trigger: Trigger) -> Result<Self, Vec<FieldError>> {
+        trigger.check_form().map_err(|error| vec![error])?;
+        let source = match &trigger.expr {
+            Some(expr) => trigger.expression(expr).map(TriggerSource::Expression),
+            None => trigger.conditions().map(TriggerSource::Conditions),
+        };
+        let per = trigger.per.unwrap_or_else(|| trigger.usual_per()).into();
+        let (source, steps) = match (source, Step::convert_all(trigger.steps)) {
+            (Ok(source), Ok(steps)) => (source, steps),
+            (source, steps) => return Err(source.err().into_iter().chain(steps.err()).flatten().collect()),
+        };
+        let usual_wait = usual_group_wait(&source, per, &trigger.depends_on);
+        let give_up = |it: GiveUp| rscaler_model::GiveUp {
+            after: it.after,
+            within: it.within.into(),
+            is_per_node: it.per_node,
+        };
+        Ok(rscaler_model::Trigger {
+            source,
+            hold: trigger.hold.into(),
+            per,
+            cooldown: trigger.cooldown.into(),
+            enabled: trigger.enabled,
+            job: convert_call(trigger.job, trigger.with, &steps)?,
+            steps,
+            at_once: trigger.at_once,
+            give_up: trigger.give_up.map(give_up),
+            notify: Notify {
+                to: trigger.notify,
+                group_wait: trigger.group_wait.unwrap_or(usual_wait).into(),
+                repeat: trigger.repeat.map(Into::into),
+                escalate: trigger
+                    .escalate
+                    .map(|it| rscaler_model::Escalation { after: it.after.into(), to: it.to }),
+                depends_on: trigger.depends_on,
+                flapping: trigger.flapping.unwrap_or(FLAPPING),
+            },
+        })
+    }
+}
+
+impl Trigger {
     /// Refuses the fields of the other form.
     fn check_form(&self) -> Result<(), FieldError> {
         let of_conditions = [
@@ -307,64 +342,50 @@ impl TriggerDocument {
         given.map_or(Ok(()), |(field, _)| Err(FieldError::new(format!("/{field}"), detail)))
     }
 
-    fn with_conditions(self) -> Result<Trigger, Vec<FieldError>> {
-        Ok(Trigger {
-            cluster: self.cluster.ok_or_else(|| vec![FieldError::new("/cluster", "this field is needed")])?,
-            when: self.when.unwrap_or_default(),
-            matching: self.matching.unwrap_or_default(),
-            hold: self.hold,
-            aggregate: self.aggregate.unwrap_or_default(),
-            per: self.per,
-            cooldown: self.cooldown,
-            no_data: self.no_data.unwrap_or_default(),
-            enabled: self.enabled,
-            steps: self.steps,
-            notify: self.notify,
-            group_wait: self.group_wait,
-            repeat: self.repeat,
-            escalate: self.escalate,
-            depends_on: self.depends_on,
-            flapping: self.flapping,
+    /// If a step runs on the host that fired, it should run on each such host, not only on the first. If the trigger only
+    /// sends messages, they should name each host.
+    fn usual_per(&self) -> Per {
+        if self.expr.is_some() {
+            return Per::Series;
+        }
+        let is_each = self.aggregate.unwrap_or_default() == Aggregate::Each;
+        let acts_where_it_fired =
+            |step: &Step| matches!(step.target, Some(Target::FiringNode | Target::OtherNodes));
+        let is_about_hosts = self.steps.is_empty() || self.steps.iter().any(acts_where_it_fired);
+        if is_each && is_about_hosts { Per::Node } else { Per::Trigger }
+    }
+
+    fn conditions(&self) -> Result<Conditions, Vec<FieldError>> {
+        Ok(Conditions {
+            cluster: self
+                .cluster
+                .clone()
+                .ok_or_else(|| vec![FieldError::new("/cluster", "this field is needed")])?,
+            when: self.when.iter().flatten().cloned().map(Into::into).collect(),
+            matching: self.matching.unwrap_or_default().into(),
+            aggregate: self.aggregate.unwrap_or_default().into(),
+            no_data: self.no_data.unwrap_or_default().into(),
         })
     }
 
-    fn with_expression(self, expr: String) -> Result<ExpressionTrigger, Vec<FieldError>> {
-        let mut errors = Vec::from_iter(expression_error("/expr", &expr));
+    fn expression(&self, expr: &str) -> Result<Expression, Vec<FieldError>> {
+        let mut errors = Vec::from_iter(expression_error("/expr", expr));
         errors.extend(template_errors("annotations", &self.annotations));
-        let only = self.cluster.map_or("*".to_string(), |cluster| cluster.to_string());
-        let clusters = cluster_selectors(&self.clusters.unwrap_or(vec![only]), &mut errors);
-        let steps =
-            Step::convert_all(self.steps).map_err(|mut found| errors.append(&mut found)).unwrap_or_default();
-        let offset = self.query_offset.unwrap_or_default().into();
-        let trigger = ExpressionTrigger {
+        let only = [self.cluster.as_ref().map_or("*", Name::as_str).to_string()];
+        let expression = Expression {
             rule: rscaler_model::Rule {
-                expr,
-                group: self.group,
+                expr: expr.to_string(),
+                group: self.group.clone(),
                 position: self.position,
-                offset,
+                offset: self.query_offset.unwrap_or_default().into(),
                 limit: self.limit,
             },
-            clusters,
+            clusters: cluster_selectors(self.clusters.as_deref().unwrap_or(&only), &mut errors),
             interval: self.interval.unwrap_or(INTERVAL).into(),
-            hold: self.hold.into(),
             keep_firing: self.keep_firing_for.unwrap_or_default().into(),
-            annotations: self.annotations,
-            per: self.per.unwrap_or(Per::Series).into(),
-            cooldown: self.cooldown.into(),
-            enabled: self.enabled,
-            steps,
-            notify: rscaler_model::Notify {
-                to: self.notify,
-                group_wait: self.group_wait.unwrap_or(GROUP_WAIT).into(),
-                repeat: self.repeat.map(Into::into),
-                escalate: self
-                    .escalate
-                    .map(|it| rscaler_model::Escalation { after: it.after.into(), to: it.to }),
-                depends_on: self.depends_on,
-                flapping: self.flapping.unwrap_or(FLAPPING),
-            },
+            annotations: self.annotations.clone(),
         };
-        if errors.is_empty() { Ok(trigger) } else { Err(errors) }
+        if errors.is_empty() { Ok(expression) } else { Err(errors) }
     }
 }
 
@@ -376,24 +397,40 @@ mod tests {
 
     const WHEN: &str = "cluster: web, when: [{counter: load1, op: '>', threshold: 4}]";
 
-    fn read(fields: &str) -> Result<Spec, Vec<FieldError>> {
-        let document =
-            read_document::<TriggerDocument>(serde_norway::from_str(&format!("{{{fields}}}")).unwrap())?;
-        Ok(ExtendedTrigger::try_from(document.spec)?.into())
+    fn read(fields: &str) -> Result<rscaler_model::Trigger, Vec<FieldError>> {
+        let document = read_document::<Trigger>(serde_norway::from_str(&format!("{{{fields}}}")).unwrap())?;
+        document.spec.try_into()
     }
 
     #[test]
-    fn a_trigger_reads_back_as_it_was_and_keeps_its_first_form_if_it_can() {
-        for (fields, is_first) in [
-            (WHEN.to_string(), true),
-            (format!("{WHEN}, at_once: 1, give_up: {{after: 3, within: 1h, per_node: true}}"), false),
-            (format!("{WHEN}, job: release, with: {{version: '2'}}"), true),
-            ("expr: up == 0, cluster: web, keep_firing_for: 1m, group: a, position: 2, annotations: {a: b}".to_string(), false),
+    fn a_trigger_reads_back_as_it_was() {
+        for fields in [
+            WHEN.to_string(),
+            format!("{WHEN}, at_once: 1, give_up: {{after: 3, within: 1h, per_node: true}}"),
+            format!("{WHEN}, job: release, with: {{version: '2'}}"),
+            "expr: up == 0, cluster: web, keep_firing_for: 1m, group: a, position: 2, annotations: {a: b}"
+                .to_string(),
         ] {
             let stored = read(&fields).unwrap();
-            assert_eq!(matches!(stored, Spec::Trigger(_)), is_first, "{fields}");
-            let shown = serde_json::to_string(&TriggerDocument::look_at(&stored, TriggerDocument::show)).unwrap();
+            let shown = serde_json::to_string(&Trigger::show(&stored)).unwrap();
             assert_eq!(read(&shown[1..shown.len() - 1]), Ok(stored), "{shown}");
+        }
+    }
+
+    #[test]
+    fn a_step_on_the_node_that_fired_is_meant_for_each_that_does() {
+        for (fields, per) in [
+            (r#""steps": [{"action": "tidy", "target": "firing-node"}]"#, rscaler_model::Per::Node),
+            (
+                r#""steps": [{"action": "tidy", "target": "firing-node"}], "per": "trigger""#,
+                rscaler_model::Per::Trigger,
+            ),
+            (r#""steps": [{"action": "tidy", "target": "cluster"}]"#, rscaler_model::Per::Trigger),
+        ] {
+            let when = r#"[{"counter": "load1", "op": ">", "threshold": 4}]"#;
+            let text = format!(r#"{{"cluster": "web", "when": {when}, {fields}}}"#);
+            let trigger: Trigger = serde_json::from_str(&text).unwrap();
+            assert_eq!(rscaler_model::Trigger::try_from(trigger).unwrap().per, per, "{fields}");
         }
     }
 

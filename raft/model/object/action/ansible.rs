@@ -4,11 +4,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Capabilities, Kind, Name, Need, References, Summary, ValidationErrors, Value, stored};
+use crate::{
+    Capabilities, KIB, Kind, Name, Need, References, Summary, ValidationErrors, Value, level, stored,
+};
 
 const FILES_MAX: usize = 100;
 const TAGS_MAX: usize = 100;
 const VARIABLES_MAX: usize = 100;
+const EXTRA_VARS_BYTES_MAX: usize = 64 * KIB;
 const TEXT_BYTES_MAX: usize = 4096;
 
 /// Runs an Ansible playbook once for all nodes of a step.
@@ -21,6 +24,9 @@ pub struct AnsibleAction {
     pub files: Vec<Name>,
     /// Variables for the playbook, as with `--extra-vars`.
     pub variables: BTreeMap<String, Value>,
+    /// Further variables with their types, as a JSON object.
+    #[since(level::JOBS, old_form)]
+    pub extra_vars: Option<String>,
     /// Only tasks with one of these tags. Empty for all.
     pub tags: Vec<String>,
     /// No tasks with one of these tags.
@@ -98,5 +104,7 @@ impl ActionContent for AnsibleAction {
                 "at most 100 tags, such as `config`",
             );
         }
+        let fits = self.extra_vars.as_ref().is_none_or(|json| json.len() <= EXTRA_VARS_BYTES_MAX);
+        errors.require(fits, "/extra_vars", "at most 64 KiB; put more into `group_vars`");
     }
 }

@@ -3,11 +3,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::ActionContent;
+use super::{ActionContent, MachineStep};
 use crate::{Kind, MachineSource, Name, Need, References, Summary, ValidationErrors, stored};
-
-/// The most steps that set up a node.
-pub(super) const INNER_STEPS_MAX: usize = 16;
 
 /// Makes a machine, adds it to the run's cluster as a node, sets it up, and puts it into service.
 ///
@@ -25,7 +22,7 @@ pub struct DeployNodeAction {
     /// The labels that the new node gets.
     pub labels: BTreeMap<String, String>,
     /// The actions that set it up, in order.
-    pub steps: Vec<Name>,
+    pub steps: Vec<MachineStep>,
     /// Which part of the work this step of a run does. Always the first in a stored action.
     pub part: DeployPart,
 }
@@ -66,7 +63,7 @@ impl ActionContent for DeployNodeAction {
         Duration::from_secs(900)
     }
 
-    fn inner_steps(&self) -> &[Name] {
+    fn inner_steps(&self) -> &[MachineStep] {
         &self.steps
     }
 
@@ -87,12 +84,10 @@ impl ActionContent for DeployNodeAction {
         for (position, jvm) in self.jvms.iter().enumerate() {
             references.add(format!("/jvms/{position}"), Kind::JvmProfile, jvm);
         }
-        for (position, step) in self.steps.iter().enumerate() {
-            references.add(format!("/steps/{position}/action"), Kind::Action, step);
-        }
+        MachineStep::refer_all(&self.steps, references);
     }
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
-        errors.require(self.steps.len() <= INNER_STEPS_MAX, "/steps", "at most 16 steps");
+        MachineStep::check_all(&self.steps, errors);
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Capabilities, Kind, Name, Need, References, Summary, ValidationErrors, Value, stored};
+use crate::{Capabilities, Kind, Name, Need, References, Summary, ValidationErrors, Value, level, stored};
 
 const TASKS_MAX: usize = 100;
 const TASK_BYTES_MAX: usize = 4096;
@@ -22,6 +22,19 @@ pub struct FabricAction {
     pub files: Vec<Name>,
     /// Whether the script can open TCP connections from the peer. It always reaches nodes, through its gateway.
     pub network: bool,
+    /// `None` in documents that don't say it.
+    #[since(level::JOBS, old_form)]
+    pub fab: Option<Fab>,
+}
+
+/// How many `fab` processes serve the nodes of a step.
+#[stored(variants = 2)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Fab {
+    /// One for all nodes, in a single task.
+    One,
+    /// One for each node, in that node's task.
+    Each,
 }
 
 impl ActionContent for FabricAction {

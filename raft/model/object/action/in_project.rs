@@ -83,10 +83,6 @@ impl ActionContent for ProjectAction {
         Duration::from_secs(300)
     }
 
-    fn level(&self) -> u16 {
-        crate::level::PROJECTS
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         self.tool.content().summarize(summary);
         if !matches!(self.tool, Tool::Fabric(_)) {

@@ -9,10 +9,10 @@ mod command;
 mod copy;
 mod deploy_node;
 mod email;
-mod extended;
 mod fabric;
 mod in_project;
 mod jmx_invoke;
+mod machine_step;
 mod pause;
 mod puppet;
 mod remove_node;
@@ -33,10 +33,10 @@ pub use self::command::CommandAction;
 pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, DeployPart};
 pub use self::email::{EmailAction, SmtpSecurity};
-pub use self::extended::{ExtendedAction, Fab, HostOptions, InnerOptions};
-pub use self::fabric::FabricAction;
+pub use self::fabric::{Fab, FabricAction};
 pub use self::in_project::{ProjectAction, Tool};
 pub use self::jmx_invoke::JmxInvokeAction;
+pub use self::machine_step::MachineStep;
 pub use self::pause::PauseAction;
 pub use self::puppet::PuppetAction;
 pub use self::remove_node::{Choose, RemoveNodeAction, RemovePart};
@@ -45,8 +45,8 @@ pub use self::sync_project::SyncProjectAction;
 pub use self::terminal::TerminalAction;
 pub use self::webhook::{Preset, WebhookAction};
 use super::{KindInfo, ObjectContent};
-use crate::{DAY, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
-use crate::{level, stored};
+use crate::{DAY, Kind, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
+use crate::{level, old_forms, stored};
 
 /// The largest encoded action. Larger scripts and input belong in a file, which the action can name.
 pub const ACTION_BYTES_MAX: usize = MIB;
@@ -60,6 +60,9 @@ const SHELL_VARIABLES: [&str; 6] = ["PATH", "IFS", "ENV", "BASH_ENV", "HOME", "S
 pub struct Action {
     /// The type of the action, with the settings of that type.
     pub kind: ActionKind,
+    /// The profile whose user and credentials log in. The node's own profile still says how the node is reached.
+    #[since(level::JOBS, within = kind as EncodedActionKind)]
+    pub ssh_profile: Option<Name>,
     /// How long one attempt may take: 1 s to 24 h.
     pub timeout: Duration,
     /// When a failed task is retried.
@@ -80,9 +83,9 @@ pub struct Action {
 impl Action {
     /// Its own parameters, and those for which its inner steps have no values. `find` looks these up.
     pub fn all_parameters<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Vec<&'a Parameter> {
-        let open = self.kind.inner().flat_map(|(name, options)| {
-            let asked = find(name).into_iter().flat_map(|action| &action.parameters);
-            asked.filter(|parameter| !options.with.contains_key(&parameter.name))
+        let open = self.kind.content().inner_steps().iter().flat_map(|step| {
+            let asked = find(&step.action).into_iter().flat_map(|action| &action.parameters);
+            asked.filter(|parameter| !step.with.contains_key(&parameter.name))
         });
         self.parameters.iter().chain(open).collect()
     }
@@ -106,7 +109,9 @@ impl ObjectContent for Action {
 
     fn refer(&self, references: &mut References) {
         self.kind.content().refer(references);
-        self.kind.options().refer(references);
+        if let Some(profile) = &self.ssh_profile {
+            references.add("/ssh_profile", Kind::SshProfile, profile);
+        }
         if let Some(health) = &self.spread.health {
             references.value("/health", health);
         }
@@ -131,7 +136,6 @@ impl ObjectContent for Action {
             );
         }
         self.kind.content().check(self.timeout, errors);
-        self.kind.options().check(errors);
     }
 }
 
@@ -171,9 +175,8 @@ pub enum ActionKind {
     /// Fetches the repository of a project.
     #[since(level::PROJECTS)]
     SyncProject(SyncProjectAction),
-    /// One of the others, with further settings. [`ActionKind::plain`] looks through it.
-    #[since(level::JOBS)]
-    Extended(Box<ExtendedAction>),
+    #[since(level::JOBS, old_form)]
+    Extended(Box<old_forms::ExtendedAction>),
 }
 
 /// What a kind of action has to define. Other code uses this trait, so that it does not depend on the kinds.
@@ -203,7 +206,7 @@ pub trait ActionContent {
     }
 
     /// The actions that run as a part of it. They take the values for their parameters from its step.
-    fn inner_steps(&self) -> &[Name] {
+    fn inner_steps(&self) -> &[MachineStep] {
         &[]
     }
 
@@ -239,11 +242,6 @@ pub trait ActionContent {
         Duration::ZERO
     }
 
-    /// The feature level of its variant of [`ActionKind`], for other programs.
-    fn level(&self) -> u16 {
-        level::FIRST
-    }
-
     /// Adds a short description of what it does.
     fn summarize(&self, summary: &mut Summary);
 
@@ -257,12 +255,80 @@ pub trait ActionContent {
 impl ActionKind {
     /// The project and the path of its script, if that is part of a project.
     pub fn in_project(&self) -> Option<&ProjectAction> {
-        if let ActionKind::InProject(action) = self.plain() { Some(action) } else { None }
+        if let ActionKind::InProject(action) = self { Some(action) } else { None }
     }
 
     /// Whether it adds or removes a node.
     pub fn changes_nodes(&self) -> bool {
         self.changes_machines() || matches!(self, ActionKind::AddNode(_))
+    }
+
+    /// Whether it makes or deletes the machine of a node.
+    pub fn changes_machines(&self) -> bool {
+        matches!(self, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_))
+    }
+
+    /// The Fabric script that it runs, of a project or not.
+    pub fn fabric(&self) -> Option<&FabricAction> {
+        match self {
+            ActionKind::Fabric(script) => Some(script),
+            ActionKind::InProject(action) if let Tool::Fabric(script) = &action.tool => Some(script),
+            _ => None,
+        }
+    }
+
+    /// Like [`ActionKind::fabric`].
+    pub fn fabric_mut(&mut self) -> Option<&mut FabricAction> {
+        match self {
+            ActionKind::Fabric(script) => Some(script),
+            ActionKind::InProject(action) => {
+                if let Tool::Fabric(script) = &mut action.tool {
+                    Some(script)
+                } else {
+                    None
+                }
+            }
+            _ => None,
+        }
+    }
+
+    /// The playbook that it runs, of a project or not.
+    pub fn playbook(&self) -> Option<&AnsibleAction> {
+        match self {
+            ActionKind::Ansible(playbook) => Some(playbook),
+            ActionKind::InProject(action) if let Tool::Ansible(playbook) = &action.tool => Some(playbook),
+            _ => None,
+        }
+    }
+
+    /// Like [`ActionKind::playbook`].
+    pub fn playbook_mut(&mut self) -> Option<&mut AnsibleAction> {
+        match self {
+            ActionKind::Ansible(playbook) => Some(playbook),
+            ActionKind::InProject(action) => {
+                if let Tool::Ansible(playbook) = &mut action.tool {
+                    Some(playbook)
+                } else {
+                    None
+                }
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether it runs a Fabric script.
+    pub fn is_fabric(&self) -> bool {
+        self.fabric().is_some()
+    }
+
+    /// Whether it runs a playbook.
+    pub fn is_playbook(&self) -> bool {
+        self.playbook().is_some()
+    }
+
+    /// The field `fab` of its Fabric script.
+    pub fn fab(&self) -> Option<Fab> {
+        self.fabric()?.fab
     }
 
     /// The type's name in documents.
@@ -288,7 +354,6 @@ impl ActionKind {
             ActionKind::Email(email) => email,
             ActionKind::InProject(action) => &**action,
             ActionKind::SyncProject(sync) => sync,
-            ActionKind::Extended(extended) => extended.kind.content(),
         }
     }
 }

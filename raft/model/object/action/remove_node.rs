@@ -3,8 +3,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::ActionContent;
-use super::deploy_node::INNER_STEPS_MAX;
+use super::{ActionContent, MachineStep};
 use crate::{Kind, MachineSource, Name, Need, References, Summary, ValidationErrors, stored};
 
 /// Takes a node out of service, and deletes it with its machine. Only for nodes whose machine the control plane has made.
@@ -16,7 +15,7 @@ pub struct RemoveNodeAction {
     /// Which node is removed if the step's target does not name one.
     pub choose: Choose,
     /// The actions that run on the node before it is deleted, in order.
-    pub steps: Vec<Name>,
+    pub steps: Vec<MachineStep>,
     /// Which part of the work this step of a run does. Always the first in a stored action.
     pub part: RemovePart,
     /// Where the machine comes from. Only known in a run.
@@ -75,7 +74,7 @@ impl ActionContent for RemoveNodeAction {
         Duration::from_secs(900)
     }
 
-    fn inner_steps(&self) -> &[Name] {
+    fn inner_steps(&self) -> &[MachineStep] {
         &self.steps
     }
 
@@ -90,12 +89,10 @@ impl ActionContent for RemoveNodeAction {
         if let Choose::Lowest(counter) = &self.choose {
             references.add("/choose/lowest", Kind::Counter, counter);
         }
-        for (position, step) in self.steps.iter().enumerate() {
-            references.add(format!("/steps/{position}/action"), Kind::Action, step);
-        }
+        MachineStep::refer_all(&self.steps, references);
     }
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
-        errors.require(self.steps.len() <= INNER_STEPS_MAX, "/steps", "at most 16 steps");
+        MachineStep::check_all(&self.steps, errors);
     }
 }

@@ -4,13 +4,11 @@ use super::{Action, Fab, Spread};
 
 impl Spread {
     /// Whether nodes have to wait for the results of others.
-    #[doc(hidden)]
     pub fn is_rolling(&self) -> bool {
         self.canary > 0 || self.batch > 0 || self.health.is_some()
     }
 
     /// Whether it goes on after some failures, but not after all.
-    #[doc(hidden)]
     pub fn tolerates_failures(&self) -> bool {
         (1..100).contains(&self.max_failures_percent)
     }
@@ -21,14 +19,13 @@ impl Action {
     pub fn is_one_fab(&self) -> bool {
         let is_plain_project =
             || self.kind.in_project().is_some() && self.spread.parallelism == 0 && !self.spread.is_rolling();
-        self.kind.is_fabric() && self.kind.options().fab.map_or_else(is_plain_project, |fab| fab == Fab::One)
+        self.kind.is_fabric() && self.kind.fab().map_or_else(is_plain_project, |fab| fab == Fab::One)
     }
 
     /// The spread with which a `fab` for each node is as careful as one for all: the nodes take turns, and the first failure
     /// ends the step, unless the action says otherwise. `None` if its own will do.
-    #[doc(hidden)]
     pub fn careful_spread(&self) -> Option<Spread> {
-        let (fab, mut spread) = (self.kind.options().fab, self.spread.clone());
+        let (fab, mut spread) = (self.kind.fab(), self.spread.clone());
         if !self.kind.is_fabric() || fab == Some(Fab::One) {
             return None;
         }
@@ -48,7 +45,6 @@ impl Action {
     }
 
     /// A field that can't hold because one program serves all nodes, with what to do instead.
-    #[doc(hidden)]
     pub fn idle_field(&self) -> Option<(&'static str, &'static str)> {
         let field = self.field_between_nodes()?;
         match field {
@@ -58,7 +54,7 @@ impl Action {
             _ if self.kind.is_playbook() => {
                 Some((field, "Ansible goes from host to host by itself: write `serial` in the play"))
             }
-            _ if self.kind.options().fab == Some(Fab::One) => Some((
+            _ if self.kind.fab() == Some(Fab::One) => Some((
                 field,
                 "one `fab` for all hosts can't do this: with `fab: each`, the hosts take turns and the field holds",
             )),
@@ -67,12 +63,11 @@ impl Action {
     }
 
     /// Why it can't run without a target. `None` if its script may choose the hosts.
-    #[doc(hidden)]
     pub fn why_needs_target(&self) -> Option<String> {
         if !self.kind.is_fabric() && !self.kind.is_playbook() {
             return Some("only Fabric scripts and playbooks can choose their own hosts".to_string());
         }
-        let each = (self.kind.options().fab == Some(Fab::Each)).then_some("fab: each");
+        let each = (self.kind.fab() == Some(Fab::Each)).then_some("fab: each");
         let field = self.field_between_nodes().or(each)?;
         Some(format!("for `{field}`, the hosts must be known before the script begins"))
     }
@@ -98,20 +93,21 @@ impl Action {
 mod tests {
     use super::*;
     use crate::testing::{action, action_kinds};
-    use crate::{ActionKind, HostOptions, ProjectAction, Tool, Value};
+    use crate::{ActionKind, ProjectAction, Tool, Value};
 
     fn fabric(is_project: bool, fab: Option<Fab>, spread: Spread) -> Action {
         let kinds = action_kinds();
         let script =
             kinds.iter().find_map(|it| if let ActionKind::Fabric(it) = it { Some(it.clone()) } else { None });
         let (script, project) = (script.expect("an example"), kinds.iter().find_map(ActionKind::in_project));
+        let script = crate::FabricAction { fab, ..script };
         let kind = match project.filter(|_| is_project) {
             Some(it) => {
                 ActionKind::InProject(Box::new(ProjectAction { tool: Tool::Fabric(script), ..it.clone() }))
             }
             None => ActionKind::Fabric(script),
         };
-        Action { kind: kind.with_options(HostOptions { fab, ..HostOptions::default() }), spread, ..action() }
+        Action { kind, spread, ..action() }
     }
 
     #[test]

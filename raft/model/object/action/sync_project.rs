@@ -30,10 +30,6 @@ impl ActionContent for SyncProjectAction {
         Duration::from_secs(300)
     }
 
-    fn level(&self) -> u16 {
-        crate::level::PROJECTS
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(&format!("sync project {}", self.project));
     }

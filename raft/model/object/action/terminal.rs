@@ -23,6 +23,7 @@ impl TerminalAction {
             retry: Retry { attempts: 1, backoff: Duration::ZERO, on: Vec::new() },
             on_executor_loss: OnExecutorLoss::Fail,
             spread: Spread::default(),
+            ssh_profile: None,
             result: None,
             peer_labels: Default::default(),
             parameters: Vec::new(),

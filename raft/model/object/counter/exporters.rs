@@ -18,13 +18,11 @@ pub struct LinuxCounter {
 
 impl LinuxCounter {
     /// Its further settings.
-    #[doc(hidden)]
     pub fn options(&self) -> &LinuxOptions {
         &self.filter.linux
     }
 
     /// The same counter with these further settings.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_options(mut self, options: LinuxOptions) -> LinuxCounter {
         *self.filter.linux = options;
@@ -85,13 +83,11 @@ impl ScrapeCounter {
     pub const HOST: &str = "{host}";
 
     /// Its further settings.
-    #[doc(hidden)]
     pub fn options(&self) -> &ScrapeOptions {
         &self.filter.scrape
     }
 
     /// The same counter with these further settings.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_options(mut self, options: ScrapeOptions) -> ScrapeCounter {
         *self.filter.scrape = options;

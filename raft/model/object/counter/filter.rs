@@ -38,14 +38,12 @@ impl MetricFilter {
     }
 
     /// The same filter, with these rules for the series that it accepts.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_relabelling(self, relabelling: Relabelling) -> MetricFilter {
         MetricFilter { relabelling, ..self }
     }
 
     /// The rules for the series that it accepts.
-    #[doc(hidden)]
     pub fn relabelling(&self) -> &Relabelling {
         &self.relabelling
     }

@@ -12,7 +12,6 @@ const PATTERNS_MAX: usize = 200;
 const PATTERN_BYTES_MAX: usize = 4096;
 
 /// Reads what every JVM and Tomcat have, and further MBeans by rules.
-#[doc(hidden)]
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct JvmCounter {
@@ -33,7 +32,6 @@ pub struct JvmCounter {
 }
 
 /// One of the `rules` of the JMX exporter. In its texts, `$1` stands for a group of the pattern.
-#[doc(hidden)]
 #[stored(fields = 9)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct JvmRule {
@@ -58,7 +56,6 @@ pub struct JvmRule {
 }
 
 /// The type of the metric that a rule yields.
-#[doc(hidden)]
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum JvmRuleType {

@@ -72,7 +72,6 @@ impl Counter {
     }
 
     /// Whether it may have series of a whole cluster at this feature level.
-    #[doc(hidden)]
     pub fn has_cluster_series(&self, level: u16) -> bool {
         self.is_read_on_clusters()
             || matches!(self.source, CounterSource::Record(_))
@@ -188,7 +187,6 @@ pub enum ClusterSelector {
 
 impl ClusterSelector {
     /// `None` for all clusters.
-    #[doc(hidden)]
     pub fn name(&self) -> Option<&Name> {
         match self {
             ClusterSelector::All => None,
@@ -232,11 +230,9 @@ pub enum CounterSource {
     Peers(MetricFilter),
     /// The metrics of each JVM of the node, under the names of Prometheus's JMX exporter.
     #[since(SERVICES)]
-    #[doc(hidden)]
     Jvm(Box<JvmCounter>),
     /// A recording rule.
     #[since(ALERTS)]
-    #[doc(hidden)]
     Record(Box<RecordCounter>),
 }
 

@@ -11,7 +11,6 @@ const NAMES_MAX: usize = 100;
 const HEADERS_MAX: usize = 32;
 
 /// What a counter of type `linux` reads besides its groups, and what it leaves out.
-#[doc(hidden)]
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct LinuxOptions {
@@ -84,7 +83,6 @@ fn check_names(
 }
 
 /// How a counter of type `scrape` asks, and what it makes of the answer.
-#[doc(hidden)]
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct ScrapeOptions {

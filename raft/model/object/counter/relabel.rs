@@ -16,7 +16,6 @@ const REGEX_BYTES_MAX: usize = 16 << 10;
 const LABELS_BYTES_MAX: usize = 16 << 10;
 
 /// Rules that are applied one after the other.
-#[doc(hidden)]
 #[stored(fields = 1)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Relabelling {
@@ -26,7 +25,6 @@ pub struct Relabelling {
 }
 
 /// One of Prometheus's `metric_relabel_configs`.
-#[doc(hidden)]
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Relabel {
@@ -47,7 +45,6 @@ pub struct Relabel {
 }
 
 /// What a [`Relabel`] does.
-#[doc(hidden)]
 #[allow(missing_docs, reason = "they are Prometheus's")]
 #[stored(variants = 11)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use super::super::config::Draft;
 use super::{receivers, steps};
 use rscaler_model::{
-    Action, Aggregate, Argument, Credential, Job, Kind, Name, Spec, Step, Target, ValidationErrors,
+    Action, Aggregate, Argument, Credential, Job, JobCall, Kind, Name, Spec, Target, ValidationErrors,
 };
 
 pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors) {
@@ -52,25 +52,25 @@ pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors)
 
 /// Checks a trigger or a schedule, if it names a job.
 pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut ValidationErrors) {
-    let (own, clusters, has_node): (&[Step], Vec<Option<&Name>>, bool) = match (spec, spec.trigger()) {
-        (Spec::Schedule(schedule), _) => {
-            (&schedule.steps, Vec::from_iter(schedule.cluster.as_ref().map(Some)), false)
+    let (call, clusters, has_node): (_, Vec<Option<&Name>>, bool) = match spec {
+        Spec::Schedule(schedule) => {
+            (&schedule.job, Vec::from_iter(schedule.cluster.as_ref().map(Some)), false)
         }
-        (_, Some(trigger)) => {
-            let has_node = trigger.conditions.is_none_or(|it| it.aggregate == Aggregate::Each);
-            (trigger.steps, trigger.clusters().collect(), has_node)
+        Spec::Trigger(trigger) => {
+            let has_node = trigger.conditions().is_none_or(|it| it.aggregate == Aggregate::Each);
+            (&trigger.job, trigger.clusters().collect(), has_node)
         }
         _ => return,
     };
-    let Some(Step { action: name, options, .. }) = Step::naming_job(own) else { return };
+    let Some(JobCall { name, with }) = call else { return };
     let Some(job) = draft.spec(Kind::Job, name).and_then(Spec::get::<Job>) else { return };
     let known = errors.found.len();
-    job.check_values(&options.with, errors);
+    job.check_values(with, errors);
     let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
-    errors.require(!options.with.values().any(is_sealed), "/with", "write `{secret: NAME}`");
+    errors.require(!with.values().any(is_sealed), "/with", "write `{secret: NAME}`");
     if errors.found.len() == known {
         let mut of_steps = ValidationErrors::default();
-        let steps = job.steps_with(&options.with, |name| draft.spec(Kind::Action, name)?.get());
+        let steps = job.steps_with(with, |name| draft.spec(Kind::Action, name)?.get());
         steps::check(draft, &steps, &[], &mut of_steps);
         let of_values = of_steps.found.into_iter().filter(|(pointer, _)| pointer.contains("/with"));
         errors.found.extend(of_values.map(|(_, detail)| ("/with".to_string(), detail)));
@@ -84,7 +84,7 @@ pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut Validation
             errors.require(!clusters.is_empty() || !uses(Target::needs_run_cluster), "/cluster", &detail);
         }
         // A trigger may well watch one cluster and repair another.
-        Some(_) if spec.trigger().is_some() && !uses(Target::needs_run_node) => {}
+        Some(_) if spec.kind() == Kind::Trigger && !uses(Target::needs_run_node) => {}
         Some(cluster) => {
             let detail = format!("job `{name}` acts only on cluster `{cluster}`");
             errors.require(clusters.iter().all(|it| *it == Some(cluster)), "/job", &detail);

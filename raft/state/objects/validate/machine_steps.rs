@@ -3,20 +3,19 @@ use rscaler_model::{Action, Argument, Credential, Kind, Parameter, Spec, Validat
 
 /// Checks the steps of actions that deploy or remove nodes: their values, and that they don't deploy or remove others.
 pub(super) fn check(draft: &Draft<'_>, action: &Action, errors: &mut ValidationErrors) {
-    for (position, (step, options)) in action.kind.inner().enumerate() {
-        let Some(Spec::Action(inner)) = draft.spec(Kind::Action, step) else { continue };
+    for (position, step) in action.kind.content().inner_steps().iter().enumerate() {
+        let Some(Spec::Action(inner)) = draft.spec(Kind::Action, &step.action) else { continue };
         let detail = "such an action can't be a step here: it deploys or removes a node itself";
         errors.require(!inner.kind.changes_nodes(), &format!("/steps/{position}/action"), detail);
         // The other parameters get their values when it is run.
-        let given: Vec<_> =
-            inner.parameters.iter().filter(|it| options.with.contains_key(&it.name)).collect();
+        let given: Vec<_> = inner.parameters.iter().filter(|it| step.with.contains_key(&it.name)).collect();
         let at = format!("/steps/{position}/with");
-        match options.with.keys().find(|name| given.iter().all(|it| it.name != **name)) {
+        match step.with.keys().find(|name| given.iter().all(|it| it.name != **name)) {
             Some(name) => errors
                 .fail(&at, Parameter::unknown_to(Kind::Action, &Vec::from_iter(&inner.parameters), name)),
-            None => Parameter::check_arguments(&given, &options.with, &at, errors),
+            None => Parameter::check_arguments(&given, &step.with, &at, errors),
         }
         let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
-        errors.require(!options.with.values().any(is_sealed), &at, "write `{secret: NAME}`");
+        errors.require(!step.with.values().any(is_sealed), &at, "write `{secret: NAME}`");
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::super::config::Draft;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, ActionKind, Kind, Name, Notification, Notify, PlaneSettings, Preset, Spec, ValidationErrors,
+    Action, ActionKind, Kind, Name, Notification, Notify, Preset, Settings, Spec, Trigger, ValidationErrors,
 };
 
 /// Checks the list of actions at `pointer`.
@@ -44,7 +44,7 @@ pub(super) fn check_trigger(draft: &Draft<'_>, name: &Name, notify: &Notify, err
             return errors.fail("/depends_on", "at most 64 triggers, with those that they depend on");
         }
         if let (true, Some(other)) =
-            (seen.insert(other), draft.spec(Kind::Trigger, other).and_then(Spec::trigger))
+            (seen.insert(other), draft.spec(Kind::Trigger, other).and_then(Spec::get::<Trigger>))
         {
             next.extend(&other.notify.depends_on);
         }
@@ -67,7 +67,7 @@ pub(crate) fn check_default(draft: &Draft<'_>) -> Result<(), Rejection> {
 /// Checks the settings `routes` and `heartbeat`.
 pub(crate) fn check_routes<'a>(
     find: impl Fn(&Name) -> Option<&'a Spec>,
-    settings: &PlaneSettings,
+    settings: &Settings,
     errors: &mut ValidationErrors,
 ) {
     let kind_of = |name: &Name| Some(&find(name)?.get::<Action>()?.kind);

@@ -1,30 +1,23 @@
 use super::super::config::Draft;
 use super::why_unreadable;
-use rscaler_model::{
-    Action, ActionKind, ExtendedPolicy, Kind, Name, PolicyOptions, ScalingPolicy, Spec, ValidationErrors,
-};
+use rscaler_model::{Action, ActionKind, Kind, Name, ScalingPolicy, Spec, ValidationErrors};
 
 /// Checks a scaling policy together with its actions and counters, and with the policies of other clusters.
-pub(super) fn check(
-    draft: &Draft<'_>,
-    name: &Name,
-    (policy, options): (&ScalingPolicy, &PolicyOptions),
-    errors: &mut ValidationErrors,
-) {
+pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
     let is_kind = |action: &Name, fits: fn(&Action) -> bool| match draft.spec(Kind::Action, action) {
         Some(Spec::Action(action)) => fits(action),
         _ => true,
     };
-    let deploys = is_kind(&policy.deploy, |action| matches!(action.kind.plain(), ActionKind::DeployNode(_)));
+    let deploys = is_kind(&policy.deploy, |action| matches!(action.kind, ActionKind::DeployNode(_)));
     errors.require(deploys, "/deploy", "this action has another type: name one of type deploy-node");
     if let Some(remove) = &policy.remove {
-        let removes = is_kind(remove, |action| matches!(action.kind.plain(), ActionKind::RemoveNode(_)));
+        let removes = is_kind(remove, |action| matches!(action.kind, ActionKind::RemoveNode(_)));
         errors.require(removes, "/remove", "this action has another type: name one of type remove-node");
     }
-    check_parameters(draft, (policy, options), errors);
+    check_parameters(draft, policy, errors);
     for (position, rule) in policy.rules.iter().enumerate() {
-        if let Some(measure) = rule.measure().filter(|_| options.of_rule(position).is_none())
-            && let Some(why) = why_unreadable(draft, &measure.counter, &policy.cluster)
+        if let Some(counter) = rule.measure().and_then(|measure| measure.source.counter())
+            && let Some(why) = why_unreadable(draft, counter, &policy.cluster)
         {
             errors.fail(&format!("/rules/{position}/counter"), why);
         }
@@ -42,14 +35,10 @@ pub(super) fn check(
 }
 
 /// Checks that the actions of a policy have the values that they need.
-pub(super) fn check_parameters(
-    draft: &Draft<'_>,
-    (policy, options): (&ScalingPolicy, &PolicyOptions),
-    errors: &mut ValidationErrors,
-) {
-    ExtendedPolicy::check_balancers(errors, |errors| {
-        super::steps::check(draft, &options.balancers, &[], errors);
-        for (position, step) in options.balancers.iter().enumerate() {
+pub(super) fn check_parameters(draft: &Draft<'_>, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
+    ScalingPolicy::check_balancers(errors, |errors| {
+        super::steps::check(draft, &policy.balancers, &[], errors);
+        for (position, step) in policy.balancers.iter().enumerate() {
             let action = draft.spec(Kind::Action, &step.action).and_then(Spec::get::<Action>);
             let detail = "this action adds or removes a node, which would change the members again";
             errors.require(

@@ -58,11 +58,7 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
 pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
     let asked = |spec: Option<&Spec>| {
         let action = spec?.get::<Action>()?;
-        Some((
-            action.parameters.clone(),
-            action.kind.content().inner_steps().to_vec(),
-            action.kind.options().inner.clone(),
-        ))
+        Some((action.parameters.clone(), action.kind.content().inner_steps().to_vec()))
     };
     let has_changed = |(kind, name): &&(Kind, Name)| {
         let before = asked(draft.state().spec(*kind, name));
@@ -77,30 +73,27 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
     let is_changed = |name: &Name| {
         let action = draft.spec(Kind::Action, name).and_then(Spec::get::<Action>);
         let inner = action.map_or(&[][..], |action| action.kind.content().inner_steps());
-        inner.iter().chain([name]).any(|name| changed.contains(&name))
+        inner.iter().map(|step| &step.action).chain([name]).any(|name| changed.contains(&name))
     };
     let users = [Kind::Job, Kind::Trigger, Kind::Schedule, Kind::ScalingPolicy]
         .into_iter()
         .flat_map(|kind| draft.of_kind(kind));
     for (name, object) in users {
         let mut errors = ValidationErrors::default();
-        let steps = match &object.spec {
-            spec if let Some(trigger) = spec.trigger() => trigger.steps,
-            Spec::Schedule(schedule) => &schedule.steps,
-            Spec::Job(job) => &job.steps,
-            spec if let Some(policy) = spec.policy().filter(|_| !changed.is_empty()) => {
+        if let Spec::ScalingPolicy(policy) = &object.spec {
+            if !changed.is_empty() {
                 super::scaling_policy::check_parameters(draft, policy, &mut errors);
-                &[]
             }
-            _ => continue,
-        };
-        match (&object.spec, Step::naming_job(steps)) {
-            (spec, Some(call)) if is_changed_job(&call.action) || !changed.is_empty() => {
-                super::job::check_call(draft, spec, &mut errors);
+        } else {
+            let (steps, call) = object.spec.steps();
+            match (&object.spec, call) {
+                (spec, Some(call)) if is_changed_job(&call.name) || !changed.is_empty() => {
+                    super::job::check_call(draft, spec, &mut errors);
+                }
+                _ if !steps.iter().any(|step| is_changed(&step.action)) => {}
+                (Spec::Job(job), _) => super::job::check(draft, job, &mut errors),
+                _ => check(draft, steps, &[], &mut errors),
             }
-            _ if !steps.iter().any(|step| is_changed(&step.action)) => {}
-            (Spec::Job(job), _) => super::job::check(draft, job, &mut errors),
-            _ => check(draft, steps, &[], &mut errors),
         }
         if let Some((pointer, detail)) = errors.found.first() {
             let kind = object.spec.kind();

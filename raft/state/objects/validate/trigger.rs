@@ -1,10 +1,10 @@
 use super::super::config::Draft;
 use crate::triggers::own_health;
 use rscaler_model::level::BARE_TRIGGERS;
-use rscaler_model::{Aggregate, Kind, Name, Spec, Trigger, TriggerView, ValidationErrors};
+use rscaler_model::{Aggregate, Conditions, Kind, Name, Spec, Step, Trigger, ValidationErrors};
 
 /// Checks the conditions and steps of a trigger, together with their counters and actions.
-pub(super) fn check(draft: &Draft<'_>, name: &Name, trigger: TriggerView<'_>, errors: &mut ValidationErrors) {
+pub(super) fn check(draft: &Draft<'_>, name: &Name, trigger: &Trigger, errors: &mut ValidationErrors) {
     let state = draft.state();
     let is_taken = state.has_series_alerts() && own_health::trigger(name).is_some();
     errors.require(
@@ -12,18 +12,23 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, trigger: TriggerView<'_>, er
         "/name",
         "a built-in trigger has this name",
     );
-    if let Some(trigger) = trigger.conditions {
-        check_conditions(draft, trigger, errors);
+    if let Some(conditions) = trigger.conditions() {
+        check_conditions(draft, conditions, &trigger.steps, errors);
     }
-    super::steps::check(draft, trigger.steps, &[], errors);
+    super::steps::check(draft, &trigger.steps, &[], errors);
 }
 
-fn check_conditions(draft: &Draft<'_>, trigger: &Trigger, errors: &mut ValidationErrors) {
+fn check_conditions(
+    draft: &Draft<'_>,
+    conditions: &Conditions,
+    steps: &[Step],
+    errors: &mut ValidationErrors,
+) {
     // As long as an older peer applies the same entry, all must refuse it as that one does, with the errors in the same order.
     if draft.state().check_level(BARE_TRIGGERS).is_ok() {
         errors.found.retain(|(_, detail)| detail != Trigger::STEPS_NEEDED);
     }
-    for (position, condition) in trigger.conditions.iter().enumerate() {
+    for (position, condition) in conditions.when.iter().enumerate() {
         let pointer = |field: &str| format!("/when/{position}/{field}");
         errors.require(condition.threshold.is_finite(), &pointer("threshold"), "a finite number");
         errors.require(condition.recover.is_none_or(f64::is_finite), &pointer("recover"), "a finite number");
@@ -40,13 +45,13 @@ fn check_conditions(draft: &Draft<'_>, trigger: &Trigger, errors: &mut Validatio
                 ),
             );
         }
-        if let Some(why) = why_unreadable(draft, &condition.counter, &trigger.cluster) {
+        if let Some(why) = why_unreadable(draft, &condition.counter, &conditions.cluster) {
             errors.fail(&pointer("counter"), why);
         }
     }
-    for (position, step) in trigger.steps.iter().enumerate() {
+    for (position, step) in steps.iter().enumerate() {
         let pointer = format!("/steps/{position}/target");
-        let over_cluster = trigger.aggregate != Aggregate::Each;
+        let over_cluster = conditions.aggregate != Aggregate::Each;
         if step.target.needs_run_node() && over_cluster {
             errors.fail(
                 &pointer,

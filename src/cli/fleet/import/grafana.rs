@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use rscaler_client::Client;
 use rscaler_grafana::BYTES_MAX;
-use rscaler_types::{Dashboard, Extended, GrafanaImport, JobOffer, Kind, Name, SampleCheck};
+use rscaler_types::{Dashboard, GrafanaImport, JobOffer, Kind, Name};
 use serde_json::{Value, json};
 
 use super::documents::{Import, Titles};
@@ -20,7 +20,7 @@ const TITLES: Titles = Titles { commands: "", differences: "Check this:" };
 /// The import works without a peer, so it waits little longer than a peer tries the queries.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-type Converted = Extended<GrafanaImport, SampleCheck>;
+type Converted = GrafanaImport;
 
 /// Options of `import grafana`.
 #[derive(Args, Debug)]
@@ -66,8 +66,8 @@ pub(super) async fn run(
             Some(converted) => converted,
             None => rscaler_grafana::convert(&source, &args.jobs, None).map_err(failed)?,
         };
-        let GrafanaImport { mut dashboard, left_out, .. } = converted.base;
-        let SampleCheck { jobs, without_samples } = converted.later;
+        let GrafanaImport { mut dashboard, left_out, .. } = converted;
+        let GrafanaImport { jobs, without_samples, .. } = converted;
         let name = import.name(
             Kind::Dashboard,
             &args.name.as_ref().map_or_else(|| field(&dashboard, "name"), Name::to_string),

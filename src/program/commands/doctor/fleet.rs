@@ -44,9 +44,9 @@ async fn check_scaling(client: &Client) -> Result<Vec<Finding>, Error> {
     let mut findings = Vec::new();
     for policy in client.list::<Value>(Kind::ScalingPolicy, None, ITEMS_MAX).await? {
         let cluster = field(&policy, "cluster");
-        let scaling = client.scaling_document(&cluster).await?;
-        let failure = scaling.base.failed_run.map(|run| format!("Its last new machine failed in run {run}."));
-        for warning in scaling.later.warnings.into_iter().chain(failure) {
+        let scaling = client.scaling(&cluster).await?;
+        let failure = scaling.failed_run.map(|run| format!("Its last new machine failed in run {run}."));
+        for warning in scaling.warnings.into_iter().chain(failure) {
             let advice = format!("see `rscaler scale explain {cluster}`");
             findings.push(Finding::warning("scaling", format!("cluster {cluster}: {warning}"), &advice));
         }
@@ -133,9 +133,9 @@ async fn check_triggers(client: &Client) -> Result<Vec<Finding>, Error> {
             advice,
         ));
     }
-    let statuses = client.trigger_statuses().await?;
+    let statuses = client.trigger_states().await?;
     let blind: Vec<String> =
-        statuses.iter().filter(|it| it.problem.is_some()).map(|it| it.state.trigger.to_string()).collect();
+        statuses.iter().filter(|it| it.problem.is_some()).map(|it| it.trigger.to_string()).collect();
     if !blind.is_empty() {
         let message =
             format!("the expressions of these triggers fail, or match no stored series: {}", some_of(&blind));
@@ -259,7 +259,7 @@ async fn check_need_for_python(client: &Client, abilities: Abilities) -> Result<
 
 /// A restored backup brings these along, and the person who restores it may not know.
 async fn check_coming_deletions(client: &Client) -> Result<Vec<Finding>, Error> {
-    let (_, warnings) = client.all_settings().await?;
+    let (_, warnings) = client.settings_with_warnings().await?;
     let advice = "if that is a mistake, correct it with `rscaler settings set`";
     Ok(warnings.into_iter().map(|warning| Finding::warning("disks", warning, advice)).collect())
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rscaler_raft::engine::identity::is_taken;
+use rscaler_replication::engine::identity::is_taken;
 use rscaler_types::DiagnosisFinding as Finding;
 
 use crate::commands::setup::{DATA_LOST, MARK_FILE, SETTINGS_FILE, service};

@@ -6,8 +6,8 @@ use std::time::Duration;
 use base64::Engine as _;
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
-use rscaler_api::server::{Certificate, Issuer};
 use rscaler_client::{Client, Error, Trust};
+use rscaler_server::server::{Certificate, Issuer};
 use rscaler_types::{Diagnosis, DiagnosisFinding as Finding, Peer, PeerRole};
 use tokio::time::timeout;
 

@@ -24,7 +24,7 @@ use clap::Args;
 use rand::distr::{Alphanumeric, SampleString};
 use rscaler_client::{Client, Error};
 use rscaler_model::secrets::join_token::JoinToken;
-use rscaler_raft::engine::identity::is_taken;
+use rscaler_replication::engine::identity::is_taken;
 use rscaler_types::Kind;
 use rscaler_util::durable;
 use serde_json::{Value, json};

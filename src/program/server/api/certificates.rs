@@ -13,8 +13,8 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use rscaler_api::server::{Authority, Certificate, Issuer, server_config};
 use rscaler_model::secrets::Keyring;
+use rscaler_server::server::{Authority, Certificate, Issuer, server_config};
 use rscaler_util::durable;
 use tracing::{info, warn};
 

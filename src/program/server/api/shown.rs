@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use parking_lot::RwLock;
-use rscaler_api::server::server_config;
 use rscaler_model::secrets::Keyring;
+use rscaler_server::server::server_config;
 use rustls::ServerConfig;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;

@@ -32,7 +32,7 @@ fn one_line(text: &str) -> String {
 
 #[test]
 fn the_reference_is_up_to_date() {
-    let api = serde_json::to_value(rscaler_api::openapi::describe()).unwrap();
+    let api = serde_json::to_value(rscaler_server::openapi::describe()).unwrap();
     let pages = [
         ("api.md", api::page(&api)),
         ("commands.md", commands::page()),

@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| rscaler_api::fuzz::run("documents", data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| rscaler_server::fuzz::run("documents", data));

@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| rscaler_raft::fuzz::run("log_records", data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| rscaler_replication::fuzz::run("log_records", data));

@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| rscaler_raft::fuzz::run("segments", data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| rscaler_replication::fuzz::run("segments", data));

@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| rscaler_raft::fuzz::run("state_rows", data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| rscaler_replication::fuzz::run("state_rows", data));

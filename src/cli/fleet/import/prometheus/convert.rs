@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use rscaler_types::{Counter, Kind, Name, Span, TriggerDocument};
+use rscaler_types::{Counter, Kind, Name, Span, Trigger};
 use serde_json::{Value, json};
 
 use super::RulesArgs;
@@ -103,7 +103,7 @@ impl Converter<'_> {
             fields.extend(own);
         }
         match kind {
-            Kind::Trigger => self.import.add_as::<TriggerDocument>(&name, fields)?,
+            Kind::Trigger => self.import.add_as::<Trigger>(&name, fields)?,
             _ => self.import.add_as::<Counter>(&name, fields)?,
         }
         Ok(notes)

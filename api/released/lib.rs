@@ -1,0 +1,20 @@
+//! The Rust items that releases have offered as `rscaler-api`, under all their paths. The program does not use this crate.
+#![allow(missing_docs, deprecated, reason = "the items are described where they come from")]
+
+pub mod client;
+pub mod context;
+mod convert;
+pub mod documents;
+pub mod project_archive;
+pub mod types;
+
+pub mod error {
+    pub use rscaler_types::Problem;
+}
+
+pub use context::Context;
+pub use rscaler_access::may_operate;
+#[cfg(feature = "fuzz")]
+pub use rscaler_server::fuzz;
+pub use rscaler_server::{hash_password, metrics, node_access, openapi, server};
+pub use types::{Problem, cron};

@@ -1,0 +1,37 @@
+//! The HTTP API of rscaler.
+//!
+//! Request handlers read the replicated state or submit commands to it. They never run anything on hosts, and they make
+//! no decisions. What they have access to is in [`context`]. The request and response bodies of `rscaler-types` are separate
+//! from the replicated types, so that each can change without the other. Start reading at `routes`, which lists every
+//! endpoint. A request goes from `server` to `routes::endpoint` (authentication, role, consistency) and from there to
+//! its handler.
+
+pub mod context;
+#[cfg(any(test, feature = "fuzz"))]
+#[doc(hidden)]
+pub mod fuzz;
+pub mod metrics;
+pub mod node_access;
+pub mod server;
+
+mod auth;
+mod blocking;
+mod changes;
+mod failed_logins;
+mod limits;
+mod oidc;
+mod proxy;
+mod puts;
+mod query;
+mod refusals;
+mod request;
+mod routes;
+mod sample_usage;
+mod sync_stream;
+mod upgrade;
+
+pub use context::Context;
+pub use routes::fleet::scaling_explanation::explain_scaling;
+#[allow(deprecated)]
+pub use routes::hash_password;
+pub use routes::openapi;

@@ -1,0 +1,165 @@
+//! What a reverse proxy says about a request: whose it is, and under which path the proxy offers this API.
+
+use std::net::{IpAddr, SocketAddr};
+use std::str::FromStr;
+use std::sync::Arc;
+
+use ipnet::IpNet;
+use rscaler_types::Problem;
+use warp::http::{HeaderMap, HeaderValue, Uri, header};
+
+const FORWARDED_FOR: &str = "x-forwarded-for";
+const FORWARDED_PREFIX: &str = "x-forwarded-prefix";
+const PREFIX_BYTES_MAX: usize = 200;
+
+/// The proxies whose header `X-Forwarded-For` is believed.
+#[derive(Clone, Debug, Default)]
+pub struct TrustedProxies(Arc<[IpNet]>);
+
+impl FromStr for TrustedProxies {
+    type Err = String;
+
+    /// Reads addresses and networks, separated by commas.
+    fn from_str(text: &str) -> Result<TrustedProxies, String> {
+        let network = |word: &str| {
+            let network = word.parse().or_else(|_| word.parse::<IpAddr>().map(IpNet::from));
+            match network {
+                Ok(network) if network.prefix_len() > 0 => Ok(network),
+                Ok(_) => {
+                    Err(format!("with `{word}`, every client could claim any address: name the proxies"))
+                }
+                Err(_) => Err(format!("`{word}` is neither an address nor a network such as 10.0.0.0/24")),
+            }
+        };
+        text.split(',').map(str::trim).map(network).collect::<Result<_, _>>().map(TrustedProxies)
+    }
+}
+
+impl TrustedProxies {
+    pub(crate) fn contains(&self, address: IpAddr) -> bool {
+        self.0.iter().any(|network| network.contains(&address.to_canonical()))
+    }
+
+    /// The last hop that is no trusted proxy. What the header says before that may be the client's invention.
+    pub(crate) fn client_address(&self, connected: SocketAddr, headers: &HeaderMap) -> SocketAddr {
+        let lines = headers.get_all(FORWARDED_FOR).into_iter().rev();
+        let hops = lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','));
+        let mut hops = hops.map(<[u8]>::trim_ascii).filter(|hop| !hop.is_empty()).map(parse_hop);
+        let mut client = connected;
+        while self.contains(client.ip())
+            && let Some(Some(earlier)) = hops.next()
+        {
+            client = earlier;
+        }
+        client
+    }
+}
+
+/// Some load balancers add the client's port.
+fn parse_hop(hop: &[u8]) -> Option<SocketAddr> {
+    let hop = str::from_utf8(hop).ok()?;
+    hop.parse().ok().or_else(|| Some(SocketAddr::new(hop.trim_matches(['[', ']']).parse().ok()?, 0)))
+}
+
+/// The sub-path under which the client sees this API, such as `/rscaler`; empty if there is none.
+///
+/// Anybody may name it, because it changes only the answer to that very request.
+pub(crate) fn base_path(headers: &HeaderMap) -> &str {
+    checked_base_path(headers).unwrap_or_default()
+}
+
+/// The path is written into pages and cookies, so it may have no character that means something there.
+pub(crate) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
+    let Some(value) = headers.get(FORWARDED_PREFIX) else { return Ok("") };
+    if headers.get_all(FORWARDED_PREFIX).iter().any(|other| other != value) {
+        return Err(Problem::malformed(
+            "X-Forwarded-Prefix came twice: let one proxy name the whole sub-path",
+        ));
+    }
+    let is_segment = |segment: &str| {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._~".contains(c);
+        !["", ".", ".."].contains(&segment) && segment.chars().all(is_plain)
+    };
+    let is_path = |path: &&str| {
+        let mut segments = path.split('/');
+        path.len() <= PREFIX_BYTES_MAX && segments.next() == Some("") && segments.all(is_segment)
+    };
+    let path = value.to_str().ok().map(|path| path.strip_suffix('/').unwrap_or(path));
+    path.filter(is_path).ok_or_else(|| {
+        Problem::malformed(
+            "X-Forwarded-Prefix must be a path such as /rscaler, made of letters, digits and - . _ ~",
+        )
+    })
+}
+
+/// The address without the base path. `None` if it has none, because the proxy has removed it.
+pub(crate) fn strip_base_path(uri: &Uri, base: &str) -> Option<Uri> {
+    let rest = uri.path_and_query()?.as_str().strip_prefix(base).filter(|_| !base.is_empty())?;
+    match rest.as_bytes().first() {
+        Some(b'/') => rest.parse().ok(),
+        Some(b'?') | None => format!("/{rest}").parse().ok(),
+        Some(_) => None,
+    }
+}
+
+/// Makes the header `Location` of an answer lead through the proxy.
+pub(crate) fn rebase_location(headers: &mut HeaderMap, base: &str) {
+    if let Some(location) = headers.get_mut(header::LOCATION)
+        && location.as_bytes().starts_with(b"/")
+        && let Ok(rebased) = HeaderValue::from_bytes(&[base.as_bytes(), location.as_bytes()].concat())
+    {
+        *location = rebased;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    fn headers(name: &'static str, lines: &[&str]) -> HeaderMap {
+        lines.iter().map(|line| (name.parse().unwrap(), line.parse().unwrap())).collect()
+    }
+
+    #[test]
+    fn only_the_hops_that_trusted_proxies_name_are_believed() {
+        let proxies: TrustedProxies = "10.0.0.1, 10.1.0.0/24".parse().unwrap();
+        for (connected, lines, client) in [
+            ("10.0.0.1:1", &["192.0.2.7"][..], "192.0.2.7"),
+            ("[::ffff:10.0.0.1]:1", &["2001:db8::7"], "2001:db8::7"),
+            ("10.0.0.1:1", &["198.51.100.1, 192.0.2.7:4711, 10.1.0.9"], "192.0.2.7"),
+            ("10.0.0.1:1", &["198.51.100.1", "192.0.2.7"], "192.0.2.7"),
+            ("10.0.0.1:1", &["192.0.2.7, unknown"], "10.0.0.1"),
+            ("10.0.0.1:1", &["[2001:db8::7],"], "2001:db8::7"),
+            ("10.0.0.1:1", &[], "10.0.0.1"),
+            ("10.0.0.2:1", &["192.0.2.7"], "10.0.0.2"),
+        ] {
+            let found = proxies.client_address(connected.parse().unwrap(), &headers(FORWARDED_FOR, lines));
+            assert_eq!(found.ip().to_string(), client, "{lines:?}");
+        }
+    }
+
+    #[test]
+    fn proxies_are_named_by_address_and_are_never_everybody() {
+        for wrong in ["proxy.example.org", "10.0.0.1:443", "0.0.0.0/0", "::/0", "10.0.0.1,"] {
+            assert!(wrong.parse::<TrustedProxies>().is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_base_path_is_plain() {
+        let read = |text| checked_base_path(&headers(FORWARDED_PREFIX, &[text])).ok().map(str::to_string);
+        assert_eq!(["/ops/rscaler/", "/", ""].map(|it| read(it).unwrap()), ["/ops/rscaler", "", ""]);
+        assert!(checked_base_path(&headers(FORWARDED_PREFIX, &["/ops", "/rscaler"])).is_err());
+        for wrong in ["rscaler", "//example.org", "/a/../b", "/a\"b", "/a;b", "https://example.org/a"] {
+            assert_eq!(read(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn only_whole_segments_are_stripped() {
+        let strip = |uri: &str| strip_base_path(&uri.parse().unwrap(), "/ops").map(|uri| uri.to_string());
+        assert_eq!(["/ops/a%2Fb?c", "/ops", "/ops?c"].map(|it| strip(it).unwrap()), ["/a%2Fb?c", "/", "/?c"]);
+        assert_eq!(["/opsx", "/api/v1"].map(strip), [None, None]);
+    }
+}

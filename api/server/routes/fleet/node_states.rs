@@ -1,0 +1,123 @@
+//! The health of all nodes, judged by the last reading of each of their counters.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name};
+use rscaler_state::State;
+
+use super::nodes::newest_sample;
+use crate::request::Request;
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+use crate::routes::resources::cursor;
+use rscaler_access::Access;
+use rscaler_types::{CheckFailure, List, NodeState, PluginAlert};
+
+/// Successful readings are reported at least this often.
+const REPORTED_WITHIN: Duration = Duration::from_secs(90);
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get(
+            "/api/v1/node-states",
+            Access::VIEWER.somewhere(),
+            "Lists the health of all hosts",
+            states,
+        )
+        .describe("For all details of a host, see `GET /api/v1/nodes/{name}/checks`.")
+        .pages()
+        .query("cluster", "Only hosts of this cluster.")
+        .query("node", "Only this host.")
+        .answers::<List<NodeState>>(200, "Sorted by name."),
+    ]
+}
+
+async fn states(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let limit = query.limit()?;
+    let after = cursor::<Name>(&mut query)?;
+    let cluster = query.value::<Name>("cluster")?;
+    let node = query.value::<Name>("node")?;
+    query.finish()?;
+    let caller = request.caller()?;
+    let names: Vec<Name> = request.ctx.handle().read(|state| {
+        let nodes = state.objects_of(Kind::Node).map(|(name, _)| name);
+        let nodes = nodes.filter(|name| after.as_ref().is_none_or(|after| *name > after));
+        let is_of = |name: &Name, cluster: &Name| state.node(name).is_some_and(|one| one.cluster == *cluster);
+        nodes
+            .filter(|name| node.as_ref().is_none_or(|node| *name == node))
+            .filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster)))
+            .filter(|name| caller.sees_node(state, name))
+            .take(limit + 1)
+            .cloned()
+            .collect()
+    });
+    // Locks the state for each node separately, because the state cannot change while it is locked.
+    let items = names.into_iter().filter_map(|name| request.ctx.handle().read(|state| stand(state, name)));
+    reply::page(items.collect(), limit, |last| last.node.to_string())
+}
+
+fn stand(state: &State, name: Name) -> Option<NodeState> {
+    let node = state.node(&name)?;
+    let now = state.clock().wall;
+    let checks: Vec<&CheckStatus> = state.checks_of(&name).map(|(_, status)| &**status).collect();
+    let failures: Vec<CheckFailure> =
+        checks.iter().filter_map(|status| CheckFailure::of(status, now)).collect();
+    let refused = failures.iter().find(|failure| failure.is_of_host());
+    let alert = |(counter, status): (&Name, &Arc<CheckStatus>)| {
+        Some((counter.clone(), PluginAlert::of(state.counter(counter), status)?))
+    };
+    let alerts: Vec<(Name, PluginAlert)> = state.checks_of(&name).filter_map(alert).collect();
+    let worst = alerts.iter().min_by_key(|(_, alert)| alert.rank()).map(|(counter, alert)| CheckFailure {
+        code: "plugin".to_string(),
+        detail: format!("{counter} is {}: {}", alert.state, alert.text),
+    });
+    let stands = match refused {
+        _ if failures.is_empty() && !is_read(state, &name, &checks) => "not-read",
+        _ if failures.is_empty() && alerts.is_empty() => "ok",
+        Some(_) if failures.len() == checks.len() => "unreachable",
+        _ => "failing",
+    };
+    let answered = checks.iter().filter(|status| has_answered(status)).map(|status| status.last);
+    // A query has results also while the node is silent.
+    let heard = state.counters_of(&node.cluster).filter(|(_, counter)| !counter.is_read_on_clusters());
+    let samples = heard.filter_map(|(counter, _)| newest_sample(state, counter, &name));
+    Some(NodeState {
+        state: stands.to_string(),
+        counters: checks.len() as u32,
+        failing: failures.len() as u32,
+        plugin_alerts: (!alerts.is_empty()).then_some(alerts.len() as u32),
+        last_contact: answered.chain(samples).max().map(Into::into),
+        failure: refused.or(failures.first()).cloned().or(worst.filter(|_| stands == "failing")),
+        stage: state.machine(&name).map(|machine| machine.stage.into()),
+        node: name,
+    })
+}
+
+/// Whether anything was read within three intervals. If no peer reads the node, there are no failures either. A node without
+/// checks is judged by the samples that are pushed for it.
+fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
+    let Some(node) = state.node(name) else { return false };
+    let counters = || {
+        state.counters_of(&node.cluster).filter(|(_, counter)| match checks {
+            [] => matches!(counter.source, CounterSource::Push | CounterSource::RemoteWrite(_)),
+            _ => counter.is_read_on(node),
+        })
+    };
+    let shortest = counters().map(|(_, counter)| counter.interval).min().unwrap_or_default();
+    let samples = counters().filter_map(|(counter, _)| newest_sample(state, counter, name));
+    let newest = checks.iter().map(|status| status.last).chain(samples).max();
+    newest.is_some_and(|at| state.clock().wall.since(at) <= (shortest * 3).max(REPORTED_WITHIN))
+}
+
+/// Whether the host answered, even if the reading failed.
+fn has_answered(status: &CheckStatus) -> bool {
+    use FailureKind::{Exit, Missing, Parse, Threw, TooMuchOutput};
+    match &status.failure {
+        None => true,
+        Some((kind, _)) => {
+            kind.has_samples() || matches!(kind, Exit | Missing | Parse | Threw | TooMuchOutput)
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! Additional routes of nodes: host keys, and the results of the last readings.
+
+use std::sync::Arc;
+
+use rscaler_command::{Command, Reply};
+use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name, Timestamp};
+use rscaler_series::KeyRef;
+use rscaler_series::labelled::{Target, UP};
+use rscaler_state::State;
+
+use crate::request::{Request, missing};
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+use crate::routes::resources::cursor;
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{Check, FieldError, HostKeys, List, PluginAlert, Time};
+
+/// Maximum number of readings that a search looks at for one page.
+const SEARCHED_MAX: usize = 50_000;
+/// The newest sample of a counter on a node is looked for in this many of its oldest series, and of its newest. Those that go on are
+/// all written together, but either end may have ended.
+const SERIES_LOOKED_AT: usize = 16;
+/// How many readings are looked at before the lock of the state is released for a moment.
+const LOOKED_AT_ONCE: usize = 10_000;
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get("/api/v1/nodes/{name}/host-keys", Access::VIEWER.of(Kind::Node), "Shows the recorded SSH keys of a host", host_keys)
+            .answers::<HostKeys>(200, "The recorded keys."),
+        Endpoint::put("/api/v1/nodes/{name}/host-keys", Access::ADMIN, "Sets the SSH keys of a host", set_host_keys)
+            .body::<HostKeys>()
+            .answers::<HostKeys>(200, "The keys after the change."),
+        Endpoint::delete("/api/v1/nodes/{name}/host-keys", Access::ADMIN, "Deletes the recorded SSH keys of a host", forget_host_keys)
+            .describe("Do this after a host was reinstalled. With `host_key: accept-new`, its next key is then recorded.")
+            .answers_nothing(204, "No key is recorded any more."),
+        Endpoint::get("/api/v1/nodes/{name}/checks", Access::VIEWER.of(Kind::Node), "Shows the results of the last readings on a host", checks)
+            .describe("One for each counter that is read on the host: whether it produced samples, why not, and the output of its script.")
+            .pages()
+            .answers::<List<Check>>(200, "Sorted by counter."),
+        Endpoint::get("/api/v1/checks", Access::VIEWER.somewhere(), "Searches the last readings of all hosts", search)
+            .pages()
+            .query("search", "Only readings whose output or failure message contains this text.")
+            .query("failing", "`true`: only readings that failed, and Nagios plugins that report a problem.")
+            .query("cluster", "Only on hosts of this cluster.")
+            .query("node", "Only on this host.")
+            .query("counter", "Only of this counter.")
+            .answers::<List<Check>>(200, "Sorted by host and counter. A page may have fewer than `limit` items although `next` is not `null`."),
+    ]
+}
+
+fn node_exists(request: &Request) -> Result<Name, Problem> {
+    let name = request.name(0, Kind::Node)?;
+    let there = request.ctx.handle().read(|state| state.node(&name).is_some());
+    if there { Ok(name) } else { Err(missing(Kind::Node, &name)) }
+}
+
+async fn host_keys(request: Request) -> Answer {
+    let name = node_exists(&request)?;
+    request.query()?.finish()?;
+    reply::ok(&HostKeys { keys: request.ctx.handle().read(|state| state.host_keys(&name)) })
+}
+
+async fn set_host_keys(mut request: Request) -> Answer {
+    let name = node_exists(&request)?;
+    request.query()?.finish()?;
+    let body: HostKeys = request.json().await?;
+    let mut errors = Vec::new();
+    let mut keys = Vec::new();
+    for (position, key) in body.keys.iter().enumerate() {
+        match public_key(key) {
+            Some(key) => keys.push(key),
+            None => errors.push(FieldError::new(
+                format!("/keys/{position}"),
+                "a key as in a .pub file: `ssh-ed25519 AAAA...`",
+            )),
+        }
+    }
+    if keys.is_empty() && errors.is_empty() {
+        errors.push(FieldError::new("/keys", "at least one; to forget them all, DELETE"));
+    }
+    if !errors.is_empty() {
+        return Err(Problem::invalid(errors));
+    }
+    match request.submit(0, Command::SetHostKeys { node: name, keys }).await? {
+        Reply::HostKeys(keys) => reply::ok(&HostKeys { keys }),
+        other => Err(Problem::internal(&format!("an unexpected reply: {other:?}"))),
+    }
+}
+
+/// The type and the key, without the comment.
+fn public_key(text: &str) -> Option<String> {
+    let mut words = text.split_whitespace();
+    let (kind, key) = (words.next()?, words.next()?);
+    let kind_fits = kind.starts_with("ssh-") || kind.starts_with("ecdsa-") || kind.starts_with("sk-");
+    let key_fits = key.len() > 16 && key.bytes().all(|b| b.is_ascii_alphanumeric() || b"+/=".contains(&b));
+    (kind_fits && key_fits).then(|| format!("{kind} {key}"))
+}
+
+async fn forget_host_keys(request: Request) -> Answer {
+    let name = node_exists(&request)?;
+    request.query()?.finish()?;
+    request.submit(0, Command::SetHostKeys { node: name, keys: Vec::new() }).await?;
+    reply::no_content()
+}
+
+fn collector(state: &State, node: &Name) -> Option<u64> {
+    state.assignment(node).map(|assignment| assignment.peer.0)
+}
+
+async fn checks(request: Request) -> Answer {
+    let name = node_exists(&request)?;
+    let query = request.query()?;
+    let items: Vec<Check> = request.ctx.handle().read(|state| {
+        let Some(node) = state.node(&name) else { return Vec::new() };
+        let collector = collector(state, &name);
+        let mut checks: std::collections::BTreeMap<Name, Check> = state
+            .counters_of(&node.cluster)
+            .filter(|(_, counter)| counter.is_read_on(node))
+            .map(|(counter, _)| (counter.clone(), Check::unknown(name.clone(), counter.clone(), collector)))
+            .collect();
+        for (counter, status) in state.checks_of(&name) {
+            checks.insert(counter.clone(), shown(state, name.clone(), counter.clone(), status));
+        }
+        checks.into_values().collect()
+    });
+    reply::paged(query, items)
+}
+
+/// Converts the result of a reading. Successful readings are reported only once a minute, but their samples are written
+/// at once, so the newest sample tells more exactly when the last reading was.
+fn shown(state: &State, node: Name, counter: Name, status: &CheckStatus) -> Check {
+    let newest = newest_sample(state, &counter, &node).map(Time);
+    let collector = collector(state, &node);
+    let definition = state.counter(&counter);
+    let mut check = Check::new(node, counter, status, definition, state.clock().wall, collector);
+    if check.ok {
+        check.last = check.last.max(newest);
+    }
+    check
+}
+
+/// The time of the newest sample of a counter on a node.
+pub(crate) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
+    if let Some(definition) = state.counter(counter).filter(|it| it.is_labelled()) {
+        return newest_of_targets(
+            state,
+            counter,
+            node,
+            matches!(definition.source, CounterSource::RemoteWrite(_)),
+        );
+    }
+    let series = state.series().of_counter_on(counter.as_str(), node.as_str());
+    let (oldest, rest) = series.split_at(series.len().min(SERIES_LOOKED_AT));
+    let ends = oldest.iter().chain(rest.iter().rev().take(SERIES_LOOKED_AT));
+    let newest = ends.filter_map(|id| state.series().latest(*id));
+    newest.map(|(at, _)| Timestamp(at)).max()
+}
+
+/// A node may have thousands of series with labels, so only some are looked at. Where peers read them, `up` has samples also
+/// while the node is down.
+fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) -> Option<Timestamp> {
+    const LOOKED_AT_MAX: usize = 256;
+    let (place, counter) = (Arc::clone(node.as_arc()), Arc::clone(counter.as_arc()));
+    let (store, first) = (state.series(), Target { place, counter, text: Arc::default() });
+    let targets =
+        store.targets_from(&first).take_while(|it| it.place == first.place && it.counter == first.counter);
+    let up = |target: &Target| {
+        let key =
+            KeyRef { counter: &target.counter, node: &target.place, jvm: Some(&target.text), instance: None };
+        store.target_series(key).id(UP)
+    };
+    // An agent may send no `up`, and any of its series may have ended.
+    let sent = if is_sent { store.of_counter_on(&first.counter, &first.place) } else { Vec::new() };
+    let spread = sent.iter().rev().step_by(sent.len().div_ceil(SERIES_LOOKED_AT * 2).max(1)).copied();
+    let latest = targets.take(LOOKED_AT_MAX).filter_map(up).chain(spread).filter_map(|id| store.latest(id));
+    latest.filter(|(_, value)| is_sent || *value == 1.0).map(|(at, _)| Timestamp(at)).max()
+}
+
+type Row = (Name, Name, Arc<CheckStatus>);
+
+async fn search(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let limit = query.limit()?;
+    let after = cursor::<String>(&mut query)?;
+    let text = query.text("search").filter(|text| !text.is_empty());
+    let failing = query.flag("failing")?;
+    let cluster = query.value::<Name>("cluster")?;
+    let only = query.value::<Name>("node")?;
+    let counter = query.value::<Name>("counter")?;
+    query.finish()?;
+    let (has_cluster, has_counter) = request.ctx.handle().read(|state| {
+        let exists =
+            |kind, name: &Option<Name>| name.as_ref().is_none_or(|name| state.object(kind, name).is_some());
+        (exists(Kind::Cluster, &cluster), exists(Kind::Counter, &counter))
+    });
+    match (&cluster, &counter) {
+        (Some(cluster), _) if !has_cluster => return Err(missing(Kind::Cluster, cluster)),
+        (_, Some(counter)) if !has_counter => return Err(missing(Kind::Counter, counter)),
+        _ => {}
+    }
+    let after = match after.as_deref().map(|after| after.split_once('/')) {
+        None => None,
+        Some(Some((node, counter))) => match (Name::new(node), Name::new(counter)) {
+            (Ok(node), Ok(counter)) => Some((node, counter)),
+            _ => {
+                return Err(Problem::malformed("parameter `cursor` must be the `next` of the previous page"));
+            }
+        },
+        Some(None) => {
+            return Err(Problem::malformed("parameter `cursor` must be the `next` of the previous page"));
+        }
+    };
+    let caller = request.caller()?;
+    let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
+        counter.as_ref().is_none_or(|wanted| of == wanted)
+            && (!failing
+                || has_failed(status, state.clock().wall)
+                || PluginAlert::of(state.counter(of), status).is_some())
+            && state.is_measured(node, of)
+            && cluster
+                .as_ref()
+                .is_none_or(|wanted| state.node(node).is_some_and(|node| node.cluster == *wanted))
+            && caller.sees_node(state, node)
+    };
+    // The rows are shared, so collecting them is cheap. Their text is searched later, without holding the lock of the
+    // state. While they are collected, the lock is released now and then, because log entries cannot be applied while
+    // it is held.
+    let mut rows: Vec<Row> = Vec::new();
+    let mut from = after;
+    loop {
+        from = request.ctx.handle().read(|state| {
+            let (mut looked_at, mut last) = (0, None::<&(Name, Name)>);
+            let checks: Box<dyn Iterator<Item = _>> = if failing {
+                Box::new(state.troubled_checks_after(only.as_ref(), from.as_ref()))
+            } else {
+                Box::new(state.checks_after(only.as_ref(), from.as_ref()))
+            };
+            for (key, status) in checks {
+                if looked_at == LOOKED_AT_ONCE || rows.len() > SEARCHED_MAX {
+                    return last.cloned();
+                }
+                if is_wanted(state, &key.0, &key.1, status) {
+                    rows.push((key.0.clone(), key.1.clone(), Arc::clone(status)));
+                }
+                (looked_at, last) = (looked_at + 1, Some(key));
+            }
+            None
+        });
+        if from.is_none() || rows.len() > SEARCHED_MAX {
+            break;
+        }
+    }
+    let more = rows.len() > SEARCHED_MAX;
+    rows.truncate(SEARCHED_MAX);
+    let last_row = rows.last().map(|(node, counter, _)| format!("{node}/{counter}"));
+    let mut found: Vec<Row> = rows
+        .into_iter()
+        .filter(|row| text.as_ref().is_none_or(|text| holds(&row.2, text)))
+        .take(limit + 1)
+        .collect();
+    let next = if found.len() > limit {
+        found.truncate(limit);
+        found.last().map(|(node, counter, _)| format!("{node}/{counter}"))
+    } else if more {
+        last_row
+    } else {
+        None
+    };
+    let items = request.ctx.handle().read(|state| {
+        found.into_iter().map(|(node, counter, status)| shown(state, node, counter, &status)).collect()
+    });
+    reply::ok(&List { items, next })
+}
+
+fn has_failed(status: &CheckStatus, now: Timestamp) -> bool {
+    status.failure.as_ref().is_some_and(|(kind, _)| *kind != FailureKind::Partly)
+        || status.full_at(now).is_some()
+}
+
+fn holds(status: &CheckStatus, text: &str) -> bool {
+    let in_bytes = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(text);
+    status.failure.as_ref().is_some_and(|(_, reason)| reason.contains(text))
+        || status.output.as_ref().is_some_and(|output| in_bytes(&output.stdout) || in_bytes(&output.stderr))
+}

@@ -1,0 +1,339 @@
+//! The triggers that most fleets want. A summary says what is wrong and how much; the message adds the host and the time.
+
+/// The offer on which the others depend, so that a host that is down sends one message.
+pub(super) const HOST_DOWN: &str = "host-down";
+
+/// In its texts, `$linux` and `$jvm` stand for patterns of the counters' names, and `$name` for the name of the trigger.
+pub(super) struct Offer {
+    pub(super) id: &'static str,
+    pub(super) title: &'static str,
+    pub(super) description: &'static str,
+    pub(super) severity: &'static str,
+    pub(super) expr: &'static str,
+    pub(super) summary: &'static str,
+    pub(super) hold: &'static str,
+    pub(super) interval: &'static str,
+    /// The group of metrics that it needs, if that is not collected by default.
+    pub(super) group: Option<&'static str>,
+}
+
+const USUAL: Offer = Offer {
+    id: "",
+    title: "",
+    description: "",
+    severity: "warning",
+    expr: "",
+    summary: "",
+    hold: "5m",
+    interval: "30s",
+    group: None,
+};
+
+/// In percent, as `df` computes it. Images are always full.
+macro_rules! disk_used {
+    () => {
+        r#"100 * (node_filesystem_size_bytes{fstype!~"iso9660|udf|squashfs|erofs|cramfs"} - node_filesystem_free_bytes)
+  / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes > 0)"#
+    };
+}
+
+macro_rules! disk_left {
+    () => {
+        r#"{{ with printf "node_filesystem_avail_bytes{node=%q,mountpoint=%q}" $labels.node $labels.mountpoint | query }}, {{ . | first | value | humanize1024 }}B left{{ end }}"#
+    };
+}
+
+/// Holds while a mount has the flag `$metric`, if it was without it shortly before the alert began.
+macro_rules! has_become {
+    ($metric:literal) => {
+        concat!(
+            $metric,
+            " == 1\n  and on (node, mountpoint) (min_over_time(",
+            $metric,
+            r#"[10m]) == 0 or ALERTS{alertname="$name"})"#
+        )
+    };
+}
+
+pub(super) const OF_HOSTS: [Offer; 16] = [
+    Offer {
+        id: HOST_DOWN,
+        title: "Host down",
+        description: "A host has not answered over SSH for 2 minutes.",
+        severity: "critical",
+        expr: r#"max by (node, cluster) (up{job=~"$linux"}) == 0"#,
+        summary: r#"no answer over SSH{{ with printf "rscaler_check_failure{node=%q,job=~'$linux'}" $labels.node | query }}: {{ . | first | label "reason" }}{{ end }}"#,
+        hold: "2m",
+        interval: "15s",
+        ..USUAL
+    },
+    Offer {
+        id: "disk-filling",
+        title: "Disk filling",
+        description: "A file system has been more than 90 % full for 5 minutes.",
+        expr: concat!(disk_used!(), " > 90"),
+        summary: concat!(r#"{{ $labels.mountpoint }} is {{ printf "%.0f" $value }} % full"#, disk_left!()),
+        ..USUAL
+    },
+    Offer {
+        id: "memory",
+        title: "Memory running out",
+        description: "More than 90 % of a host's memory has been in use for 5 minutes.",
+        expr: "100 * (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes) > 90",
+        summary: r#"{{ printf "%.0f" $value }} % of the memory is in use{{ with printf "node_memory_MemAvailable_bytes{node=%q}" $labels.node | query }}, {{ . | first | value | humanize1024 }}B left{{ end }}"#,
+        ..USUAL
+    },
+    Offer {
+        id: "disk-full",
+        title: "Disk full",
+        description: "A file system has been more than 98 % full for a minute.",
+        severity: "critical",
+        expr: concat!(disk_used!(), " > 98"),
+        summary: concat!("{{ $labels.mountpoint }} is full", disk_left!()),
+        hold: "1m",
+        ..USUAL
+    },
+    Offer {
+        id: "disk-trend",
+        title: "Disk full soon",
+        description: "At the pace of the last hour, a file system that is half full will be full within 6 hours.",
+        // It leaves a disk to `disk-filling` only if that has an alert for the disk, and never ends a firing alert for it.
+        expr: r#"floor(node_filesystem_avail_bytes / (-deriv(node_filesystem_avail_bytes[1h]) > 0)) < 6 * 3600
+  and node_filesystem_avail_bytes < node_filesystem_size_bytes / 2
+  unless on (node, mountpoint) (ALERTS{alertname=~"disk-filling(-.*)?"} unless on (node, mountpoint) ALERTS{alertname="$name", alertstate="firing"})"#,
+        summary: concat!(
+            "{{ $labels.mountpoint }} will be full in {{ $value | humanizeDuration }}",
+            disk_left!()
+        ),
+        hold: "15m",
+        interval: "5m",
+        ..USUAL
+    },
+    Offer {
+        id: "inodes",
+        title: "Inodes running out",
+        description: "More than 90 % of the inodes of a file system have been in use for 5 minutes. Without one, no file can be made.",
+        expr: r#"100 * (1 - node_filesystem_files_free{fstype!~"iso9660|udf|squashfs|erofs|cramfs"} / (node_filesystem_files > 0)) > 90"#,
+        summary: r#"{{ $labels.mountpoint }} has used {{ printf "%.0f" $value }} % of its inodes"#,
+        ..USUAL
+    },
+    Offer {
+        id: "read-only",
+        title: "Disk read-only",
+        description: "A file system that could be written has become read-only. The kernel does that after errors of the disk.",
+        severity: "critical",
+        expr: has_become!("node_filesystem_readonly"),
+        summary: "{{ $labels.mountpoint }} on {{ $labels.device }} has become read-only",
+        hold: "1m",
+        ..USUAL
+    },
+    Offer {
+        id: "dead-mount",
+        title: "Mount not answering",
+        description: "A file system has not answered for 5 minutes. Programs that use it may hang.",
+        expr: has_become!("node_filesystem_device_error"),
+        summary: "{{ $labels.mountpoint }} on {{ $labels.device }} does not answer",
+        ..USUAL
+    },
+    Offer {
+        id: "oom-kill",
+        title: "Process killed for memory",
+        description: "The kernel has killed a process for want of memory. `journalctl -k -g oom` on the host says which.",
+        expr: "round(increase(node_vmstat_oom_kill[15m])) > 0",
+        summary: r#"the kernel has killed {{ if eq $value 1.0 }}a process{{ else }}{{ $value }} processes{{ end }} for want of memory in the last 15 minutes"#,
+        hold: "0s",
+        group: Some("vmstat"),
+        ..USUAL
+    },
+    Offer {
+        id: "failed-unit",
+        title: "Unit failed",
+        description: "A unit of systemd has failed, and has not been restarted for 2 minutes.",
+        expr: r#"node_systemd_unit_state{state="failed"} == 1 and on (node) up{job=~"$linux"}"#,
+        summary: "{{ $labels.name }} has failed: see `journalctl -u {{ $labels.name }}`",
+        hold: "2m",
+        ..USUAL
+    },
+    Offer {
+        id: "not-running",
+        title: "Service not running",
+        description: "One of the `units` or `processes` of the counter of type linux has not been running for 2 minutes.",
+        severity: "critical",
+        // It leaves a unit to `failed-unit` only if that has an alert for the unit, and never ends a firing alert for it.
+        expr: r#"(node_systemd_unit_state{state="active"} == 0
+  unless on (node, name) (ALERTS{alertname=~"failed-unit(-.*)?"} unless on (node, name) ALERTS{alertname="$name", alertstate="firing"})
+  or namedprocess_namegroup_num_procs == 0) and on (node) up{job=~"$linux"}"#,
+        summary: "{{ $labels.name }}{{ $labels.groupname }} is not running",
+        hold: "2m",
+        ..USUAL
+    },
+    Offer {
+        id: "clock",
+        title: "Clock wrong",
+        description: "The clock of a host has differed from that of the control plane by more than 20 seconds for 10 minutes.",
+        expr: "round(abs(node_time_seconds - timestamp(node_time_seconds))) > 20",
+        summary: "the clock is wrong by {{ $value | humanizeDuration }}",
+        hold: "10m",
+        ..USUAL
+    },
+    Offer {
+        id: "reboot",
+        title: "Host rebooted",
+        description: "A host that was known before has started within the last 10 minutes.",
+        severity: "info",
+        expr: r#"round(node_time_seconds - node_boot_time_seconds) < 600 and on (node) up{job=~"$linux"} offset 10m"#,
+        summary: "it has started {{ $value | humanizeDuration }} ago",
+        hold: "0s",
+        ..USUAL
+    },
+    Offer {
+        id: "cpu",
+        title: "CPU saturated",
+        description: "The processors of a host have been more than 95 % busy for 30 minutes.",
+        expr: r#"100 * (1 - avg by (node, cluster) (rate(node_cpu_seconds_total{mode="idle"}[2m]))) > 95"#,
+        summary: r#"the processors are {{ printf "%.0f" $value }} % busy"#,
+        hold: "30m",
+        interval: "1m",
+        ..USUAL
+    },
+    Offer {
+        id: "open-files",
+        title: "Open files running out",
+        description: "More than 90 % of the files that a host's kernel allows have been open for 5 minutes.",
+        expr: "100 * node_filefd_allocated / (node_filefd_maximum > 0) > 90",
+        summary: r#"{{ printf "%.0f" $value }} % of the files that fs.file-max allows are open"#,
+        ..USUAL
+    },
+    Offer {
+        id: "network-errors",
+        title: "Network errors",
+        description: "More than 1 % of the packets that a network device receives have had errors for 15 minutes.",
+        expr: "100 * rate(node_network_receive_errs_total[5m]) / (rate(node_network_receive_packets_total[5m]) > 1) > 1",
+        summary: r#"{{ printf "%.1f" $value }} % of the packets on {{ $labels.device }} arrive with errors"#,
+        hold: "15m",
+        interval: "1m",
+        ..USUAL
+    },
+];
+
+pub(super) const OF_JVMS: [Offer; 5] = [
+    Offer {
+        id: "jvm-down",
+        title: "JVM down",
+        description: "A JVM has not answered over JMX for 2 minutes.",
+        severity: "critical",
+        // It also fires if the whole host is down. Where `host-down` exists, `depends_on` holds back the second message.
+        expr: r#"up{job=~"$jvm"} == 0"#,
+        summary: r#"JVM {{ $labels.instance }} does not answer{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}: {{ . | first | label "reason" | reReplaceAll "^jvm `[^`]*` does not answer: ([^`]*)$" "$1" }}{{ end }}"#,
+        hold: "2m",
+        interval: "15s",
+        ..USUAL
+    },
+    Offer {
+        id: "jvm-heap",
+        title: "Heap running out",
+        description: "More than 90 % of a JVM's heap has been in use for 5 minutes.",
+        expr: r#"100 * jvm_memory_used_bytes{area="heap"} / (jvm_memory_max_bytes{area="heap"} > 0) > 90"#,
+        summary: r#"JVM {{ $labels.instance }} uses {{ printf "%.0f" $value }} % of its heap{{ with printf "jvm_memory_max_bytes{area='heap',instance=%q}" $labels.instance | query }} of {{ . | first | value | humanize1024 }}B{{ end }}"#,
+        ..USUAL
+    },
+    Offer {
+        id: "jvm-gc",
+        title: "JVM busy collecting garbage",
+        description: "A JVM has spent more than 20 % of its time in pauses for garbage collection, for 5 minutes.",
+        expr: "100 * sum by (node, cluster, instance, jvm) (rate(jvm_gc_collection_seconds_sum[2m])) > 20",
+        summary: r#"JVM {{ $labels.instance }} spends {{ printf "%.0f" $value }} % of its time collecting garbage"#,
+        ..USUAL
+    },
+    Offer {
+        id: "jvm-deadlock",
+        title: "Threads deadlocked",
+        description: "Threads of a JVM wait for each other. `jstack` on the host shows them, and only a restart frees them.",
+        severity: "critical",
+        expr: "jvm_threads_deadlocked > 0",
+        summary: "JVM {{ $labels.instance }} has {{ $value }} threads in a deadlock",
+        hold: "1m",
+        ..USUAL
+    },
+    Offer {
+        id: "jvm-files",
+        title: "JVM running out of files",
+        description: "A JVM has had more than 90 % of the files and sockets open that it may, for 5 minutes.",
+        expr: r#"100 * process_open_fds{job=~"$jvm"} / (process_max_fds > 0) > 90"#,
+        summary: r#"JVM {{ $labels.instance }} has {{ printf "%.0f" $value }} % of its limit of files open"#,
+        ..USUAL
+    },
+];
+
+#[cfg(test)]
+mod tests {
+    use rscaler_promql::{Memory, Options, Query, Value};
+    use rscaler_types::{Document, Trigger, read_document};
+    use serde_json::json;
+
+    use super::*;
+
+    /// Whether the offer has a result, given series of one host. Each is its labels, as in `__name__=up job=jvm`, and its value.
+    /// With `fall`, the first series was higher by that much a minute before.
+    fn holds_after(id: &str, series: &[(&str, f64)], fall: f64) -> bool {
+        let mut memory = Memory::default();
+        for (at, (labels, value)) in series.iter().enumerate() {
+            let labels = labels.split(' ').filter_map(|it| it.split_once('=')).chain([("node", "web01")]);
+            let before = if at == 0 { value + fall } else { *value };
+            memory.add(rscaler_labels::Labels::new(labels), [(-60_000, before), (0, *value)]);
+        }
+        OF_HOSTS.iter().chain(&OF_JVMS).filter(|it| it.id == id).any(|offer| {
+            let expr = offer.expr.replace("$linux", "linux").replace("$jvm", "jvm").replace("$name", id);
+            let answer = Query::parse(&expr).and_then(|it| it.instant(&memory, 0, &Options::default()));
+            matches!(answer.map(|it| it.value), Ok(Value::Vector(_, found)) if !found.is_empty())
+        })
+    }
+
+    fn holds(id: &str, series: &[(&str, f64)]) -> bool {
+        holds_after(id, series, 0.0)
+    }
+
+    #[test]
+    fn a_nearly_full_disk_is_told_once() {
+        let series = [
+            ("__name__=node_filesystem_avail_bytes mountpoint=/", 5.0),
+            ("__name__=node_filesystem_size_bytes mountpoint=/", 100.0),
+            ("__name__=ALERTS mountpoint=/ alertname=disk-filling alertstate=firing", 1.0),
+            ("__name__=ALERTS mountpoint=/ alertname=disk-trend alertstate=firing", 1.0),
+        ];
+        assert!(holds_after("disk-trend", &series[..2], 1.0), "no other trigger tells it");
+        assert!(!holds_after("disk-trend", &series[..3], 1.0), "`disk-filling` tells it");
+        assert!(holds_after("disk-trend", &series, 1.0), "it has fired already");
+    }
+
+    #[test]
+    fn a_dead_jvm_does_not_recover_when_its_host_dies() {
+        assert!(holds("jvm-down", &[("__name__=up job=jvm", 0.0), ("__name__=up job=linux", 0.0)]));
+    }
+
+    #[test]
+    fn a_stopped_unit_does_not_recover_by_failing() {
+        let series = [
+            ("__name__=up job=linux", 1.0),
+            ("__name__=node_systemd_unit_state name=shop state=active", 0.0),
+            ("__name__=node_systemd_unit_state name=shop state=failed", 1.0),
+            ("__name__=ALERTS name=shop alertname=failed-unit alertstate=pending", 1.0),
+            ("__name__=ALERTS name=shop alertname=not-running alertstate=firing", 1.0),
+        ];
+        assert!(holds("not-running", &series[..3]), "no other trigger tells it");
+        assert!(!holds("not-running", &series[..4]), "`failed-unit` tells it");
+        assert!(holds("not-running", &series), "it has fired already");
+    }
+
+    #[test]
+    fn each_offer_is_a_valid_trigger() {
+        for offer in OF_HOSTS.iter().chain(&OF_JVMS) {
+            let fill = |text: &str| {
+                text.replace("$linux", "linux").replace("$jvm", "jvm").replace("$name", offer.id)
+            };
+            let document = json!({"expr": fill(offer.expr), "for": offer.hold, "interval": offer.interval, "annotations": {"summary": fill(offer.summary)}});
+            let errors = read_document::<Trigger>(document).and_then(|it| it.spec.convert()).err();
+            assert_eq!(errors, None, "{}", offer.id);
+        }
+    }
+}

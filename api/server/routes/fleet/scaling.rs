@@ -1,0 +1,271 @@
+//! Scaling of clusters: their state, and changes by hand.
+
+use std::sync::Arc;
+
+use rscaler_command::{Command, RenewalChange, StartRun, StartStep, What};
+use rscaler_decide::scale;
+use rscaler_model::{Arguments, Cause, Kind, Name, OnFailure, Scope, Target};
+use rscaler_state::{ClusterSize, Release, State};
+use utoipa::openapi::Required;
+use warp::http::StatusCode;
+
+use super::scaling_explanation::explain_scaling;
+use super::scaling_notes;
+use crate::request::{Request, missing};
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+use crate::routes::runs::act;
+use rscaler_access::{Access, OPERATE};
+use rscaler_types::{
+    CheckMachines, ClusterRelease, ClusterScaling, Desired, Forecast, Machine, MachineWait, PreviewRequest,
+    Problem, Renewal, RenewalRequest, RenewalStep, ResourceRef, RunStarted, ScalingPreview, ScalingTest,
+    TestScaling, show_arguments,
+};
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get(
+            "/api/v1/clusters/{name}/scaling",
+            Access::VIEWER.of(Kind::Cluster),
+            "Shows how many hosts a cluster has and should have, and why",
+            show,
+        )
+        .answers::<ClusterScaling>(200, "Its size, its last decisions, and its machines."),
+        Endpoint::post(
+            "/api/v1/clusters/{name}/scale",
+            Access::OPERATOR.of(Kind::Cluster),
+            "Changes how many hosts a cluster should have",
+            set_desired,
+        )
+        .describe("The cluster needs a scaling policy, which says how hosts are added and removed.")
+        .body::<Desired>()
+        .answers::<ClusterScaling>(202, "The cluster begins to change."),
+        Endpoint::post(
+            "/api/v1/clusters/{name}/renew",
+            Access::OPERATOR.of(Kind::Cluster),
+            "Replaces all machines of a cluster, some at a time",
+            renew,
+        )
+        .describe(
+            "Each machine is removed only when another one is in service. `pause`, `resume`, `cancel` and `undo` change a renewal that has begun.",
+        )
+        .body::<RenewalRequest>()
+        .answers::<ClusterScaling>(202, "The renewal begins or changes."),
+        Endpoint::post(
+            "/api/v1/scaling-policies/{name}/test",
+            Access::VIEWER.of(Kind::ScalingPolicy),
+            "Finds out what a scaling policy would have done",
+            super::scaling_replay::test,
+        )
+        .describe(
+            "It replays the load that the cluster had, as if it had been spread over the hosts that there would have been. For times at \
+             which the cluster had no policy, only the samples of its present hosts are known. To test a policy before it acts, store it \
+             with `dry_run: true`.",
+        )
+        .body_as::<TestScaling>(&["application/json"], Required::False)
+        .answers::<ScalingTest>(200, "Its decisions, how long its hosts would have run, and how long they would have been too few."),
+        Endpoint::post(
+            "/api/v1/scaling-preview",
+            Access::VIEWER.somewhere(),
+            "Finds out what a scaling policy would do if it were saved",
+            super::scaling_preview::preview,
+        )
+        .body::<PreviewRequest>()
+        .answers::<ScalingPreview>(200, "Its first decision, and what it would have done in the past."),
+        Endpoint::post("/api/v1/nodes/{name}/replace", Access::OPERATOR.of(Kind::Node), "Replaces the machine of one host", replace)
+            .describe("It is removed when another one is in service. Its cluster needs a scaling policy.")
+            .answers::<ClusterScaling>(202, "The replacement begins."),
+        Endpoint::post(
+            "/api/v1/machine-profiles/{name}/check",
+            Access::OPERATOR.of(Kind::MachineProfile),
+            "Checks a machine profile: makes a machine, logs in to it, and deletes it",
+            check,
+        )
+        .body::<CheckMachines>()
+        .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+    ]
+}
+
+async fn show(request: Request) -> Answer {
+    let cluster = request.name(0, Kind::Cluster)?;
+    request.query()?.finish()?;
+    let found = request.ctx.handle().read(|state| report(state, &cluster));
+    reply::ok(&found.ok_or_else(|| missing(Kind::Cluster, &cluster))?)
+}
+
+async fn set_desired(mut request: Request) -> Answer {
+    let cluster = request.name(0, Kind::Cluster)?;
+    request.query()?.finish()?;
+    let body: Desired = request.json().await?;
+    changed(&request, cluster.clone(), Command::SetDesired { cluster, nodes: body.desired }).await
+}
+
+async fn renew(mut request: Request) -> Answer {
+    let cluster = request.name(0, Kind::Cluster)?;
+    request.query()?.finish()?;
+    let body: RenewalRequest = request.json().await?;
+    let change = match body.change {
+        RenewalStep::Start => RenewalChange::Start { batch: body.batch },
+        RenewalStep::Pause => RenewalChange::Pause,
+        RenewalStep::Resume => RenewalChange::Resume,
+        RenewalStep::Cancel => RenewalChange::Cancel,
+        RenewalStep::Undo => RenewalChange::Undo,
+    };
+    changed(&request, cluster.clone(), Command::Renew { cluster, change }).await
+}
+
+async fn replace(request: Request) -> Answer {
+    let node = request.name(0, Kind::Node)?;
+    request.query()?.finish()?;
+    let caller = request.caller()?;
+    let cluster = request.ctx.handle().read(|state| {
+        let cluster = state.node(&node).ok_or_else(|| missing(Kind::Node, &node))?.cluster.clone();
+        caller.need_for(state, OPERATE, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
+        Ok::<_, Problem>(cluster)
+    })?;
+    changed(&request, cluster, Command::ReplaceNode(node)).await
+}
+
+async fn check(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let profile = act::existing(&request, Kind::MachineProfile).await?;
+    let CheckMachines { cluster, ssh_profile, .. } = request.json().await?;
+    let is_there = |state: &State| {
+        state
+            .object(Kind::SshProfile, &ssh_profile)
+            .map(drop)
+            .ok_or_else(|| missing(Kind::SshProfile, &ssh_profile))
+    };
+    request.referred(is_there).await?;
+    let what = What::Inline(Arc::new(rscaler_state::profile_check(profile, ssh_profile)));
+    let steps = vec![StartStep {
+        what,
+        target: Target::Cluster,
+        on_failure: OnFailure::Stop,
+        with: Arguments::new(),
+    }];
+    let (start, caller) =
+        (StartRun { scope: Scope { cluster: Some(cluster), node: None }, steps }, request.caller()?);
+    request.ctx.handle().read(|state| caller.may_start(state, &start))?;
+    act::started(&request, &request.submit(0, Command::StartRun(start)).await?).await
+}
+
+async fn changed(request: &Request, cluster: Name, command: Command) -> Answer {
+    request.submit(0, command).await?;
+    // This peer may not have applied the change yet. If it can't catch up, the change is made all the same.
+    let _ = request.ctx.handle().linearize().await;
+    let found = request.ctx.handle().read(|state| report(state, &cluster));
+    reply::json(StatusCode::ACCEPTED, &found.ok_or_else(|| missing(Kind::Cluster, &cluster))?)
+}
+
+/// What the task of a machine says that it waits for, or else the step of its run that is not finished.
+fn waiting(state: &State, node: &Name, machine: &rscaler_model::Machine) -> Option<MachineWait> {
+    if let Some(waiting) = state.machine_facts(node).and_then(|facts| facts.waiting.as_ref()) {
+        return Some(MachineWait { reason: waiting.reason.clone(), since: waiting.since.into() });
+    }
+    let run = state.run(machine.run?)?;
+    // Steps with a target run on other nodes.
+    let is_of_one = matches!(run.cause, Cause::Scaling { .. });
+    let mut tasks = state.tasks_of(run.id).into_iter().filter_map(|id| state.task(id));
+    let task =
+        tasks.find(|task| task.finished.is_none() && (task.node.as_ref() == Some(node) || is_of_one))?;
+    let step = run.steps.get(task.step as usize)?.action.as_ref();
+    let step = step.map_or_else(|| format!("run {}", run.id), |action| format!("step `{action}`"));
+    let is_own = state.action_of(task.id)?.kind.changes_machines();
+    let (reason, since) = match task.started {
+        Some(_) if is_own => return None,
+        Some(started) => (format!("{step} runs"), started),
+        None => (format!("{step} waits for a peer"), task.created),
+    };
+    Some(MachineWait { reason, since: since.into() })
+}
+
+fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
+    let mut shown = size_and_rules(state, cluster)?;
+    shown.warnings = scaling_notes::warnings(state, cluster, &shown.rules);
+    for sentence in shown.warnings.iter().chain(&scaling_notes::remarks(state, cluster)) {
+        shown.explanation += &format!(" {sentence}");
+    }
+    Some(shown)
+}
+
+fn show_release(release: &Release) -> ClusterRelease {
+    ClusterRelease {
+        job: release.job.clone(),
+        run: release.run.0,
+        at: release.at.into(),
+        with: show_arguments(&release.with),
+        reference: release.reference.clone(),
+    }
+}
+
+fn size_and_rules(state: &State, cluster: &Name) -> Option<ClusterScaling> {
+    state.object(Kind::Cluster, cluster)?;
+    let size = state.size_of(cluster);
+    let machines = state.machines_of(cluster).map(|(node, machine)| Machine {
+        waiting: waiting(state, node, machine),
+        ..Machine::new(node, machine)
+    });
+    let machines = machines.collect();
+    let mut earlier_releases = Vec::from_iter(state.releases_of(cluster).iter().map(show_release));
+    let mut shown = ClusterScaling {
+        cluster: cluster.clone(),
+        policy: None,
+        desired: None,
+        actual: size.serving + size.replaced,
+        min: None,
+        max: None,
+        coming: size.coming,
+        leaving: size.leaving,
+        in_flight: size.coming + size.leaving,
+        explanation: "It has no scaling policy, so it does not grow or shrink by itself.".to_string(),
+        cooldown_until: None,
+        failed_run: None,
+        rules: Vec::new(),
+        forecast: Vec::new(),
+        renewal: None,
+        dry_run: false,
+        decisions: Vec::new(),
+        machines,
+        release: earlier_releases.pop(),
+        earlier_releases,
+        warnings: Vec::new(),
+        given_up: scaling_notes::given_up(state, cluster),
+    };
+    let (Some((name, policy)), Some(row)) =
+        (state.policy_of(cluster), state.scaling(cluster).map(Arc::clone))
+    else {
+        return Some(shown);
+    };
+    let (verdict, inputs) = state.scaling_verdict(cluster)?;
+    let clock = state.clock();
+    let retry = clock.wall + row.not_before.since(clock.elapsed);
+    // A machine that has failed on its way may never have existed, and was no node of the cluster for people.
+    let leaving = size
+        .leaving
+        .saturating_sub(u32::try_from(scaling_notes::given_up(state, cluster).len()).unwrap_or(u32::MAX));
+    (shown.explanation, shown.cooldown_until) =
+        explain_scaling(ClusterSize { leaving, ..size }, &row, &verdict, retry);
+    let failure = row.failure.as_ref().filter(|_| size.staying() < row.desired);
+    shown.failed_run = failure.and_then(|failure| failure.run).map(|run| run.0);
+    let (min, max) = scale::bounds(policy, &row);
+    (shown.min, shown.max, shown.desired) = (Some(min), Some(max), Some(row.desired));
+    (shown.policy, shown.dry_run) = (Some(name.clone()), policy.dry_run);
+    shown.rules = inputs.into_iter().map(Into::into).collect();
+    let is_steady = size.coming == 0 && leaving == 0 && size.staying() >= row.desired;
+    let is_warned = scaling_notes::rule_without_data(state, cluster, &shown.rules).is_some();
+    if is_steady && is_warned && matches!(verdict.held, Some(scale::Held::NoData(_))) {
+        // The warning that follows gives the reason.
+        shown.explanation = "It keeps its size.".to_string();
+    }
+    shown.forecast = Forecast::next_day(&row.demand, clock.wall);
+    shown.renewal = row.renewal.map(|renewal| Renewal {
+        left: u32::try_from(state.left_to_renew(cluster).len()).unwrap_or(u32::MAX),
+        undoing: renewal.undoes.is_some(),
+        waits_for: state.renewal_waits_for(cluster).cloned(),
+        batch: renewal.batch,
+        paused: renewal.paused,
+    });
+    shown.decisions = row.decisions.iter().rev().map(Into::into).collect();
+    Some(shown)
+}

@@ -1,0 +1,225 @@
+//! The counters and triggers that the page and `rscaler nodes add` offer for new hosts.
+
+use rscaler_access::{ADMINISTER, Access};
+use rscaler_model::{Counter, CounterSource, Kind, Name, Trigger};
+use rscaler_state::State;
+use rscaler_types::{List, ResourceRef, Suggestion};
+use serde_json::{Value, json};
+
+use super::offered_triggers::{HOST_DOWN, OF_HOSTS, OF_JVMS, Offer};
+use crate::request::Request;
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+
+/// The label by which a suggested trigger is found again, whatever was changed in it.
+const LABEL: &str = "suggestion";
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get("/api/v1/suggestions", Access::VIEWER.somewhere(), "Suggests counters and triggers", list)
+            .describe("The triggers read what the suggestions `linux` and `jvm` collect. They notify the receivers of the settings. For an admin of \
+                 everything they watch all clusters. If you apply `host-down` with others, put its name into their `depends_on`.")
+            .query("cluster", "The cluster to watch, which need not exist yet. Without it, only `peers` is suggested.")
+            .pages()
+            .answers::<List<Suggestion>>(200, "One page of the list."),
+    ]
+}
+
+async fn list(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let cluster = query.value::<Name>("cluster")?;
+    let caller = request.caller()?;
+    let items = request.ctx.handle().read(|state| {
+        let mut items = Vec::new();
+        if let Some(cluster) = &cluster {
+            caller.need_to_see(state, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
+            // Others' clusters must not begin to be read because somebody adds a host.
+            let is_alone = state.objects_of(Kind::Cluster).all(|(name, _)| name == cluster);
+            items = Suggester {
+                state,
+                cluster,
+                covers_all: is_alone && caller.has(ADMINISTER),
+                is_admin: caller.has(ADMINISTER),
+            }
+            .all();
+        }
+        items.push(peers(state));
+        Ok::<_, rscaler_types::Problem>(items)
+    })?;
+    reply::paged(query, items)
+}
+
+fn peers(state: &State) -> Suggestion {
+    let is_missing =
+        find_counter(state, |counter| matches!(counter.source, CounterSource::Peers(_))).is_none();
+    let name = free_name(state, Kind::Counter, "peers");
+    let document =
+        is_missing.then(|| json!({"kind": "counter", "name": name, "type": "peers", "interval": "15s"}));
+    suggestion(
+        "peers",
+        "The control plane's metrics",
+        "Leaders, requests, samples and memory of the peers.",
+        document,
+    )
+}
+
+struct Suggester<'a> {
+    state: &'a State,
+    cluster: &'a Name,
+    /// Whether new counters are for all clusters, also later ones.
+    covers_all: bool,
+    /// Whether new triggers can be.
+    is_admin: bool,
+}
+
+impl Suggester<'_> {
+    fn all(&self) -> Vec<Suggestion> {
+        // With a counter that drops one of these, the most needed triggers would never fire.
+        let read = [
+            "node_filesystem_size_bytes",
+            "node_filesystem_free_bytes",
+            "node_filesystem_avail_bytes",
+            "node_memory_MemAvailable_bytes",
+            "node_memory_MemTotal_bytes",
+        ];
+        let is_linux = |source: &CounterSource| matches!(source, CounterSource::Linux(it) if read.iter().all(|metric| it.filter.accepts(metric)));
+        let (job, document) = self.counter(
+            "linux",
+            is_linux,
+            json!({"type": "linux", "interval": "10s", "collect": ["vmstat"]}),
+        );
+        let stored = Name::new(&job).ok().and_then(|name| self.state.counter(&name));
+        let is_collected = |group: &str| match stored.map(|it| &it.source) {
+            Some(CounterSource::Linux(linux)) => linux.collect.iter().any(|it| it == group || it == "all"),
+            _ => true,
+        };
+        let linux =
+            suggestion("linux", "Linux metrics", "CPU, memory, disks and network, read over SSH.", document);
+        let offers = OF_HOSTS.iter().filter(|it| it.group.is_none_or(is_collected));
+        [linux]
+            .into_iter()
+            .chain(offers.map(|it| self.trigger(it, &job, "jvm")))
+            .chain(self.jvm(&job))
+            .collect()
+    }
+
+    /// Nothing for a cluster without JVMs.
+    fn jvm(&self, linux: &str) -> Vec<Suggestion> {
+        let mut nodes = self.state.nodes_of(self.cluster).filter_map(|name| self.state.node(name));
+        if nodes.all(|node| node.jvms.is_empty()) {
+            return Vec::new();
+        }
+        let reads_all = |source: &CounterSource| matches!(source, CounterSource::Jvm(it) if it.jvms.is_empty() && it.filter.accepts("jvm_memory_used_bytes"));
+        let (job, document) = self.counter("jvm", reads_all, json!({"type": "jvm", "interval": "15s"}));
+        let about = "Memory, garbage collection, threads and Tomcat, read over JMX.";
+        let triggers = OF_JVMS.iter().map(|it| self.trigger(it, linux, &job));
+        [suggestion("jvm", "JVM metrics", about, document)].into_iter().chain(triggers).collect()
+    }
+
+    /// The triggers that were made from an offer, each with whether it watches the cluster.
+    fn made_of(&self, id: &str) -> impl Iterator<Item = (&Name, bool)> {
+        let made = self
+            .state
+            .objects_of(Kind::Trigger)
+            .filter(move |(_, it)| it.meta.labels.get(LABEL).is_some_and(|it| it == id));
+        made.map(|(name, object)| {
+            (name, object.spec.get::<Trigger>().is_some_and(|it| it.covers(self.cluster)))
+        })
+    }
+
+    /// `linux` and `jvm` are the names of the counters.
+    fn trigger(&self, offer: &Offer, linux: &str, jvm: &str) -> Suggestion {
+        if self.made_of(offer.id).any(|(_, covers)| covers) {
+            return suggestion(offer.id, offer.title, offer.description, None);
+        }
+        // Other clusters may have theirs already, and must not get each message twice.
+        let covers_all = self.is_admin && self.made_of(offer.id).next().is_none();
+        let wanted = if covers_all { offer.id.to_string() } else { format!("{}-{}", offer.id, self.cluster) };
+        let name = free_name(self.state, Kind::Trigger, &wanted);
+        let fill = |text: &str| {
+            text.replace("$linux", &jobs("linux", linux))
+                .replace("$jvm", &jobs("jvm", jvm))
+                .replace("$name", &name)
+        };
+        let mut trigger = json!({
+            "kind": "trigger",
+            "name": name,
+            "description": offer.description,
+            "labels": {LABEL: offer.id, "severity": offer.severity},
+            "expr": fill(offer.expr),
+            "clusters": [if covers_all { "*" } else { self.cluster.as_str() }],
+            "interval": offer.interval,
+            "for": offer.hold,
+            "annotations": {"summary": fill(offer.summary)},
+        });
+        if let Some((host_down, _)) = self.made_of(HOST_DOWN).find(|(_, covers)| *covers) {
+            trigger["depends_on"] = json!([host_down]);
+        }
+        suggestion(offer.id, offer.title, offer.description, Some(trigger))
+    }
+
+    /// The name of a fitting counter on the cluster, and its document if it has to be made.
+    fn counter(
+        &self,
+        wanted: &str,
+        fits: impl Fn(&CounterSource) -> bool,
+        mut fields: Value,
+    ) -> (String, Option<Value>) {
+        if let Some(name) =
+            find_counter(self.state, |counter| counter.covers(self.cluster) && fits(&counter.source))
+        {
+            return (name.to_string(), None);
+        }
+        let name = free_name(self.state, Kind::Counter, &self.own_name(wanted));
+        let cluster = if self.covers_all { "*" } else { self.cluster.as_str() };
+        (fields["kind"], fields["name"], fields["clusters"]) =
+            (json!("counter"), json!(name), json!([cluster]));
+        (name, Some(fields))
+    }
+
+    fn own_name(&self, wanted: &str) -> String {
+        if self.covers_all { wanted.to_string() } else { format!("{wanted}-{}", self.cluster) }
+    }
+}
+
+/// A pattern for the name of a counter, and for those that later clusters are offered.
+fn jobs(usual: &str, present: &str) -> String {
+    let is_usual = present.strip_prefix(usual).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'));
+    if is_usual { format!("{usual}(-.*)?") } else { format!("{present}|{usual}(-.*)?") }
+}
+
+fn suggestion(
+    id: &str,
+    title: &str,
+    description: &str,
+    documents: impl IntoIterator<Item = Value>,
+) -> Suggestion {
+    let documents: Vec<_> = documents.into_iter().collect();
+    Suggestion {
+        id: id.into(),
+        title: title.into(),
+        description: description.into(),
+        present: documents.is_empty(),
+        documents,
+    }
+}
+
+fn find_counter(state: &State, fits: impl Fn(&Counter) -> bool) -> Option<&Name> {
+    state
+        .objects_of(Kind::Counter)
+        .find(|(_, object)| object.spec.get().is_some_and(&fits))
+        .map(|(name, _)| name)
+}
+
+fn free_name(state: &State, kind: Kind, wanted: &str) -> String {
+    let numbered = (2..u32::MAX).map(|number| format!("{wanted:.52}-{number}"));
+    [wanted.to_string()]
+        .into_iter()
+        .chain(numbered)
+        .find(|name| is_free(state, kind, name))
+        .unwrap_or_default()
+}
+
+fn is_free(state: &State, kind: Kind, name: &str) -> bool {
+    Name::new(name).is_ok_and(|name| state.object(kind, &name).is_none())
+}

@@ -1,0 +1,136 @@
+//! Converts documents to the replicated form and back. Secrets are encrypted and passwords are hashed here, before
+//! anything is submitted to the log.
+
+use std::collections::BTreeMap;
+
+use rscaler_command::{Change, Expect};
+use rscaler_model::{Counter, File, Kind, Name, Object, Spec};
+use serde_json::Value;
+
+use super::credentials::Sealer;
+use super::documents::Wanted;
+use super::kinds::DocumentType;
+use super::{mbean_names, overlap, secret, token, user};
+use crate::context::Context;
+use crate::request::{Request, Seed};
+use rscaler_types::Problem;
+use rscaler_types::{Draft, FieldError, Fields};
+
+/// How much of an object is returned.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// Everything except secrets.
+    Whole,
+    /// The same without the content of files.
+    Summary,
+}
+
+/// An object that is ready to be submitted.
+pub(crate) struct Prepared {
+    pub(crate) spec: Spec,
+    /// It contains a part of the present object, such as a stored password. So it may only replace exactly that
+    /// version.
+    pub(crate) keeps: bool,
+    /// The secret text of a new token. If the request is repeated, it is the same text again.
+    pub(crate) token: Option<String>,
+    /// What the caller should know about a document that is accepted.
+    pub(crate) warnings: Vec<String>,
+}
+
+/// Reads a document of a kind.
+pub(super) fn read(kind: Kind, body: Value) -> Result<Draft<Fields>, Vec<FieldError>> {
+    (DocumentType::of(kind).read)(body)
+}
+
+/// Converts an object to a document.
+pub(super) fn render(name: &Name, object: &Object, detail: Detail) -> Result<Value, Problem> {
+    (DocumentType::of(object.spec.kind()).render)(name, object, detail)
+}
+
+/// Converts the fields to their replicated form, to replace `existing`. If there is a `seed`, the text of a new token
+/// is derived from it, so that a repeated request returns the same text ([`crate::request::Request::seed`]).
+/// `beside` are the documents that are applied together with this one.
+pub(super) async fn prepare(
+    ctx: &Context,
+    kind: Kind,
+    name: &Name,
+    fields: Fields,
+    existing: Option<&Object>,
+    seed: Option<Seed>,
+    beside: &[Wanted],
+) -> Result<Prepared, Problem> {
+    match fields {
+        Fields::Ready(spec) => {
+            check_dashboard_level(ctx, &spec)?;
+            let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
+            let warnings = mbean_names::warning(&spec).into_iter().chain(overlap).collect();
+            Ok(Prepared { spec, keeps: false, token: None, warnings })
+        }
+        Fields::Credentials(convert) => {
+            let keyring = ctx.handle().keyring();
+            let find_file = |file: &Name| future_file(ctx, beside, file);
+            let mut sealer = Sealer::new(&keyring, kind, name, existing, &find_file);
+            let spec = convert(&mut |field, given| sealer.seal(field, given))?;
+            Ok(Prepared { spec, keeps: sealer.keeps, token: None, warnings: sealer.warnings })
+        }
+        Fields::Secret(secret) => secret::prepare(ctx, name, secret, existing),
+        Fields::User(user) => user::prepare(ctx, name, user, existing).await,
+        Fields::Token(token) => token::prepare(ctx, name, &token, existing, seed),
+    }
+}
+
+/// Reads and checks a document as if it were saved, for a test. It may keep the credentials of the stored object of its name.
+pub(crate) async fn unsaved(request: &mut Request, kind: Kind) -> Result<(Name, Spec), Problem> {
+    let body = request.document(request.ctx.limits().body_bytes_max, None).await?;
+    let draft = read(kind, body.to_document_of(kind)).map_err(Problem::invalid)?;
+    let name = draft.name.ok_or_else(|| Problem::field("/name", "this field is needed"))?;
+    let existing = super::write::present(request, kind, &name)?;
+    let spec = prepare(&request.ctx, kind, &name, draft.spec, existing.as_deref(), None, &[]).await?.spec;
+    let change = Change::Put {
+        name: name.clone(),
+        spec: spec.clone(),
+        labels: Default::default(),
+        description: String::new(),
+        expect: Expect::Any,
+    };
+    request.ctx.handle().read(|state| state.preview(&[change]))?;
+    Ok((name, spec))
+}
+
+fn check_dashboard_level(ctx: &Context, spec: &Spec) -> Result<(), Problem> {
+    let Spec::Dashboard(dashboard) = spec else { return Ok(()) };
+    let level = super::dashboard_level::of(&dashboard.layout);
+    Ok(ctx.handle().read(|state| state.check_level(level))?)
+}
+
+/// Compares a counter with the others, as they will be once `documents` are applied.
+fn overlap_of(ctx: &Context, documents: &[Wanted], name: &Name, counter: &Counter) -> Option<String> {
+    if !overlap::is_possible(counter) {
+        return None;
+    }
+    let given: BTreeMap<_, _> =
+        documents.iter().filter(|it| it.kind == Kind::Counter).map(|it| (&it.name, &it.body)).collect();
+    let is_alike = |body: &Value| given.get(name).is_some_and(|own| own["type"] == body["type"]);
+    let alike = given.iter().filter(|(other, body)| **other != name && is_alike(body));
+    let future: Vec<_> = alike
+        .take(overlap::COMPARED_MAX)
+        .filter_map(|(other, body)| match read(Kind::Counter, Value::clone(body)).ok()?.spec {
+            Fields::Ready(Spec::Counter(counter)) => Some((*other, counter)),
+            _ => None,
+        })
+        .collect();
+    ctx.handle().read(|state| {
+        let kept = state.objects_of(Kind::Counter).filter(|(it, _)| *it != name && !given.contains_key(it));
+        let kept = kept.filter_map(|(other, object)| Some((other, object.spec.get::<Counter>()?)));
+        overlap::warning(counter, kept.chain(future.iter().map(|(other, counter)| (*other, &**counter))))
+    })
+}
+
+/// A file as it will be once `documents` are applied.
+fn future_file(ctx: &Context, documents: &[Wanted], name: &Name) -> Option<File> {
+    let document = documents.iter().find(|document| document.kind == Kind::File && document.name == *name);
+    match document.map(|document| read(Kind::File, document.body.clone())) {
+        Some(Ok(Draft { spec: Fields::Ready(Spec::File(file)), .. })) => Some(file),
+        _ => ctx.handle().read(|state| state.spec(Kind::File, name)?.get::<File>().cloned()),
+    }
+}

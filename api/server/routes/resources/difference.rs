@@ -1,0 +1,148 @@
+//! Compares two versions of an object, field by field.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rscaler_model::{Meta, Name, Object, Revision, Settings, Spec, StartedStep};
+use serde_json::{Map, Value, json};
+
+use super::convert::{self, Detail};
+use super::credentials::hidden_changes;
+use rscaler_types::Problem;
+use rscaler_types::{Difference, show_arguments};
+
+/// The fields that a person has changed. `name` is that of the object.
+pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result<Vec<Difference>, Problem> {
+    match (revision, name) {
+        (Revision::Object(before, after), Some(name)) => difference(name, before.as_ref(), after.as_ref()),
+        (Revision::Object(..), None) => Ok(Vec::new()),
+        (Revision::Settings(both), _) => Ok(of_settings(&both.0.clone().into(), &both.1.clone().into())),
+        (Revision::PlaneSettings(both), _) => Ok(of_settings(&both.0, &both.1)),
+        (Revision::Steps(steps), _) => {
+            let mut out = Vec::new();
+            for (position, step) in steps.iter().enumerate() {
+                compare(&format!("/steps/{position}"), &json!({}), &asked_of(step)?, &mut out);
+            }
+            Ok(out)
+        }
+    }
+}
+
+pub(super) fn of_settings(before: &Settings, after: &Settings) -> Vec<Difference> {
+    let mut out = Vec::new();
+    compare(
+        "",
+        &json!(rscaler_types::Settings::of(before, 0)),
+        &json!(rscaler_types::Settings::of(after, 0)),
+        &mut out,
+    );
+    out
+}
+
+/// What a step was to run, without the fields that are empty or only say how to run it.
+fn asked_of(step: &StartedStep) -> Result<Value, Problem> {
+    let mut fields = Map::new();
+    if let Some(action) = &step.inline {
+        let name = Name::new("inline").map_err(|error| Problem::internal(&error))?;
+        let object = Arc::new(Object { meta: Meta::default(), spec: Spec::Action(Arc::clone(action)) });
+        if let Value::Object(all) = convert::render(&name, &object, Detail::Whole)? {
+            fields = all;
+        }
+        let asked =
+            ["script", "command", "args", "env", "stdin", "sudo", "health", "jvm", "mbean", "operation"];
+        fields.retain(|field, _| asked.contains(&field.as_str()));
+    }
+    fields.insert("with".to_string(), json!(show_arguments(&step.with)));
+    fields.retain(|_, value| ![Value::Null, json!(false), json!([]), json!({})].contains(value));
+    Ok(Value::Object(fields))
+}
+
+/// The fields in which two versions of an object differ; all of them if one is missing. Secret values are shown as `***`.
+pub(super) fn difference(
+    name: &Name,
+    before: Option<&Arc<Object>>,
+    after: Option<&Arc<Object>>,
+) -> Result<Vec<Difference>, Problem> {
+    let mut out = Vec::new();
+    let render = |object: Option<&Arc<Object>>| -> Result<Value, Problem> {
+        let mut value =
+            object.map_or(Ok(json!({})), |object| convert::render(name, object, Detail::Whole))?;
+        if let Some(fields) = value.as_object_mut() {
+            for made in ["name", "version", "created", "updated", "bytes", "sha256"] {
+                fields.remove(made);
+            }
+        }
+        Ok(value)
+    };
+    compare("", &render(before)?, &render(after)?, &mut out);
+    let (Some(before), Some(after)) = (before, after) else { return Ok(out) };
+    let hidden = match (&before.spec, &after.spec) {
+        (Spec::Secret(before), Spec::Secret(after)) if before != after => vec!["value"],
+        (Spec::User(before), Spec::User(after)) if before.password != after.password => vec!["password"],
+        (before, after) => hidden_changes(before, after),
+    };
+    for field in hidden {
+        let stars = Some(Value::from("***"));
+        out.push(Difference { pointer: format!("/{field}"), before: stars.clone(), after: stars });
+    }
+    Ok(out)
+}
+
+fn compare(pointer: &str, before: &Value, after: &Value, out: &mut Vec<Difference>) {
+    if before == after {
+        return;
+    }
+    let mut compare_part = |part: String, old: Option<&Value>, new: Option<&Value>| {
+        let pointer = format!("{pointer}/{part}");
+        match (old, new) {
+            (Some(old), Some(new)) => compare(&pointer, old, new, out),
+            (old, new) => out.push(Difference { pointer, before: old.cloned(), after: new.cloned() }),
+        }
+    };
+    match (before, after) {
+        (Value::Object(old), Value::Object(new)) => {
+            for key in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+                compare_part(key.replace('~', "~0").replace('/', "~1"), old.get(key), new.get(key));
+            }
+        }
+        // The lists of a dashboard are too long to show. Programs expect all others whole.
+        (Value::Array(old), Value::Array(new))
+            if ["/rows", "/variables"].iter().any(|it| pointer.starts_with(it)) =>
+        {
+            (0..old.len().max(new.len()))
+                .for_each(|at| compare_part(at.to_string(), old.get(at), new.get(at)));
+        }
+        _ => {
+            let pointer = pointer.to_string();
+            out.push(Difference { pointer, before: Some(before.clone()), after: Some(after.clone()) });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn the_command_of_a_terminal_is_shown_whole() {
+        let action =
+            rscaler_model::TerminalAction { command: Some("true\nreboot".to_string()) }.into_action();
+        let step = StartedStep { inline: Some(Arc::new(action)), with: Default::default() };
+        assert_eq!(asked_of(&step).unwrap(), json!({"command": "true\nreboot"}));
+    }
+
+    #[test]
+    fn differences_are_told_field_by_field() {
+        let mut out = Vec::new();
+        compare(
+            "",
+            &json!({"a": 1, "b": {"c": [1]}, "d": 1}),
+            &json!({"a": 2, "b": {"c": [2]}, "e": 1}),
+            &mut out,
+        );
+        let pointers: Vec<&str> = out.iter().map(|difference| difference.pointer.as_str()).collect();
+        assert_eq!(pointers, ["/a", "/b/c", "/d", "/e"]);
+        assert_eq!((out[2].before.clone(), out[2].after.clone()), (Some(json!(1)), None));
+    }
+}

@@ -1,0 +1,162 @@
+//! Additional routes of jobs: their starts, their plans, and their last runs.
+
+use rscaler_access::Access;
+use rscaler_command::{Command, StartJob};
+use rscaler_model::{ActionKind, Kind, Name, Parameter, Scope, Target};
+use rscaler_state::{State, StepPreview};
+use rscaler_types::{
+    Arguments, JobPlan, JobRequest, JobState, LastRun, List, PlannedStep, Problem, ResourceRef, RunStarted,
+    show_arguments, target_of,
+};
+use utoipa::openapi::Required;
+
+use super::{act, arguments};
+use crate::request::{Request, missing};
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+use crate::routes::resources::cursor;
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::post("/api/v1/jobs/{name}/run", Access::OPERATOR.of(Kind::Job), "Starts a job", run)
+            .describe(
+                "Unless the job's `overlap` says otherwise, the run waits until its earlier runs have ended.",
+            )
+            .body_as::<JobRequest>(&["application/json"], Required::False)
+            .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post(
+            "/api/v1/jobs/{name}/plan",
+            Access::OPERATOR.of(Kind::Job),
+            "Shows what a job would do",
+            plan,
+        )
+        .describe("It is refused for the same mistakes as a start, and starts nothing.")
+        .body_as::<JobRequest>(&["application/json"], Required::False)
+        .answers::<JobPlan>(200, "Its steps, with their hosts as they are now."),
+        Endpoint::get(
+            "/api/v1/job-states",
+            Access::VIEWER.somewhere(),
+            "Lists the last runs of all jobs",
+            list,
+        )
+        .pages()
+        .answers::<List<JobState>>(200, "One page, in the order of the names."),
+    ]
+}
+
+async fn run(mut request: Request) -> Answer {
+    let start = read_start(&mut request).await?;
+    let reply = request.submit(0, Command::StartJob(Box::new(start))).await?;
+    act::started(&request, &reply).await
+}
+
+async fn plan(mut request: Request) -> Answer {
+    let start = read_start(&mut request).await?;
+    let mut plan = JobPlan::default();
+    let mut steps = request.ctx.handle().read(|state| {
+        plan.open_runs = open_runs(state, &start.job);
+        state.preview_job(&start)
+    })?;
+    // After a step that adds a host, `last-node` is the new host, which has no name yet.
+    let mut adds_host = false;
+    for preview in steps.iter_mut().filter(|preview| !preview.is_skipped) {
+        if adds_host && preview.step.target == Target::LastNode {
+            preview.nodes = Ok(Vec::new());
+        }
+        adds_host |= matches!(preview.action.kind, ActionKind::AddNode(_) | ActionKind::DeployNode(_));
+    }
+    plan.steps = steps.into_iter().map(planned_step).collect();
+    reply::ok(&plan)
+}
+
+async fn read_start(request: &mut Request) -> Result<StartJob, Problem> {
+    request.query()?.finish()?;
+    let job = act::existing(request, Kind::Job).await?;
+    let body: JobRequest = request.json_or_default().await?;
+    let choices = body.choices();
+    // This peer must know that a parameter is secret, even if another one has changed that a moment ago.
+    let _ = request.ctx.handle().linearize().await;
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| caller.may_run_job(state, &job))?;
+    let with = prepare(request, &job, body.with)?;
+    Ok(StartJob {
+        job,
+        scope: Scope { cluster: body.cluster, node: body.node },
+        with,
+        choices,
+        delivery: None,
+    })
+}
+
+/// Checks and seals the values for the parameters of a job.
+pub(super) fn prepare(
+    request: &Request,
+    name: &Name,
+    given: Arguments,
+) -> Result<rscaler_model::Arguments, Problem> {
+    let parameters = request.ctx.handle().read(|state| {
+        let job = state.job(name)?;
+        // Once a value is sealed, nobody can check it against the patterns of the actions.
+        let actions = job.steps.iter().filter_map(|step| Some((step, state.action(&step.action)?)));
+        let reached = actions.flat_map(|(step, action)| {
+            let is_reached = |it: &&Parameter| !step.options.with.contains_key(&it.name);
+            state.parameters_of(action).into_iter().filter(is_reached)
+        });
+        let secret = reached.filter(|it| it.secret && job.parameters.iter().any(|own| own.name == it.name));
+        Some((job.parameters.len(), job.parameters.iter().chain(secret).cloned().collect::<Vec<_>>()))
+    });
+    let (own, parameters) = parameters.ok_or_else(|| missing(Kind::Job, name))?;
+    if let Some(unknown) = given.keys().find(|given| parameters.iter().all(|it| it.name != **given)) {
+        let detail = Parameter::unknown_to(Kind::Job, &Vec::from_iter(&parameters[..own]), unknown);
+        return Err(Problem::field(format!("/with/{unknown}"), detail));
+    }
+    arguments::prepare(request, &parameters, given)
+}
+
+fn open_runs(state: &State, job: &Name) -> Vec<u64> {
+    state.open_runs_of(job).map(|run| run.0).collect()
+}
+
+async fn list(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let limit = query.limit()?;
+    let after = cursor::<Name>(&mut query)?;
+    query.finish()?;
+    let caller = request.caller()?;
+    let items: Vec<JobState> = request.ctx.handle().read(|state| {
+        let last = state.last_runs_of_jobs();
+        let show = |name: &Name| {
+            let run = last.get(name).and_then(|run| state.run(*run));
+            let run =
+                run.map(|run| LastRun { id: run.id.0, state: run.state.into(), created: run.created.into() });
+            JobState::new(name.clone(), open_runs(state, name), run)
+        };
+        let names = state.objects_of(Kind::Job).map(|(name, _)| name);
+        let names = names.filter(|name| after.as_ref().is_none_or(|after| *name > after));
+        let names = names.filter(|name| caller.sees(state, &ResourceRef::Object(Kind::Job, (*name).clone())));
+        names.take(limit).map(show).collect()
+    });
+    let next = items.last().filter(|_| items.len() == limit).map(|last| last.name.to_string());
+    reply::ok(&List { items, next })
+}
+
+fn planned_step(preview: StepPreview) -> PlannedStep {
+    /// The most hosts that a plan names for a step.
+    const NODES_SHOWN_MAX: usize = 1000;
+    let (step, problem) = (preview.step, preview.nodes.clone().err());
+    let nodes = preview.nodes.unwrap_or_default();
+    PlannedStep {
+        summary: preview.action.summary(),
+        target: target_of(&step.target),
+        script_chooses: step.target == rscaler_model::Target::Script,
+        count: nodes.len(),
+        nodes: nodes.into_iter().take(NODES_SHOWN_MAX).collect(),
+        left_out: preview.left_out.iter().take(NODES_SHOWN_MAX).map(Into::into).collect(),
+        with: show_arguments(&step.with),
+        when: step.when.into(),
+        approve: step.approval.is_some(),
+        skipped: preview.is_skipped,
+        action: step.action,
+        problem,
+    }
+}

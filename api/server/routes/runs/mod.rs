@@ -1,0 +1,412 @@
+//! Runs and tasks.
+
+pub(super) mod act;
+pub(super) mod action_states;
+pub(super) mod arguments;
+pub(super) mod input;
+pub(super) mod jobs;
+pub(super) mod output;
+pub(super) mod run_output;
+pub(super) mod schedules;
+mod search;
+pub(super) mod task_files;
+pub(super) mod terminal_sessions;
+pub(super) mod terminals;
+pub(super) mod webhooks;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rscaler_command::{Command, Rejection, RetryRun};
+use rscaler_model::{Name, PeerId, Right, RunId, Target, TaskId};
+use rscaler_state::State;
+use utoipa::openapi::Required;
+
+use super::endpoint::{Answer, Endpoint};
+use super::reply;
+use super::resources::cursor;
+use crate::request::{Query, Request};
+use rscaler_access::{Access, On};
+use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
+use rscaler_types::{Decision, List, RetryRequest, Run, RunStarted, Task, TaskState, UsedProject, read};
+
+/// Maximum number of runs or tasks that are looked at for one page, because the state is locked meanwhile.
+const SCANNED_MAX: usize = 20_000;
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get("/api/v1/runs", Access::VIEWER.somewhere(), "Lists runs, newest first", list_runs)
+            .pages()
+            .query("state", "`running`, `succeeded`, `failed` or `cancelled`.")
+            .query("schedule", "Only runs that this schedule started.")
+            .query("job", "Only runs of this job.")
+            .query("messages_of", "Only runs that send a message about the trigger, schedule or cluster of this name.")
+            .query("held", "`true`: only runs that are paused or wait for an approval.")
+            .query("cluster", "Only runs that were started for this cluster.")
+            .query("node", "Only runs that were started for this host.")
+            .query("trigger", "Only runs that this trigger started.")
+            .query("action", "Only runs with a step of this action.")
+            .query("by", "Only runs that the user or the token of this name started.")
+            .query("cause", "Only runs with one of these causes, with commas between them: `person`, `trigger`, `execute`, `schedule`, `scaling`, `notification`, `webhook`.")
+            .query("text", "Only runs with this text, in any case, in a name, the reason, or the first 16 KiB of a script. Output is not searched.")
+            .query("from", "Only runs that began at this time or later, in RFC 3339.")
+            .query("to", "Only runs that began before this time.")
+            .answers::<List<Run>>(
+                200,
+                "One page. It may have fewer than `limit` items although `next` is not `null`.",
+            ),
+        Endpoint::get("/api/v1/runs/{id}", Access::VIEWER.on(On::Run), "Shows a run", show_run)
+            .answers::<Run>(200, "The run."),
+        Endpoint::post(
+            "/api/v1/runs/{id}/cancel",
+            Access::OPERATOR.on(On::Run),
+            "Cancels a run and its tasks",
+            cancel_run,
+        )
+        .describe("Steps with `when: cancelled` or `when: finally` still run. A second cancel ends these, too.")
+        .answers::<Run>(202, "It will end soon."),
+        Endpoint::post(
+            "/api/v1/runs/{id}/retry",
+            Access::OPERATOR.on(On::Run),
+            "Starts a new run with the same steps",
+            retry_run,
+        )
+        .body_as::<RetryRequest>(&["application/json"], Required::False)
+        .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post("/api/v1/runs/{id}/pause", Access::OPERATOR.on(On::Run), "Pauses a run", |request| pause(request, true))
+            .describe("Tasks that a peer has already taken continue. No other task begins.")
+            .answers::<Run>(200, "The run."),
+        Endpoint::post("/api/v1/runs/{id}/resume", Access::OPERATOR.on(On::Run), "Resumes a paused run", |request| pause(request, false))
+            .answers::<Run>(200, "The run."),
+        Endpoint::post("/api/v1/runs/{id}/approve", Access::OPERATOR.on(On::Run), "Approves the step that a run waits at", |request| decide(request, true))
+            .describe("The step may ask for the role admin.")
+            .body_as::<Decision>(&["application/json"], Required::False)
+            .answers::<Run>(200, "The run."),
+        Endpoint::post("/api/v1/runs/{id}/reject", Access::OPERATOR.on(On::Run), "Rejects the step that a run waits at", |request| decide(request, false))
+            .describe("The step fails. It may ask for the role admin.")
+            .body_as::<Decision>(&["application/json"], Required::False)
+            .answers::<Run>(200, "The run."),
+        Endpoint::get("/api/v1/tasks", Access::VIEWER.somewhere(), "Lists tasks, newest first", list_tasks)
+            .pages()
+            .query("run", "Only tasks of this run.")
+            .query("state", "Only tasks in this state. `open`: all that have not ended. `asking`: those that wait for an answer.")
+            .query("node", "Only tasks on this host.")
+            .query("peer", "Only tasks whose present or last attempt is on this peer.")
+            .query("action", "Only tasks of this action.")
+            .answers::<List<Task>>(
+                200,
+                "One page. It may have fewer than `limit` items although `next` is not `null`.",
+            ),
+        Endpoint::get("/api/v1/tasks/{id}", Access::VIEWER.on(On::Task), "Shows a task", show_task)
+            .answers::<Task>(200, "The task."),
+        Endpoint::post("/api/v1/tasks/{id}/cancel", Access::OPERATOR.on(On::Task), "Cancels a task", cancel_task)
+            .answers::<Task>(202, "It will end soon."),
+    ]
+}
+
+/// The rows that were found, and the cursor for the next page.
+pub(super) struct Page<T> {
+    pub(super) found: Vec<T>,
+    pub(super) next: Option<u64>,
+}
+
+/// Collects up to `limit` rows that pass the filter. Looks at no more than [`SCANNED_MAX`] rows.
+pub(super) fn page<T>(
+    rows: impl Iterator<Item = (u64, T)>,
+    limit: usize,
+    passes: impl Fn(&T) -> bool,
+) -> Page<T> {
+    let mut found = Vec::new();
+    let mut last = None;
+    for (scanned, (id, row)) in rows.enumerate() {
+        if found.len() == limit || scanned == SCANNED_MAX {
+            return Page { found, next: last };
+        }
+        last = Some(id);
+        if passes(&row) {
+            found.push(row);
+        }
+    }
+    Page { found, next: None }
+}
+
+async fn list_runs(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let limit = query.limit()?;
+    let before = cursor::<u64>(&mut query)?.map(RunId);
+    let search = search::Search::read(&mut query)?;
+    query.finish()?;
+    let caller = request.caller()?;
+    let (found, next) = request.ctx.handle().read(|state| {
+        let passes = |run: &&Arc<rscaler_model::Run>| {
+            search.finds(state, run) && caller.sees(state, &ResourceRef::Run(run.id))
+        };
+        let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
+        (page.found.into_iter().map(|run| RunRows::new(state, run)).collect::<Vec<_>>(), page.next)
+    });
+    let items: Vec<Run> = found.into_iter().map(|found| found.show(Run::new)).collect();
+    reply::ok(&List { items, next: next.map(|id| id.to_string()) })
+}
+
+/// Whether a run was started for a node, alone or together with others.
+pub(super) fn is_about(run: &rscaler_model::Run, node: &Name) -> bool {
+    let names =
+        |step: &rscaler_model::RunStep| matches!(&step.target, Target::These(nodes) if nodes.contains(node));
+    run.scope.node.as_ref() == Some(node) || run.steps.iter().any(names)
+}
+
+/// A run with the actions of its steps. Collected while the state is locked, converted afterwards.
+struct RunRows {
+    run: Arc<rscaler_model::Run>,
+    asking: u32,
+    clock: rscaler_model::Clock,
+    actions: Vec<Option<Arc<rscaler_model::Action>>>,
+    projects: Vec<UsedProject>,
+    /// The summary of the alert that it repairs.
+    alert: Option<String>,
+    why_held: Option<String>,
+    for_new_machines: Option<String>,
+}
+
+impl RunRows {
+    fn show(
+        self,
+        convert: fn(
+            &rscaler_model::Run,
+            &[Option<Arc<rscaler_model::Action>>],
+            u32,
+            rscaler_model::Clock,
+        ) -> Run,
+    ) -> Run {
+        let mut run =
+            Run { projects: self.projects, ..convert(&self.run, &self.actions, self.asking, self.clock) };
+        run.cause.reason = run.cause.reason.or(self.alert);
+        run.reason = run.reason.or(self.why_held);
+        run.for_new_machines = self.for_new_machines;
+        run
+    }
+
+    fn new(state: &State, run: &Arc<rscaler_model::Run>) -> RunRows {
+        let actions = run.steps.iter().map(|step| state.plan(&step.plan).cloned()).collect();
+        let asking = u32::try_from(state.questions_in(run.id)).unwrap_or(u32::MAX);
+        let projects =
+            state.used_versions(run.id).into_iter().map(|(name, used)| UsedProject::new(name, &used));
+        let alert = run.cause.trigger().and(state.alerts_of_run(run).0.first()).map(|it| it.alert.summary());
+        RunRows {
+            run: Arc::clone(run),
+            asking,
+            clock: state.clock(),
+            actions,
+            projects: projects.collect(),
+            alert,
+            why_held: state.why_held(run.id),
+            for_new_machines: super::fleet::scaling_notes::for_new_machines(state, run),
+        }
+    }
+}
+
+async fn show_run(request: Request) -> Answer {
+    let id: RunId = request.id(0, "run")?;
+    request.query()?.finish()?;
+    reply::ok(&find_run(&request, id)?)
+}
+
+fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
+    let found = request.ctx.handle().read(|state| state.run(id).map(|run| RunRows::new(state, run)));
+    let found = found.ok_or_else(|| Problem::not_found("run", id))?;
+    Ok(found.show(Run::in_full))
+}
+
+async fn cancel_run(mut request: Request) -> Answer {
+    let id: RunId = request.id(0, "run")?;
+    request.query()?.finish()?;
+    no_body(&mut request).await?;
+    request.submit(0, Command::CancelRun(id)).await?;
+    request.ctx.wait_for(|state| state.run(id).filter(|run| run.cancel_requested).map(|_| ())).await;
+    let response = reply::json(warp::http::StatusCode::ACCEPTED, &find_run(&request, id)?)?;
+    Ok(reply::located(response, &format!("/api/v1/runs/{id}")))
+}
+
+async fn retry_run(mut request: Request) -> Answer {
+    let id: RunId = request.id(0, "run")?;
+    request.query()?.finish()?;
+    let RetryRequest { failed_only, with } = request.json_or_default().await?;
+    let secret_parameters = |state: &State| {
+        let steps = &state.run(id).ok_or_else(|| Problem::not_found("run", id))?.steps;
+        let parameters =
+            steps.iter().filter_map(|step| state.plan(&step.plan)).flat_map(|action| &action.parameters);
+        Ok::<_, Problem>(parameters.filter(|parameter| parameter.secret).cloned().collect::<Vec<_>>())
+    };
+    let parameters = request.referred(secret_parameters).await?;
+    if let Some(name) = with.keys().find(|name| parameters.iter().all(|parameter| parameter.name != **name)) {
+        let detail = "only secret parameters are given again: for other values, start a new run";
+        return Err(Problem::field(format!("/with/{name}"), detail));
+    }
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| state.run(id).map_or(Ok(()), |run| caller.may_repeat(state, run)))?;
+    let with = arguments::prepare(&request, &parameters, with)?;
+    let reply = request.submit(0, Command::RetryRun(RetryRun { run: id, failed_only, with })).await?;
+    act::started(&request, &reply).await
+}
+
+async fn pause(mut request: Request, paused: bool) -> Answer {
+    let id: RunId = request.id(0, "run")?;
+    request.query()?.finish()?;
+    no_body(&mut request).await?;
+    request.submit(0, Command::PauseRun { run: id, paused }).await?;
+    let is_done = |run: &&Arc<rscaler_model::Run>| run.is_paused == paused || run.finished.is_some();
+    request.ctx.wait_for(|state| state.run(id).filter(is_done).map(drop)).await;
+    reply::ok(&find_run(&request, id)?)
+}
+
+async fn decide(mut request: Request, approved: bool) -> Answer {
+    let id: RunId = request.id(0, "run")?;
+    request.query()?.finish()?;
+    let decision: Decision = request.json_or_default().await?;
+    let rule = |state: &State| {
+        let run = state.run(id).ok_or_else(|| Problem::not_found("run", id))?;
+        let step = decision.step.unwrap_or(run.current);
+        let approval = run.steps.get(step as usize).and_then(|step| step.approval.as_ref());
+        let none = || Rejection::conflict(format!("run {id} does not wait for approval"));
+        Ok::<_, Problem>((step, approval.ok_or_else(none)?.rule))
+    };
+    let (step, rule) = request.referred(rule).await?;
+    let caller = request.caller()?.without_jobs();
+    request
+        .ctx
+        .handle()
+        .read(|state| caller.need_for(state, Right::Role(rule.role), &ResourceRef::Run(id)))?;
+    request.submit(0, Command::DecideStep { run: id, step, approved }).await?;
+    let is_decided = |state: &State| {
+        state.run(id)?.steps.get(step as usize)?.approval.as_ref()?.decision.as_ref().map(drop)
+    };
+    request.ctx.wait_for(is_decided).await;
+    reply::ok(&find_run(&request, id)?)
+}
+
+/// Reads the body of a request that needs none: it may be missing or `{}`.
+async fn no_body(request: &mut Request) -> Result<(), Problem> {
+    #[derive(Default, serde::Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Empty {}
+    request.json_or_default::<Empty>().await.map(|_| ())
+}
+
+/// The filter for the state of tasks.
+enum Wanted {
+    Any,
+    Open,
+    Asking,
+    In(TaskState),
+}
+
+fn wanted_state(query: &mut Query) -> Result<Wanted, Problem> {
+    let Some(text) = query.text("state") else { return Ok(Wanted::Any) };
+    if text == "open" {
+        return Ok(Wanted::Open);
+    }
+    if text == "asking" {
+        return Ok(Wanted::Asking);
+    }
+    read(serde_json::Value::String(text))
+        .map(Wanted::In)
+        .map_err(|error| Problem::malformed(format!("parameter `state`: {}, open, asking", error.detail)))
+}
+
+async fn list_tasks(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let limit = query.limit()?;
+    let before = cursor::<u64>(&mut query)?.map(TaskId);
+    let run = query.value::<RunId>("run")?;
+    let wanted = wanted_state(&mut query)?;
+    let node = query.value::<Name>("node")?;
+    let peer = query.value::<u64>("peer")?.map(PeerId);
+    let action = query.value::<Name>("action")?;
+    query.finish()?;
+    let caller = request.caller()?;
+    let (found, next) = request.ctx.handle().read(|state| {
+        let passes = |task: &&Arc<rscaler_model::Task>| {
+            node.as_ref().is_none_or(|wanted| task.node.as_ref() == Some(wanted))
+                && peer.is_none_or(|wanted| task.peer() == Some(wanted))
+                && match wanted {
+                    Wanted::Any => true,
+                    Wanted::Open => !task.state.is_final(),
+                    Wanted::Asking => task.question.is_some(),
+                    Wanted::In(state) => TaskState::from(task.state) == state,
+                }
+                && action.as_ref().is_none_or(|wanted| {
+                    let step = state.run(task.run).and_then(|run| run.steps.get(task.step as usize));
+                    step.is_some_and(|step| step.action.as_ref() == Some(wanted))
+                })
+                && caller.sees(state, &ResourceRef::Task(task.id))
+        };
+        let earlier = |task: &TaskId| before.is_none_or(|before| *task < before);
+        let page = match (run, &wanted) {
+            (Some(run), _) => {
+                let mut tasks = state.tasks_of(run);
+                tasks.sort_unstable();
+                let tasks = tasks.into_iter().rev().filter(earlier).filter_map(|id| state.task(id));
+                page(tasks.map(numbered), limit, passes)
+            }
+            (None, Wanted::Open) => {
+                let open: Vec<_> = state.open_tasks().filter(|task| earlier(&task.id)).collect();
+                page(open.into_iter().rev().map(numbered), limit, passes)
+            }
+            (None, Wanted::Asking) => {
+                let asking: BTreeMap<_, _> = state.asking_tasks().map(numbered).collect();
+                page(asking.into_iter().rev().filter(|(_, task)| earlier(&task.id)), limit, passes)
+            }
+            (None, _) => page(state.tasks_before(before).map(numbered), limit, passes),
+        };
+        (page.found.into_iter().map(|task| FoundTask::new(state, task)).collect::<Vec<_>>(), page.next)
+    });
+    let items: Vec<Task> = found.iter().map(FoundTask::show).collect();
+    reply::ok(&List { items, next: next.map(|id| id.to_string()) })
+}
+
+fn numbered(task: &Arc<rscaler_model::Task>) -> (u64, &Arc<rscaler_model::Task>) {
+    (task.id.0, task)
+}
+
+/// A task with its run and action. Collected while the state is locked, converted afterwards.
+struct FoundTask {
+    task: Arc<rscaler_model::Task>,
+    run: Option<Arc<rscaler_model::Run>>,
+    action: Option<Arc<rscaler_model::Action>>,
+    why_queued: Option<String>,
+}
+
+impl FoundTask {
+    fn new(state: &State, task: &Arc<rscaler_model::Task>) -> FoundTask {
+        let (run, action) = (state.run(task.run).cloned(), state.action_of(task.id));
+        FoundTask { task: Arc::clone(task), run, action, why_queued: state.why_queued(task.id) }
+    }
+
+    fn show(&self) -> Task {
+        let step = self.run.as_ref().and_then(|run| run.steps.get(self.task.step as usize));
+        let shown = Task::new(&self.task, step, self.action.as_deref());
+        Task { reason: self.why_queued.clone().or(shown.reason), ..shown }
+    }
+}
+
+pub(crate) fn find_task(request: &Request, id: TaskId) -> Result<Task, Problem> {
+    let found = request.ctx.handle().read(|state| state.task(id).map(|task| FoundTask::new(state, task)));
+    found.map(|found| found.show()).ok_or_else(|| Problem::not_found("task", id))
+}
+
+async fn show_task(request: Request) -> Answer {
+    let id: TaskId = request.id(0, "task")?;
+    request.query()?.finish()?;
+    reply::ok(&find_task(&request, id)?)
+}
+
+async fn cancel_task(mut request: Request) -> Answer {
+    let id: TaskId = request.id(0, "task")?;
+    request.query()?.finish()?;
+    no_body(&mut request).await?;
+    request.submit(0, Command::CancelTask(id)).await?;
+    request.ctx.wait_for(|state| state.task(id).filter(|task| task.cancel_requested).map(|_| ())).await;
+    let response = reply::json(warp::http::StatusCode::ACCEPTED, &find_task(&request, id)?)?;
+    Ok(reply::located(response, &format!("/api/v1/tasks/{id}")))
+}

@@ -1,0 +1,135 @@
+//! The filters of the list of runs.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use rscaler_model::{Action, ActionKind, Actor, Cause, Name, PlanId, Run, RunStep, StepState, Target, Value};
+use rscaler_state::State;
+use rscaler_types::{Problem, RunState, Time};
+
+use super::is_about;
+use crate::request::Query;
+
+const CAUSES: [&str; 7] = ["person", "trigger", "execute", "schedule", "scaling", "notification", "webhook"];
+/// How much of a script is searched, because the state is locked meanwhile.
+const SCRIPT_BYTES_MAX: usize = 16 << 10;
+
+pub(super) struct Search {
+    state: Option<RunState>,
+    cluster: Option<Name>,
+    node: Option<Name>,
+    trigger: Option<Name>,
+    schedule: Option<Name>,
+    job: Option<Name>,
+    held: bool,
+    messages_of: Option<Name>,
+    action: Option<Name>,
+    by: Option<String>,
+    /// In lower case.
+    text: Option<String>,
+    from: Option<Time>,
+    to: Option<Time>,
+    causes: Option<String>,
+    /// Whether each action has the text. Thousands of runs may share one.
+    searched: RefCell<BTreeMap<PlanId, bool>>,
+}
+
+impl Search {
+    pub(super) fn read(query: &mut Query) -> Result<Search, Problem> {
+        let causes = query.text("cause");
+        if let Some(wrong) = causes.iter().flat_map(|it| it.split(',')).find(|it| !CAUSES.contains(it)) {
+            return Err(Problem::malformed(format!(
+                "parameter `cause`: `{wrong}` is none of {}",
+                CAUSES.join(", ")
+            )));
+        }
+        Ok(Search {
+            state: query.word("state")?,
+            cluster: query.value("cluster")?,
+            node: query.value("node")?,
+            trigger: query.value("trigger")?,
+            schedule: query.value("schedule")?,
+            job: query.value("job")?,
+            held: query.flag("held")?,
+            messages_of: query.value("messages_of")?,
+            action: query.value("action")?,
+            by: query.text("by"),
+            text: query.text("text").map(|text| text.to_lowercase()),
+            from: query.value("from")?,
+            to: query.value("to")?,
+            causes,
+            searched: RefCell::default(),
+        })
+    }
+
+    pub(super) fn finds(&self, state: &State, run: &Run) -> bool {
+        let is = |wanted: &Option<Name>, found: Option<&Name>| wanted.is_none() || wanted.as_ref() == found;
+        let told_of =
+            if let Cause::Notification(message) = &run.cause { Some(&message.source.1) } else { None };
+        self.state.is_none_or(|state| RunState::from(run.state) == state)
+            && is(&self.cluster, run.scope.cluster.as_ref())
+            && is(&self.trigger, run.cause.trigger())
+            && is(&self.schedule, run.cause.schedule())
+            && is(&self.job, job_of(state, run))
+            && is(&self.messages_of, told_of)
+            && (self.action.is_none() || run.steps.iter().any(|step| step.action == self.action))
+            && self.from.is_none_or(|from| from.0 <= run.created)
+            && self.to.is_none_or(|to| run.created < to.0)
+            && self.causes.as_ref().is_none_or(|causes| causes.split(',').any(|it| it == run.cause.as_str()))
+            && self.node.as_ref().is_none_or(|wanted| is_about(run, wanted))
+            && (!self.held
+                || run.is_paused
+                || run.steps.iter().any(|step| step.state == StepState::NeedsApproval))
+            && self.by.as_ref().is_none_or(|by| is_called(&run.cause.origin().actor, by))
+            && self.text.as_ref().is_none_or(|text| self.mentions(state, run, text))
+    }
+
+    fn mentions(&self, state: &State, run: &Run, wanted: &str) -> bool {
+        let has = |text: &str| text.to_lowercase().contains(wanted);
+        let is_in = |name: &Name| name.as_str().contains(wanted);
+        let is_in_step = |step: &RunStep| {
+            let is_in_plan =
+                || state.plan(&step.plan).is_some_and(|it| has(&it.summary()) || has(script(it)));
+            let nodes = match &step.target {
+                Target::These(nodes) => &nodes[..],
+                Target::Named(node) => std::slice::from_ref(node),
+                _ => &[],
+            };
+            let reached = step.tasks.iter().filter_map(|id| state.task(id)?.node.as_ref());
+            step.action.iter().chain(nodes).chain(reached).any(is_in)
+                || *self.searched.borrow_mut().entry(step.plan).or_insert_with(is_in_plan)
+        };
+        let names = [
+            run.scope.cluster.as_ref(),
+            run.scope.node.as_ref(),
+            run.cause.trigger(),
+            run.cause.schedule(),
+            job_of(state, run),
+        ];
+        names.into_iter().flatten().any(is_in)
+            || run.reason.as_deref().is_some_and(has)
+            || matches!(&run.cause, Cause::Scaling { reason, .. } if has(reason))
+            || matches!(&run.cause, Cause::Notification(message) if has(&message.title()))
+            || run.steps.iter().any(is_in_step)
+    }
+}
+
+fn job_of<'a>(state: &'a State, run: &Run) -> Option<&'a Name> {
+    state.job_of(run.id).map(|job| &job.name)
+}
+
+/// By the name alone, or as the API shows it.
+fn is_called(actor: &Actor, wanted: &str) -> bool {
+    let name = match actor {
+        Actor::User(name) | Actor::Token(name) => name.as_str(),
+        Actor::Federated(_, name) => name,
+        Actor::System | Actor::Peer(_) => return false,
+    };
+    name.eq_ignore_ascii_case(wanted) || actor.to_string() == wanted
+}
+
+fn script(action: &Action) -> &str {
+    let ActionKind::Command(command) = &action.kind else { return "" };
+    let Value::Inline(script) = &command.script else { return "" };
+    &script[..script.floor_char_boundary(SCRIPT_BYTES_MAX)]
+}

@@ -1,0 +1,134 @@
+//! Finds out when the alerts of an expression would have fired, from one query over the time range.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rscaler_decide::hold::advance_result;
+use rscaler_decide::replay::FIRINGS_MAX;
+use rscaler_labels::NAME;
+use rscaler_model::{Alert, Evidence, Expression, Name, Phase, SeriesKey, Timestamp};
+use rscaler_promql::Samples;
+use rscaler_querier::results::locate;
+use rscaler_types::{Problem, TestFiring, TriggerTest};
+
+use super::computed_past::evaluate_past;
+use crate::blocking;
+use crate::request::Request;
+use crate::routes::endpoint::Answer;
+use crate::routes::{prometheus, reply};
+
+/// One time that a series has fired.
+#[derive(PartialEq, Debug)]
+struct Firing {
+    at: i64,
+    value: f64,
+    recovered: Option<i64>,
+}
+
+pub(super) async fn test(
+    request: &Request,
+    name: Name,
+    hold: Duration,
+    expression: Expression,
+    since: Duration,
+) -> Answer {
+    let to = request.ctx.now() - expression.rule.offset;
+    let from = to - since;
+    let turn = request.ctx.queries().acquire(&request.caller()?.actor).await?;
+    let (querier, _cancel) = prometheus::querier_for(request, Instant::now() + prometheus::TIMEOUT_MAX)?;
+    let handle = request.ctx.handle().clone();
+    let tested = blocking::spawn(move || {
+        let (querier, _turn) = (querier.within_any(&expression.clusters), turn);
+        let past = evaluate_past(&querier, &expression.rule.expr, expression.interval, from - hold, to)?;
+        let mut all = Vec::new();
+        for (position, (_, samples)) in past.series.iter().enumerate() {
+            let own = firings(hold, expression.keep_firing, samples, past.step_ms, to.0).into_iter();
+            all.extend(own.filter(|it| it.recovered.is_none_or(|at| at >= from.0)).map(|it| (position, it)));
+        }
+        all.sort_by_key(|(position, firing)| (firing.at, *position));
+        let truncated = all.len() > FIRINGS_MAX;
+        // The newest say what fires now.
+        all.drain(..all.len().saturating_sub(FIRINGS_MAX));
+        let show = |(position, firing): (usize, Firing)| {
+            let labels = past.series[position].0.filter(|name| name != NAME);
+            let mut alert =
+                Alert::new(labels.iter().map(|(name, value)| (name.into(), value.into())).collect(), None);
+            let is_watched = |cluster: &Name| expression.clusters.iter().any(|it| it.covers(cluster));
+            alert.node = handle.read(|state| locate(state, &labels, is_watched).0);
+            let series = SeriesKey {
+                counter: Arc::clone(name.as_arc()),
+                node: alert.node.as_ref().map_or("", Name::as_str).into(),
+                jvm: None,
+                instance: Some(alert.own_labels()).filter(|it| !it.is_empty()).map(Into::into),
+            };
+            let evidence = Evidence { series, at: Timestamp(firing.at), value: Some(firing.value) };
+            let recovered = firing.recovered.map(|at| Timestamp(at).into());
+            TestFiring {
+                at: evidence.at.into(),
+                node: alert.node,
+                recovered,
+                evidence: vec![(&evidence).into()],
+            }
+        };
+        let firings = all.into_iter().map(show).collect();
+        let (from, to) = (from.into(), to.into());
+        Ok::<_, Problem>(TriggerTest {
+            trigger: name,
+            from,
+            to,
+            samples: past.samples_read,
+            rolled_up_before: None,
+            firings,
+            truncated,
+        })
+    });
+    reply::ok(&tested.await.map_err(|error| Problem::internal(&error))??)
+}
+
+/// `samples` has the steps at which the series was a result.
+fn firings(
+    hold: Duration,
+    keep_firing: Duration,
+    samples: &Samples,
+    step_ms: i64,
+    to_ms: i64,
+) -> Vec<Firing> {
+    let (mut all, mut phase) = (Vec::<Firing>::new(), Phase::Ok);
+    let mut results = samples.times.iter().zip(&samples.values).peekable();
+    let mut next = results.peek().map(|(at, _)| **at);
+    while let Some(at) = next.filter(|at| *at <= to_ms) {
+        let value = results.next_if(|(time, _)| **time <= at).map(|(_, value)| *value);
+        let had_fired = phase.is_active();
+        phase = advance_result(phase, value.is_some(), Timestamp(at), hold, keep_firing);
+        match (had_fired, phase.is_active(), all.last_mut()) {
+            (false, true, _) => all.push(Firing { at, value: value.unwrap_or_default(), recovered: None }),
+            (true, false, Some(last)) => last.recovered = Some(at),
+            _ => {}
+        }
+        next = if phase == Phase::Ok { results.peek().map(|(at, _)| **at) } else { Some(at + step_ms) };
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_series_fires_after_its_hold_and_recovers_at_its_first_gap() {
+        let samples = Samples {
+            times: vec![0, 20, 30, 40, 70, 80, 90, 100],
+            values: vec![1.0; 8],
+            rollups: Vec::new(),
+        };
+        let found = firings(Duration::from_millis(20), Duration::ZERO, &samples, 10, 100);
+        assert_eq!(
+            found,
+            [
+                Firing { at: 40, value: 1.0, recovered: Some(50) },
+                Firing { at: 90, value: 1.0, recovered: None }
+            ]
+        );
+    }
+}

@@ -1,0 +1,229 @@
+//! Additional routes of triggers: their state, tests, and running them by hand.
+
+pub(super) mod alerts;
+mod computed_past;
+pub(super) mod deliveries;
+mod expression_past;
+pub(super) mod replay;
+mod tested;
+
+use std::sync::Arc;
+
+use rscaler_command::{Command, RuleHealth};
+use rscaler_model::{Data, Held, Kind, Name, Per, SeriesKey, Subject, SubjectReport, TriggerReport};
+use rscaler_state::State;
+use utoipa::openapi::Required;
+
+use super::endpoint::{Answer, Endpoint};
+use super::reply;
+use super::resources::cursor;
+use super::runs::act;
+use crate::request::{Request, missing};
+use rscaler_access::Access;
+use rscaler_types::ResourceRef;
+use rscaler_types::{
+    Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TriggerFiring, TriggerState,
+    TriggerSubject, TriggerTest,
+};
+
+/// A page of states ends early once it names this many nodes.
+const PAGE_NODES_MAX: usize = 50_000;
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get("/api/v1/triggers/{name}/state", Access::VIEWER.of(Kind::Trigger), "Shows the state of a trigger", state)
+            .answers::<TriggerState>(200, "Its state, its last firings, and everything that it watches."),
+        Endpoint::get("/api/v1/trigger-states", Access::VIEWER.somewhere(), "Lists the states of all triggers", states)
+            .describe("Sorted by name. Of each trigger, only subjects that are not `ok` are included, at most 50; `more_nodes` has the hosts of the others.")
+            .pages()
+            .query("cluster", "Only triggers that watch this cluster.")
+            .query("state", "Only triggers in this state: `firing`, `no-data`, `recovering`, `pending`, `waiting`, `ok`.")
+            .answers::<List<TriggerState>>(200, "One page of the list."),
+        Endpoint::post("/api/v1/triggers/{name}/execute", Access::OPERATOR.of(Kind::Trigger), "Runs the steps of a trigger now", execute)
+            .describe("Regardless of its conditions, its cooldown and maintenance windows.")
+            .body_as::<ExecuteTrigger>(&["application/json"], Required::False)
+            .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR.of(Kind::Trigger), "Acknowledges a firing trigger", acknowledge)
+            .describe("The trigger then neither repeats its message nor escalates, until it fires for another host.")
+            .body_as::<Acknowledge>(&["application/json"], Required::False)
+            .answers::<TriggerState>(200, "Its state."),
+        Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER.somewhere(), "Tests when a trigger would have fired", replay::test)
+            .describe(
+                "Evaluates stored samples in the same way as new ones. It changes nothing and runs no actions. With `trigger` in \
+                 the body, you can test a definition before you save it.",
+            )
+            .body_as::<tested::TestRequest>(&["application/json"], Required::False)
+            .answers::<TriggerTest>(200, "The firings, oldest first."),
+    ]
+}
+
+async fn execute(mut request: Request) -> Answer {
+    let trigger = request.name(0, Kind::Trigger)?;
+    request.query()?.finish()?;
+    let body: ExecuteTrigger = request.json_or_default().await?;
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| caller.may_execute(state, &trigger))?;
+    let reply = request.submit(0, Command::ExecuteTrigger { trigger, node: body.node }).await?;
+    act::started(&request, &reply).await
+}
+
+async fn acknowledge(mut request: Request) -> Answer {
+    let trigger = request.name(0, Kind::Trigger)?;
+    request.query()?.finish()?;
+    let Acknowledge { note } = request.json_or_default().await?;
+    request.submit(0, Command::Acknowledge { trigger, note }).await?;
+    // The command is committed, even if this peer does not catch up in time.
+    let _ = request.ctx.handle().linearize().await;
+    state(request).await
+}
+
+async fn state(request: Request) -> Answer {
+    let name = request.name(0, Kind::Trigger)?;
+    request.query()?.finish()?;
+    let found =
+        request.ctx.handle().read(|state| Some(TriggerRows::new(state, &name, state.trigger_state(&name)?)));
+    let found = found.ok_or_else(|| missing(Kind::Trigger, &name))?;
+    reply::ok(&show(name, found))
+}
+
+async fn states(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let limit = query.limit()?;
+    let after = cursor::<Name>(&mut query)?;
+    let cluster = query.value::<Name>("cluster")?;
+    let wanted = query.word::<Standing>("state")?.map(rscaler_model::Standing::from);
+    query.finish()?;
+    if let Some(cluster) = &cluster
+        && request.ctx.handle().read(|state| state.object(Kind::Cluster, cluster).is_none())
+    {
+        return Err(missing(Kind::Cluster, cluster));
+    }
+    let caller = request.caller()?;
+    let names: Vec<Name> = request.ctx.handle().read(|state| {
+        let is_of = |name: &Name, cluster: &Name| state.trigger(name).is_some_and(|it| it.covers(cluster));
+        let triggers = state.objects_of(Kind::Trigger).map(|(name, _)| name);
+        let triggers = triggers.filter(|name| after.as_ref().is_none_or(|after| *name > after));
+        let triggers =
+            triggers.filter(|name| caller.sees(state, &ResourceRef::Object(Kind::Trigger, (*name).clone())));
+        triggers.filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster))).cloned().collect()
+    });
+    // Locks the state for each trigger separately. There may be thousands, and the state cannot change while it is
+    // locked.
+    let found = names.into_iter().filter_map(|name| {
+        let found = request
+            .ctx
+            .handle()
+            .read(|state| Some(TriggerRows::new(state, &name, state.trigger_summary(&name)?)))?;
+        Some((name, found))
+    });
+    let found = found.filter(|(_, found)| wanted.is_none_or(|wanted| found.report.standing() == wanted));
+    let (mut items, mut limit, mut nodes) = (Vec::new(), limit, 0);
+    for (name, found) in found {
+        nodes += found.report.more_nodes.len();
+        items.push(show(name, found));
+        if items.len() > limit {
+            break;
+        }
+        if nodes > PAGE_NODES_MAX {
+            limit = items.len();
+        }
+    }
+    reply::page(items, limit, |last| last.trigger.to_string())
+}
+
+/// The state of a trigger, and the runs that it started if they are still stored. Collected while the state is locked,
+/// converted afterwards.
+struct TriggerRows {
+    report: TriggerReport,
+    /// One entry for each of the report's `alarms`.
+    runs: Vec<Option<Arc<rscaler_model::Run>>>,
+    /// See [`State::acknowledgement`].
+    acknowledged: Option<Option<Acknowledgement>>,
+    problem: Option<String>,
+    is_per_series: bool,
+}
+
+impl TriggerRows {
+    fn new(state: &State, name: &Name, report: TriggerReport) -> TriggerRows {
+        let runs = report.alarms.iter().map(|one| state.run(one.alarm.run?).cloned()).collect();
+        let acknowledged = state.acknowledgement(name).map(|one| one.map(Into::into));
+        let problem = state.rule_progress(Kind::Trigger, name).and_then(|it| match &it.health {
+            RuleHealth::Ok => None,
+            RuleHealth::Unmatched(what) => {
+                Some(format!("its expression matches no stored series: there is no {what}"))
+            }
+            RuleHealth::Failed(why) => Some(format!("its expression fails: {why}")),
+        });
+        let is_per_series = state.trigger(name).is_some_and(|it| it.per == Per::Series);
+        TriggerRows { report, runs, acknowledged, problem, is_per_series }
+    }
+}
+
+fn show(
+    trigger: Name,
+    TriggerRows { report, runs, acknowledged, problem, is_per_series }: TriggerRows,
+) -> TriggerState {
+    let firing =
+        |(report, run): (rscaler_model::AlarmReport, Option<Arc<rscaler_model::Run>>)| TriggerFiring {
+            // With `per: series`, an alarm that has recovered no longer knows its node.
+            node: report.node.or_else(|| run.as_ref().filter(|_| is_per_series)?.scope.node.clone()),
+            active: report.alarm.raised,
+            fired: report.alarm.fired.map(Into::into),
+            run: report.alarm.run.map(|run| run.0),
+            run_state: run.as_ref().map(|run| run.state.into()),
+            run_reason: run.and_then(|run| run.reason.clone()),
+            refused: report.alarm.refused,
+            held_back: report.alarm.held.and_then(|held| match held {
+                Held::Cooldown => report.cooldown_until.map(|_| "cooldown".to_string()),
+                Held::Maintenance(window) => Some(format!("maintenance {window}")),
+            }),
+            cooldown_until: report.cooldown_until.map(Into::into),
+        };
+    let since = match report.subjects.first() {
+        Some(subject) if report.data == Data::Missing => subject.at,
+        _ => report.phase.since(),
+    };
+    TriggerState {
+        trigger,
+        enabled: report.enabled,
+        state: report.standing().into(),
+        since: since.map(Into::into),
+        watched_from: report.from.map(Into::into),
+        firings: report.alarms.into_iter().zip(runs).map(firing).collect(),
+        subjects: report.subjects.into_iter().map(subject).collect(),
+        more: report.more,
+        more_nodes: report.more_nodes.into_iter().map(|(node, standing)| (node, standing.into())).collect(),
+        notified: acknowledged.is_some(),
+        acknowledged: acknowledged.flatten(),
+        problem,
+    }
+}
+
+fn subject(report: SubjectReport) -> TriggerSubject {
+    let condition = match &report.subject {
+        Subject::Series { condition, .. } | Subject::Silence { condition, .. } => Some(*condition),
+        Subject::Cluster { condition } => *condition,
+        Subject::Place { .. } | Subject::Result { .. } => None,
+    };
+    let state = report.standing().into();
+    let series = report.series.as_ref();
+    let (jvm, instance) = match (&report.subject, series) {
+        (Subject::Place { jvm, instance, .. }, _) => (jvm.clone(), instance.clone()),
+        (_, Some(key)) => (key.jvm.clone(), key.instance.clone()),
+        _ => (None, None),
+    };
+    TriggerSubject {
+        node: report.node,
+        counter: series.filter(|_| condition.is_some()).map(|key: &SeriesKey| key.counter.to_string()),
+        jvm: jvm.as_deref().map(str::to_string),
+        instance: instance.as_deref().map(str::to_string),
+        condition,
+        no_data: matches!(report.subject, Subject::Silence { .. }),
+        state,
+        since: if report.data == Data::Missing { report.at } else { report.phase.since() }.map(Into::into),
+        held: report.held.into(),
+        value: report.value,
+        at: report.at.map(Into::into),
+        samples: report.samples.iter().map(Into::into).collect(),
+    }
+}

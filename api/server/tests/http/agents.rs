@@ -1,0 +1,66 @@
+//! Remote write, as Telegraf, Vector and Prometheus send it and take its answers.
+
+use rscaler_server::context::Limits;
+
+use crate::support::{Answer, Fixture, OPERATOR, start, start_with};
+
+/// Sends one sample of the counter `queue`.
+async fn write(fixture: &Fixture, labels: &[(&str, &str)], value: f64) -> Answer {
+    let field = |number: u32, bytes: Vec<u8>| {
+        let mut out = Vec::new();
+        prost::encoding::bytes::encode(number, &bytes, &mut out);
+        out
+    };
+    let label =
+        |&(name, value): &(&str, &str)| field(1, [field(1, name.into()), field(2, value.into())].concat());
+    let mut sample = Vec::new();
+    prost::encoding::double::encode(1, &value, &mut sample);
+    prost::encoding::int64::encode(2, &jiff::Timestamp::now().as_millisecond(), &mut sample);
+    let labels = [("__name__", "queue")].iter().chain(labels).flat_map(label);
+    let series = field(1, labels.chain(field(2, sample)).collect());
+    let body = snap::raw::Encoder::new().compress_vec(&series).unwrap();
+    let request = fixture.request(reqwest::Method::POST, "/prometheus/api/v1/write", OPERATOR);
+    Answer::read(request.header("content-encoding", "snappy").body(body).send().await.unwrap()).await
+}
+
+#[tokio::test]
+async fn the_label_host_names_the_node_if_no_other_does() {
+    let fixture = start().await;
+    fixture.seed().await;
+    for labels in
+        [[("host", "web01"), ("collector", "load")], [("host", "shop.example.org"), ("instance", "web02")]]
+    {
+        let answer = write(&fixture, &labels, 1.0).await.json();
+        assert_eq!(answer["accepted"], 1, "{answer}");
+    }
+    for (node, instance) in [("web01", r#"{collector="load"}"#), ("web02", r#"{host="shop.example.org"}"#)] {
+        let series = fixture.get(&format!("/api/v1/series?node={node}")).await.json();
+        assert_eq!(series["items"][0]["instance"], instance, "{series}");
+    }
+}
+
+#[tokio::test]
+async fn an_agent_that_sends_too_often_gets_a_status_on_which_it_tries_again() {
+    let fixture = start_with(Limits { requests_per_second: 1, requests_burst: 1, ..Limits::default() }).await;
+    for _ in 0..100 {
+        let answer = write(&fixture, &[("node", "web01")], 1.0).await;
+        if answer.status != 200 {
+            assert_eq!((answer.status, answer.code().as_str()), (503, "rate_limited"));
+            assert_eq!(answer.header("retry-after"), Some("1"));
+            return;
+        }
+    }
+    panic!("no request was refused");
+}
+
+#[tokio::test]
+async fn a_remote_store_needs_an_address_and_counters_with_labels() {
+    let fixture = start().await;
+    fixture.seed().await;
+    for (url, pointer) in
+        [("http://127.0.0.1:99999/", "/url"), ("http://{host}/", "/url"), ("http://[::1]/", "/counters/0")]
+    {
+        let store = serde_json::json!({"url": url, "counters": ["load1"]});
+        assert_eq!(fixture.put("/api/v1/remote-stores/new", store).await.pointers(), [pointer], "{url}");
+    }
+}

@@ -1,0 +1,54 @@
+#![allow(clippy::unwrap_used)]
+use super::*;
+use crate::read_document;
+
+fn read(fields: &str) -> Result<Arc<rscaler_model::Action>, FieldError> {
+    let document = read_document::<Action>(serde_norway::from_str(&format!("{{{fields}}}")).unwrap());
+    match document.and_then(|document| document.spec.convert()) {
+        Ok(Fields::Ready(Spec::Action(action))) => Ok(action),
+        Ok(_) => panic!("it is no action"),
+        Err(mut errors) => Err(errors.remove(0)),
+    }
+}
+
+#[test]
+fn an_action_reads_back_as_it_was() {
+    for fields in [
+        "type: command, script: x",
+        "type: add-node, hostname_from: a, ssh_profile: ops",
+        "type: deploy-node, machine_profile: a, ssh_profile: ops, steps: [{action: b}]",
+        "type: remove-node, steps: [{action: a}, {action: b, target: {node: lb}, with: {c: d}}]",
+        "type: command, script: x, ssh_profile: app",
+        "type: fabric, project: p, path: f.py, tasks: [a], fab: each, batch: 2",
+        "type: ansible, playbook: x, extra_vars: {n: 4, on: false, list: [a]}",
+    ] {
+        let stored = read(fields).unwrap();
+        let mut details = Action::show(&stored);
+        HostOptions::take_from(&mut details).put_into(&mut details);
+        assert_eq!(details, Action::show(&stored), "a run shows it in two parts");
+        let shown = serde_json::to_string(&Action::show(&stored)).unwrap();
+        assert_eq!(read(&shown[1..shown.len() - 1]), Ok(stored), "{shown}");
+    }
+}
+
+#[test]
+fn a_field_that_would_not_hold_is_refused_with_what_would() {
+    let (playbook, one_fab) =
+        ("type: ansible, playbook: x", "type: fabric, fabfile: x, tasks: [a], fab: one");
+    for (action, more, pointer, advice) in [
+        (playbook, "batch: 1", "/batch", "`serial`"),
+        (playbook, "canary: 1", "/canary", "`serial`"),
+        (playbook, "health: x", "/health", "`serial`"),
+        (playbook, "max_failures: 0%", "/max_failures", "`max_fail_percentage`"),
+        (playbook, "variables: {list: [a]}", "/variables/list", "`extra_vars`"),
+        (playbook, "variables: {a: b}, extra_vars: {a: 1}", "/extra_vars", "keep one"),
+        (playbook, "fab: one", "/fab", ""),
+        (one_fab, "batch: 1", "/batch", "`fab: each`"),
+        (one_fab, "canary: 1", "/canary", "`fab: each`"),
+        (one_fab, "health: x", "/health", "`fab: each`"),
+        (one_fab, "max_failures: 50%", "/max_failures", "`fab: each`"),
+    ] {
+        let error = read(&format!("{action}, {more}")).unwrap_err();
+        assert!(error.pointer == pointer && error.detail.contains(advice), "{more}: {error:?}");
+    }
+}

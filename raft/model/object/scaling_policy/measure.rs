@@ -1,0 +1,174 @@
+//! What a scaling policy measures: counters, and expressions that a peer evaluates.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::level::SCALING;
+use crate::{Aggregate, Name, old_forms, stored};
+
+/// What a rule measures: one value for the cluster.
+#[stored(fields = 2, form = old_forms::ScalingMeasure)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ScalingMeasure {
+    /// Where the values come from.
+    pub source: MeasureSource,
+    /// How the values of the nodes are combined.
+    pub aggregate: Aggregate,
+}
+
+/// Where a rule gets its values.
+#[stored(variants = 1, fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum MeasureSource {
+    /// From the samples of a counter.
+    Counter {
+        /// It is read on the nodes of the policy's cluster.
+        counter: Name,
+        /// `None` for all instances.
+        instance: Option<String>,
+    },
+    /// From a formula that rscaler knows (`measure`).
+    #[since(SCALING)]
+    Host(HostMeasure),
+    /// From PromQL (`expr`). The API checks its syntax.
+    #[since(SCALING)]
+    Expression(String),
+}
+
+/// A measure of each host, from the metrics of a counter of type `linux` or of a node exporter.
+#[stored(variants = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum HostMeasure {
+    /// The CPU in use, in percent.
+    Cpu,
+    /// The memory in use, in percent.
+    Memory,
+    /// The load average of one minute.
+    Load,
+}
+
+impl HostMeasure {
+    pub(crate) const ALL: [HostMeasure; 3] = [HostMeasure::Cpu, HostMeasure::Memory, HostMeasure::Load];
+
+    /// As written in documents.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            HostMeasure::Cpu => "cpu",
+            HostMeasure::Memory => "memory",
+            HostMeasure::Load => "load",
+        }
+    }
+
+    /// Its formula. A correction here reaches all saved policies. It must not change what [`is_share`] says of the text.
+    pub fn expression(self) -> &'static str {
+        match self {
+            // `irate` fits any interval of the counter. Its range would keep the last value of a silent host, so `and` drops that.
+            // It also drops a host that stores only idle time, which would always read 0 %.
+            HostMeasure::Cpu => {
+                r#"100 * (1 - sum by (node) (irate(node_cpu_seconds_total{mode="idle"}[5m])) / sum by (node) (irate(node_cpu_seconds_total[5m]))) and on (node) node_cpu_seconds_total{mode="user"}"#
+            }
+            HostMeasure::Memory => {
+                "100 * (1 - max by (node) (node_memory_MemAvailable_bytes) / max by (node) (node_memory_MemTotal_bytes))"
+            }
+            HostMeasure::Load => "max by (node) (node_load1)",
+        }
+    }
+}
+
+impl MeasureSource {
+    /// `None` unless it reads a counter.
+    pub fn counter(&self) -> Option<&Name> {
+        if let MeasureSource::Counter { counter, .. } = self { Some(counter) } else { None }
+    }
+
+    /// `None` unless it reads one instance of a counter.
+    pub fn instance(&self) -> Option<&str> {
+        if let MeasureSource::Counter { instance, .. } = self { instance.as_deref() } else { None }
+    }
+
+    /// The PromQL that a peer evaluates for it. `None` if it reads a counter.
+    pub fn expression(&self) -> Option<&str> {
+        match self {
+            MeasureSource::Counter { .. } => None,
+            MeasureSource::Host(measure) => Some(measure.expression()),
+            MeasureSource::Expression(text) => Some(text),
+        }
+    }
+
+    /// What decisions and their history call it. Those are stored, so it must be the same in all releases.
+    pub fn title(&self) -> Name {
+        match self {
+            MeasureSource::Counter { counter, .. } => counter.clone(),
+            MeasureSource::Host(measure) => Name::new(measure.as_str()).expect("a short word is a name"),
+            MeasureSource::Expression(text) => {
+                first_metric(text).unwrap_or_else(|| Name::new("expr").expect("a short word is a name"))
+            }
+        }
+    }
+}
+
+/// The first metric of an expression, as far as its text tells.
+fn first_metric(expression: &str) -> Option<Name> {
+    let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let words = expression.split_inclusive(|c| !is_part(c)).filter(|word| !word.ends_with('('));
+    let names = words.map(|word| word.trim_end_matches(|c| !is_part(c)));
+    names.filter(|name| name.contains('_')).find_map(|name| Name::new(name).ok())
+}
+
+/// What an expression of a policy is for.
+#[stored(variants = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Purpose {
+    /// The rule at this position measures it.
+    Rule(u8),
+    /// Its results are the nodes to replace.
+    Unhealthy,
+    /// Its results are the nodes that must not be deleted now.
+    Busy,
+}
+
+/// The results of an expression by their node, with `None` for the whole cluster; or why it has failed.
+pub type Measured = Result<BTreeMap<Option<Name>, Vec<f64>>, String>;
+
+impl Purpose {
+    /// The purpose of the expression of the rule at this position.
+    pub fn of_rule(position: usize) -> Purpose {
+        Purpose::Rule(u8::try_from(position).unwrap_or(u8::MAX))
+    }
+
+    /// The field that has the expression in a document.
+    pub fn pointer(self) -> String {
+        match self {
+            Purpose::Rule(position) => format!("/rules/{position}/expr"),
+            Purpose::Unhealthy => "/unhealthy".to_string(),
+            Purpose::Busy => "/busy".to_string(),
+        }
+    }
+}
+
+/// Whether a result of this expression for a whole cluster says how much each node has. Any other result is a total, such as the
+/// length of a queue. This looks only at the text, because peers with different versions of the parser have to agree.
+pub fn is_share(expression: &str) -> bool {
+    let outside_texts = expression.split(['"', '\'']).step_by(2);
+    outside_texts.into_iter().any(|code| {
+        let mut words = code.split(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != ':');
+        code.contains('/')
+            || words.any(|word| matches!(word, "avg" | "min" | "max" | "quantile" | "histogram_quantile"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_average_or_a_ratio_is_a_share() {
+        for share in ["avg(load1)", "max by (cluster) (load1)", "sum(rate(hits[1m])) / count(up)"] {
+            assert!(is_share(share), "{share}");
+        }
+        for total in ["vector(20)", "queue_max", r#"sum(hits{path="/avg"})"#, "avg_over_time(queue[1m])"] {
+            assert!(!is_share(total), "{total}");
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! The alerts that a run repairs or tells of.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Alert, Name, Timestamp, stored};
+
+/// The alerts of a run, as they were when it was created. A run that has ended keeps only the first.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct RunAlerts {
+    /// For a repair: the alarm that has started it.
+    pub unit: Option<Name>,
+    /// For a message, the first of them are those of its details.
+    pub alerts: Vec<RunAlert>,
+    /// How many more a message is about.
+    pub left_out: u32,
+}
+
+/// An alert of a run.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RunAlert {
+    /// For one that is over, as it was when it was last told.
+    pub alert: Arc<Alert>,
+    /// When it began to fire. Only for a message.
+    pub since: Option<Timestamp>,
+    /// False if it is over.
+    pub fires: bool,
+}
+
+impl RunAlerts {
+    /// Those of a run that an alarm, or a person, has started for this alert.
+    pub fn of_repair(unit: Option<Name>, alert: Option<Arc<Alert>>) -> RunAlerts {
+        let alerts = Vec::from_iter(alert.map(|alert| RunAlert { alert, since: None, fires: true }));
+        RunAlerts { unit, alerts, left_out: 0 }
+    }
+}

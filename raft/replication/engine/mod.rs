@@ -1,0 +1,13 @@
+//! Replicates the state: the log, checkpoints and snapshots, the protocol between peers, and consensus.
+//!
+//! Other modules use the [`Engine`] trait. The submodules, from the lowest layer up: `identity` (the data directory and
+//! which peer it belongs to), `network` (frames and connections), `store` (files on disk), `consensus` (openraft on top
+//! of both), `backup`.
+
+pub mod backup;
+pub mod consensus;
+pub mod identity;
+pub mod network;
+pub mod priority;
+pub mod store;
+pub(crate) mod wakeups;
