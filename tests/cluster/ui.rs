@@ -17,10 +17,11 @@ use rscaler_test_support::plane::{Plane, binary, heartbeat};
 use rscaler_test_support::prometheus::Dashboard;
 use rscaler_test_support::wait::until;
 
-/// The large graph has this many series, each with the samples of a day at intervals of 10 s.
+/// The large graph has this many series, each with the samples of a day at intervals of a minute.
+/// More samples would only take longer to push, because the page draws a day in steps of two minutes.
 const SERIES: usize = 50;
-const SAMPLES: u64 = 8640;
-const EVERY_MS: u64 = 10_000;
+const SAMPLES: u64 = 1440;
+const EVERY_MS: u64 = 60_000;
 const PUSHED_AT_ONCE: usize = 2000;
 const LINUX: &str = "{kind: counter, name: linux, type: linux, interval: 1s, clusters: [web]}";
 
@@ -44,12 +45,12 @@ fn fleet(hosts: &[Host]) -> String {
 ---
 {kind: counter, name: threads, type: jmx, mbean: "java.lang:type=Threading", attribute: ThreadCount, interval: 1s, unit: threads, clusters: [web]}
 ---
-{kind: counter, name: wave, type: push, interval: 10s, clusters: [web]}
+{kind: counter, name: wave, type: push, interval: 1m, clusters: [web]}
 ---
 kind: action
 name: relieve
 type: command
-script: 'sleep 4; echo relieved; echo 0.5 > "$RSCALER_DIR/load"'
+script: 'cd "$RSCALER_DIR"; until [ -e seen ]; do sleep 0.2; done; echo relieved; echo 0.5 > load'
 ---
 kind: trigger
 name: busy
@@ -77,7 +78,7 @@ async fn push_day(plane: &Plane) {
     for at in 0..SAMPLES {
         for series in 0..SERIES {
             #[expect(clippy::cast_precision_loss)]
-            let value = (at as f64 / 300.0 + series as f64).sin() * (series as f64 + 5.0) + 100.0;
+            let value = (at as f64 / 50.0 + series as f64).sin() * (series as f64 + 5.0) + 100.0;
             let t = end - (SAMPLES - at) * EVERY_MS;
             batch.push(json!({"counter": "wave", "node": "web00", "instance": format!("w{series:02}"), "t": t, "v": value}));
         }
@@ -203,29 +204,34 @@ async fn people_work_behind_a_proxy_in_a_browser() {
     play(&stage.plane, &["proxy.spec"], &stage.hosts[0], Some(&nginx)).await;
 }
 
-/// A browser and three peers need the whole machine, so nextest runs these alone.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs browser, java, moto, venv"]
+async fn people_watch_and_act_in_a_browser() {
+    let stage = Stage::set(1).await.with_jvms().await;
+    push_day(&stage.plane).await;
+    stage.play(&["ui.spec"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs browser, java, moto, venv"]
+async fn people_administer_in_a_browser() {
+    Stage::set(1).await.play(&["admin.spec", "terminals.spec"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs browser, java, moto, venv"]
+async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
+    Stage::set(1).await.play(&["access.spec"]).await;
+}
+
+/// A browser and three peers need the whole machine, so nextest runs this alone. It is only for tests of the peers themselves.
 mod three_peers {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "slow, needs browser, java, moto, venv"]
-    async fn people_watch_and_act_in_a_browser() {
-        let stage = Stage::set(3).await.with_jvms().await;
-        push_day(&stage.plane).await;
+    async fn people_see_peers_join_and_die_in_a_browser() {
         // The last of these tests kills a peer, which is not started again.
-        stage.play(&["ui.spec", "when-a-peer-dies.spec"]).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "slow, needs browser, java, moto, venv"]
-    async fn people_administer_in_a_browser() {
-        Stage::set(3).await.play(&["admin.spec", "terminals.spec"]).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "slow, needs browser, java, moto, venv"]
-    async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
-        // These tests log in more often than one peer allows.
-        Stage::set(3).await.play(&["access.spec"]).await;
+        Stage::set(3).await.play(&["peers.spec", "when-a-peer-dies.spec"]).await;
     }
 }

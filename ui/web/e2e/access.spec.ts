@@ -1,3 +1,5 @@
+/** A peer allows 30 attempts to log in from one address, and then one in two seconds. These tests make about 30. */
+
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Page } from "@playwright/test";
@@ -17,22 +19,21 @@ const PAGES = [
 ];
 const running: RunningProvider[] = [];
 
-/** Stores an object at the peer that the browser uses. */
-async function put(path: string, body: object, at = 0): Promise<void> {
-  const response = await ask("PUT", path, { name: path.split("/")[1], ...body }, at);
+async function put(path: string, body: object): Promise<void> {
+  const response = await ask("PUT", path, { name: path.split("/")[1], ...body });
   expect(response.ok, await response.text()).toBe(true);
 }
 
-async function start(at: number, groupsIn: "id_token" | "userinfo" = "id_token"): Promise<RunningProvider> {
-  const provider = await startProvider(`${peer(at)}/login/callback`, groupsIn);
+async function start(groupsIn: "id_token" | "userinfo" = "id_token"): Promise<RunningProvider> {
+  const provider = await startProvider(`${peer(0)}/login/callback`, groupsIn);
   running.push(provider);
   return provider;
 }
 
-/** Starts a provider for a peer. Each peer limits the log-ins from one address, so the tests use all three. */
-async function register(name: string, at: number, groupsIn?: "userinfo"): Promise<RunningProvider> {
-  const provider = await start(at, groupsIn);
-  await put(`identity-providers/${name}`, { issuer: provider.issuer, ...CLIENT, groups: GROUPS }, at);
+/** Starts a provider, and stores it under this name. */
+async function register(name: string, groupsIn?: "userinfo"): Promise<RunningProvider> {
+  const provider = await start(groupsIn);
+  await put(`identity-providers/${name}`, { issuer: provider.issuer, ...CLIENT, groups: GROUPS });
   return provider;
 }
 
@@ -75,9 +76,6 @@ test.beforeAll(async () => {
   await put("users/wanda", { groups: ["web-team"], password: PASSWORD });
   await put("users/zoe", { grants: [{ role: "viewer", labels: "zone=b" }], password: PASSWORD });
   await put("users/dora", { grants: [{ role: "admin", clusters: ["db"], terminals: false }], password: PASSWORD });
-  for (const at of [1, 2]) {
-    await ask("GET", "users/dora?consistency=linearizable", undefined, at);
-  }
 });
 
 test.afterEach(() => Promise.all(running.splice(0).map((provider) => provider.stop())));
@@ -86,7 +84,7 @@ test("a group and a provider are set up in forms, and the groups in an ID token 
   page,
   browser,
 }) => {
-  const { issuer } = await start(0);
+  const { issuer } = await start();
   await logIn(page, "ada", 0, "/admin/groups/+new");
   await page.getByLabel("Name").fill("on-call");
   await page.getByRole("group", { name: "Roles for some clusters" }).getByRole("button", { name: "Add" }).click();
@@ -130,11 +128,11 @@ test("a group and a provider are set up in forms, and the groups in an ID token 
 });
 
 test("groups that only userinfo tells become roles, and a token gives them to the command line", async ({ page }) => {
-  await register("terse", 1, "userinfo");
-  await page.goto(`${peer(1)}/triggers/busy`);
+  await register("terse", "userinfo");
+  await page.goto(`${peer(0)}/triggers/busy`);
   await signIn(page, "terse", "olga");
   await expect(page.getByRole("button", { name: "Run steps" })).toBeVisible();
-  await page.goto(`${peer(1)}/triggers/slow`);
+  await page.goto(`${peer(0)}/triggers/slow`);
   await expect(page.getByRole("heading", { name: "slow" })).toBeVisible();
   await expect(page.getByRole("button", { name: "Mute…" })).toHaveCount(0);
   await page.getByRole("button", { name: "olga@example.org" }).click();
@@ -153,13 +151,13 @@ test("groups that only userinfo tells become roles, and a token gives them to th
 });
 
 test("a person whom the provider refuses, or who has no group here, is told why", async ({ page, complaints }) => {
-  await register("strict", 1);
-  await page.goto(`${peer(1)}/runs`);
+  await register("strict");
+  await page.goto(`${peer(0)}/runs`);
   await signIn(page, "strict", "mallory");
   await expect(page.getByRole("alert")).toContainText("has not logged you in: this account is locked");
   await signIn(page, "strict", "nils");
   await expect(page.getByRole("alert")).toContainText(/nils@example.org, who has no role here.*sales/);
-  await expect(page).toHaveURL(`${peer(1)}/runs`);
+  await expect(page).toHaveURL(`${peer(0)}/runs`);
   await accessible(page);
   await shot(page, "login-refused");
   complaints.splice(0);
@@ -170,8 +168,8 @@ test("a code works only once, with its state, and in the browser that began the 
   browser,
   complaints,
 }) => {
-  await register("careful", 2);
-  await page.goto(peer(2));
+  await register("careful");
+  await page.goto(peer(0));
   // The page is kept from using the answer of the provider.
   await page.route("**/api/v1/session", (route) => route.abort(), { times: 1 });
   const returned = page.waitForRequest(/\/login\/callback\?/);
@@ -183,7 +181,7 @@ test("a code works only once, with its state, and in the browser that began the 
   await page.goto(callback.replace("state=", "state=x"));
   await expect(page.getByRole("alert")).toContainText("was not begun in this browser");
   const other = await (await browser.newContext()).newPage();
-  await other.goto(peer(2));
+  await other.goto(peer(0));
   await other.getByRole("button", { name: "Continue with careful" }).click();
   await expect(other.getByLabel("Account")).toBeVisible();
   await other.goto(callback);
@@ -206,17 +204,17 @@ test("a code works only once, with its state, and in the browser that began the 
 });
 
 test("a provider that is down is named, and a local user logs in all the same", async ({ page, complaints }) => {
-  await (await register("down", 1)).stop();
-  await page.goto(peer(1));
+  await (await register("down")).stop();
+  await page.goto(peer(0));
   await page.getByRole("button", { name: "Continue with down" }).click();
   await expect(page.getByRole("alert")).toContainText("identity-provider down can't be used");
   complaints.splice(0);
-  await logIn(page, "vera", 1);
+  await logIn(page, "vera");
 });
 
 test("a user changes the password, and stays logged in", async ({ page, complaints }) => {
-  await put("users/paula", { role: "viewer", password: PASSWORD }, 2);
-  await logIn(page, "paula", 2);
+  await put("users/paula", { role: "viewer", password: PASSWORD });
+  await logIn(page, "paula");
   await page.getByRole("button", { name: /^paula/ }).click();
   await page.getByRole("menuitem", { name: "Change password" }).click();
   const dialog = page.getByRole("dialog", { name: "Change password" });
@@ -238,10 +236,10 @@ test("a user changes the password, and stays logged in", async ({ page, complain
   await page.reload();
   await expect(page.getByRole("button", { name: /^paula/ })).toBeVisible();
   const input = `another long one\n${PASSWORD}\n`;
-  const { token } = await (await ask("POST", "login", { user: "paula", password: "another long one" }, 2)).json();
+  const { token } = await (await ask("POST", "login", { user: "paula", password: "another long one" })).json();
   await page.goto("about:blank");
-  execFileSync(plan.binary, ["user", "password"], { input, env: { RSCALER_API: peer(2), RSCALER_TOKEN: token } });
-  expect((await ask("POST", "login", { user: "paula", password: PASSWORD }, 2)).ok).toBe(true);
+  execFileSync(plan.binary, ["user", "password"], { input, env: { RSCALER_API: peer(0), RSCALER_TOKEN: token } });
+  expect((await ask("POST", "login", { user: "paula", password: PASSWORD })).ok).toBe(true);
 });
 
 test("an operator of one cluster sees and does only that, and nothing is refused on the way", async ({ page }) => {
@@ -279,7 +277,7 @@ test("a viewer of some labels sees those hosts and their cluster, and nothing is
   await expect(page.getByText("Triggers can't be seen with your role.")).toBeVisible();
   const own = ["/clusters/db?view=scaling", "/hosts/db00", "/monitor?cluster=db&counter=queries", "/admin/clusters/db"];
   expect(await browse(page, [...PAGES, ...own])).toEqual([]);
-  const refusals = await (await ask("GET", "events?type=refused&actor=user/zoe", undefined, 0)).json();
+  const refusals = await (await ask("GET", "events?type=refused&actor=user/zoe")).json();
   expect(refusals.items).toEqual([]);
 });
 
@@ -319,7 +317,7 @@ test("the audit log shows what was changed and refused, masks secrets, and is ex
   expect(exported.map((line) => JSON.parse(line).type)).toEqual(["created", "updated"]);
   expect(text).not.toMatch(/(first|second) password/);
 
-  const { token } = await (await ask("POST", "tokens", { name: "nosy", groups: ["web-team"] }, 0)).json();
+  const { token } = await (await ask("POST", "tokens", { name: "nosy", groups: ["web-team"] })).json();
   const refused = await fetch(`${peer(0)}/api/v1/users`, { headers: { authorization: `Bearer ${token}` } });
   expect(refused.status).toBe(403);
   await page.goto(`${peer(0)}/events`);

@@ -1,6 +1,5 @@
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { accessible, ask, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
@@ -89,7 +88,7 @@ test("a token is made with its end, works, is listed, and is taken back", async 
   await page.getByRole("button", { name: "Create token" }).click();
   const token = (await page.getByRole("dialog").locator("pre").textContent()) ?? "";
   const status = async () =>
-    (await fetch(`${peer(1)}/api/v1/whoami`, { headers: { authorization: `Bearer ${token}` } })).status;
+    (await fetch(`${peer(0)}/api/v1/whoami`, { headers: { authorization: `Bearer ${token}` } })).status;
   await expect.poll(status).toBe(200);
   await page.getByRole("dialog").getByRole("button", { name: "Close" }).click();
   const table = page.getByRole("table", { name: "Tokens" });
@@ -271,66 +270,6 @@ test("a backup is saved as a file", async ({ page }) => {
   const file = await saved;
   expect(file.suggestedFilename()).toBe("rscaler.backup");
   expect(readFileSync(await file.path()).length).toBeGreaterThan(1000);
-});
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(port));
-    });
-  });
-}
-
-test("a peer joins as the page says, votes, leads, steps back and is removed", async ({ page }) => {
-  test.setTimeout(180_000);
-  await logIn(page, "ada", 0, "/peers");
-  await page.getByRole("button", { name: "Let a peer join" }).click();
-  await page.getByRole("menuitem", { name: "As a learner" }).click();
-  const shown = page.getByRole("dialog").locator("pre");
-  const told = (await shown.first().textContent()) ?? "";
-  const token = (await shown.last().textContent()) ?? "";
-  await accessible(page);
-  await shot(page, "join");
-  await page.keyboard.press("Escape");
-  const dir = mkdtempSync(join(tmpdir(), "rscaler-"));
-  const words = told
-    .replace("/var/lib/rscaler", join(dir, "data"))
-    .replace("HOST:7700", `127.0.0.1:${await freePort()}`)
-    .replace("HOST:7701", `127.0.0.1:${await freePort()}`)
-    .split(/\s+/);
-  let joined: ChildProcess | null = null;
-  try {
-    joined = spawn(plan.binary, [...words.slice(1), "--name", "p4"], {
-      stdio: ["pipe", "ignore", "ignore"],
-    });
-    joined.stdin?.end(`${token.trim()}\n`);
-    const row = page.getByRole("table", { name: "Peers" }).locator("tr", { hasText: "p4" });
-    await expect(row).toContainText("learner", { timeout: 60_000 });
-    const act = async (what: string, who = "p4") => {
-      // The menu of the one before fades out.
-      await expect(page.getByRole("menu")).toHaveCount(0);
-      await page.getByRole("button", { name: `Actions for ${who}` }).click();
-      await page.getByRole("menuitem", { name: what }).click();
-    };
-    await act("Promote to voter");
-    await expect(row).toContainText("voter", { timeout: 60_000 });
-    await act("Make it the leader");
-    await expect(row).toContainText("leader", { timeout: 30_000 });
-    await shot(page, "peers-four");
-    await act("Make it the leader", "p1");
-    await expect(page.getByRole("table", { name: "Peers" }).locator("tr", { hasText: "p1" })).toContainText("leader", {
-      timeout: 30_000,
-    });
-    await act("Demote to learner");
-    await expect(row).toContainText("learner", { timeout: 60_000 });
-    await act("Remove…");
-    await page.getByRole("dialog").getByRole("button", { name: "Remove" }).click();
-    await expect(row).toHaveCount(0, { timeout: 60_000 });
-  } finally {
-    joined?.kill("SIGKILL");
-    rmSync(dir, { recursive: true, force: true });
-  }
 });
 
 test("who is logged out by an admin is told so", async ({ page, browser, complaints }) => {

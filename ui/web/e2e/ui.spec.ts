@@ -102,19 +102,6 @@ test("something is run on all hosts: live output side by side, colours, nothing 
   await expect(page.getByText(/retry of/)).toBeVisible();
 });
 
-test("a run is cancelled, and its task says which peer held it", async ({ page }) => {
-  await logIn(page, "otto", 1, "/run?node=web01");
-  await page.getByRole("textbox", { name: "Command" }).fill("echo begun; sleep 60");
-  await page.getByRole("button", { name: "Run on web01" }).click();
-  await expect(page.getByRole("log")).toContainText("begun");
-  await page.getByRole("button", { name: "Cancel", exact: true }).click();
-  await expect(page.locator("h1").getByText("cancelled")).toBeVisible();
-  await page.locator(".term header a").click();
-  await expect(page.getByRole("table", { name: "Attempts" })).toContainText(/p[123]/);
-  await accessible(page);
-  await shot(page, "task");
-});
-
 test("a graph shows how fast values grow, also in a range that needs no steps", async ({ page }) => {
   await logIn(page, "vera", 0, "/monitor?cluster=web&counter=load&from=-5m");
   await page.getByRole("combobox", { name: "Show" }).click();
@@ -200,6 +187,8 @@ test("a trigger is seen to wait, to fire and to recover, and is tested against t
   await expect(fired).toContainText(/firing.*load 9 on web02/);
   await accessible(page);
   await shot(page, "home-firing");
+  // The action of the trigger waits for this file, so the trigger fires until the page has shown it.
+  expect((await ask("POST", "nodes/web02/run", { command: 'touch "$RSCALER_DIR/seen"' })).ok).toBe(true);
   await page.goto(`${peer(0)}/triggers/busy`);
   await expect(page.locator("h1 .badge")).toHaveText("ok", { timeout: 30_000 });
   await expect(page.locator(".feed")).toContainText("recovered");
@@ -392,21 +381,6 @@ test("what one may not do is not offered, and is refused all the same", async ({
   await expect(page.getByRole("button", { name: /Actions for/ })).toHaveCount(0);
   expect(await refused("clusters", { name: "x" })).toBe(403);
   complaints.splice(0);
-});
-
-test("what happens at another peer appears without a reload", async ({ page }) => {
-  await logIn(page, "vera", 0, "/admin/clusters");
-  await expect(page.getByRole("link", { name: "web", exact: true }).first()).toBeVisible();
-  await expect(page.getByText(/(live|unsteady) · 3\/3/)).toBeVisible();
-  const took: number[] = [];
-  for (const name of ["apples", "pears", "plums"]) {
-    const began = Date.now();
-    expect((await ask("POST", "clusters", { name }, 2)).status).toBe(201);
-    await expect(page.getByRole("table", { name: "Clusters" }).getByText(name)).toBeVisible({ timeout: 5000 });
-    took.push(Date.now() - began);
-  }
-  test.info().annotations.push({ type: "timing", description: `live updates: ${took.join(", ")} ms` });
-  process.stdout.write(`live updates: ${took.join(", ")} ms\n`);
 });
 
 test("keys go places, and the search finds nodes", async ({ page }) => {
