@@ -68,6 +68,8 @@ impl Release {
         let mut plane = Plane::stopped(self.peers.len(), unpack);
         for (peer, address) in plane.peers.iter_mut().zip(&self.peers) {
             peer.peer_addr.clone_from(address);
+            // The recorded machines never finish draining, so a peer that stops waits for their tasks as long as it may.
+            peer.environment.push(("RSCALER_SERVER_GRACE".to_string(), "10s".to_string()));
         }
         plane
     }
@@ -218,6 +220,7 @@ impl Release {
 /// What `then` has and `now` lacks. Later versions may add fields, and lists of objects, runs and events may grow.
 fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
     match (then, now) {
+        _ if then == now => Vec::new(),
         (Value::Object(fields), Value::Object(_)) => {
             fields.iter().flat_map(|(name, then)| lost(&format!("{path}/{name}"), then, &now[name])).collect()
         }
@@ -225,7 +228,9 @@ fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
             let mut left: Vec<&Value> = now.iter().collect();
             let mut wrong = Vec::new();
             for item in then {
-                match left.iter().position(|other| lost("", item, other).is_empty()) {
+                let is_kept =
+                    |other: &&Value| has_numbers_of(item, other) && lost("", item, other).is_empty();
+                match left.iter().position(is_kept) {
                     Some(found) => drop(left.remove(found)),
                     None => {
                         let nearest = left.iter().map(|other| lost("", item, other)).min_by_key(Vec::len);
@@ -241,9 +246,14 @@ fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
         }
         // The first release printed this default for all types of actions. Clients of the second refuse it in all but commands.
         (Value::Bool(false), Value::Null) if path == "/sudo" => Vec::new(),
-        _ if then == now => Vec::new(),
         _ => vec![format!("{path} was {:.200}, and is {:.200}", then.to_string(), now.to_string())],
     }
+}
+
+/// Most items of a list differ in a number, such as their id. This is much cheaper than describing all their differences.
+fn has_numbers_of(then: &Value, now: &Value) -> bool {
+    let mut fields = then.as_object().into_iter().flatten();
+    fields.all(|(name, value)| !value.is_number() || *value == now[name])
 }
 
 #[test]
