@@ -168,7 +168,7 @@ clusters: [web]
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_loaded_cluster_grows_takes_its_share_and_shrinks() {
-    let world = World::start(3).await;
+    let world = World::start(1).await;
     let checked = world.plane.cli_ok(&["ec2", "check", "web"]);
     assert!(checked.contains("ec2:RunInstances"), "{checked}");
     let directory = world.host.dir().display();
