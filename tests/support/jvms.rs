@@ -42,15 +42,17 @@ pub struct Door {
     pub tls: Option<(PathBuf, bool)>,
 }
 
-/// The compiled fixture. It is kept beside the test programs, because nextest runs each test in a process of its own.
-fn classes() -> PathBuf {
-    let sources = ["Fixture.java", "Samples.java"].map(|name| crate::in_repository("tests/jmx").join(name));
+/// These files of `tests/jmx`, compiled. They are kept beside the test programs, because nextest runs each test in a process of
+/// its own.
+fn classes(names: &[&str], class_path: &str) -> PathBuf {
+    let sources: Vec<PathBuf> =
+        names.iter().map(|name| crate::in_repository("tests/jmx").join(name)).collect();
     let mut hasher = DefaultHasher::new();
     sources.iter().for_each(|source| std::fs::read(source).unwrap().hash(&mut hasher));
     let kept = std::env::current_exe().unwrap().with_file_name(format!("jmx-fixture-{:x}", hasher.finish()));
     if !kept.exists() {
         let new = tempfile::tempdir_in(kept.parent().unwrap()).unwrap();
-        compile(&sources, new.path(), "");
+        compile(&sources, new.path(), class_path);
         // This fails if another test was faster.
         let _ = std::fs::rename(new.path(), &kept);
     }
@@ -116,7 +118,7 @@ impl Jvm {
             command.arg("-Djavax.net.ssl.keyStorePassword=changeit");
             command.arg(property("registry.ssl", registry));
         }
-        command.arg("-cp").arg(classes()).arg("Fixture").args(more);
+        command.arg("-cp").arg(classes(&["Fixture.java", "Samples.java"], "")).arg("Fixture").args(more);
         Jvm::begin(command, port, dir)
     }
 
@@ -155,16 +157,12 @@ impl Jvm {
         for jar in &jars {
             assert!(Path::new(jar).exists(), "{jar}: the tests need libjolokia-core-java and libjetty9-java");
         }
-        let dir = tempfile::tempdir().unwrap();
-        let tests = crate::in_repository("tests/jmx");
-        let class_path = format!("{}:{}", jars.join(":"), dir.path().display());
-        compile(
-            &["Fixture.java", "Samples.java", "JolokiaFixture.java"].map(|name| tests.join(name)),
-            dir.path(),
-            &class_path,
-        );
+        let jars = jars.join(":");
+        let classes = classes(&["Fixture.java", "Samples.java", "JolokiaFixture.java"], &jars);
+        let class_path = format!("{jars}:{}", classes.display());
         let port = free_port();
         let mut command = Command::new("java");
+        command.args(SHORT_LIVED);
         command.args(["-Xmx256m", "-cp", &class_path, "JolokiaFixture", &port.to_string()]);
         if let Some((user, password)) = &door.credentials {
             command.args([user, password]);
@@ -172,7 +170,7 @@ impl Jvm {
         if let Some((store, _)) = &door.tls {
             command.arg(store);
         }
-        Jvm::begin(command, port, dir)
+        Jvm::begin(command, port, tempfile::tempdir().unwrap())
     }
 
     /// A Tomcat with one application. Also returns its HTTP port.

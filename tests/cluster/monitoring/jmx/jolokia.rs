@@ -121,7 +121,7 @@ async fn jolokia_asks_for_a_login_and_shows_its_certificate() {
     yaml += &file("right-p12", &std::fs::read(&store).unwrap());
     let login = |word: &str| format!("user: monitor\npassword: {{secret: {word}}}\n");
     let right = login("right") + "tls: true\n";
-    for (name, port, more, says) in [
+    let cases = [
         ("open", open.port, login("right"), "ok"),
         ("refused", open.port, login("wrong"), "refuses user or password"),
         ("nobody", open.port, String::new(), "refuses user or password"),
@@ -142,21 +142,28 @@ async fn jolokia_asks_for_a_login_and_shows_its_certificate() {
             right.clone() + "trust_store: {file: named-pem}\ntls_server_name: jmx.example.org\n",
             "ok",
         ),
-    ] {
-        plane.apply(
-            &(std::mem::take(&mut yaml)
-                + &profile(name, port, &format!("transport: jolokia\n{more}"))
-                + &format!(
-                    "---\n{{kind: node, name: {name}, cluster: web, hostname: 127.0.0.1, jvms: [{name}]}}\n"
-                )
-                + &counter("heap", "java.lang:type=Memory", "HeapMemoryUsage", "key: used\n")),
-        );
-        until(&format!("{name}: {says}"), TIMEOUT, || async {
-            let check = check(&plane, name, "heap").await;
-            let detail = check["failure"]["detail"].as_str().unwrap_or_default().to_lowercase();
-            let is_right = if says == "ok" { check["ok"] == json!(true) } else { detail.contains(says) };
-            if is_right { Ok(()) } else { Err(check) }
-        })
-        .await;
+    ];
+    yaml += &counter("heap", "java.lang:type=Memory", "HeapMemoryUsage", "key: used\n");
+    plane.apply(&yaml);
+    // The right logins come first, so that a wrong one would pass if it could use their connections.
+    let (accepted, refused): (Vec<_>, Vec<_>) = cases.into_iter().partition(|(.., says)| *says == "ok");
+    for cases in [accepted, refused] {
+        let mut yaml = String::new();
+        for (name, port, more, _) in &cases {
+            yaml += &profile(name, *port, &format!("transport: jolokia\n{more}"));
+            yaml += &format!(
+                "---\n{{kind: node, name: {name}, cluster: web, hostname: 127.0.0.1, jvms: [{name}]}}\n"
+            );
+        }
+        plane.apply(&yaml);
+        for (name, _, _, says) in cases {
+            until(&format!("{name}: {says}"), TIMEOUT, || async {
+                let check = check(&plane, name, "heap").await;
+                let detail = check["failure"]["detail"].as_str().unwrap_or_default().to_lowercase();
+                let is_right = if says == "ok" { check["ok"] == json!(true) } else { detail.contains(says) };
+                if is_right { Ok(()) } else { Err(check) }
+            })
+            .await;
+        }
     }
 }
