@@ -80,8 +80,17 @@ struct Search<'a, S: Spec> {
     best: Option<Place<S::State>>,
 }
 
-fn has(taken: &[u64], at: usize) -> bool {
-    taken[at / 64] & (1 << (at % 64)) != 0
+/// The first operation from `from` on that is not taken. It may lie beyond the history.
+fn first_remaining(taken: &[u64], from: usize) -> usize {
+    let mut at = from;
+    while at / 64 < taken.len() {
+        let remaining = !taken[at / 64] >> (at % 64);
+        if remaining != 0 {
+            return at + remaining.trailing_zeros() as usize;
+        }
+        at += 64 - at % 64;
+    }
+    at
 }
 
 impl<'a, S: Spec> Search<'a, S> {
@@ -99,7 +108,7 @@ impl<'a, S: Spec> Search<'a, S> {
         };
         let mut open = vec![begin];
         while let Some(mut place) = open.pop() {
-            self.take_what_changes_nothing(&mut place);
+            let candidates = self.take_what_changes_nothing(&mut place);
             if place.explained == self.returned {
                 return Verdict::Linearizable;
             }
@@ -109,7 +118,7 @@ impl<'a, S: Spec> Search<'a, S> {
             if self.seen.len() > STATES_MAX {
                 return Verdict::Undecided;
             }
-            self.next_of(&place, &mut open);
+            self.next_of(&place, &candidates, &mut open);
             if self.best.as_ref().is_none_or(|best| best.explained < place.explained) {
                 self.best = Some(place);
             }
@@ -121,25 +130,24 @@ impl<'a, S: Spec> Search<'a, S> {
     fn may_come(&self, place: &Place<S::State>) -> Vec<usize> {
         let mut first_return = u64::MAX;
         let mut found = Vec::new();
-        for (at, operation) in self.operations.iter().enumerate() {
-            if operation.called > first_return {
-                break;
+        let mut at = first_remaining(&place.taken, 0);
+        // Operations are ordered by their calls, so none returns before an earlier one was called.
+        while at < self.operations.len() && self.operations[at].called <= first_return {
+            found.push(at);
+            if let Some((returned, _)) = &self.operations[at].returned {
+                first_return = first_return.min(*returned);
             }
-            if !has(&place.taken, at) {
-                found.push(at);
-                if let Some((returned, _)) = &operation.returned {
-                    first_return = first_return.min(*returned);
-                }
-            }
+            at = first_remaining(&place.taken, at + 1);
         }
-        found.retain(|at| self.operations[*at].called <= first_return);
         found
     }
 
-    fn take_what_changes_nothing(&self, place: &mut Place<S::State>) {
+    /// Returns the operations that can be next after that.
+    fn take_what_changes_nothing(&self, place: &mut Place<S::State>) -> Vec<usize> {
         loop {
             let before = place.explained;
-            for at in self.may_come(place) {
+            let candidates = self.may_come(place);
+            for &at in &candidates {
                 let operation = self.operations[at];
                 let Some((_, output)) = &operation.returned else { continue };
                 let (state, answer) = S::apply(&place.state, &operation.input);
@@ -150,15 +158,15 @@ impl<'a, S: Spec> Search<'a, S> {
                 }
             }
             if place.explained == before {
-                return;
+                return candidates;
             }
         }
     }
 
-    fn next_of(&self, place: &Place<S::State>, open: &mut Vec<Place<S::State>>) {
+    fn next_of(&self, place: &Place<S::State>, candidates: &[usize], open: &mut Vec<Place<S::State>>) {
         // The last one pushed is tried first.
         for with_return in [false, true] {
-            for at in self.may_come(place).into_iter().rev() {
+            for &at in candidates.iter().rev() {
                 let operation = self.operations[at];
                 if operation.returned.is_some() != with_return
                     || (place.must_be_seen && !S::observes(&operation.input))
