@@ -28,6 +28,9 @@ pub(super) struct Step {
     is_together: bool,
     /// Whether this job is a canary, after which several nodes may begin at once or fail.
     is_canary: bool,
+    is_project: bool,
+    /// Whether the step has a form that 0.1.0 lacked. Only then is a doubtful script refused, instead of getting a warning.
+    is_strict: bool,
 }
 
 impl Step {
@@ -66,6 +69,8 @@ impl Step {
             apart_for: fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field)),
             is_canary,
             is_stated: fab.is_some(),
+            is_project: work.action.kind.in_project().is_some(),
+            is_strict: fab.is_some() || state.job_of(task.run).is_some(),
             parallelism: spread.parallelism,
             is_together: work.action.is_one_fab() || task.node.is_none(),
         })

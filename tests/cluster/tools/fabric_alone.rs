@@ -158,11 +158,8 @@ async fn a_project_leaves_the_same_on_its_hosts_as_with_fab_alone() {
         let has_target = !matches!(tasks[0], "migrate" | "by_role");
         if !has_target {
             let (output, arrived) = fleet.run_in_project(fabric, "fabfile", tasks, true);
-            assert!(
-                text(&output).contains("the target is") && arrived == Arrived::default(),
-                "{}",
-                text(&output)
-            );
+            assert!(text(&output).contains("warning: the target is"), "{}", text(&output));
+            assert_eq!(arrived.map(|files| !files.is_empty()), changed, "{tasks:?} with a target");
         }
         let (output, through_rscaler) = fleet.run_in_project(fabric, "fabfile", tasks, has_target);
         assert!(output.status.success(), "{tasks:?}: {}", text(&output));

@@ -124,7 +124,7 @@ async fn a_start_chooses_the_ref_the_tags_and_check_mode_for_itself_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, clients, sudo"]
-async fn a_script_that_chooses_its_hosts_needs_no_target_and_is_refused_with_another() {
+async fn a_script_that_chooses_its_hosts_needs_no_target_and_a_job_refuses_another() {
     let fleet = Logged::start().await;
     let (plane, say) = (&fleet.plane, format!("{SAY} on"));
     let one = format!(
@@ -141,16 +141,16 @@ async fn a_script_that_chooses_its_hosts_needs_no_target_and_is_refused_with_ano
             playbook("chosen", "web00", json!([{"raw": say}])),
             playbook("all", "all", json!([{"raw": say}])),
             json!({"kind": "job", "name": "release", "steps": [{"action": "one"}, {"action": "three"}, {"action": "chosen"}]}),
+            json!({"kind": "job", "name": "aimed", "steps": [{"action": "one", "target": {"nodes": ["web00", "web01"]}}]}),
         ],
     );
     let said = text(&plane.cli(&["jobs", "run", "release"]));
     assert!(fleet.take() == "on2 on1 on0" && said.contains("built."), "{said}");
     assert!(refusal(plane, &["run", "--action", "all"]).contains("every host of the fleet"));
-    assert!(
-        refusal(plane, &["run", "--node", "web00,web01", "--action", "one"])
-            .contains("but `deploy` is for web02")
-    );
+    assert!(refusal(plane, &["jobs", "run", "aimed"]).contains("but `deploy` is for web02"));
     assert_eq!(fleet.take(), "");
+    let said = text(&plane.cli(&["run", "--node", "web00,web01", "--action", "one"]));
+    assert!(fleet.take() == "on2" && said.contains("warning: the target is"), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -82,6 +82,12 @@ impl Logged {
         assert!(!succeeds && logged.is_empty() && is_explained, "{action} {fields}: {logged}: {said}");
     }
 
+    fn expect_warning(&self, action: &Value, fields: Value, order: &str, warning: &str) {
+        let (succeeds, logged, said) = self.run(action, fields.clone(), &[]);
+        let is_warned = said.lines().any(|line| line.contains("warning") && line.contains(warning));
+        assert!(succeeds && logged == order && is_warned, "{action} {fields}: {logged}: {said}");
+    }
+
     /// The five fields of an action that has a task for each host.
     fn expect_all_fields(&self, action: &Value) {
         self.expect(action, json!({"parallelism": 1}), &[], IN_TURN);
@@ -171,7 +177,7 @@ def nothing():
 "#;
 
 const FABRIC_3: &str = r#"
-from fabric import task
+from fabric import Connection, task
 @task
 def work(c):
     c.run("sh $RSCALER_DIR/work")
@@ -181,6 +187,10 @@ def after(c):
 @task(hosts=["web01"])
 def second(c):
     work(c)
+@task
+def reload(c):
+    work(c)
+    Connection("web02").run("true")
 "#;
 
 fn project(path: &str, tasks: &[&str]) -> Value {
@@ -242,14 +252,15 @@ async fn a_script_that_conflicts_with_a_rollout_ends_before_it_goes_beyond_the_c
         (project("one.py", &["work", "migrate"]), "`migrate` runs once for all hosts"),
         (project("three.py", &["after"]), "`work` runs once for all hosts"),
     ] {
-        fleet.expect_refusal(&action, json!({"canary": 1}), &[why, "`canary`"]);
+        fleet.expect_refusal(&action, json!({"canary": 1, "fab": "each"}), &[why, "`canary`"]);
     }
+    fleet.expect_refusal(&project("one.py", &["by_role"]), json!({"canary": 1}), &["executes `update`"]);
     fleet.expect_refusal(
         &project("one.py", &["in_turn"]),
         json!({"fab": "each"}),
         &["`@serial`", "`fab: each`"],
     );
-    let idle_canary = json!({"canary": 1, "parallelism": 2});
+    let idle_canary = json!({"canary": 1, "parallelism": 2, "fab": "each"});
     fleet.expect_refusal(&project("three.py", &["second"]), idle_canary, &["web00 is a canary"]);
     let (succeeds, logged, said) = fleet.run(&project("one.py", &["by_name"]), json!({"canary": 1}), &[]);
     assert!(!succeeds && logged == "+0 -0" && said.contains("turns to web01"), "{logged}: {said}");
@@ -260,4 +271,25 @@ async fn a_script_that_conflicts_with_a_rollout_ends_before_it_goes_beyond_the_c
     );
     let (_, logged, said) = fleet.run(&project("three.py", &["second"]), json!({}), &[]);
     assert!(logged == "+1 -1" && said.contains("no task for them: web00, web02"), "{logged}: {said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
+async fn a_doubtful_script_runs_with_a_warning_unless_its_action_has_the_field_fab() {
+    let fleet = Logged::start().await;
+    let appending = format!("{FABRIC_1}env.hosts.append('web02')\n");
+    fleet.push(&[("one.py", FABRIC_1), ("three.py", FABRIC_3), ("appending.py", &appending)]);
+    let reload = project("three.py", &["reload"]);
+    fleet.expect_warning(&reload, json!({}), IN_TURN, "may be meant to be local");
+    fleet.expect_refusal(&reload, json!({"fab": "one"}), &["may be meant to be local"]);
+    fleet.expect_warning(&reload, json!({"batch": 1}), IN_TURN, "turns to web02");
+    let after_one = format!("+1 -1 {IN_TURN}");
+    fleet.expect_warning(&project("three.py", &["second", "work"]), json!({}), &after_one, "names no hosts");
+    let migrating = project("one.py", &["nothing", "migrate"]);
+    fleet.expect_warning(&migrating, json!({"canary": 1}), IN_TURN, "`migrate` runs once for all hosts");
+    fleet.expect_warning(&migrating, json!({"max_failures": "50%"}), "+0 -0", "`max_failures` has no effect");
+
+    fleet.plane.apply("{kind: cluster, name: db}");
+    fleet.plane.cli_ok(&["patch", "host", "web02", "cluster=db"]);
+    fleet.expect_warning(&project("appending.py", &["work"]), json!({}), IN_TURN, "is for web02");
 }

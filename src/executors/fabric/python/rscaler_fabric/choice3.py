@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from fabric import Connection  # type: ignore[import-not-found]
@@ -44,12 +45,17 @@ class Chooser:
             choice is Choice.DECORATOR and any(self.step.stays(host, choice) for host in hosts) for hosts, choice in choices
         )
         planned = []
-        for (call, it), (hosts, choice) in zip(traits, choices):  # noqa: B905 - `strict` needs Python 3.10
+        for at, (call, it) in enumerate(traits):
+            hosts, choice = choices[at]
             planned.append((call, it, self.step.select(name_of(call), hosts, choice, True, is_whole_choice), choice))
-            is_beside_others = choice is Choice.STEP and names_kept_hosts
-            refusal = is_beside_others and it.needs_host and self.refusal_if_local(call, it, "other tasks name theirs", OWN_STEP)
-            if refusal:
-                raise refusal
+            if choice is Choice.STEP and names_kept_hosts and it.needs_host and self.may_be_local(it):
+                text = explain_local(call, "other tasks name theirs", OWN_STEP)
+                # As in `fab build deploy`: a script that names the target's hosts for a later task prepares that one locally.
+                later = [host for named, by in choices[at + 1 :] if by is Choice.DECORATOR for host in named]
+                if any(host.node in self.step.nodes for host in later):
+                    self.step.doubt(text)
+                else:
+                    self.step.object_to(text)
         self.step.has_work |= self.is_local and any(choice is Choice.STEP for _, choice in choices)
         self.step.require_work()
         self.step.tell_choice()
@@ -65,13 +71,9 @@ class Chooser:
             yield from self.executor.expand_calls(call.post, apply_hosts=False)
         self.step.tell_left_out()
 
-    def refusal_if_local(self, call: Any, traits: Any, why: str, advice: str) -> BaseException | None:
+    def may_be_local(self, traits: Any) -> bool:
         """Without `--hosts`, `c.run` of a task that names no hosts is local. A script with its own hosts may rely on that."""
-        if self.is_local or self.step.apart_for or traits.names & OF_CONNECTION or "run" not in traits.names:
-            return None
-        text = f"`{name_of(call)}` names no hosts, and {why}: its `c.run` may be meant to be local, or for the target"
-        refusal: BaseException = self.step.failure(f"{text}. {WITHOUT_HOSTS}. Otherwise {advice}")
-        return refusal
+        return "run" in traits.names and not (self.is_local or self.step.apart_for or traits.names & OF_CONNECTION)
 
     def hosts_of(self, call: Any) -> tuple[list[Host], Choice]:
         """The hosts of a task, and who has chosen them."""
@@ -90,13 +92,14 @@ class Chooser:
             yield call
             return
         if self.doubt:
-            raise self.step.failure(f"{self.doubt}, so it is not clear where `{name_of(call)}` is to run. {WITHOUT_HOSTS}")
+            self.step.doubt(f"{self.doubt}, so it is not clear where `{name_of(call)}` is to run. {WITHOUT_HOSTS}")
         hosts = [host for host in self.step.hosts() if self.step.is_own(host)]
         for host in hosts:
             on_host = self.executor.parameterize(call, {"host": host.given})
             given = Given(on_host, self.check_setting)
-            if traits.connects_elsewhere:
-                given.turn.refusal = self.refusal_if_local(call, traits, "it opens connections of its own", EACH)
+            self.step.turn = given.turn
+            if traits.connects_elsewhere and self.may_be_local(traits):
+                given.turn.before_use = partial(self.step.object_to, explain_local(call, "it opens connections of its own", EACH))
             own_uses = Given.own_uses
             yield on_host
             if given.turn.is_used or host is not hosts[0]:
@@ -113,7 +116,10 @@ class Chooser:
         if given.is_used_elsewhere:
             self.doubt = f"`{task}` sets `c.host`, and runs commands with `c`"
             return
-        self.step.gather([Reason(f"`{task}` chooses the host once for all")])
+        why = f"`{task}` chooses the host once for all"
+        if not self.step.may_gather:
+            raise self.step.conflict(why)
+        self.step.gather([Reason(why)])
         connection, config = given.connection, self.executor.config
         chosen = Host(connection.host, connection.host, self.node_of(connection))
         self.step.require_agreement(task, [chosen], Choice.ASSIGNMENT, True)
@@ -128,11 +134,16 @@ class Chooser:
         setting = connection.config.get("host")
         if setting and setting != connection.host:
             conflict = f"`c.host` is a node of this step, but the script's setting `host` is {setting}"
-            raise self.step.failure(f"{conflict}. {WITHOUT_HOSTS}")
+            self.step.doubt(f"{conflict}. {WITHOUT_HOSTS}")
 
 
 def name_of(call: Any) -> str:
     return str(call.called_as or call.name)
+
+
+def explain_local(call: Any, why: str, advice: str) -> str:
+    text = f"`{name_of(call)}` names no hosts, and {why}: its `c.run` is for the target, but may be meant to be local"
+    return f"{text}. {WITHOUT_HOSTS}. Otherwise {advice}"
 
 
 def why_together(calls: Sequence[tuple[Any, Any]]) -> Iterator[Reason]:

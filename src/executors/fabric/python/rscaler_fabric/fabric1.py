@@ -163,9 +163,9 @@ def runs_once(step, function):
 
     @wraps(function)
     def guarded(*arguments, **options):
-        if step.apart_for and not step.is_preparing:
-            raise step.conflict(f"`{name}` runs once for all hosts")
-        if not (step.is_together or step.is_preparing):
+        if not (step.may_gather or step.is_preparing):
+            step.object_to(step.explain_conflict(f"`{name}` runs once for all hosts"))
+        elif not (step.is_together or step.is_preparing):
             raise Failure(
                 f"`{name}` has `@runs_once`, which was not known before the hosts began side by side: "
                 "import it at the top of the fabfile, or write `fab: one`"

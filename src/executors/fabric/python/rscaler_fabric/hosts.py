@@ -1,16 +1,21 @@
 """Decides on which hosts a job runs a task.
 
 With `fab: one`, a single job runs the tasks for all nodes. Otherwise each node has a job, which runs the tasks for that node.
-If a script can't work like that, it is refused. Only if the action leaves the choice open, the jobs are gathered instead: the
-first one goes on for all hosts, and the others end. All jobs run the same script, so they come to the same decision without
-talking to each other.
+If a script can't work like that and the action leaves the choice open, the jobs are gathered: the first one goes on for all
+hosts, and the others end. All jobs run the same script, so they come to the same decision without talking to each other.
+
+A script that may not do what its action means is refused only in a strict step. Other steps have a form that 0.1.0 ran, so
+they get a warning.
 """
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from typing import Any, NamedTuple
+
+from rscaler_fabric.turns import Turn  # type: ignore[import-not-found]
 
 # Scripts name these for tasks that only run local commands.
 LOCAL = {"localhost", "127.0.0.1", "::1"}
@@ -70,11 +75,14 @@ class Step:
         self.nodes = set(self.names)
         self.first: str | None = step["first"]
         self.is_stated: bool = step["is_stated"]
+        self.is_strict: bool = step["is_strict"]
+        self.is_project: bool = step["is_project"]
         self.parallelism: int = step["parallelism"]
         self.is_together: bool = step["is_together"] or len(self.names) == 1
         # The field of the action that forbids to gather the jobs.
         self.apart_for: str | None = None if self.is_together else step["apart_for"]
-        self.is_limited: bool = step["is_limited"] or self.apart_for is not None
+        self.has_chosen_nodes: bool = step["is_limited"]
+        self.is_limited: bool = self.has_chosen_nodes or self.apart_for is not None
         self.failure = failure
         # Whether the script is being loaded, or a task only chooses the hosts. Each job has to do that.
         self.is_preparing = True
@@ -84,6 +92,15 @@ class Step:
         self.told: set[str] = set()
         # The nodes for which this job has run a task, or to which it has connected.
         self.reached: set[str | None] = set()
+        # The newest call of a task for a node of the step.
+        self.turn: Turn | None = None
+        # The nodes of the step to which the script has turned by itself, while it ignored the node of its turn.
+        self.self_chosen: set[str | None] = set()
+
+    @property
+    def may_gather(self) -> bool:
+        """Whether one `fab` may serve all hosts if the script needs that. In 0.1.0, `max_failures` did not forbid it."""
+        return self.apart_for is None or self.apart_for == "max_failures" and not self.is_strict
 
     def hosts(self) -> list[Host]:
         return [Host(name, name, {"name": name}) for name in self.names]
@@ -93,10 +110,28 @@ class Step:
             self.told.add(text)
             print(f"[{self.own}] {text}" if self.own else text)
 
+    def warn(self, text: str) -> None:
+        """Standard output may be the result of the step, so this writes to standard error."""
+        if text not in self.told:
+            self.told.add(text)
+            print(f"warning: {text}", file=sys.stderr)
+
+    def object_to(self, text: str) -> None:
+        """Refuses the script in a strict step, and warns in any other."""
+        if self.is_strict:
+            raise self.failure(text)
+        self.warn(text)
+
+    def doubt(self, text: str) -> None:
+        """`fab` would act on other hosts without `--hosts` than with it. A project must behave as in its checkout."""
+        if self.is_project:
+            raise self.failure(text)
+        self.object_to(text)
+
     def end_unused(self, task: str, has_connected: bool) -> None:
         """A task has not used its node, in a script that has hosts of its own. So it is not repeated for the other nodes."""
         if self.apart_for and has_connected:
-            raise self.conflict(f"`{task}` works only on hosts of its own, and would do that again for each host")
+            self.object_to(self.explain_conflict(f"`{task}` works only on hosts of its own, and does that again for each host"))
         if self.is_together and len(self.names) > 1:
             self.tell(f"`{task}` does not use the nodes of the step, and the script has hosts of its own, so it runs once")
 
@@ -109,19 +144,24 @@ class Step:
         else:
             self.tell("each host has a `fab` of its own, and they run side by side; with `fab: one` they take turns")
 
-    def conflict(self, why: str) -> BaseException:
+    def explain_conflict(self, why: str) -> str:
         advice = "Remove that field, or move this work into a step of its own"
-        return self.failure(f"{why}. But with `{self.apart_for}`, each host has a `fab` of its own. {advice}")
+        return f"{why}. But with `{self.apart_for}`, each host has a `fab` of its own. {advice}"
+
+    def conflict(self, why: str) -> BaseException:
+        return self.failure(self.explain_conflict(why))
 
     def gather(self, reasons: Iterable[Reason]) -> None:
-        """Leaves the rest to the first job if there is a reason, or refuses the script if the action does not allow that."""
+        """Leaves the rest to the first job if there is a reason, or objects to the script if the action does not allow that."""
         for reason in reasons:
             if self.is_together:
                 return
-            if not self.apart_for:
+            if self.apart_for and (reason.needs_only_turns and self.parallelism == 1 or reason.is_guess and self.is_stated):
+                continue
+            if self.may_gather:
                 self.hand_over(reason.text)
-            elif not (reason.needs_only_turns and self.parallelism == 1 or reason.is_guess and self.is_stated):
-                raise self.conflict(reason.text)
+            else:
+                self.object_to(self.explain_conflict(reason.text))
 
     def hand_over(self, why: str) -> None:
         if self.is_together:
@@ -130,20 +170,31 @@ class Step:
             self.tell(f"{why}: see {self.first}")
             raise HandedOver
         self.tell(f"{why}: one `fab` serves all hosts, as with `fab: one`")
+        if self.apart_for:
+            self.warn(f"`{self.apart_for}` has no effect, because one `fab` serves all hosts")
+        if self.may_gather:
+            self.is_limited = self.has_chosen_nodes
         self.is_together, self.apart_for = True, None
 
     def visit(self, node: str | None) -> None:
-        """The script is about to work on a node. One that has a job of its own must wait for its turn."""
-        if self.apart_for and node != self.own and node in self.nodes:
-            raise self.conflict(f"the script turns to {node} while it is the turn of {self.own}")
+        """The script is about to work on a node. One that has a job of its own should wait for its turn."""
+        if self.apart_for and node in self.nodes:
+            if self.turn and not self.turn.is_used:
+                self.self_chosen.add(node)
+            why = f"the script turns to {node} while it is the turn of {self.own}"
+            # Such a script goes through the target by itself. Each job would do that again, and a canary would change all.
+            if node != self.own and len(self.self_chosen) > 1:
+                raise self.conflict(why)
+            if node != self.own:
+                self.object_to(self.explain_conflict(why))
         self.reached.add(node)
 
     def require_agreement(self, task: str, hosts: Sequence[Host], choice: Choice, is_whole_choice: bool) -> None:
-        """Refuses hosts that the script has chosen in place of the target. A single task, like a migration, may have others."""
+        """Objects to hosts that the script has chosen in place of the target. One task, like a migration, may have others."""
         outside = [host for host in hosts if host.node not in self.nodes and not host.is_local]
         replaces_target = choice in (Choice.FILE, Choice.TASK) or is_whole_choice and len(outside) == len(hosts)
         if self.nodes and outside and replaces_target:
-            raise self.failure(
+            self.object_to(
                 f"the target is {listed(self.hosts())}, but `{task}` is for {listed(outside)}, by {choice.value}. "
                 "Run the action without a target to let the script choose, or give a target that has these hosts"
             )
@@ -179,9 +230,9 @@ class Step:
                     raise self.failure(f"`{task}` is for {host.shown}, by {choice.value}, but {host.found['error']}")
             self.require_agreement(task, kept, choice, is_whole_choice)
         remote = [host for host in others if not host.is_local]
-        if remote and needs_nodes and self.apart_for:
+        if remote and needs_nodes and not self.may_gather:
             raise self.conflict(f"`{task}` is for {listed(remote)}, by {choice.value}")
-        if others and not self.apart_for:
+        if others and not self.apart_for or remote and needs_nodes:
             self.hand_over(f"`{task}` is also for other hosts than those of this step, so it runs once for all")
         own = [host for host in kept if self.is_own(host)]
         self.is_idle_canary &= not own
@@ -205,11 +256,11 @@ class Step:
             self.tell(f"left out, because the script has no task for them: {listed(left_out)}")
 
     def require_work(self) -> None:
-        """Fails if no job has anything to do, or if a canary would pass without a test."""
+        """Fails if no job has anything to do. Objects to a canary that would pass without a test."""
         if self.idle and not self.has_work:
             raise self.failure(f"no task is for a host of this step: {'; '.join(self.idle)}")
         if self.is_idle_canary and self.apart_for:
-            raise self.failure(f"{self.own} is a canary, but no task is for it: leave it out of the target, or set `order`")
+            self.object_to(f"{self.own} is a canary, but no task is for it: leave it out of the target, or set `order`")
 
 
 def listed(hosts: Sequence[Host]) -> str:

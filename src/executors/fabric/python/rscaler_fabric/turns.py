@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+from collections.abc import Callable
 from typing import IO
 
 # What the file of a parallel task says: that one process has gone to another host, and that it has used its node after all.
@@ -25,13 +26,12 @@ class Turn:
         self.is_used = False
         self.shared = shared
         self.has_claimed = False
-        # Raised if the task uses its node.
-        self.refusal: BaseException | None = None
+        # Called if the task uses its node. It may warn of that, or refuse it.
+        self.before_use: Callable[[], None] = lambda: None
 
     def use(self) -> None:
         """The task runs a command on its node, or reads its name."""
-        if self.refusal:
-            raise self.refusal
+        self.before_use()
         if self.shared and self.has_claimed and not self.is_used:
             os.pwrite(self.shared.fileno(), USED, 0)
             fcntl.lockf(self.shared, fcntl.LOCK_UN)
