@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rscaler_handle::Handle;
-use rscaler_model::Name;
+use rscaler_model::{Name, When};
 use serde::Serialize;
 
 use super::Work;
@@ -47,6 +47,47 @@ impl Variables {
     }
 }
 
+/// How a task deals with the results of earlier steps. Steps of a form that 0.1.0 had get warnings instead of refusals.
+pub(super) struct ResultRules {
+    pub(super) is_job: bool,
+    /// Whether its step cleans up after a failure, which is when results are missing.
+    pub(super) runs_without_results: bool,
+    /// The defaults of the action's parameters.
+    pub(super) defaults: BTreeMap<String, String>,
+}
+
+impl ResultRules {
+    pub(super) fn of(handle: &Handle, work: &Work) -> ResultRules {
+        let task = &work.task;
+        let is_job = handle.read(|state| state.job_of(task.run).is_some());
+        let when = handle.read(|state| Some(state.run(task.run)?.steps.get(task.step as usize)?.when));
+        let parameters = work.action.parameters.iter();
+        ResultRules {
+            is_job,
+            runs_without_results: !is_job && matches!(when, Some(When::Failed | When::Always)),
+            defaults: parameters.filter_map(|it| Some((it.name.clone(), it.default.clone()?))).collect(),
+        }
+    }
+
+    /// For a step that runs although the result `name` is missing.
+    pub(super) fn warning_of_missing(&self, name: &str, why: &str) -> String {
+        if self.defaults.contains_key(name) {
+            format!("warning: {why}; this step gets the default of `{name}` instead")
+        } else {
+            format!("warning: {why}; this step runs without it")
+        }
+    }
+
+    /// In 0.1.0, the default of a parameter won over a result of its name.
+    pub(super) fn warning_of_replaced(&self, name: &str, result: &str) -> Option<String> {
+        self.defaults.get(name).filter(|default| !self.is_job && *default != result)?;
+        Some(format!(
+            "warning: the result `{name}` of an earlier step replaces the default of that parameter. \
+             To keep the default, give it in `with`, or rename the result"
+        ))
+    }
+}
+
 /// The results of earlier steps, for a program that may serve several nodes.
 #[derive(Default, Serialize)]
 pub(super) struct Results {
@@ -82,6 +123,26 @@ impl Results {
         results.missing.retain(|name, _| !is_given(name));
         results.values.retain(|name, _| !results.missing.contains_key(name));
         results.by_node.retain(|name, _| results.missing.contains_key(name));
+        let rules = ResultRules::of(handle, work);
+        for name in results.values.keys().chain(results.by_node.keys()) {
+            // In 0.1.0, fabfiles and playbooks got no results, and only the script knows its own defaults.
+            if !rules.is_job && !is_given(name) {
+                work.output
+                    .note(&format!("the result `{name}` overrides any default of that name in the script"));
+            }
+        }
+        if rules.runs_without_results {
+            results.waive_missing(&rules, work);
+        }
         Ok(results)
+    }
+
+    fn waive_missing(&mut self, rules: &ResultRules, work: &Work) {
+        // A playbook can give each node its own value.
+        let has_values = |name: &String| work.action.kind.is_playbook() && self.by_node.contains_key(name);
+        for (name, why) in self.missing.extract_if(.., |name, _| !has_values(name)) {
+            work.output.note(&rules.warning_of_missing(&name, &why));
+            self.values.extend(rules.defaults.get(&name).map(|default| (name, default.clone())));
+        }
     }
 }

@@ -7,6 +7,7 @@ use rscaler_model::{Name, Value};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::CommandExecutor;
+use crate::variables::ResultRules;
 use crate::{Work, ending};
 use rscaler_ssh::Urgency;
 use rscaler_ssh::exec::{CommandEnd, Request};
@@ -46,7 +47,7 @@ impl CommandExecutor {
         );
         let (variables, missing) = self.variables(work)?;
         request.env = variables.into_iter().collect();
-        missing.check(&request)?;
+        missing.check(&mut request, &ResultRules::of(&self.handle, work))?;
         request.timeout = TRY_MAX.min(work.deadline.saturating_duration_since(Instant::now()) + PAUSE);
         let targets = self.targets.for_action(&work.action);
         let endpoint = targets.endpoint(node).map_err(|error| text(&error))?;

@@ -5,8 +5,24 @@ use std::collections::BTreeMap;
 use rscaler_ssh::exec::Request;
 use rscaler_state::StepResult;
 
+use crate::variables::ResultRules;
+
+/// The operators of `test` that show a missing value for what it is.
+const TESTS: [&str; 10] = ["-n", "-z", "-d", "-e", "-f", "-s", "-r", "-w", "-x", "-L"];
+/// The words after which a shell expects a command.
+const BEFORE_COMMAND: [&str; 7] = ["export", "local", "readonly", "then", "else", "do", "while"];
+
 /// The results of earlier steps that have no value, each with the reason.
 pub(super) struct Missing(Vec<(String, String)>);
+
+/// What the text of a script shows of its use of a variable.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Use {
+    None,
+    /// It names the variable, but first tests it or sets it, or has it only in a comment.
+    Guarded,
+    Unguarded,
+}
 
 impl Missing {
     /// The results that have a value, and the others.
@@ -21,31 +37,142 @@ impl Missing {
         (values, Missing(missing))
     }
 
+    /// Returns a warning for each result that the script names and runs without. The default of a parameter stands in for it.
+    ///
     /// # Errors
-    /// Why a result that the script names has no value.
-    pub(super) fn check(&self, request: &Request) -> Result<(), String> {
-        let is_unset = |name: &String| request.env.iter().all(|(set, _)| set != name);
-        let is_used =
-            |name: &String| uses(&request.script, name) || request.args.iter().any(|it| expands(it, name));
-        self.0
-            .iter()
-            .find(|(name, _)| is_unset(name) && is_used(name))
-            .map_or(Ok(()), |(_, why)| Err(why.clone()))
+    /// Why a result that the script needs has no value.
+    pub(super) fn check(&self, request: &mut Request, rules: &ResultRules) -> Result<Vec<String>, String> {
+        let mut warnings = Vec::new();
+        for (name, why) in &self.0 {
+            if request.env.iter().any(|(set, _)| set == name) {
+                continue;
+            }
+            let in_args = request.args.iter().map(|arg| use_in_shell(arg, name));
+            match in_args.fold(use_in(&request.script, name), Use::max) {
+                Use::None => continue,
+                Use::Unguarded if !rules.runs_without_results => return Err(why.clone()),
+                Use::Guarded | Use::Unguarded => warnings.push(rules.warning_of_missing(name, why)),
+            }
+            request.env.extend(rules.defaults.get(name).map(|default| (name.clone(), default.clone())));
+        }
+        Ok(warnings)
     }
 }
 
-fn uses(script: &str, name: &str) -> bool {
+fn use_in(script: &str, name: &str) -> Use {
     let interpreter = script.lines().next().filter(|line| line.starts_with("#!"));
     let is_shell = interpreter.is_none_or(|line| line.split([' ', '/']).any(|word| word.ends_with("sh")));
-    if is_shell { expands(script, name) } else { words(script, name).next().is_some() }
+    if is_shell { use_in_shell(script, name) } else { use_in_program(script, name) }
 }
 
-/// Whether a shell would read the variable. With `${name:-text}` and its like, the script provides for a missing value.
+/// The first place that tests, sets or reads the variable decides.
+fn use_in_shell(script: &str, name: &str) -> Use {
+    if !expands(script, name) {
+        return Use::None;
+    }
+    let first = mentions(script, name).find_map(|(before, after)| {
+        if is_test(before, after) || is_assignment(before, after, name) {
+            Some(Use::Guarded)
+        } else {
+            is_expansion(before, after).then_some(Use::Unguarded)
+        }
+    });
+    first.unwrap_or(Use::Guarded)
+}
+
+/// For other languages. A program reads a variable through something with `env` in its name, or through a shell.
+fn use_in_program(script: &str, name: &str) -> Use {
+    if words(script, name).next().is_none() {
+        return Use::None;
+    }
+    let first = mentions(script, name).find_map(|(before, after)| {
+        let is_key = before.ends_with(['\'', '"', '{', '.'])
+            && format!("{before}{after}").to_ascii_lowercase().contains("env");
+        if is_key && is_optional_lookup(script, before, after) {
+            Some(Use::Guarded)
+        } else {
+            (is_key || is_expansion(before, after)).then_some(Use::Unguarded)
+        }
+    });
+    first.unwrap_or(Use::Guarded)
+}
+
+/// Whether a program looks the variable up with a default or in a condition, or later tests what it has got.
+fn is_optional_lookup(script: &str, before: &str, after: &str) -> bool {
+    let before = before.trim_start().trim_end_matches(['\'', '"']);
+    let after = after.trim_start_matches(['\'', '"']);
+    if after.starts_with(" in ") || after.starts_with(" not in ") {
+        return true;
+    }
+    if !before.ends_with("get(") && !before.ends_with("getenv(") {
+        return false;
+    }
+    let is_tested = |(variable, _): (&str, &str)| {
+        let is_condition = |before: &str| before.ends_with("if ") || before.ends_with("if not ");
+        words(script, variable.trim()).any(|(before, _)| is_condition(before))
+    };
+    after.starts_with(',')
+        || after.starts_with(") or ")
+        || before.starts_with("if ")
+        || before.split_once('=').is_some_and(is_tested)
+}
+
+/// Whether a shell would read the variable.
 fn expands(script: &str, name: &str) -> bool {
-    words(script, name).any(|(before, after)| {
-        let provides = after.strip_prefix(':').unwrap_or(after).starts_with(['-', '+', '=']);
-        before.ends_with('$') || (before.ends_with("${") || before.ends_with("${#")) && !provides
-    })
+    words(script, name).any(|(before, after)| is_expansion(before, after))
+}
+
+/// With `${name:-text}` and its like, the script provides for a missing value.
+fn is_expansion(before: &str, after: &str) -> bool {
+    let provides = after.strip_prefix(':').unwrap_or(after).starts_with(['-', '+', '=']);
+    before.ends_with('$') || (before.ends_with("${") || before.ends_with("${#")) && !provides
+}
+
+/// Whether the script gives the variable a value of its own: `name=text`, `${name:=text}`, `for name` or `read name`.
+fn is_assignment(before: &str, after: &str, name: &str) -> bool {
+    if before.ends_with("${") {
+        return after.strip_prefix(':').unwrap_or(after).starts_with('=');
+    }
+    let command = before.rsplit([';', '&', '|']).next().unwrap_or_default();
+    let words: Vec<&str> =
+        command.split_whitespace().skip_while(|word| BEFORE_COMMAND.contains(word)).collect();
+    match words[..] {
+        [] => after.starts_with('=') && !expands(after, name),
+        ["for" | "read"] | ["read", "-r"] => true,
+        _ => false,
+    }
+}
+
+/// Whether this place asks if the variable has a value, as `[ -n "$name" ]` and `[ "$name" != "" ]` do.
+fn is_test(before: &str, after: &str) -> bool {
+    let around = match before.strip_suffix("${") {
+        Some(before) => after.split_once('}').map(|(_, after)| (before, after)),
+        None => before.strip_suffix('$').map(|before| (before, after)),
+    };
+    let Some((before, after)) = around else { return false };
+    let quoted = before.strip_suffix('"').zip(after.strip_prefix('"'));
+    let (before, after) = quoted.unwrap_or((before, after));
+    if !before.ends_with(' ') || !(after.is_empty() || after.starts_with([' ', ';'])) {
+        return false;
+    }
+    let earlier: Vec<&str> = before.split_whitespace().filter(|word| *word != "!").collect();
+    let later: Vec<&str> = after.split([' ', ';']).filter(|word| !word.is_empty()).collect();
+    match (&earlier[..], &later[..]) {
+        // Without quotes, `[ -n $name ]` and `[ -d $name ]` are true for a missing value.
+        ([.., "[" | "test", operator], _) => {
+            TESTS.contains(operator) && (quoted.is_some() || *operator == "-z")
+        }
+        ([.., "[[" | "&&" | "||", operator], _) if TESTS.contains(operator) => true,
+        ([.., "[" | "[[" | "test"], [] | ["]" | "]]" | "&&" | "||" | "then", ..]) => true,
+        ([.., "[" | "[[" | "test"], ["=" | "==" | "!=", "\"\"" | "''", ..]) => true,
+        _ => false,
+    }
+}
+
+/// Like [`words`], with only the text of the same line, and without lines that are comments.
+fn mentions<'a>(script: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
+    lines.flat_map(move |line| words(line, name))
 }
 
 /// The text before and after each place where `name` is a whole word.
@@ -61,14 +188,76 @@ mod tests {
 
     #[test]
     fn a_script_uses_a_result_if_it_reads_it_without_a_default() {
-        for (script, is_used) in [
-            ("rm -rf /srv/$release", true),
-            ("#!/usr/bin/env bash\ncd \"${release%.*}\"", true),
-            ("#!/usr/bin/python3\nos.environ.get('release')", true),
-            ("echo the release has failed; echo $release_notes", false),
-            ("#!/bin/bash -e\necho release ${release:-none} ${release+set}", false),
+        for (script, expected) in [
+            ("rm -rf /srv/$release", Use::Unguarded),
+            ("#!/usr/bin/env bash\ncd \"${release%.*}\"", Use::Unguarded),
+            ("#!/usr/bin/python3\nos.environ.get('release')", Use::Unguarded),
+            ("#!/usr/bin/perl\nunlink $ENV{release};", Use::Unguarded),
+            ("echo the release has failed; echo $release_notes", Use::None),
+            ("#!/bin/bash -e\necho release ${release:-none} ${release+set}", Use::None),
         ] {
-            assert_eq!(uses(script, "release"), is_used, "{script}");
+            assert_eq!(use_in(script, "release"), expected, "{script}");
         }
+    }
+
+    #[test]
+    fn a_script_may_test_or_set_a_result_before_it_reads_it() {
+        for guard in [
+            r#"if [ -n "$dir" ]; then"#,
+            r#"[ -z $dir ] && exit"#,
+            r#"[ ! -d "${dir}" ] && exit"#,
+            r#"[ -n "${dir:-}" ] || exit"#,
+            r#"[[ -e /flag && -n $dir ]] || exit"#,
+            r#"test "$dir" || exit"#,
+            r#"if test -d "$dir"; then"#,
+            r#"[ "$dir" = "" ] && exit"#,
+            ": ${dir:=tmp}",
+            "dir=${dir:-tmp}",
+            "cd /; export dir=tmp",
+            "for dir in a b; do",
+            "ls | while read -r dir; do",
+        ] {
+            assert_eq!(use_in(&format!("{guard}\nrm -rf /srv/$dir"), "dir"), Use::Guarded, "{guard}");
+        }
+        for program in [
+            "print('the dir is gone')",
+            "# os.environ['dir']",
+            "os.environ.get('dir', 'tmp')",
+            "if 'dir' in os.environ: remove(os.environ['dir'])",
+            "path = os.getenv('dir')\nif path: remove(path)",
+        ] {
+            assert_eq!(use_in(&format!("#!/usr/bin/python3\n{program}"), "dir"), Use::Guarded, "{program}");
+        }
+    }
+
+    #[test]
+    fn what_only_looks_like_a_guard_is_none() {
+        for line in [
+            "[ -n $dir ] || exit",
+            r#"[ -d "/srv/$dir" ] || exit"#,
+            r#"[ -d "$dir/cache" ] || exit"#,
+            r#"[ "$dir" != keep ] || exit"#,
+            r#"test -e /flag && rm -r "$dir""#,
+            r#"# [ -n "$dir" ]"#,
+            "dir=/srv/$dir",
+            "curl -d dir=tmp localhost",
+            r#"cd /srv/$dir; [ -n "$dir" ]"#,
+        ] {
+            assert_eq!(use_in(&format!("{line}\nrm -rf /srv/$dir"), "dir"), Use::Unguarded, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_step_that_cleans_up_runs_without_a_result_and_gets_the_default() {
+        let missing = Missing(vec![("dir".to_string(), "step 1 has failed".to_string())]);
+        let mut request = Request::new("rm -rf /srv/$dir".to_string());
+        let defaults = BTreeMap::from([("dir".to_string(), "tmp".to_string())]);
+        let mut rules = ResultRules { is_job: false, runs_without_results: false, defaults };
+        assert_eq!(missing.check(&mut request, &rules), Err("step 1 has failed".to_string()));
+
+        rules.runs_without_results = true;
+        let warning = "warning: step 1 has failed; this step gets the default of `dir` instead".to_string();
+        assert_eq!(missing.check(&mut request, &rules), Ok(vec![warning]));
+        assert_eq!(request.env, [("dir".to_string(), "tmp".to_string())]);
     }
 }

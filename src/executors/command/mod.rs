@@ -31,7 +31,7 @@ use tracing::{debug, info};
 use self::history::History;
 use self::missing::Missing;
 use super::output::PATIENT_BYTES;
-use super::variables::Variables;
+use super::variables::{ResultRules, Variables};
 use super::{Executor, Work, ending};
 use rscaler_inventory::Targets;
 use rscaler_ssh::exec::{CommandEnd, Finished, OutputPiece, Prepared, Request, Running};
@@ -72,6 +72,7 @@ struct ScriptAttempt<'a> {
     first: Arc<Endpoint>,
     request: Request,
     history: History,
+    warnings: Vec<String>,
 }
 
 #[async_trait]
@@ -94,7 +95,12 @@ impl CommandExecutor {
     /// Runs a command. `input` is its standard input, if it is not a part of the action.
     pub(super) async fn run(&self, action: &CommandAction, input: Option<Vec<u8>>, work: &Work) -> Ending {
         match self.prepare(work, action, input) {
-            Ok(mut attempt) => attempt.run().await,
+            Ok(mut attempt) => {
+                let ended = attempt.run().await;
+                // Not notes in the output, which may be the result of the step.
+                let reasons: Vec<String> = ended.reason.into_iter().chain(attempt.warnings).collect();
+                Ending { reason: (!reasons.is_empty()).then(|| reasons.join("; ")), ..ended }
+            }
             Err(reason) if work.task.lost_attempt().is_some() => {
                 ending(EndingResult::Unknown, None, format!("an earlier attempt can't be followed: {reason}"))
             }
@@ -114,9 +120,17 @@ impl CommandExecutor {
         let (variables, missing) = self.variables(work)?;
         let mut request = resolve::request(&self.handle, &targets, node, action, variables, &work.output)
             .map_err(|error| error.to_string())?;
+        let mut warnings = Vec::new();
         // The scripts that copy files and run Puppet are our own, and use no results.
         if matches!(work.action.kind, ActionKind::Command(_)) {
-            missing.check(&request)?;
+            let rules = ResultRules::of(&self.handle, work);
+            warnings = missing.check(&mut request, &rules)?;
+            let given = self.handle.read(|state| state.arguments_of(&work.task));
+            let results = request
+                .env
+                .iter()
+                .filter(|(name, _)| !given.contains_key(name) && !action.env.contains_key(name));
+            warnings.extend(results.filter_map(|(name, value)| rules.warning_of_replaced(name, value)));
         }
         request.patient_bytes = PATIENT_BYTES;
         if let Some(input) = input {
@@ -132,6 +146,7 @@ impl CommandExecutor {
             first,
             request,
             history,
+            warnings,
         })
     }
 

@@ -75,6 +75,41 @@ async fn a_result_reaches_each_kind_of_step_or_the_run_fails_and_names_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, clients, sudo"]
+async fn a_schedule_cleans_up_without_a_result_and_warns_if_one_replaces_a_default() {
+    let fleet = Logged::start().await;
+    let fabfile =
+        format!("from fabric.api import run\ndef use(release='own'): run('{SAY} %s' % release, shell=False)");
+    let parameters = json!([{"name": "release", "default": "stable"}]);
+    apply(
+        &fleet.plane,
+        &[
+            json!({"kind": "action", "name": "build", "type": "command", "script": "echo new", "result": "release"}),
+            json!({"kind": "action", "name": "fail", "type": "command", "script": "false", "result": "release"}),
+            json!({"kind": "action", "name": "command", "type": "command", "script": format!("{SAY} $release"), "parameters": parameters}),
+            json!({"kind": "action", "name": "fabric", "type": "fabric", "fabfile": fabfile, "tasks": ["use"]}),
+        ],
+    );
+    for (first, second, when, logged, warning) in [
+        ("build", "command", "succeeded", "new0", "replaces the default of that parameter"),
+        ("build", "fabric", "succeeded", "new0", "overrides any default"),
+        ("fail", "command", "always", "stable0", "gets the default of `release` instead"),
+        ("fail", "fabric", "failed", "own0", "this step runs without it"),
+        ("fail", "command", "finally", "", "no result for `release`"),
+    ] {
+        let target = json!({"node": "web00"});
+        let steps =
+            json!([{"action": first, "target": target}, {"action": second, "target": target, "when": when}]);
+        apply(
+            &fleet.plane,
+            &[json!({"kind": "schedule", "name": "nightly", "cron": "@yearly", "steps": steps})],
+        );
+        let said = text(&fleet.plane.cli(&["schedules", "run", "nightly", "--wait"]));
+        assert!(fleet.take() == logged && said.contains(warning), "{second} when {when}: {said}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_start_chooses_the_ref_the_tags_and_check_mode_for_itself_alone() {
     let fleet = Logged::start().await;
     let (plane, shop) = (&fleet.plane, fleet.plane.path("repository"));
