@@ -73,6 +73,7 @@ impl Job<'_> {
             "nodes": self.nodes(handle, targets, (&own, &others), has_target)?,
             "has_target": has_target,
             "names_login": work.action.ssh_profile.is_some(),
+            "is_job": handle.read(|state| state.job_of(work.task.run).is_some()),
             "results": Results::of(handle, work, &own)?,
             "is_test": is_test,
             "check": action.check,

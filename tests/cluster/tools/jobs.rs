@@ -258,3 +258,25 @@ async fn an_action_logs_in_with_its_own_profile_and_never_as_root_if_it_asks_for
     let said = run(ansible, None);
     assert!(said.contains("changed=0") && said.contains("give the action an `ssh_profile`"), "{said}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
+async fn a_playbook_for_another_user_gets_a_warning_and_a_job_refuses_it() {
+    let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL") else { return };
+    let plane = Plane::start(1).await;
+    plane.apply(&nodes(std::slice::from_ref(&host)));
+    plane.apply(&profile("ops", &user.name, "key: {secret: key}"));
+    let site =
+        json!([{"hosts": "all", "gather_facts": false, "remote_user": "deploy", "tasks": [{"raw": "true"}]}]);
+    apply(
+        &plane,
+        &[
+            json!({"kind": "action", "name": "site", "type": "ansible", "playbook": site.to_string()}),
+            json!({"kind": "job", "name": "site", "steps": [{"action": "site", "target": {"node": "web00"}}]}),
+        ],
+    );
+    let said = text(&plane.cli(&["run", "--node", "web00", "--action", "site"]));
+    assert!(said.contains("changed=1") && said.contains("`remote_user: deploy`"), "{said}");
+    let said = text(&plane.cli(&["jobs", "run", "site"]));
+    assert!(said.contains("changed=0") && said.contains("`remote_user: deploy`"), "{said}");
+}

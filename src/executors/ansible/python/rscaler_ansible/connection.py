@@ -10,6 +10,7 @@ from ansible import constants
 from ansible._internal._datatag._tags import Origin
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.plugins.connection.ssh import Connection
+from ansible.utils.display import Display
 
 SEND = Connection._send_initial_data
 RESOLVE = Connection._resolve_option_variables
@@ -35,7 +36,7 @@ TRANSPORT_OPTION = re.compile(
 ARGUMENT_OPTIONS = ("ssh_args", "ssh_common_args", "ssh_extra_args", "scp_extra_args", "sftp_extra_args")
 
 
-def adapt(nodes, ssh_config, target_count, names_login):
+def adapt(nodes, ssh_config, target_count, names_login, is_job):
     home = os.path.expanduser("~")
     os.makedirs(os.path.join(home, ".ansible"), exist_ok=True)
     own_arguments = f"-F {shlex.quote(ssh_config)} {SHARED_CONNECTIONS if target_count <= SHARED_CONNECTIONS_MAX else ''}"
@@ -56,7 +57,7 @@ def adapt(nodes, ssh_config, target_count, names_login):
             # The program `ssh` of the sandbox connects to it, or says why not.
             return
         if not (connection.has_user_variable or connection._play_context.become):
-            check_user(node, (task_keys or {}).get("remote_user"), names_login)
+            check_user(node, (task_keys or {}).get("remote_user"), names_login, is_job)
         for name in ARGUMENT_OPTIONS:
             options[name] = shlex.join(without_transport(connection._split_ssh_args(options[name] or "")))
         options.update(password=None, private_key=None, private_key_file=None, pkcs11_provider="")
@@ -96,17 +97,23 @@ def adapt(nodes, ssh_config, target_count, names_login):
     Connection._file_transport_command = transfer
 
 
-def check_user(node, wanted, names_login):
-    """Refuses to work as another user than the playbook asks for. An action may overrule it, but never in favour of root."""
+def check_user(node, wanted, names_login, is_job):
+    """Objects to working as another user than the playbook asks for. An action may overrule it, but never in favour of root.
+
+    Outside jobs, which 0.1.0 lacked, only root is refused: it would leave files that the wanted user can't change.
+    """
     if node.user == "root":
         wanted = wanted or constants.DEFAULT_REMOTE_USER
     elif names_login:
         return
     if wanted and node.user and wanted != node.user:
-        raise AnsibleError(
+        text = (
             f"the playbook asks for `remote_user: {wanted}`, but {node.name} is reached as `{node.user}`: "
             f"give the action an `ssh_profile` whose user is `{wanted}`"
         )
+        if is_job or node.user == "root":
+            raise AnsibleError(text)
+        Display().warning(text)
 
 
 def without_transport(arguments):

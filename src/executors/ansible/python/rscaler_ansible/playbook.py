@@ -23,7 +23,7 @@ def run(job, control):
     nodes = Nodes([Node(**node) for node in job["nodes"]])
     own = [node for node in nodes.by_name.values() if node.is_target]
     confinement.adapt()
-    connection.adapt(nodes, job["ssh_config"], len(own), job["names_login"])
+    connection.adapt(nodes, job["ssh_config"], len(own), job["names_login"], job["is_job"])
     inventory.adapt(nodes, job)
     if not job["has_target"]:
         targets.require_choice(nodes)
