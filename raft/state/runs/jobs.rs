@@ -39,6 +39,12 @@ impl State {
         self.level_in_log() >= rscaler_model::level::JOBS
     }
 
+    /// Whether a run is refused what 0.1.0 allowed. The peers of 0.2.0 refuse it to all runs, and later ones only to jobs.
+    pub(super) fn is_strict_with(&self, run: RunId) -> bool {
+        self.has_jobs()
+            && (self.level_in_log() < rscaler_model::level::FEWER_REFUSALS || self.job_of(run).is_some())
+    }
+
     /// The job whose steps a run has.
     pub fn job_of(&self, id: RunId) -> Option<&Arc<JobRun>> {
         self.run(id)?.job.as_ref()

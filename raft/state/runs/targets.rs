@@ -57,8 +57,10 @@ impl State {
             _ => {}
         }
         let mut nodes = self.nodes_at(target, run)?;
-        // Earlier releases have stored such actions.
-        if let Some((field, why)) = action.idle_field().filter(|_| nodes.len() > 1 && self.has_jobs()) {
+        // Playbooks are stored with such fields, because 0.1.0 accepted them.
+        if let Some((field, why)) =
+            action.idle_field().filter(|_| nodes.len() > 1 && self.is_strict_with(run.id))
+        {
             return Err(format!("`{field}` of its action would not hold. {why}"));
         }
         self.sort(&mut nodes, &action.spread.order);

@@ -80,6 +80,9 @@ impl AnsibleExecutor {
             }
             prepared = self.prepare(action, work) => prepared?,
         };
+        if let Some((field, advice)) = work.action.idle_field() {
+            work.output.note(&format!("warning: `{field}` of the action has no effect. {advice}"));
+        }
         let Runtime { interpreter, read } = runtime;
         let failed = |error: io::Error| error.to_string();
         let targets = self.targets.for_action(&work.action);

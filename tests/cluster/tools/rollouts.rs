@@ -135,15 +135,19 @@ async fn puppet_follows_each_field() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, clients, sudo"]
-async fn a_playbook_follows_parallelism_and_refuses_the_other_fields() {
+async fn a_playbook_follows_parallelism_and_ignores_no_other_field_silently() {
     let fleet = Logged::start().await;
     let playbook = json!([{"hosts": "all", "gather_facts": false, "tasks": [{"raw": WORK}]}]);
     let action = json!({"type": "ansible", "playbook": playbook.to_string()});
     fleet.expect(&action, json!({"parallelism": 1}), &[], IN_TURN);
-    for fields in [json!({"batch": 1}), json!({"canary": 1}), json!({"health": HEALTH})] {
+    for fields in [json!({"canary": 1}), json!({"health": HEALTH})] {
         fleet.expect_refusal(&action, fields, &["`serial`"]);
     }
-    fleet.expect_refusal(&action, json!({"max_failures": "50%"}), &["`max_fail_percentage`"]);
+    fleet.expect_warning(&action, json!({"batch": 1, "parallelism": 1}), IN_TURN, "`serial`");
+    let step = "{action: work, target: cluster}";
+    fleet.plane.apply(&format!("{{kind: job, name: strict, cluster: web, steps: [{step}]}}"));
+    let said = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
+    assert!(fleet.take().is_empty() && said.contains("`batch` of its action would not hold"), "{said}");
 }
 
 const FABRIC_1: &str = r#"

@@ -295,7 +295,11 @@ impl Document for Action {
         }
         in_project::check(&self.of).map_err(|error| vec![error])?;
         let action = rscaler_model::Action::from(self);
-        match action.idle_field() {
+        // A document that 0.1.0 could have had gets a warning instead.
+        let is_newer = action.ssh_profile.is_some()
+            || action.kind.fab().is_some()
+            || action.kind.playbook().is_some_and(|playbook| playbook.extra_vars.is_some());
+        match action.idle_field().filter(|_| is_newer) {
             Some((field, why)) => Err(vec![FieldError::new(format!("/{field}"), why)]),
             None => Ok(Fields::Ready(Spec::Action(Arc::new(action)))),
         }
