@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::credentials::Sealer;
 use super::documents::Wanted;
 use super::kinds::DocumentType;
-use super::{mbean_names, overlap, secret, token, user};
+use super::{mbean_names, overlap, secret, surprises, token, user};
 use crate::context::Context;
 use crate::request::{Request, Seed};
 use rscaler_types::Problem;
@@ -63,7 +63,8 @@ pub(super) async fn prepare(
         Fields::Ready(spec) => {
             check_dashboard_level(ctx, &spec)?;
             let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
-            let warnings = mbean_names::warning(&spec).into_iter().chain(overlap).collect();
+            let mut warnings = ctx.handle().read(|state| surprises::warnings(state, &spec));
+            warnings.extend(mbean_names::warning(&spec).into_iter().chain(overlap));
             Ok(Prepared { spec, keeps: false, token: None, warnings })
         }
         Fields::Credentials(convert) => {

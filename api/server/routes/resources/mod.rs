@@ -16,6 +16,7 @@ mod overlap;
 mod references;
 mod secret;
 mod ssh_keys;
+mod surprises;
 mod token;
 mod user;
 mod write;

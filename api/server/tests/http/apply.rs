@@ -181,3 +181,37 @@ async fn json_documents_are_applied_too() {
     let answer = Answer::read(request.send().await.unwrap()).await;
     assert_eq!(effects(&answer).len(), 2);
 }
+
+#[tokio::test]
+async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_refused() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let playbook = "kind: action, name: site, type: ansible, playbook: '[]'";
+    let fabric = "kind: action, name: site, type: fabric, fabfile: pass, tasks: [deploy]";
+    let policy = "{kind: action, name: grow, type: deploy-node, provider: demo, ssh_profile: ops}\n---\n\
+                  {kind: scaling-policy, name: web, cluster: web, min: 1, max: 4, deploy: grow";
+    fixture.apply("{kind: counter, name: backlog, type: query, query: 'sum(queue)', clusters: [web]}").await;
+    let total = "{type: target, counter: backlog, value: 5}";
+    let nightly = "{type: schedule, cron: '0 0 * * *', min: 2}";
+    let target = "{type: target, counter: queue, value: 5}";
+    let idle = "{type: step, counter: queue, op: '<', threshold: 1, remove: 1}";
+    for (document, warning) in [
+        (format!("{{{playbook}, batch: 1}}"), Some("write `serial`")),
+        (format!("{{{playbook}, max_failures: 50%}}"), Some("write `max_fail_percentage`")),
+        (format!("{{{fabric}, canary: 1}}"), Some("one host at a time and stops at the first failure")),
+        (format!("{{{fabric}, canary: 1, fab: each}}"), None),
+        (format!("{policy}, rules: [{nightly}]}}"), Some("apply at once")),
+        (format!("{policy}, rules: [{target}, {idle}]}}"), Some("shrinks only while")),
+        (format!("{policy}, rules: [{total}]}}"), Some("as a total")),
+        (format!("{policy}, rules: [{target}]}}"), None),
+    ] {
+        let answer = apply(&fixture, "?dry_run=true", &document).await;
+        assert_eq!(answer.status, 200, "{document}: {}", answer.text());
+        let body = answer.json();
+        let given = body["changes"].as_array().unwrap().iter().find_map(|it| it["warnings"][0].as_str());
+        assert_eq!(given.is_some(), warning.is_some(), "{document}: {given:?}");
+        assert!(given.unwrap_or_default().contains(warning.unwrap_or_default()), "{document}: {given:?}");
+    }
+    let newer = format!("{{{playbook}, batch: 1, extra_vars: {{workers: 4}}}}");
+    assert_eq!(apply(&fixture, "", &newer).await.status, 422);
+}

@@ -1,0 +1,72 @@
+//! Warns of documents that are valid since 0.1.0, and may not do what their authors expect.
+
+use rscaler_model::{
+    Action, Aggregate, CounterSource, ScalingChange, ScalingPolicy, ScalingRule, Spec, is_share,
+};
+use rscaler_state::State;
+
+/// The warnings about an action or a scaling policy. A document with fields that 0.1.0 lacked was written for today's behaviour.
+pub(super) fn warnings(state: &State, spec: &Spec) -> Vec<String> {
+    match spec {
+        Spec::Action(action) => idle_field(action).into_iter().chain(cautious_fabric(action)).collect(),
+        Spec::ScalingPolicy(policy) => {
+            [past_schedule(policy), shrinking_veto(policy), implied_total(state, policy)]
+                .into_iter()
+                .flatten()
+                .collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn idle_field(action: &Action) -> Option<String> {
+    let (field, advice) = action.idle_field()?;
+    Some(format!("`{field}` has no effect. {advice}"))
+}
+
+fn cautious_fabric(action: &Action) -> Option<String> {
+    let careful = action.careful_spread().filter(|_| *action.kind.options() == Default::default())?;
+    let changes = [
+        (careful.parallelism != action.spread.parallelism, "runs on one host at a time"),
+        (careful.max_failures_percent != action.spread.max_failures_percent, "stops at the first failure"),
+    ];
+    let changes: Vec<&str> =
+        changes.into_iter().filter_map(|(differs, text)| differs.then_some(text)).collect();
+    Some(format!(
+        "this Fabric action {}, unlike in 0.1.0: set `parallelism` and `max_failures` to allow more, or `fab: each` to confirm it",
+        changes.join(" and ")
+    ))
+}
+
+fn past_schedule(policy: &ScalingPolicy) -> Option<String> {
+    let sets_bounds = |rule: &ScalingRule| matches!(rule, ScalingRule::Schedule { min, max, .. } if min.is_some() || max.is_some());
+    let warning =
+        "the `min` and `max` of the most recent scheduled time apply at once; 0.1.0 waited for the next time";
+    policy.rules.iter().any(sets_bounds).then(|| warning.to_string())
+}
+
+fn shrinking_veto(policy: &ScalingPolicy) -> Option<String> {
+    let removes = |rule: &ScalingRule| {
+        matches!(
+            rule,
+            ScalingRule::Step { change: ScalingChange::Remove(_) | ScalingChange::RemovePercent(_), .. }
+        )
+    };
+    let has_target = policy.rules.iter().any(|rule| matches!(rule, ScalingRule::Target { .. }));
+    let warning = "the cluster shrinks only while a step rule with `remove` holds; in 0.1.0, a target rule could shrink it alone";
+    (has_target && policy.rules.iter().any(removes)).then(|| warning.to_string())
+}
+
+fn implied_total(state: &State, policy: &ScalingPolicy) -> Option<String> {
+    policy.rules.iter().find_map(|rule| {
+        let ScalingRule::Target { measure, .. } = rule else { return None };
+        let CounterSource::Query(counter) = &state.counter(&measure.counter)?.source else { return None };
+        (measure.aggregate == Aggregate::Avg && !is_share(&counter.query)).then(|| {
+            format!(
+                "if `{}` has one value for the whole cluster, the target rule reads it as a total, unlike in 0.1.0: \
+                 write `aggregate: sum` to confirm that, or `aggregate: max` for a value per host",
+                measure.counter
+            )
+        })
+    })
+}
