@@ -104,7 +104,18 @@ impl Client {
 
     /// Starts a new run with the same steps. The error has status 409 if the old run has not ended.
     pub async fn retry_run(&self, id: u64, request: &RetryRequest) -> Result<RunStarted, Error> {
-        self.fetch(Call::post(format!("/api/v1/runs/{id}/retry")).json(request)?).await
+        Ok(self.retry_run_with_warnings(id, request).await?.0)
+    }
+
+    /// Like [`Client::retry_run`], and also returns what the peer warns of.
+    #[doc(hidden)]
+    pub async fn retry_run_with_warnings(
+        &self,
+        id: u64,
+        request: &RetryRequest,
+    ) -> Result<(RunStarted, Vec<String>), Error> {
+        let answer = self.read(Call::post(format!("/api/v1/runs/{id}/retry")).json(request)?).await?;
+        Ok((answer.json()?, answer.warnings))
     }
 
     /// Lets no further task of a run begin.

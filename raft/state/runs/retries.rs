@@ -36,7 +36,11 @@ impl State {
         self.check_job_unchanged(&run)?;
         if retry.failed_only && self.has_jobs() {
             self.check_not_superseded(&run)?;
-            self.check_results_unmixed(&run)?;
+        }
+        if let Some(risk) =
+            self.risk_of_mixed_results(&run).filter(|_| retry.failed_only && self.is_strict_with(id))
+        {
+            return Err(Rejection::conflict(format!("{risk}: repeat all of it")));
         }
         let (mut steps, mut approval) = (Vec::new(), None);
         // Steps that belong to an earlier one are put into the run again.
@@ -82,8 +86,10 @@ impl State {
         )))
     }
 
-    /// A step with a result is repeated, and may print another. No node must do one step with the old result, and the next with the new.
-    fn check_results_unmixed(&self, run: &Run) -> Result<(), Rejection> {
+    /// A step with a result is repeated, and may print another. So in a retry of the failed nodes, a node may do one step with the
+    /// old result, and the next with the new.
+    #[doc(hidden)]
+    pub fn risk_of_mixed_results(&self, run: &Run) -> Option<String> {
         let has_succeeded = |step: &RunStep| {
             step.tasks
                 .iter()
@@ -100,13 +106,13 @@ impl State {
             if readers.any(|step| step.when == When::Succeeded && has_succeeded(step))
                 && readers.any(is_repeated)
             {
-                return Err(Rejection::conflict(format!(
-                    "some hosts have used the result `{variable}` of run {}, which may differ next time: repeat all of it",
+                return Some(format!(
+                    "some hosts have used the result `{variable}` of run {}, which may differ next time",
                     run.id
-                )));
+                ));
             }
         }
-        Ok(())
+        None
     }
 
     /// What is left to do of a step.

@@ -359,3 +359,22 @@ fn a_mistyped_condition_on_labels_is_refused_because_it_would_choose_every_node(
     }
     assert_eq!("role==db".parse::<LabelSelector>(), "role = db".parse());
 }
+
+#[test]
+fn a_retry_outside_a_job_may_mix_results_once_no_peer_would_refuse_that() {
+    for (level, is_allowed) in [(level::JOBS, false), (level::FEWER_REFUSALS, true)] {
+        let mut driver = fleet(&["web01", "web02"]);
+        driver.apply(Command::UseLevel(level)).unwrap();
+        driver.put("build", Spec::Action(Arc::new(command(|it| it.result = Some("version".to_string())))));
+        let version = Parameter { name: "version".to_string(), ..Parameter::default() };
+        driver.put("use", Spec::Action(Arc::new(command(|it| it.parameters = vec![version]))));
+        let reader = step("use", Target::Cluster, |_| ());
+        execute(&mut driver, vec![step("build", Target::Node, |_| ()), reader.clone(), reader]);
+        driver.carry_out(1, Succeeded);
+        driver.carry_out(2, Succeeded);
+        driver.carry_out(3, Failed);
+        assert!(driver.state.risk_of_mixed_results(driver.state.run(RUN).unwrap()).is_some());
+        let again = Command::RetryRun(RetryRun { run: RUN, failed_only: true, ..RetryRun::default() });
+        assert_eq!(driver.apply(again).is_ok(), is_allowed, "level {level}");
+    }
+}

@@ -587,7 +587,9 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
         }
         RunsCommand::Retry { id, failed, with, waiting } => {
             let with = arguments::complete(with, &erased_parameters(&client.run(id).await?))?;
-            let started = client.retry_run(id, &RetryRequest { failed_only: failed, with }).await?;
+            let request = RetryRequest { failed_only: failed, with };
+            let (started, warnings) = client.retry_run_with_warnings(id, &request).await?;
+            warnings.iter().for_each(|warning| eprintln!("warning: {}", printable(warning)));
             if waiting.wait {
                 run::attend(client, format, started.run, true).await
             } else {

@@ -247,7 +247,10 @@ async fn retry_run(mut request: Request) -> Answer {
     request.ctx.handle().read(|state| state.run(id).map_or(Ok(()), |run| caller.may_repeat(state, run)))?;
     let with = arguments::prepare(&request, &parameters, with)?;
     let reply = request.submit(0, Command::RetryRun(RetryRun { run: id, failed_only, with })).await?;
-    act::started(&request, &reply).await
+    let risk = request.ctx.handle().read(|state| state.risk_of_mixed_results(state.run(id)?));
+    let warning =
+        risk.filter(|_| failed_only).map(|risk| format!("{risk}: if it does, repeat all of that run"));
+    Ok(reply::warning(act::started(&request, &reply).await?, warning.as_slice()))
 }
 
 async fn pause(mut request: Request, paused: bool) -> Answer {
