@@ -182,6 +182,16 @@ impl Config {
         layers.read()
     }
 
+    /// What is probably wrong, although a peer starts with it. Each warning begins with the name of its setting.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let warnings = [
+            ("log", crate::telemetry::warning_of_unknown_level(&self.log)),
+            ("api_url", self.api_url.as_deref().and_then(warning_of_wildcard)),
+            ("peer_advertise", self.peer_advertise.as_deref().and_then(warning_of_wildcard)),
+        ];
+        warnings.into_iter().filter_map(|(name, warning)| Some(format!("`{name}`: {}", warning?))).collect()
+    }
+
     /// The options for [`crate::server::run`]. `api_url` is where the API is reached.
     pub(crate) fn server_options(
         &self,
@@ -204,6 +214,18 @@ impl Config {
             ..crate::server::Options::new(api_url)
         }
     }
+}
+
+/// The warning about an address or a URL at which one can listen, but to which no other machine can connect.
+fn warning_of_wildcard(text: &str) -> Option<String> {
+    let rest = text.split_once("://").map_or(text, |(_, rest)| rest);
+    let authority = rest.split('/').next().unwrap_or(rest);
+    let is_any_host = ["0.0.0.0", "[::]"]
+        .iter()
+        .any(|any| authority.strip_prefix(any).is_some_and(|port| port.is_empty() || port.starts_with(':')));
+    (is_any_host || authority.ends_with(":0")).then(|| {
+        format!("others can't connect to `{text}`: give this machine's name or address, and the real port")
+    })
 }
 
 /// The flags of `rscaler server`. They stay text here, because [`Layers`] checks them together with the file and the

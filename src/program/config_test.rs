@@ -244,11 +244,11 @@ fn the_election_timeout_follows_a_given_heartbeat_and_leaves_room_for_four() {
 }
 
 #[test]
-fn settings_that_cannot_be_right_are_refused() {
+fn settings_that_cannot_be_right_get_a_warning() {
     let read = |line: &str| {
         let mut layers = Layers::default();
         layers.add_yaml(&format!("data_dir: /none\n{line}"), "peer.yaml");
-        layers.read().map(drop).map_err(|mistakes| mistakes.to_string())
+        layers.read().unwrap()
     };
     for (line, said) in [
         ("log: warning", "`warning` is not a log level"),
@@ -258,11 +258,13 @@ fn settings_that_cannot_be_right_are_refused() {
         ("peer_advertise: p1:0", "others can't connect"),
         ("api_url: https://0.0.0.0/", "others can't connect"),
     ] {
-        assert!(read(line).is_err_and(|why| why.contains(said)), "{line}");
+        assert!(read(line).warnings().concat().contains(said), "{line}");
     }
     for line in
         ["log: WARN", "log: 'info,openraft'", "log: some::module", "log: other=trace", "peer: 0.0.0.0:7701"]
     {
-        assert_eq!(read(line), Ok(()), "{line}");
+        assert!(read(line).warnings().is_empty(), "{line}");
     }
+    assert_eq!(read("log: warning").log, "warn,warning", "an unknown word must not silence the log");
+    assert_eq!(read("log: 'debug,verbose'").log, "debug,verbose");
 }

@@ -24,6 +24,9 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
     let reloader = Reloader::new(args.flags.clone())?;
     let config = Config::read(&args.flags).map_err(|mistakes| Failure::Usage(mistakes.to_string()))?;
     telemetry::init(config.log_format, &config.log).map_err(Failure::Usage)?;
+    for warning in config.warnings() {
+        tracing::warn!("{warning}");
+    }
     if args.flags.join_token.is_some() {
         tracing::warn!(
             "everybody on this machine can read --join-token in the list of processes: --join-token-file keeps it secret"

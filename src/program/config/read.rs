@@ -154,11 +154,11 @@ impl Layers {
         };
         let name = self.parse("name", peer_name).unwrap_or_else(machine_name);
         let api = self.parse("api", socket_addr).unwrap_or(SocketAddr::from(([127, 0, 0, 1], 7700)));
-        let api_url = self.parse("api_url", |text| url(text).and_then(refuse_wildcard));
+        let api_url = self.parse("api_url", url);
         let api_tls = self.tls();
         let has_address = self.values.contains_key("peer") || self.values.contains_key("peer_advertise");
         let peer = self.parse("peer", host_port).unwrap_or_else(|| "127.0.0.1:7701".to_string());
-        let peer_advertise = self.parse("peer_advertise", |text| host_port(text).and_then(refuse_wildcard));
+        let peer_advertise = self.parse("peer_advertise", host_port);
         let given = |name: &str| self.values.get(name).map(|(text, _)| text.trim());
         let contact = given("join").and_then(|text| host_port(text).ok());
         let asks_for_bootstrap = given("bootstrap").and_then(parse_flag) == Some(true);
@@ -167,7 +167,7 @@ impl Layers {
         let log_format = self.parse("log_format", str::parse::<LogFormat>).unwrap_or_default();
         let log = self
             .parse("log", |text| telemetry::check_filter(text).map(|()| text.to_string()))
-            .unwrap_or_else(|| telemetry::DEFAULT_FILTER.to_string());
+            .map_or_else(|| telemetry::DEFAULT_FILTER.to_string(), telemetry::with_level);
         let ms = Duration::from_millis;
         let second = Duration::from_secs(1);
         let timers = self.timers();
@@ -429,21 +429,6 @@ fn host_port(text: &str) -> Result<String, String> {
         return Err(wrong());
     }
     Ok(text.to_string())
-}
-
-/// Refuses an address or a URL at which one can listen, but to which nobody can connect.
-fn refuse_wildcard(text: String) -> Result<String, String> {
-    let rest = text.split_once("://").map_or(text.as_str(), |(_, rest)| rest);
-    let authority = rest.split('/').next().unwrap_or(rest);
-    let is_any_host = ["0.0.0.0", "[::]"]
-        .iter()
-        .any(|any| authority.strip_prefix(any).is_some_and(|port| port.is_empty() || port.starts_with(':')));
-    if is_any_host || authority.ends_with(":0") {
-        return Err(format!(
-            "others can't connect to `{text}`: give this machine's name or address, and the real port"
-        ));
-    }
-    Ok(text)
 }
 
 fn url(text: &str) -> Result<String, String> {

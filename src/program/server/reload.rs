@@ -2,7 +2,7 @@
 
 use rscaler_handle::Handle;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use super::api::ShownCertificate;
 use crate::config::{Config, Flags};
@@ -35,6 +35,8 @@ impl Reloader {
     fn reload(&self, certificate: &ShownCertificate, handle: &Handle) -> anyhow::Result<()> {
         let config = Config::read(&Flags { resume: true, ..self.flags.clone() })?;
         certificate.read_again(config.api_tls.as_ref(), &handle.keyring())?;
-        telemetry::set_filter(&config.log).map_err(anyhow::Error::msg)
+        telemetry::set_filter(&config.log).map_err(anyhow::Error::msg)?;
+        config.warnings().iter().for_each(|warning| warn!("{warning}"));
+        Ok(())
     }
 }

@@ -70,19 +70,28 @@ static FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 /// # Errors
 /// Why it is invalid.
 pub(crate) fn check_filter(filter: &str) -> Result<(), String> {
-    EnvFilter::try_new(filter).map_err(|error| format!("`{filter}` is not a log filter: {error}"))?;
-    // Any other word is taken for the name of a module, and switches off the lines of all others.
+    EnvFilter::try_new(filter).map(drop).map_err(|error| format!("`{filter}` is not a log filter: {error}"))
+}
+
+/// The filter with the level `warn` if it has no level, but a word that may be meant as one. Any such word is taken for the name of a
+/// module, and would switch off the lines of all others.
+pub(crate) fn with_level(filter: String) -> String {
+    let has_level =
+        filter.split(',').map(str::trim).any(|word| !word.is_empty() && word.parse::<LevelFilter>().is_ok());
+    if has_level || warning_of_unknown_level(&filter).is_none() { filter } else { format!("warn,{filter}") }
+}
+
+/// The warning about a word in a filter that is neither a level nor a known module.
+pub(crate) fn warning_of_unknown_level(filter: &str) -> Option<String> {
     let is_unknown = |word: &&str| {
         let is_bare =
             !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | ' '));
         is_bare && word.parse::<LevelFilter>().is_err() && !CRATES.iter().any(|known| word.starts_with(known))
     };
-    match filter.split(',').map(str::trim).find(is_unknown) {
-        None => Ok(()),
-        Some(word) => Err(format!(
-            "`{word}` is not a log level: use error, warn, info, debug or trace. If it is a module, write `{word}=trace`"
-        )),
-    }
+    let word = filter.split(',').map(str::trim).find(is_unknown)?;
+    Some(format!(
+        "`{word}` is not a log level: use error, warn, info, debug or trace. If it is a module, write `{word}=trace`"
+    ))
 }
 
 /// Replaces the filter of the log.

@@ -33,6 +33,9 @@ pub(super) async fn check(given: Option<&Path>) -> Vec<Finding> {
             return findings;
         }
     };
+    let advice = format!("correct {}, and restart the peer", file.display());
+    findings
+        .extend(config.warnings().into_iter().map(|warning| Finding::warning("settings", warning, &advice)));
     let is_hidden =
         config.data_dir.read_dir().is_err_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied);
     findings.push(if is_hidden || is_taken(&config.data_dir) {
