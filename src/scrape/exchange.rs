@@ -4,8 +4,8 @@ use std::error::Error as _;
 use std::io;
 
 use bytes::Bytes;
-use http::header::{CONTENT_LENGTH, TRANSFER_ENCODING};
-use http::{Request, Response, StatusCode};
+use http::header::{CONTENT_LENGTH, CONTENT_TYPE, TRANSFER_ENCODING};
+use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Empty};
 use hyper::body::{Body, Incoming};
 use hyper::client::conn::http1;
@@ -17,13 +17,24 @@ use crate::{BODY_BYTES_MAX, Error, Expectation, Stream};
 
 /// The most that is read at once, and so the most that the headers may have.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
+/// How the media types begin whose bodies need not end.
+const STREAM_TYPES: [&str; 7] = [
+    "text/event-stream",
+    "multipart/x-mixed-replace",
+    "application/x-ndjson",
+    "application/stream+json",
+    "application/ogg",
+    "audio/",
+    "video/",
+];
 
 /// What a request is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose<'a> {
     /// Reads the body of an answer with the status 200.
     Scrape,
-    /// Reads the body of an answer with an expected status to its end, and keeps it only if a text is expected.
+    /// Reads the body of an answer with an expected status to its end, and keeps it only if a text is expected. Otherwise it
+    /// does not read a stream.
     Probe(&'a Expectation),
 }
 
@@ -60,7 +71,7 @@ pub(crate) async fn exchange(
         let response = sender.send_request(request).await.map_err(|error| failed(address, &error))?;
         let (head, body) = response.into_parts();
         *status = head.status.as_u16();
-        if !purpose.accepts(head.status) {
+        if !purpose.accepts(head.status) || !purpose.keeps_body() && is_stream(&head.headers) {
             return Ok(Response::from_parts(head, Vec::new()));
         }
         let is_framed =
@@ -75,6 +86,15 @@ pub(crate) async fn exchange(
         _ = connection => {}
     }
     asking.await
+}
+
+fn is_stream(headers: &HeaderMap) -> bool {
+    let media = headers
+        .get(CONTENT_TYPE)
+        .and_then(|media| media.to_str().ok())
+        .unwrap_or_default()
+        .to_ascii_lowercase();
+    !headers.contains_key(CONTENT_LENGTH) && STREAM_TYPES.iter().any(|stream| media.starts_with(stream))
 }
 
 async fn read(

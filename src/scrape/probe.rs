@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use http::StatusCode;
 use rscaler_labels::{Labels, NAME};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -56,6 +57,12 @@ impl Target {
                 expected.statuses
             )),
             Ok(Err(error)) => Some(error.to_string()),
+            Err(_) if StatusCode::from_u16(trail.status).is_ok_and(|status| purpose.accepts(status)) => {
+                Some(format!(
+                    "there was no complete answer within {:?}: the status was {}, but the body did not end. Probe a URL with a short answer",
+                    self.timeout, trail.status
+                ))
+            }
             Err(_) => Some(format!("there was no complete answer within {:?}", self.timeout)),
         };
         let duration = start.elapsed();

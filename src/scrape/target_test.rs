@@ -249,6 +249,29 @@ async fn a_probe_needs_a_status_of_success_and_the_whole_body() {
 }
 
 #[tokio::test]
+async fn a_probe_does_not_wait_for_the_end_of_a_stream() {
+    for (media, success) in [("text/event-stream", 1.0), ("text/html", 0.0)] {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let target =
+            Target::new(&url, Credentials::Bearer("secret".to_string()), &Trust::System, TIMEOUT).unwrap();
+        let serve = async {
+            let mut stream = listener.accept().await.unwrap().0;
+            stream.read_u8().await.unwrap();
+            stream
+                .write_all(&answer(&format!("200 OK\r\nContent-Type: {media}"), "data: 1\n\n"))
+                .await
+                .unwrap();
+            stream
+        };
+        let expected = Expectation::default();
+        let (probed, _open) = tokio::join!(target.probe(&Direct, &expected), serve);
+        assert_eq!(outcome(&probed), [success, 200.0, 0.0], "{media}");
+        assert!(probed.trouble.is_none_or(|why| why.contains("the body did not end")));
+    }
+}
+
+#[tokio::test]
 async fn a_probe_can_expect_a_status_and_a_text() {
     let server = Server::plain(&[
         redirect("/"),
