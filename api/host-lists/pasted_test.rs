@@ -104,6 +104,15 @@ fn inventories_in_ini_are_read() {
 }
 
 #[test]
+fn a_malformed_line_of_an_inventory_is_left_out_and_named() {
+    let (hosts, left_out) = read("[a]\nw1\nw2 oops\nw3\n[a:vars]\nansible_user\n[b:children]\nc d");
+    assert_eq!(hosts, ["w1 a", "w3 a"]);
+    let places: Vec<&str> = left_out.iter().filter_map(|line| line.split(':').next()).collect();
+    assert_eq!(places, ["Line 3", "Line 6", "Line 8"]);
+    assert_hosts("[a]\nw1:70000\nw2", &["w2 a"]);
+}
+
+#[test]
 fn inventories_in_yaml_and_json_are_read() {
     let merged = r#"all:
       vars: {ansible_user: ops}

@@ -3,8 +3,9 @@
 use std::rc::Rc;
 
 use super::inventory::{Inventory, UNGROUPED, Value, Variable, Variables};
-use crate::address::is_ip;
-use crate::files::File;
+use crate::address::{self, is_ip};
+use crate::files::{File, Origin};
+use crate::notes::Notes;
 
 #[derive(Clone, Copy)]
 enum Section {
@@ -13,7 +14,8 @@ enum Section {
     Children,
 }
 
-pub(super) fn read(file: &File, inventory: &mut Inventory) -> Result<(), String> {
+/// A malformed line is an error in a file, as it is for Ansible. In a pasted text it is left out, because a person checks the hosts.
+pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), String> {
     let (mut group, mut section) = (UNGROUPED, Section::Hosts);
     for (place, line) in file.lines().filter(|(_, line)| !line.starts_with(['#', ';'])) {
         let here = |why: &str| format!("{place}: {why}");
@@ -24,46 +26,58 @@ pub(super) fn read(file: &File, inventory: &mut Inventory) -> Result<(), String>
             }
             continue;
         }
-        match section {
-            Section::Hosts => {
-                let words =
-                    shlex::split(without_comment(line)).ok_or_else(|| here("a quote is not closed"))?;
-                let Some((pattern, assignments)) = words.split_first() else { continue };
-                if pattern.is_empty() || pattern.ends_with(':') || pattern.contains('=') {
-                    return Err(here(
-                        "a line begins with a host; variables of a group go under `[GROUP:vars]`",
-                    ));
+        let malformed = match section {
+            Section::Hosts => match hosts(line, &place) {
+                Ok(Some((pattern, variables))) => {
+                    inventory.add_hosts(&pattern, group, &variables, &place)?;
+                    continue;
                 }
-                let mut variables = Variables::new();
-                for assignment in assignments {
-                    let wrong =
-                        || here("after the host, write `name=value`; a value with blanks needs quotes");
-                    let (name, text) = assignment.split_once('=').ok_or_else(wrong)?;
-                    variables
-                        .insert(name.into(), Rc::new(Variable { value: value(text), place: place.clone() }));
+                Ok(None) => continue,
+                Err(why) => why,
+            },
+            Section::Variables => match line.split_once('=') {
+                Some((name, text)) => {
+                    let variable = Variable { value: value(text.trim()), place };
+                    inventory.set_group_variable(group, name.trim(), variable)?;
+                    continue;
                 }
-                inventory.add_hosts(pattern, group, &variables, &place)?;
-            }
-            Section::Variables => {
-                let (name, text) =
-                    line.split_once('=').ok_or_else(|| here("write a variable as `name=value`"))?;
-                inventory.set_group_variable(
-                    group,
-                    name.trim(),
-                    Variable { value: value(text.trim()), place },
-                )?;
-            }
+                None => "write a variable as `name=value`".to_string(),
+            },
             Section::Children => {
-                let child = line.split('#').next().map(str::trim).filter(|name| is_group_name(name));
-                inventory.add_child(
-                    group,
-                    child.ok_or_else(|| here("write one group on each line"))?,
-                    &place,
-                );
+                match line.split('#').next().map(str::trim).filter(|name| is_group_name(name)) {
+                    Some(child) => {
+                        inventory.add_child(group, child, &place);
+                        continue;
+                    }
+                    None => "write one group on each line".to_string(),
+                }
             }
+        };
+        // The hosts below a broken header would get the variables of the group above it.
+        if !matches!(file.origin, Origin::Pasted) || line.starts_with('[') {
+            return Err(here(&malformed));
         }
+        notes.leave_out(&place, &malformed);
     }
     Ok(())
+}
+
+/// The pattern of a line with hosts, and their variables.
+fn hosts(line: &str, place: &str) -> Result<Option<(String, Variables)>, String> {
+    let words = shlex::split(without_comment(line)).ok_or("a quote is not closed")?;
+    let Some((pattern, assignments)) = words.split_first() else { return Ok(None) };
+    if pattern.is_empty() || pattern.ends_with(':') || pattern.contains('=') {
+        return Err("a line begins with a host; variables of a group go under `[GROUP:vars]`".to_string());
+    }
+    address::expand(address::split_port(pattern)?.0)?;
+    let mut variables = Variables::new();
+    for assignment in assignments {
+        let (name, text) = assignment
+            .split_once('=')
+            .ok_or("after the host, write `name=value`; a value with blanks needs quotes")?;
+        variables.insert(name.into(), Rc::new(Variable { value: value(text), place: place.to_string() }));
+    }
+    Ok(Some((pattern.clone(), variables)))
 }
 
 pub(crate) fn is_section(line: &str) -> bool {

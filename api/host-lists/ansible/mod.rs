@@ -69,7 +69,7 @@ pub(super) fn read_pasted(file: &File, notes: &mut Notes) -> Result<Vec<Host>, S
     if begins_like_yaml(file) {
         yaml::read(file, &mut inventory, notes)?;
     } else {
-        ini::read(file, &mut inventory)?;
+        ini::read(file, &mut inventory, notes)?;
     }
     let hosts = Importer::new(Origin::Pasted, notes).hosts(&inventory)?;
     // Only their names, because values may be passwords.

@@ -75,7 +75,7 @@ impl Sources {
             )),
             "yml" | "yaml" | "json" => yaml::read(&file, inventory, notes),
             _ if begins_like_yaml(&file) => yaml::read(&file, inventory, notes),
-            _ => ini::read(&file, inventory),
+            _ => ini::read(&file, inventory, notes),
         }
     }
 
