@@ -146,7 +146,8 @@ impl Where {
         }
         if let Some(name) = self.context.as_ref().filter(|_| self.ignores_variables()) {
             eprintln!(
-                "RSCALER_API names no peer of context `{name}`, so RSCALER_API, RSCALER_TOKEN and RSCALER_CA are ignored"
+                "warning: RSCALER_API names no peer of context `{name}`, so RSCALER_API, RSCALER_TOKEN and RSCALER_CA are ignored, \
+                 and the context's own token counts. To use them, add --api \"$RSCALER_API\""
             );
         }
         Ok(context)

@@ -60,7 +60,11 @@ pub(crate) async fn test(client: &Client, format: Format, args: TestConnectionAr
         return Ok(());
     }
     if let Some(failed) = tested.jvms.iter().find(|jvm| !jvm.ok) {
-        return Err(Failure::Failed(format!("JVM `{}` of host `{}` can't be read", failed.jvm, args.node)));
+        let ssh = if connection.steps.is_empty() { "" } else { ", although SSH works" };
+        return Err(Failure::Failed(format!(
+            "JVM `{}` of host `{}` can't be read{ssh}",
+            failed.jvm, args.node
+        )));
     }
     let peers = client.peers().await?;
     let peer = peers.iter().find(|peer| peer.id == connection.peer);

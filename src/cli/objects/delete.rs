@@ -59,7 +59,8 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
     }
     let are_named = args.selection.is_empty() && !args.all;
     if are_named && !args.ignore_not_found {
-        check_all_exist(client, &objects).await?;
+        let advice = "\n  to delete the others, add --ignore-not-found";
+        check_all_exist(client, &objects).await.map_err(|failure| failure.and(advice))?;
     }
     check_none_is_launched(client, &objects).await?;
     if !args.dry_run {

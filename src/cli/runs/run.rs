@@ -321,6 +321,7 @@ pub(crate) async fn attend(client: &Client, format: Format, id: u64, names_nodes
         shown = &mut show => shown,
         _ = interrupted() => {
             eprintln!("cancelling run {id} (interrupt again to stop waiting)");
+            eprintln!("to let a run outlive this command, start it with --detach, and follow it with `rscaler runs attach`");
             client.cancel_run(id).await?;
             tokio::select! {
                 shown = &mut show => shown,

@@ -77,9 +77,16 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
         eprintln!("this keyring opens new backups; `rscaler doctor` will tell you when it no longer does");
         return Ok(());
     }
-    let is_stdout = [Path::new("-"), Path::new("/dev/stdout")].contains(&args.file.as_path());
-    if is_stdout {
-        to_stdout(&client, args.stale).await?
+    let is_dash = args.file == Path::new("-");
+    if is_dash && std::io::stdout().is_terminal() {
+        // 0.1.0 always wrote such a file.
+        eprintln!("warning: standard output is a terminal, so the backup goes into a file named `-`");
+        to_file(&client, &args).await?
+    } else if is_dash || args.file == Path::new("/dev/stdout") {
+        to_stdout(&client, args.stale).await?;
+        if is_dash {
+            eprintln!("`-` is standard output: for a file of that name, write `./-`");
+        }
     } else {
         to_file(&client, &args).await?
     }

@@ -146,6 +146,7 @@ async fn objects_are_changed_without_a_file_and_deleted_with_one() {
     for line in ["delete hosts db01 nosuch web01 --yes", "tokens delete ci nosuch --yes"] {
         assert!(failure(&plane, line).1.contains("nothing was deleted"), "{line}");
     }
+    assert!(failure(&plane, "delete hosts db01 nosuch --yes").1.contains("add --ignore-not-found"));
     assert!(failure(&plane, "delete clusters db web --yes").1.contains("not deleted: cluster `db`, `web`"));
     for command in ["delete hosts --yes", "label hosts a=b", "enable triggers", "apply -f - --prune --yes"] {
         for selector in ["", " ", ","] {

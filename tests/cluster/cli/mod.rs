@@ -221,7 +221,7 @@ async fn a_login_is_kept_in_a_context_until_logout() {
     };
     let beside_another = whoami_with(&format!("http://{}", free_address()));
     assert!(stdout(&beside_another).contains("user/ada"), "{}", stderr(&beside_another));
-    assert!(stderr(&beside_another).contains("are ignored"), "{}", stderr(&beside_another));
+    assert!(stderr(&beside_another).contains("add --api"), "{}", stderr(&beside_another));
     let with_token = whoami_with(&api);
     assert!(stdout(&with_token).contains("token/admin") && stderr(&with_token).contains("RSCALER_TOKEN"));
     let file = home.join(".config/rscaler/contexts.yaml");

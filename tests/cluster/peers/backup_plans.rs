@@ -156,3 +156,18 @@ async fn a_bucket_that_never_answers_holds_up_no_other_plan() {
     plane.apply("{kind: backup-plan, name: local, every: 1d}");
     assert!(backup_after(&plane, &Value::Null).await["location"].as_str().unwrap().contains("/local-"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn on_a_terminal_a_dash_is_the_name_of_a_file() {
+    let plane = Plane::start(1).await;
+    let own = plane.cli_command(&[]);
+    let env = own.get_envs().filter_map(|(name, value)| Some((name, value?)));
+    let line = format!("{} backup -", own.get_program().display());
+    let mut terminal = std::process::Command::new("script");
+    let output =
+        terminal.args(["-qec", &line, "/dev/null"]).envs(env).current_dir(plane.path("")).output().unwrap();
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && said.contains("a file named `-`"), "{said}");
+    plane.cli_ok(&["backup", "--verify", plane.path("-").to_str().unwrap()]);
+}

@@ -72,6 +72,9 @@ pub(super) async fn run(
             Kind::Dashboard,
             &args.name.as_ref().map_or_else(|| field(&dashboard, "name"), Name::to_string),
         );
+        if args.name.is_none() {
+            import.differences.extend(earlier_name(&field(&dashboard, "title"), &name));
+        }
         dashboard["cluster"] = json!(args.cluster);
         import.add_as::<Dashboard>(&name, dashboard).map_err(failed)?;
         import.left_out.extend(left_out.iter().map(|note| format!("{name}: {} ({})", note.what, note.place)));
@@ -100,6 +103,17 @@ async fn convert_on_peer(
     serde_json::from_value(answer).map_err(|why| why.to_string())
 }
 
+/// The warning about a dashboard that 0.1.0 has imported under another name, so that `apply` would add a second one.
+fn earlier_name(title: &str, name: &Name) -> Option<String> {
+    let title = title.to_ascii_lowercase();
+    let words: Vec<&str> =
+        title.split(|c: char| !c.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
+    let mut earlier = words.join("-");
+    earlier.truncate(Name::BYTES_MAX);
+    (!earlier.is_empty() && earlier != name.as_str())
+        .then(|| format!("{name}: 0.1.0 imported it as {earlier}. To replace that one, add --name {earlier}"))
+}
+
 fn advice(JobOffer { asked, stored }: &JobOffer) -> String {
     match stored {
         Some(job) => format!(
@@ -118,4 +132,16 @@ fn read(file: &Path) -> anyhow::Result<Value> {
     anyhow::ensure!(bytes.len() <= BYTES_MAX, "it has more than 8 MiB");
     let json = serde_json::from_str(&rscaler_documents::decode(&bytes)?);
     json.map_err(|why| anyhow::anyhow!("this is not JSON: {why}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dashboard_that_the_first_release_named_differently_gets_a_warning() {
+        let warning = |title, name| earlier_name(title, &Name::new(name).ok()?);
+        assert!(warning("Köln / Web", "koln-web").is_some_and(|it| it.ends_with("--name k-ln-web")));
+        assert_eq!(warning("Node Exporter Full", "node-exporter-full"), None);
+    }
 }
