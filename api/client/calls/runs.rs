@@ -108,7 +108,6 @@ impl Client {
     }
 
     /// Like [`Client::retry_run`], and also returns what the peer warns of.
-    #[doc(hidden)]
     pub async fn retry_run_with_warnings(
         &self,
         id: u64,

@@ -88,7 +88,6 @@ impl State {
 
     /// A step with a result is repeated, and may print another. So in a retry of the failed nodes, a node may do one step with the
     /// old result, and the next with the new.
-    #[doc(hidden)]
     pub fn risk_of_mixed_results(&self, run: &Run) -> Option<String> {
         let has_succeeded = |step: &RunStep| {
             step.tasks

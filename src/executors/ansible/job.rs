@@ -84,6 +84,7 @@ impl Job<'_> {
             "literals": literals,
             "environment": of_run.environment(),
             "vault_password": action.vault_password.as_ref().map(text).transpose()?,
+            "batch": work.action.spread.batch,
             "forks": Some(work.action.spread.parallelism).filter(|most| *most > 0),
         }))
     }

@@ -80,8 +80,8 @@ impl AnsibleExecutor {
             }
             prepared = self.prepare(action, work) => prepared?,
         };
-        if let Some((field, advice)) = work.action.idle_field() {
-            work.output.note(&format!("warning: `{field}` of the action has no effect. {advice}"));
+        for warning in work.action.playbook_warnings() {
+            work.output.note(&format!("warning: {warning}"));
         }
         let Runtime { interpreter, read } = runtime;
         let failed = |error: io::Error| error.to_string();

@@ -143,7 +143,7 @@ async fn a_playbook_follows_parallelism_and_ignores_no_other_field_silently() {
     for fields in [json!({"canary": 1}), json!({"health": HEALTH})] {
         fleet.expect_refusal(&action, fields, &["`serial`"]);
     }
-    fleet.expect_warning(&action, json!({"batch": 1, "parallelism": 1}), IN_TURN, "`serial`");
+    fleet.expect_warning(&action, json!({"batch": 1}), IN_TURN, "`serial`");
     let step = "{action: work, target: cluster}";
     fleet.plane.apply(&format!("{{kind: job, name: strict, cluster: web, steps: [{step}]}}"));
     let said = text(&fleet.plane.cli(&["jobs", "run", "strict"]));

@@ -1,14 +1,18 @@
 //! Warns of documents that are valid since 0.1.0, and may not do what their authors expect.
 
 use rscaler_model::{
-    Action, Aggregate, CounterSource, ScalingChange, ScalingPolicy, ScalingRule, Spec, is_share,
+    Action, Aggregate, CounterSource, Leveled, ScalingChange, ScalingPolicy, ScalingRule, Spec, is_share,
+    level,
 };
 use rscaler_state::State;
 
 /// The warnings about an action or a scaling policy. A document with fields that 0.1.0 lacked was written for today's behaviour.
 pub(super) fn warnings(state: &State, spec: &Spec) -> Vec<String> {
     match spec {
-        Spec::Action(action) => idle_field(action).into_iter().chain(cautious_fabric(action)).collect(),
+        _ if spec.feature_level() >= level::JOBS => Vec::new(),
+        Spec::Action(action) => {
+            action.playbook_warnings().into_iter().chain(cautious_fabric(action)).collect()
+        }
         Spec::ScalingPolicy(policy) => {
             [past_schedule(policy), shrinking_veto(policy), implied_total(state, policy)]
                 .into_iter()
@@ -19,13 +23,8 @@ pub(super) fn warnings(state: &State, spec: &Spec) -> Vec<String> {
     }
 }
 
-fn idle_field(action: &Action) -> Option<String> {
-    let (field, advice) = action.idle_field()?;
-    Some(format!("`{field}` has no effect. {advice}"))
-}
-
 fn cautious_fabric(action: &Action) -> Option<String> {
-    let careful = action.careful_spread().filter(|_| *action.kind.options() == Default::default())?;
+    let careful = action.careful_spread()?;
     let changes = [
         (careful.parallelism != action.spread.parallelism, "runs on one host at a time"),
         (careful.max_failures_percent != action.spread.max_failures_percent, "stops at the first failure"),
@@ -60,12 +59,12 @@ fn shrinking_veto(policy: &ScalingPolicy) -> Option<String> {
 fn implied_total(state: &State, policy: &ScalingPolicy) -> Option<String> {
     policy.rules.iter().find_map(|rule| {
         let ScalingRule::Target { measure, .. } = rule else { return None };
-        let CounterSource::Query(counter) = &state.counter(&measure.counter)?.source else { return None };
+        let name = measure.source.counter()?;
+        let CounterSource::Query(counter) = &state.counter(name)?.source else { return None };
         (measure.aggregate == Aggregate::Avg && !is_share(&counter.query)).then(|| {
             format!(
-                "if `{}` has one value for the whole cluster, the target rule reads it as a total, unlike in 0.1.0: \
-                 write `aggregate: sum` to confirm that, or `aggregate: max` for a value per host",
-                measure.counter
+                "if `{name}` has one value for the whole cluster, the target rule reads it as a total, unlike in 0.1.0: \
+                 write `aggregate: sum` to confirm that, or `aggregate: max` for a value per host"
             )
         })
     })

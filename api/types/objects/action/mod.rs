@@ -27,7 +27,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_model::{Kind, Name, Spec, Spread};
+use rscaler_model::{Kind, Leveled, Name, Spec, Spread};
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
@@ -296,9 +296,7 @@ impl Document for Action {
         in_project::check(&self.of).map_err(|error| vec![error])?;
         let action = rscaler_model::Action::from(self);
         // A document that 0.1.0 could have had gets a warning instead.
-        let is_newer = action.ssh_profile.is_some()
-            || action.kind.fab().is_some()
-            || action.kind.playbook().is_some_and(|playbook| playbook.extra_vars.is_some());
+        let is_newer = action.feature_level() >= rscaler_model::level::JOBS;
         match action.idle_field().filter(|_| is_newer) {
             Some((field, why)) => Err(vec![FieldError::new(format!("/{field}"), why)]),
             None => Ok(Fields::Ready(Spec::Action(Arc::new(action)))),

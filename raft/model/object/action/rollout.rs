@@ -62,6 +62,16 @@ impl Action {
         }
     }
 
+    /// What becomes of the fields that 0.1.0 accepted for a playbook, and ignored.
+    pub fn playbook_warnings(&self) -> Vec<String> {
+        let serial = (self.kind.is_playbook() && self.spread.batch > 0).then(|| {
+            "`batch` is the `serial` of each play that has none, so `run_once` tasks run once per batch: write `serial` in the play".to_string()
+        });
+        let others = Action { spread: Spread { batch: 0, ..self.spread.clone() }, ..self.clone() };
+        let idle = others.idle_field().map(|(field, advice)| format!("`{field}` has no effect. {advice}"));
+        serial.into_iter().chain(idle).collect()
+    }
+
     /// Why it can't run without a target. `None` if its script may choose the hosts.
     pub fn why_needs_target(&self) -> Option<String> {
         if !self.kind.is_fabric() && !self.kind.is_playbook() {

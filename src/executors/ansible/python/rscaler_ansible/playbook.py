@@ -27,6 +27,8 @@ def run(job, control):
     inventory.adapt(nodes, job)
     if not job["has_target"]:
         targets.require_choice(nodes)
+    if job["batch"]:
+        targets.use_batches(job["batch"])
     variables.adapt(nodes)
     vault.adapt(job["vault_password"])
     questions.use(control.ask)

@@ -27,6 +27,17 @@ def require_choice(nodes: Nodes) -> None:
     PlaybookExecutor._get_serialized_batches = batches
 
 
+def use_batches(size: int) -> None:
+    """The action's `batch` is the `serial` of each play that has none. Such an action always has a target."""
+
+    def batches(executor: Any, play: Any) -> Any:
+        if not play.serial:
+            play.serial = [size]
+        return BATCHES(executor, play)
+
+    PlaybookExecutor._get_serialized_batches = batches
+
+
 def tell_left_out(nodes: Nodes, reached: Collection[str]) -> None:
     """The inventory has warned of those that it lacks."""
     idle = {node for node in nodes.of_host.values() if node.is_target} - {nodes.of_host.get(host) for host in reached}
