@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use rscaler_command::{Ending, EndingResult};
-use rscaler_model::{ActionKind, Kind, Spec, Timestamp};
+use rscaler_model::{Action, ActionKind, Kind, Name, Timestamp};
+use rscaler_state::State;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::debug;
 
@@ -109,17 +110,11 @@ impl ScriptAttempt<'_> {
     fn trusts_missing_marker(&self) -> bool {
         let task = &self.work.task;
         let Some(began) = task.history.iter().find_map(|attempt| attempt.started) else { return true };
-        let is_older = |at: Timestamp| at <= began;
-        // With another address or user, the marker would be looked for in another place.
-        let is_same_place = self.executor.handle.read(|state| {
-            let node = state.object(Kind::Node, self.node)?;
-            let Spec::Node(spec) = &node.spec else { return None };
-            let profile = state.object(Kind::SshProfile, spec.ssh_profile.as_ref()?)?;
-            let is_recent = state.clock().wall.since(began) < PROOF_MAX;
-            Some(is_recent && is_older(node.meta.updated) && is_older(profile.meta.updated))
+        let is_proof = self.executor.handle.read(|state| {
+            state.clock().wall.since(began) < PROOF_MAX
+                && has_same_login(state, self.node, &self.work.action, began)
         });
-        task.lost_attempt().is_none()
-            || is_same_place == Some(true) && task.stage.as_deref() != Some(VOLATILE_MARKER)
+        task.lost_attempt().is_none() || is_proof && task.stage.as_deref() != Some(VOLATILE_MARKER)
     }
 
     /// Forwards the output of a script of this task until none runs, and returns what the markers say then. `runs` is the marker
@@ -268,5 +263,42 @@ impl ScriptAttempt<'_> {
     async fn ask_marker(&self) -> Result<Probe, Error> {
         let token = self.history.token();
         self.executor.pool.probe(&self.slot, &self.endpoint(), token).await
+    }
+}
+
+/// With another address or user, a marker would be looked for in another place.
+fn has_same_login(state: &State, node: &Name, action: &Action, since: Timestamp) -> bool {
+    let is_unchanged = |kind, name| state.object(kind, name).is_some_and(|it| it.meta.updated <= since);
+    let Some(profile) = state.node(node).and_then(|node| node.ssh_profile.as_ref()) else { return false };
+    is_unchanged(Kind::Node, node)
+        && is_unchanged(Kind::SshProfile, profile)
+        && action.ssh_profile.iter().all(|own| is_unchanged(Kind::SshProfile, own))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_model::{Spec, SshProfile};
+    use rscaler_state::testing::{Driver, cluster, command, name, node_with, profile};
+
+    use super::*;
+
+    #[test]
+    fn a_missing_marker_proves_nothing_after_a_change_of_the_actions_own_profile() {
+        let mut driver = Driver::with_peers(1);
+        driver.put("web", cluster());
+        driver.put("login", profile(None));
+        driver.put("deployer", profile(None));
+        driver.put("web01", node_with("web", Some("login")));
+        let began = driver.state.clock().wall;
+        let as_deployer = command(|action| action.ssh_profile = Some(name("deployer")));
+        assert!(has_same_login(&driver.state, &name("web01"), &as_deployer, began));
+
+        driver.pass(1000);
+        let changed =
+            SshProfile { user: "other".to_string(), ..profile(None).get::<SshProfile>().unwrap().clone() };
+        driver.put("deployer", Spec::SshProfile(Box::new(changed)));
+        assert!(!has_same_login(&driver.state, &name("web01"), &as_deployer, began));
+        assert!(has_same_login(&driver.state, &name("web01"), &command(|_| ()), began));
     }
 }
