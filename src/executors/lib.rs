@@ -34,6 +34,7 @@ mod machines;
 pub mod messages;
 mod output;
 mod pause;
+mod preparation;
 mod projects;
 mod prompts;
 mod puppet;

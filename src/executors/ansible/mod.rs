@@ -35,6 +35,7 @@ use self::job::Job;
 use self::requirements::{Installed, Installer};
 use super::control::{close_gateway, open_gateway, talk};
 use super::kept_files::keep_files;
+use super::preparation::{Reasons, Unfinished, while_wanted};
 use super::workspace::Workspace;
 use super::{Executor, OutputSink, Work, ending};
 use rscaler_inventory::Targets;
@@ -68,18 +69,13 @@ impl AnsibleExecutor {
         AnsibleExecutor { handle, targets, pool, python }
     }
 
-    async fn run(&self, action: &AnsibleAction, work: &Work) -> Result<Ending, String> {
-        let Prepared { files, runner, runtime, installed } = tokio::select! {
-            biased;
-            () = work.cancel.cancelled() => {
-                return Ok(ending(EndingResult::Cancelled, None, "it was cancelled before the playbook began"));
-            }
-            () = sleep_until(work.deadline) => {
-                let reason = "the playbook did not begin: this peer was still preparing Ansible. Does pip reach its package index?";
-                return Ok(ending(EndingResult::TimedOut, None, reason));
-            }
-            prepared = self.prepare(action, work) => prepared?,
+    async fn run(&self, action: &AnsibleAction, work: &Work) -> Result<Ending, Unfinished> {
+        let reasons = Reasons {
+            cancelled: "it was cancelled before the playbook began",
+            timed_out: "the playbook did not begin: this peer was still preparing Ansible. Does pip reach its package index?",
         };
+        let Prepared { files, runner, runtime, installed } =
+            while_wanted(work, reasons, self.prepare(action, work)).await?;
         for warning in work.action.playbook_warnings() {
             work.output.note(&format!("warning: {warning}"));
         }
@@ -226,6 +222,6 @@ async fn forward(mut from: impl AsyncRead + Unpin, stream: Stream, output: Outpu
 #[async_trait]
 impl Executor<AnsibleAction> for AnsibleExecutor {
     async fn execute(&self, action: &AnsibleAction, work: &Work) -> Ending {
-        self.run(action, work).await.unwrap_or_else(|why| ending(EndingResult::Failed, None, why))
+        self.run(action, work).await.unwrap_or_else(Ending::from)
     }
 }

@@ -33,6 +33,7 @@ use self::missing::Missing;
 use super::output::PATIENT_BYTES;
 use super::variables::{ResultRules, Variables};
 use super::{Executor, Work, ending};
+use crate::preparation::Unfinished;
 use rscaler_inventory::Targets;
 use rscaler_ssh::exec::{CommandEnd, Finished, OutputPiece, Prepared, Request, Running};
 use rscaler_ssh::{Connection, Endpoint, Error, Pool, Urgency};
@@ -101,10 +102,7 @@ impl CommandExecutor {
                 let reasons: Vec<String> = ended.reason.into_iter().chain(attempt.warnings).collect();
                 Ending { reason: (!reasons.is_empty()).then(|| reasons.join("; ")), ..ended }
             }
-            Err(reason) if work.task.lost_attempt().is_some() => {
-                ending(EndingResult::Unknown, None, format!("an earlier attempt can't be followed: {reason}"))
-            }
-            Err(reason) => ending(EndingResult::Failed, None, reason),
+            Err(reason) => Unfinished::Failed(reason).ending_of_resumable(&work.task),
         }
     }
 

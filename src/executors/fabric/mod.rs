@@ -31,12 +31,12 @@ use rscaler_model::{FabricAction, RunId};
 use rscaler_state::State;
 use serde_json::json;
 use tokio::sync::OnceCell;
-use tokio::time::sleep_until;
 
 use self::idle::IdleScripts;
 use self::job::Job;
 use self::script::{Script, Source};
 use self::step::Step;
+use super::preparation::{Reasons, Unfinished, while_wanted};
 use super::variables::{Results, Variables};
 use super::{Executor, Work, ending};
 use rscaler_inventory::Targets;
@@ -79,8 +79,8 @@ impl FabricExecutor {
         FabricExecutor { handle, targets, pool, python, scripts: Mutex::default(), idle: Arc::default() }
     }
 
-    async fn run(&self, action: &FabricAction, work: &Work) -> Result<Ending, String> {
-        let python = self.python.as_ref().ok_or("this peer has no Python")?;
+    async fn run(&self, action: &FabricAction, work: &Work) -> Result<Ending, Unfinished> {
+        let python = self.python.as_ref().ok_or_else(|| "this peer has no Python".to_string())?;
         let step = self.handle.read(|state| Step::of(state, work))?;
         let shared = self.script(work);
         let starting = shared.started.get_or_init(|| async {
@@ -93,17 +93,12 @@ impl FabricExecutor {
                 None => Script::start(&self.handle, python, source, action, work).await,
             }
         });
-        let script = tokio::select! {
-            biased;
-            () = work.cancel.cancelled() => {
-                return Ok(ending(EndingResult::Cancelled, None, "it was cancelled before its script began"));
-            }
-            () = sleep_until(work.deadline) => {
-                let reason = "its script did not begin: this peer was still preparing its packages. Does pip reach its package index?";
-                return Ok(ending(EndingResult::TimedOut, None, reason));
-            }
-            script = starting => script.as_ref().map_err(String::clone)?,
+        let reasons = Reasons {
+            cancelled: "it was cancelled before its script began",
+            timed_out: "its script did not begin: this peer was still preparing its packages. Does pip reach its package index?",
         };
+        let script =
+            while_wanted(work, reasons, async { starting.await.as_ref().map_err(String::clone) }).await?;
         let targets = self.targets.for_action(&work.action);
         let request = self.request(action, work, &step, &targets)?;
         let ended = Job { script, request, targets: &targets, pool: &self.pool }.run(work).await?;
@@ -165,9 +160,6 @@ impl FabricExecutor {
 #[async_trait]
 impl Executor<FabricAction> for FabricExecutor {
     async fn execute(&self, action: &FabricAction, work: &Work) -> Ending {
-        match self.run(action, work).await {
-            Ok(ended) => ended,
-            Err(why) => ending(EndingResult::Failed, None, why),
-        }
+        self.run(action, work).await.unwrap_or_else(Ending::from)
     }
 }

@@ -44,11 +44,7 @@ impl MessageExecutor {
     }
 
     /// Waits for `sending`, which returns what the receiver has answered.
-    async fn attempt(
-        &self,
-        sending: impl Future<Output = Result<String, impl Into<Refusal>>>,
-        work: &Work,
-    ) -> Ending {
+    async fn attempt(&self, sending: impl Future<Output = Result<String, Refusal>>, work: &Work) -> Ending {
         tokio::select! {
             biased;
             () = work.cancel.cancelled() => ending(EndingResult::Cancelled, None, "it was ended on request"),
@@ -58,7 +54,7 @@ impl MessageExecutor {
                     work.output.write(Stream::Stdout, format!("delivered: {answer}\n").as_bytes());
                     ending(EndingResult::Succeeded, None, "")
                 }
-                Err(refusal) => self.refused(refusal.into(), work),
+                Err(refusal) => self.refused(refusal, work),
             },
         }
     }

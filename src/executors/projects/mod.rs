@@ -17,9 +17,10 @@ use rscaler_model::{
     SyncProjectAction, UsedVersion,
 };
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use self::git::Checkout;
+use super::preparation::{Reasons, while_wanted};
 use super::{Executor, Work, ending};
 
 /// How many repositories a peer fetches at the same time. Each may take the memory of a whole project.
@@ -73,7 +74,7 @@ impl ProjectExecutor {
     pub(super) async fn prepare(&self, project: &Name, work: &Work) -> Result<(), Ending> {
         let used = match used(&self.handle, work.task.run, project) {
             Some(used) => used,
-            None => while_wanted(work, self.choose(project, work)).await?,
+            None => while_wanted(work, FETCHING, self.choose(project, work)).await?,
         };
         if let Some(why) = &used.stale {
             work.output
@@ -297,15 +298,10 @@ impl ProjectExecutor {
     }
 }
 
-/// Waits for `future` unless the task is cancelled or its time is over.
-async fn while_wanted<T>(work: &Work, future: impl Future<Output = Result<T, String>>) -> Result<T, Ending> {
-    tokio::select! {
-        biased;
-        () = work.cancel.cancelled() => Err(ending(EndingResult::Cancelled, None, "it was cancelled while its project was fetched")),
-        () = sleep_until(work.deadline) => Err(ending(EndingResult::TimedOut, None, "it exceeded its timeout while its project was fetched")),
-        result = future => result.map_err(|why| ending(EndingResult::Failed, None, why)),
-    }
-}
+const FETCHING: Reasons = Reasons {
+    cancelled: "it was cancelled while its project was fetched",
+    timed_out: "it exceeded its timeout while its project was fetched",
+};
 
 #[async_trait]
 impl Executor<SyncProjectAction> for ProjectExecutor {
@@ -319,12 +315,12 @@ impl Executor<SyncProjectAction> for ProjectExecutor {
                 self.repository(project)?.ok_or_else(|| format!("project `{project}` has no repository"))?;
             self.sync(project, &git, until, work).await
         };
-        match while_wanted(work, syncing).await {
+        match while_wanted(work, FETCHING, syncing).await {
             Ok(result) => {
                 work.output.write(Stream::Stdout, format!("{result}\n").as_bytes());
                 ending(EndingResult::Succeeded, None, "")
             }
-            Err(ended) => ended,
+            Err(error) => error.into(),
         }
     }
 }

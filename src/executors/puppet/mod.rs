@@ -23,6 +23,7 @@ use self::report::Report;
 use super::command::CommandExecutor;
 use super::workspace::Workspace;
 use super::{Executor, Work, ending};
+use crate::preparation::Unfinished;
 use rscaler_sandbox::python::Python;
 
 const SCRIPT: &str = include_str!("apply.sh");
@@ -110,23 +111,16 @@ impl Executor<PuppetAction> for PuppetExecutor {
         let packed = self.packed(work);
         let prepared = tokio::select! {
             biased;
-            prepared = self.prepare(action, &packed, work) => prepared.map_err(|why| (EndingResult::Failed, why)),
-            () = work.cancel.cancelled() => Err((EndingResult::Cancelled, "it was cancelled before Puppet began".to_string())),
+            prepared = self.prepare(action, &packed, work) => prepared.map_err(Unfinished::Failed),
+            () = work.cancel.cancelled() => Err(Unfinished::Cancelled("it was cancelled before Puppet began")),
             () = sleep_until(work.deadline) => {
-                Err((EndingResult::TimedOut, "Puppet did not begin: this peer was still preparing its modules".to_string()))
+                Err(Unfinished::TimedOut("Puppet did not begin: this peer was still preparing its modules"))
             }
         };
         let input = match prepared {
             Ok(Some(input)) => input,
             Ok(None) => return ending(EndingResult::Succeeded, Some(0), ""),
-            Err((_, why)) if work.task.lost_attempt().is_some() => {
-                return ending(
-                    EndingResult::Unknown,
-                    None,
-                    format!("an earlier attempt can't be followed: {why}"),
-                );
-            }
-            Err((result, why)) => return ending(result, None, why),
+            Err(error) => return error.ending_of_resumable(&work.task),
         };
         let options = [(action.noop, "noop"), (!action.install || action.noop, "no-install")];
         let options = options.into_iter().filter(|(is_given, _)| *is_given);
