@@ -7,26 +7,18 @@
 
 mod command;
 mod failover;
-mod fanout;
-mod flood;
 mod http;
 mod ingest;
-mod jmx;
+mod jvm;
 mod light_hosts;
 mod process;
 mod promql;
-mod reaction;
 mod rivals;
 mod sample_load;
-mod scaling;
 mod series;
-mod size;
 mod steady;
 mod stream;
 mod table;
-mod tasks;
-mod terminal;
-mod tools;
 mod whole;
 mod writes;
 
@@ -34,7 +26,7 @@ use rscaler_test_support::plane::binary;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 27] = [
+const ROWS: [(&str, &str); 17] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
@@ -48,20 +40,10 @@ const ROWS: [(&str, &str); 27] = [
     ("rules", "500 rules over 1,000 hosts, and 10,000 alerts at once: 10 minutes"),
     ("promql", "a dashboard for one host, and a sum of rates over 1,000"),
     ("host", "what a reading of `linux` costs the host, beside a node exporter"),
-    ("D", "attributes of JVMs"),
     ("jvm", "the counter `jvm` on 100 JVMs"),
-    ("E", "a command on many hosts"),
-    ("F", "tasks"),
-    ("fabric", "a Fabric script on 20 hosts, and `fab` alone"),
-    ("ansible", "a playbook on 20 hosts, and `ansible-playbook` alone"),
-    ("terminal", "from a keystroke to its echo, and with `ssh` alone"),
-    ("H", "from a sample to the command it sets off"),
-    ("scale", "from a sample to a new instance, and to its service"),
-    ("I", "memory, start with a long log"),
     ("J", "three idle peers"),
     ("K", "one command on one host, and with OpenSSH"),
     ("W", "the whole product: many hosts with ten counters over SSH, 10 minutes for each size"),
-    ("flood", "100,000 commands at once, and what they print"),
 ];
 
 /// The options of a run.
@@ -194,34 +176,7 @@ async fn main() {
         series::host::measure(&asked, &mut table).await;
     }
     if asked.wants("jvm") {
-        jmx::product::measure_counter(&asked, &mut table).await;
-    }
-    if asked.wants("D") {
-        jmx::measure(&asked, &mut table).await;
-    }
-    if asked.wants("E") {
-        fanout::measure(&asked, &mut table).await;
-    }
-    if asked.wants("F") {
-        tasks::measure(&asked, &mut table).await;
-    }
-    if asked.wants("fabric") {
-        tools::fabric(&asked, &mut table).await;
-    }
-    if asked.wants("ansible") {
-        tools::ansible(&asked, &mut table).await;
-    }
-    if asked.wants("terminal") {
-        terminal::measure(&asked, &mut table).await;
-    }
-    if asked.wants("H") {
-        reaction::measure(&asked, &mut table).await;
-    }
-    if asked.wants("scale") {
-        scaling::measure(&asked, &mut table).await;
-    }
-    if asked.wants("I") {
-        size::measure(&asked, &mut table).await;
+        jvm::measure(&asked, &mut table).await;
     }
     if asked.wants("J") {
         steady::idle(&asked, &mut table).await;
@@ -231,9 +186,6 @@ async fn main() {
     }
     if asked.wants("W") {
         whole::measure(&asked, &mut table).await;
-    }
-    if asked.wants("flood") {
-        flood::measure(&asked, &mut table).await;
     }
     let load = if cfg!(debug_assertions) { "a test build" } else { "a release build" };
     println!("\nThe peers are {}, and the load comes from {load}.", binary().display());

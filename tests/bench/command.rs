@@ -12,7 +12,6 @@ use crate::Asked;
 use crate::http::Http1;
 use crate::process::{Usage, load_average};
 use crate::table::{Table, quantile};
-use crate::tasks::{fleet, run_over};
 use rscaler_test_support::hosts::Host;
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::wait::until;
@@ -106,4 +105,37 @@ fn now() -> i128 {
 
 fn ms_between(asked: i128, printed: &[u8]) -> f64 {
     (String::from_utf8_lossy(printed).trim().parse::<i128>().unwrap() - asked) as f64 / 1e6
+}
+
+const OVER: Duration = Duration::from_secs(600);
+
+/// Creates the nodes `n000`, `n001` and so on in the cluster `fleet`, distributed over the hosts.
+async fn fleet(plane: &Plane, hosts: &[Host], count: usize) {
+    let host = &hosts[0];
+    let profile = json!({"kind": "ssh-profile", "name": "ops", "user": host.user(), "key": {"secret": "key"},
+        "host_key": "accept-new"});
+    let mut documents = vec![
+        json!({"kind": "secret", "name": "key", "value": host.private_key()}),
+        profile,
+        json!({"kind": "cluster", "name": "fleet"}),
+    ];
+    for node in 0..count {
+        let host = &hosts[node % hosts.len()];
+        documents.push(json!({
+            "kind": "node", "name": format!("n{node:03}"), "cluster": "fleet", "ssh_profile": "ops",
+            "hostname": host.address(), "port": host.port(),
+        }));
+    }
+    plane.post("apply", Value::Array(documents)).await.unwrap();
+}
+
+async fn run_over(plane: &Plane, run: u64) -> Value {
+    until("a run to end", OVER, || async {
+        let seen = plane.get(&format!("runs/{run}")).await.map_err(|(_, body)| body)?;
+        match seen["state"].as_str() {
+            Some("queued" | "running") => Err(seen),
+            _ => Ok(seen),
+        }
+    })
+    .await
 }
