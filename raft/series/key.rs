@@ -18,7 +18,7 @@ use std::sync::Arc;
 use rscaler_labels::{Labels, LabelsRef, NAME};
 use serde::{Deserialize, Serialize};
 
-use super::labelled::{MARK, is_target, read_set, read_target};
+use super::labelled::{MARK, Target, is_target, read_set, read_target};
 
 /// The id of a series. Ids are counted from 0 and never used again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -31,6 +31,9 @@ impl fmt::Display for SeriesId {
 }
 
 /// The name of a series, which identifies it. Ordered by counter, node, JVM, instance.
+///
+/// The last two fields have their released names, also in a [labelled](super::labelled) series. Make the key of such a series with
+/// [`KeyRef::labelled`], and read it with [`KeyRef::labels`], [`KeyRef::target`] and [`KeyRef::label_set`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SeriesKey {
     /// The counter that defines what is measured.
@@ -164,6 +167,16 @@ pub struct KeyRef<'a> {
 }
 
 impl<'a> KeyRef<'a> {
+    /// The key of a series with labels: those of its target, and its own with the name of the metric.
+    pub fn labelled(counter: &'a str, node: &'a str, target: &'a str, label_set: &'a str) -> KeyRef<'a> {
+        KeyRef { counter, node, jvm: Some(target), instance: Some(label_set) }
+    }
+
+    /// Comes before the keys of all series of a target.
+    pub fn of_target(target: &'a Target) -> KeyRef<'a> {
+        KeyRef { counter: &target.counter, node: &target.place, jvm: Some(&target.text), instance: None }
+    }
+
     /// Where the series was measured.
     pub fn owner(self) -> Owner<'a> {
         Owner::of(self.node)
@@ -171,7 +184,7 @@ impl<'a> KeyRef<'a> {
 
     /// The name of the metric. Without a label set it is that of the counter.
     pub fn metric(self) -> &'a str {
-        self.target().and(self.instance).map_or(self.counter, |set| read_set(set).0)
+        self.label_set().map_or(self.counter, |set| read_set(set).0)
     }
 
     /// The name of the metric and all labels but the `node` and `cluster` of the owner, in no order.
@@ -201,6 +214,12 @@ impl<'a> KeyRef<'a> {
     #[inline]
     pub fn target(self) -> Option<&'a str> {
         self.jvm.filter(|jvm| is_target(jvm))
+    }
+
+    /// The name of the metric and the labels that the target does not have, if there is a target.
+    #[inline]
+    pub fn label_set(self) -> Option<&'a str> {
+        self.target().and(self.instance)
     }
 
     #[inline]

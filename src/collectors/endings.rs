@@ -3,7 +3,6 @@
 use rscaler_command::UNMEASURED;
 use rscaler_labels::{STALE, is_stale};
 use rscaler_model::{CounterSource, Parse, SeriesId, Timestamp};
-use rscaler_series::KeyRef;
 use rscaler_series::labelled::TargetSeries;
 use rscaler_state::State;
 
@@ -22,8 +21,8 @@ pub(super) fn find_series<'a>(
     let (store, counter, is_labelled) = (state.series(), job.counter.as_str(), job.definition.is_labelled());
     let (mut present, mut of_target) = (Vec::new(), None::<(*const u8, TargetSeries<'_>)>);
     for one in measured {
-        let key = KeyRef { counter, node: place, jvm: one.jvm.as_deref(), instance: one.instance.as_deref() };
-        one.id = match key.target().zip(key.instance) {
+        let key = one.key(counter, place);
+        one.id = match key.target().zip(key.label_set()) {
             Some((target, set)) => {
                 // The series of a target follow each other, and share its text.
                 of_target.take_if(|(known, _)| *known != target.as_ptr());

@@ -21,13 +21,15 @@ pub(super) fn forward(reader: &Reader, place: &str, job: &Job, tick: Timestamp, 
         _ => return,
     };
     let mut batch = Batch::new(tick.0, 0);
-    for Measured { jvm, instance, value, at, .. } in read.result.iter().flatten().chain(&read.report) {
-        let Some((target, set)) = jvm.as_deref().zip(instance.as_deref()) else { continue };
+    for Measured { target_labels, own_labels, value, at, .. } in
+        read.result.iter().flatten().chain(&read.report)
+    {
+        let Some((target, set)) = target_labels.as_deref().zip(own_labels.as_deref()) else { continue };
         batch.add(Source { node, cluster, target }, set, [(at.unwrap_or(tick.0), *value)]);
     }
     forwarder.end_missing(&job.counter, Source { node, cluster, target: "" }, job.interval, &mut batch);
     route.send(&batch);
     for measured in read.result.iter_mut().chain([&mut read.report]) {
-        measured.retain(|it| it.instance.as_deref().is_none_or(|set| route.keeps(read_set(set).0)));
+        measured.retain(|it| it.own_labels.as_deref().is_none_or(|set| route.keeps(read_set(set).0)));
     }
 }

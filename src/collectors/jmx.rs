@@ -155,8 +155,8 @@ impl JmxReader {
                 };
                 let Some(value) = value else { continue };
                 measured.push(Measured {
-                    jvm: Some(Arc::clone(jvm.as_arc())),
-                    instance: instance.map(Arc::from),
+                    target_labels: Some(Arc::clone(jvm.as_arc())),
+                    own_labels: instance.map(Arc::from),
                     value,
                     ..Measured::default()
                 });

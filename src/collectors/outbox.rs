@@ -64,8 +64,8 @@ pub(super) enum OutboxItem {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Sample {
     counter: Arc<str>,
-    jvm: Option<Arc<str>>,
-    instance: Option<Arc<str>>,
+    target_labels: Option<Arc<str>>,
+    own_labels: Option<Arc<str>>,
     /// Saves looking the names up.
     id: Option<SeriesId>,
     at: i64,
@@ -81,14 +81,21 @@ impl Sample {
     pub(super) fn of_counter(
         counter: &Arc<str>,
         tick: Timestamp,
-        Measured { jvm, instance, value, at, id }: Measured,
+        Measured { target_labels, own_labels, value, at, id }: Measured,
     ) -> Sample {
-        Sample { counter: Arc::clone(counter), jvm, instance, id, at: at.unwrap_or(tick.0), value }
+        Sample {
+            counter: Arc::clone(counter),
+            target_labels,
+            own_labels,
+            id,
+            at: at.unwrap_or(tick.0),
+            value,
+        }
     }
 
     /// The bytes that its names may take in a command.
     fn key_bytes(&self) -> usize {
-        [&self.jvm, &self.instance]
+        [&self.target_labels, &self.own_labels]
             .into_iter()
             .flatten()
             .filter(|_| self.id.is_none())
@@ -378,7 +385,8 @@ pub(super) fn encode<'a>(
     let mut keys: Vec<SeriesKey> = Vec::new();
     let mut new: BTreeMap<KeyRef<'a>, RowSeries> = BTreeMap::new();
     let encode = |(place, row): (&'a Arc<str>, &'a Sample)| {
-        let (counter, jvm, instance) = (&*row.counter, row.jvm.as_deref(), row.instance.as_deref());
+        let (counter, jvm, instance) =
+            (&*row.counter, row.target_labels.as_deref(), row.own_labels.as_deref());
         let key = KeyRef { counter, node: place, jvm, instance };
         let series = row.id.or_else(|| state.series().id(key)).map(RowSeries::Known).unwrap_or_else(|| {
             *new.entry(key).or_insert_with(|| {
@@ -436,7 +444,7 @@ mod tests {
 
     #[test]
     fn new_series_with_long_labels_are_spread_over_several_entries() {
-        let measured = Measured { instance: Some("x".repeat(4096).into()), ..Measured::default() };
+        let measured = Measured { own_labels: Some("x".repeat(4096).into()), ..Measured::default() };
         let node = Name::new("web01").unwrap();
         let rows = vec![Sample::new(&node, Timestamp(0), measured); 300];
         let mut queue = Queue::default();

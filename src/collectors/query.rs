@@ -46,7 +46,7 @@ impl Results {
     /// Each value with its place.
     pub(super) fn into_measured(self) -> impl Iterator<Item = (Arc<str>, Measured)> {
         let measured = |((place, jvm, instance), value)| {
-            (place, Measured { jvm, instance, value, ..Measured::default() })
+            (place, Measured { target_labels: jvm, own_labels: instance, value, ..Measured::default() })
         };
         self.values.into_iter().map(measured)
     }

@@ -5,15 +5,16 @@ use std::sync::Arc;
 use rscaler_model::{CheckOutput, FailureKind, MetricMetadata, SeriesId};
 
 use super::parse::Reading;
+use rscaler_series::KeyRef;
 use rscaler_ssh::mask::Secrets;
 
 /// One value of a reading.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct Measured {
-    /// The JVM that it comes from or, if it has labels, its target.
-    pub(super) jvm: Option<Arc<str>>,
-    /// Its instance or its label set.
-    pub(super) instance: Option<Arc<str>>,
+    /// The labels of its target. A plain series has at most one, `jvm`, and this is its value.
+    pub(super) target_labels: Option<Arc<str>>,
+    /// Its metric and its other labels. A plain series has at most one, `instance`, and this is its value.
+    pub(super) own_labels: Option<Arc<str>>,
     pub(super) value: f64,
     /// Its time, if the exporter gives one.
     pub(super) at: Option<i64>,
@@ -21,9 +22,15 @@ pub(super) struct Measured {
     pub(super) id: Option<SeriesId>,
 }
 
+impl Measured {
+    pub(super) fn key<'a>(&'a self, counter: &'a str, node: &'a str) -> KeyRef<'a> {
+        KeyRef { counter, node, jvm: self.target_labels.as_deref(), instance: self.own_labels.as_deref() }
+    }
+}
+
 impl From<Reading> for Measured {
     fn from(reading: Reading) -> Measured {
-        Measured { instance: reading.instance.map(Arc::from), value: reading.value, ..Measured::default() }
+        Measured { own_labels: reading.instance.map(Arc::from), value: reading.value, ..Measured::default() }
     }
 }
 
@@ -80,7 +87,7 @@ impl ReadResult {
     pub(super) fn cleaned(mut self, secrets: &mut Secrets) -> ReadResult {
         match &mut self.result {
             Ok(measured) => {
-                for instance in measured.iter_mut().filter_map(|one| one.instance.as_mut()) {
+                for instance in measured.iter_mut().filter_map(|one| one.own_labels.as_mut()) {
                     *instance = secrets.clean_text(instance).into();
                 }
             }

@@ -9,7 +9,6 @@ use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
 use rscaler_labels::{Labels, is_stale};
 use rscaler_model::{Counter, CounterSource, Name, QueryCounter, QueryScope};
-use rscaler_series::KeyRef;
 use rscaler_ssh::Pool;
 use rscaler_types::{CounterQuestion, CounterTrial, TriedSample};
 use tokio::sync::Semaphore;
@@ -137,8 +136,7 @@ fn as_readable(mut counter: Counter) -> Counter {
 
 /// With the labels that PromQL would show.
 fn show(counter: &Name, cluster: &Name, place: &str, measured: &Measured) -> TriedSample {
-    let (jvm, instance) = (measured.jvm.as_deref(), measured.instance.as_deref());
-    let key = KeyRef { counter: counter.as_str(), node: place, jvm, instance };
+    let key = measured.key(counter.as_str(), place);
     let labels =
         key.labels().chain([("cluster", cluster.as_str()), ("node", key.owner().node().unwrap_or_default())]);
     let mut value = String::new();

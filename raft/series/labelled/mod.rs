@@ -131,8 +131,7 @@ impl SeriesStore {
         metric: Option<&str>,
         after: Option<&str>,
     ) -> impl Iterator<Item = (&Arc<str>, SeriesId)> + use<'_> {
-        let key =
-            KeyRef { counter: &target.counter, node: &target.place, jvm: Some(&target.text), instance: None };
+        let key = KeyRef::of_target(target);
         let is_wanted = |(set, id): &(&Arc<str>, SeriesId)| {
             metric.is_none_or(|metric| metric == read_set(set).0)
                 && after.is_none_or(|after| ***set > *after)

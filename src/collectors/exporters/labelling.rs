@@ -33,8 +33,14 @@ impl Keys {
         self.text.clear();
         write_label_set(labels, &mut self.text);
         let is_named = !labels.name().is_empty() && !labels.name().contains('\0');
-        let instance = (self.text.len() <= SET_BYTES_MAX && is_named).then(|| self.text.as_str().into())?;
-        Some(Measured { jvm: Some(Arc::clone(&self.own)), instance: Some(instance), value, at, id: None })
+        let own_labels = (self.text.len() <= SET_BYTES_MAX && is_named).then(|| self.text.as_str().into())?;
+        Some(Measured {
+            target_labels: Some(Arc::clone(&self.own)),
+            own_labels: Some(own_labels),
+            value,
+            at,
+            id: None,
+        })
     }
 
     /// The same for a sample whose `job` and `instance` name its target.
@@ -47,13 +53,14 @@ impl Keys {
         let measured =
             self.measured(&labels.filter(|name| name != "instance" && name != "job"), value, at)?;
         (self.last.len() <= TARGET_BYTES_MAX)
-            .then(|| Measured { jvm: Some(Arc::clone(&self.last)), ..measured })
+            .then(|| Measured { target_labels: Some(Arc::clone(&self.last)), ..measured })
     }
 
     /// Whether a sample is of the target that was read, and has one of these names and no further labels.
     pub(super) fn is_one_of(&self, measured: &Measured, metrics: &[&str]) -> bool {
-        let bare = measured.instance.as_deref().and_then(|set| set.strip_suffix('\0'));
-        bare.is_some_and(|metric| metrics.contains(&metric)) && measured.jvm.as_ref() == Some(&self.own)
+        let bare = measured.own_labels.as_deref().and_then(|set| set.strip_suffix('\0'));
+        bare.is_some_and(|metric| metrics.contains(&metric))
+            && measured.target_labels.as_ref() == Some(&self.own)
     }
 }
 
@@ -124,7 +131,6 @@ mod tests {
 
     use rscaler_model::CounterSource;
     use rscaler_scrape::Format;
-    use rscaler_series::KeyRef;
     use rscaler_series::labelled::read_set;
     use serde_json::{Value, json};
 
@@ -157,12 +163,7 @@ mod tests {
         let name = Name::new("app").unwrap();
         let read = super::super::result(&name, "a:80", Instant::now(), Ok(exposed), &mut Default::default());
         let show = |it: &Measured| {
-            let key = KeyRef {
-                counter: "app",
-                node: "web01",
-                jvm: it.jvm.as_deref(),
-                instance: it.instance.as_deref(),
-            };
+            let key = it.key("app", "web01");
             Labels::new(key.labels()).to_string()
         };
         (read.result.unwrap().iter().map(show).collect(), read.warning)

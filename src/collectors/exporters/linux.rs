@@ -6,7 +6,6 @@ use std::time::Instant;
 use rscaler_labels::Labels;
 use rscaler_linux::{Options, Plan};
 use rscaler_model::{FailureKind, LinuxCounter, MetricFilter};
-use rscaler_series::KeyRef;
 use rscaler_ssh::CheckEnd;
 
 use super::labelling::Keys;
@@ -85,7 +84,7 @@ impl Linux {
 fn last_stored(visit: &Visit<'_>, job: &Job, labels: &Labels) -> Option<f64> {
     let (counter, node) = (job.counter.as_str(), visit.node.as_str());
     let measured = Keys::new(&job.counter, node).measured(labels, 0.0, None)?;
-    let key = KeyRef { counter, node, jvm: measured.jvm.as_deref(), instance: measured.instance.as_deref() };
+    let key = measured.key(counter, node);
     visit.reader.handle.read(|state| Some(state.series().latest(state.series().id(key)?)?.1))
 }
 

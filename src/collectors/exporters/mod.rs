@@ -140,7 +140,7 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
     }
     let mut described = std::mem::take(&mut read.metadata);
     if matches!(job.work, Work::Linux(_) | Work::Jvm(_)) {
-        let sets = read.result.iter().flatten().filter_map(|measured| measured.instance.as_deref());
+        let sets = read.result.iter().flatten().filter_map(|measured| measured.own_labels.as_deref());
         let metrics: BTreeSet<&str> = sets.map(|set| read_set(set).0).collect();
         let describe =
             |metric| rscaler_linux::metadata(metric).or_else(|| rscaler_mbeans::builtin::metadata(metric));

@@ -36,18 +36,17 @@ pub(super) fn rows(
         handle.read(|state| {
             for (labels, value) in some {
                 let (place, target, set) = key(state, clusters, labels)?;
-                let id = state.series().id(KeyRef {
-                    counter,
-                    node: &place,
-                    jvm: Some(&target),
-                    instance: Some(&set),
-                });
+                let id = state.series().id(KeyRef::labelled(counter, &place, &target, &set));
                 present.extend(id);
-                let (jvm, instance) =
+                let (target_labels, own_labels) =
                     if id.is_some() { (None, None) } else { (Some(target.into()), Some(set.into())) };
                 rows.push((
                     place,
-                    Sample::of_counter(counter, at, Measured { jvm, instance, value: *value, at: None, id }),
+                    Sample::of_counter(
+                        counter,
+                        at,
+                        Measured { target_labels, own_labels, value: *value, at: None, id },
+                    ),
                 ));
             }
             Ok::<_, String>(())

@@ -166,8 +166,7 @@ fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) 
     let targets =
         store.targets_from(&first).take_while(|it| it.place == first.place && it.counter == first.counter);
     let up = |target: &Target| {
-        let key =
-            KeyRef { counter: &target.counter, node: &target.place, jvm: Some(&target.text), instance: None };
+        let key = KeyRef::of_target(target);
         store.target_series(key).id(UP)
     };
     // An agent may send no `up`, and any of its series may have ended.

@@ -88,12 +88,7 @@ impl Placed<'_> {
 
     pub(super) fn key(&self) -> KeyRef<'_> {
         let node = self.home.node.as_ref().map_or("", |(node, _)| node.as_str());
-        KeyRef {
-            counter: self.counter.as_str(),
-            node,
-            jvm: Some(&self.home.target),
-            instance: Some(&self.set),
-        }
+        KeyRef::labelled(self.counter.as_str(), node, &self.home.target, &self.set)
     }
 }
 
