@@ -135,7 +135,7 @@ fn one_module_each_names_what_has_to_go_through_it() {
     let homes: [(&str, &[&str]); 5] = [
         ("raft_log::", &["raft/replication/engine/store/wal"]),
         ("sled::", &["raft/replication/engine/store/"]),
-        ("openraft::", &["raft/replication/engine/consensus/"]),
+        ("openraft::", &["raft/replication/engine/consensus/", "raft/released/replication.rs"]),
         // Responses that don't end are counted, and end when the caller loses its rights.
         ("reply::stream(", &["api/server/routes/stream.rs"]),
         ("sse::reply(", &["api/server/routes/stream.rs"]),
@@ -258,8 +258,11 @@ fn one_crate_each_knows_what_has_to_go_through_it() {
         ("sled", "raft/replication"),
     ] {
         let uses = |manifest: &str| dependencies(manifest).any(|line| line.starts_with(library));
-        let users: Vec<&str> =
-            manifests.iter().filter(|(_, it)| uses(it)).map(|(folder, _)| &**folder).collect();
+        let users: Vec<&str> = manifests
+            .iter()
+            .filter(|(folder, it)| uses(it) && *folder != "raft")
+            .map(|(folder, _)| &**folder)
+            .collect();
         assert_eq!(users, [home], "{library}");
     }
 }
@@ -272,6 +275,15 @@ fn the_program_does_not_depend_on_what_earlier_releases_offered() {
     let used = with_dependencies(".", &manifests);
     assert!(used.contains("raft/replication") && used.contains("api/server"), "{used:?}");
     assert!(!used.contains("raft") && !used.contains("api"), "{used:?}");
+}
+
+/// Otherwise each edit of the state machine would compile them again.
+#[test]
+fn the_client_and_the_command_line_do_not_depend_on_the_state_machine() {
+    for folder in ["api/client", "src/cli"] {
+        let used = with_dependencies(folder, &manifests());
+        assert!(used.contains("api/types") && !used.contains("raft/state"), "{folder}: {used:?}");
+    }
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

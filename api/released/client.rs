@@ -55,56 +55,121 @@ impl Builder {
     }
 }
 
-/// The calls that answer with a copy, or with a list of copies.
-macro_rules! calls {
-    (one { $($one:ident($($argument:ident: $type:ty),*) -> $answer:ty;)+ }
-     many { $($many:ident($($filter:ident: $filter_type:ty),*) -> $item:ty;)+ }) => {
-        $(pub async fn $one(&self, $($argument: $type),*) -> Result<$answer, Error> {
-            Ok(from_current(&self.0.$one($($argument),*).await?))
-        })+
-
-        $(pub async fn $many(&self, $($filter: $filter_type),*) -> Result<Vec<$item>, Error> {
-            Ok(self.0.$many($($filter),*).await?.iter().map(from_current).collect())
-        })+
-    };
-}
-
 impl Client {
     pub fn builder() -> Builder {
         Builder(current::Client::builder())
     }
 
-    calls! {
-        one {
-            acknowledge(trigger: &str, request: &Acknowledge) -> TriggerState;
-            answer_task(task: u64, input: &Input) -> Task;
-            approve_step(run: u64, step: u32) -> Run;
-            change_settings(patch: &Value) -> Settings;
-            login(login: &Login) -> LoginAnswer;
-            pause_run(run: u64) -> Run;
-            reject_step(run: u64, step: u32) -> Run;
-            renew(cluster: &str, request: &RenewalRequest) -> ClusterScaling;
-            resume_run(run: u64) -> Run;
-            run(run: u64) -> Run;
-            scale(cluster: &str, nodes: u32) -> ClusterScaling;
-            scaling(cluster: &str) -> ClusterScaling;
-            settings() -> Settings;
-            task(task: u64) -> Task;
-            test_scaling(policy: &str, request: &TestScaling) -> ScalingTest;
-            trigger_state(trigger: &str) -> TriggerState;
-            whoami() -> Identity;
-        }
-        many {
-            checks(node: &str) -> Check;
-            events(filter: &EventFilter, limit: usize) -> Event;
-            node_states() -> NodeState;
-            peers() -> Peer;
-            runs(filter: &RunFilter, limit: usize) -> Run;
-            search_checks(filter: &CheckFilter, limit: usize) -> Check;
-            search_runs(filter: &RunFilter, search: &RunSearch, limit: usize) -> Run;
-            tasks(filter: &TaskFilter, limit: usize) -> Task;
-            trigger_states() -> TriggerState;
-            usage() -> Usage;
-        }
+    pub async fn acknowledge(&self, trigger: &str, request: &Acknowledge) -> Result<TriggerState, Error> {
+        Ok(from_current(&self.0.acknowledge(trigger, request).await?))
+    }
+
+    pub async fn answer_task(&self, task: u64, input: &Input) -> Result<Task, Error> {
+        Ok(from_current(&self.0.answer_task(task, input).await?))
+    }
+
+    pub async fn approve_step(&self, run: u64, step: u32) -> Result<Run, Error> {
+        Ok(from_current(&self.0.approve_step(run, step).await?))
+    }
+
+    pub async fn change_settings(&self, patch: &Value) -> Result<Settings, Error> {
+        Ok(from_current(&self.0.change_settings(patch).await?))
+    }
+
+    pub async fn login(&self, login: &Login) -> Result<LoginAnswer, Error> {
+        Ok(from_current(&self.0.login(login).await?))
+    }
+
+    pub async fn pause_run(&self, run: u64) -> Result<Run, Error> {
+        Ok(from_current(&self.0.pause_run(run).await?))
+    }
+
+    pub async fn reject_step(&self, run: u64, step: u32) -> Result<Run, Error> {
+        Ok(from_current(&self.0.reject_step(run, step).await?))
+    }
+
+    pub async fn renew(&self, cluster: &str, request: &RenewalRequest) -> Result<ClusterScaling, Error> {
+        Ok(from_current(&self.0.renew(cluster, request).await?))
+    }
+
+    pub async fn resume_run(&self, run: u64) -> Result<Run, Error> {
+        Ok(from_current(&self.0.resume_run(run).await?))
+    }
+
+    pub async fn run(&self, run: u64) -> Result<Run, Error> {
+        Ok(from_current(&self.0.run(run).await?))
+    }
+
+    pub async fn scale(&self, cluster: &str, nodes: u32) -> Result<ClusterScaling, Error> {
+        Ok(from_current(&self.0.scale(cluster, nodes).await?))
+    }
+
+    pub async fn scaling(&self, cluster: &str) -> Result<ClusterScaling, Error> {
+        Ok(from_current(&self.0.scaling(cluster).await?))
+    }
+
+    pub async fn settings(&self) -> Result<Settings, Error> {
+        Ok(from_current(&self.0.settings().await?))
+    }
+
+    pub async fn task(&self, task: u64) -> Result<Task, Error> {
+        Ok(from_current(&self.0.task(task).await?))
+    }
+
+    pub async fn test_scaling(&self, policy: &str, request: &TestScaling) -> Result<ScalingTest, Error> {
+        Ok(from_current(&self.0.test_scaling(policy, request).await?))
+    }
+
+    pub async fn trigger_state(&self, trigger: &str) -> Result<TriggerState, Error> {
+        Ok(from_current(&self.0.trigger_state(trigger).await?))
+    }
+
+    pub async fn whoami(&self) -> Result<Identity, Error> {
+        Ok(from_current(&self.0.whoami().await?))
+    }
+
+    pub async fn checks(&self, node: &str) -> Result<Vec<Check>, Error> {
+        Ok(self.0.checks(node).await?.iter().map(from_current).collect())
+    }
+
+    pub async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<Event>, Error> {
+        Ok(self.0.events(filter, limit).await?.iter().map(from_current).collect())
+    }
+
+    pub async fn node_states(&self) -> Result<Vec<NodeState>, Error> {
+        Ok(self.0.node_states().await?.iter().map(from_current).collect())
+    }
+
+    pub async fn peers(&self) -> Result<Vec<Peer>, Error> {
+        Ok(self.0.peers().await?.iter().map(from_current).collect())
+    }
+
+    pub async fn runs(&self, filter: &RunFilter, limit: usize) -> Result<Vec<Run>, Error> {
+        Ok(self.0.runs(filter, limit).await?.iter().map(from_current).collect())
+    }
+
+    pub async fn search_checks(&self, filter: &CheckFilter, limit: usize) -> Result<Vec<Check>, Error> {
+        Ok(self.0.search_checks(filter, limit).await?.iter().map(from_current).collect())
+    }
+
+    pub async fn search_runs(
+        &self,
+        filter: &RunFilter,
+        search: &RunSearch,
+        limit: usize,
+    ) -> Result<Vec<Run>, Error> {
+        Ok(self.0.search_runs(filter, search, limit).await?.iter().map(from_current).collect())
+    }
+
+    pub async fn tasks(&self, filter: &TaskFilter, limit: usize) -> Result<Vec<Task>, Error> {
+        Ok(self.0.tasks(filter, limit).await?.iter().map(from_current).collect())
+    }
+
+    pub async fn trigger_states(&self) -> Result<Vec<TriggerState>, Error> {
+        Ok(self.0.trigger_states().await?.iter().map(from_current).collect())
+    }
+
+    pub async fn usage(&self) -> Result<Vec<Usage>, Error> {
+        Ok(self.0.usage().await?.iter().map(from_current).collect())
     }
 }

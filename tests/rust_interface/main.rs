@@ -11,6 +11,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use programs::support;
+use regex::Regex;
+use signatures::Leaf;
 
 const RELEASES: &str = "tests/fixtures/releases";
 
@@ -45,23 +47,51 @@ fn parse(path: &Path) -> syn::File {
     syn::parse_file(&fs::read_to_string(path).unwrap()).unwrap()
 }
 
+/// The files at these paths, which have blanks between them. That of a file lacks its extension.
+fn sources(paths: &str) -> Vec<syn::File> {
+    let mut files = Vec::new();
+    for path in paths.split(' ').map(Path::new) {
+        if path.is_dir() {
+            read_sources(path, &mut files);
+        } else {
+            files.push(parse(&path.with_extension("rs")));
+        }
+    }
+    files
+}
+
+/// The lines of a release's file, without its comments.
+fn listed(file: &Path) -> Vec<String> {
+    let text = fs::read_to_string(file).unwrap_or_default();
+    text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_string).collect()
+}
+
+/// For each crate, after those that it uses: its folder in the lists of releases, its sources today, and those in the leaf.
+const CRATES: [(&str, &str, &str); 14] = [
+    ("raft/util", "raft/util", "raft/released/util"),
+    ("raft/codec", "raft/codec", "raft/released/codec"),
+    ("raft/series", "raft/series", "raft/released/series"),
+    ("raft/model", "raft/model", "raft/released/model"),
+    ("raft/command", "raft/command", "raft/released/command"),
+    ("raft/decide", "raft/decide", "raft/released/decide"),
+    ("raft/state", "raft/state", "raft/released/state"),
+    ("raft/handle", "raft/handle raft/command/submit_error", "raft/released/handle"),
+    ("raft/src", "raft/replication", "raft/released/replication raft/released/lib"),
+    ("api/archive", "api/archive", "api/released/project_archive"),
+    ("api/types", "api/types", "api/released/types"),
+    ("api/documents", "api/documents", "api/released/documents"),
+    ("api/client", "api/client", "api/released/client"),
+    ("api/src", "api/server", "api/released/context api/released/lib"),
+];
+
 /// A line for each thing that `rscaler-raft` and `rscaler-api` offer, with the folder of its crate.
 fn interface() -> BTreeSet<String> {
+    let leaves = CRATES.map(|(_, _, leaf)| Leaf::new(&sources(leaf)));
     let mut lines = BTreeSet::new();
-    let mut add = |folder: String, list: Option<syn::File>| {
-        let mut files = Vec::new();
-        read_sources(Path::new(&folder), &mut files);
-        lines.extend(signatures::of(files, list).iter().map(|line| format!("{folder}: {line}")));
-    };
-    for (top, main) in [("raft", "replication"), ("api", "server")] {
-        add(format!("{top}/{main}"), None);
-        for entry in fs::read_dir(format!("{top}/released")).unwrap() {
-            let list = entry.unwrap().path();
-            let name = list.file_stem().unwrap().to_str().unwrap();
-            if name != "mod" {
-                add(format!("{top}/{name}"), Some(parse(&list)));
-            }
-        }
+    for (position, (name, folder, _)) in CRATES.into_iter().enumerate() {
+        let below = Vec::from_iter(&leaves[..position]);
+        let found = signatures::of(&sources(folder), &leaves[position], &below, name.ends_with("/src"));
+        lines.extend(found.iter().map(|line| format!("{name}: {line}")));
     }
     lines
 }
@@ -69,27 +99,34 @@ fn interface() -> BTreeSet<String> {
 #[test]
 fn todays_rust_items_are_what_each_release_offered() {
     let today = interface();
-    record("rust.txt", &today);
-    let mut compared = 0;
-    for release in releases() {
-        let read = |name| fs::read_to_string(release.join(name)).unwrap_or_default();
-        let offered = read("rust.txt");
-        let exceptions = read("rust-exceptions.txt");
-        let exceptions: Vec<_> =
-            exceptions.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
-        let mut lost: Vec<_> = offered.lines().filter(|line| !today.contains(*line)).collect();
-        for exception in exceptions {
-            assert!(lost.iter().any(|line| line.starts_with(exception)), "needless exception: {exception}");
-            lost.retain(|line| !line.starts_with(exception));
+    let mut lost = BTreeSet::from_iter(releases().flat_map(|release| listed(&release.join("rust.txt"))));
+    assert!(!lost.is_empty(), "no release has a list of its Rust items");
+    lost.retain(|line| !today.contains(line));
+    let mut needless = Vec::new();
+    for exception in listed(Path::new("tests/rust_interface/exceptions.txt")) {
+        let pattern = Regex::new(&format!("^{exception}")).unwrap();
+        if lost.extract_if(.., |line| pattern.is_match(line)).count() == 0 {
+            needless.push(exception);
         }
-        assert!(
-            lost.is_empty(),
-            "{release:?} offered these; see docs/compatibility.md:\n{}",
-            lost.join("\n")
-        );
-        compared += offered.lines().count();
     }
-    assert!(compared > 0, "no release has a list of its Rust items");
+    assert!(lost.is_empty(), "a release offered these; see docs/compatibility.md: {lost:#?}");
+    assert!(needless.is_empty(), "needless exceptions: {needless:#?}");
+}
+
+/// A further variant would break a program that matches them all. The enum must be copied into its leaf first.
+#[test]
+fn no_released_enum_has_got_another_variant() {
+    let variant = Regex::new(r"^(\S+ \w+)::[A-Z][a-z0-9]\w*( \{|\(|;)").unwrap();
+    let offered = fs::read_to_string(Path::new(RELEASES).join("0aef95c/rust.txt")).unwrap();
+    let offered = BTreeSet::from_iter(offered.lines());
+    let enums =
+        BTreeSet::from_iter(offered.iter().filter_map(|line| Some(variant.captures(line)?[1].to_string())));
+    assert!(enums.contains("raft/model: Target"), "{enums:?}");
+    let mut added = interface();
+    added.retain(|line| {
+        variant.captures(line).is_some_and(|it| enums.contains(&it[1])) && !offered.contains(&**line)
+    });
+    assert!(added.is_empty(), "see docs/compatibility.md: {added:#?}");
 }
 
 #[test]
@@ -98,7 +135,8 @@ fn a_change_is_found_if_it_breaks_a_program() {
         "#[derive(Clone)] pub struct S { pub a: u8 } pub enum E { A { b: u8 } } pub trait T { fn t(); }
         #[non_exhaustive] pub struct N { pub n: u8 } impl From<u8> for S {}
         impl S { pub async fn f(&self, x: u16) -> u32 {} fn private() {} }";
-    let lines = |source: &str| signatures::of(vec![syn::parse_file(source).unwrap()], None);
+    let lines =
+        |source: &str| signatures::of(&[syn::parse_file(source).unwrap()], &Leaf::default(), &[], true);
     for (old, new, breaks) in [
         ("pub a: u8", "pub a: u8, pub more: u8", true),
         ("pub a: u8", "pub a: u8, hidden: u8", true),
@@ -123,13 +161,16 @@ fn a_change_is_found_if_it_breaks_a_program() {
 
 #[test]
 fn a_copy_keeps_a_struct_but_not_the_items_that_take_the_grown_one() {
-    let lines =
-        |source, list| signatures::of(vec![syn::parse_file(source).unwrap()], syn::parse_file(list).ok());
-    let released =
-        lines("pub struct S { pub a: u8 } pub fn f(s: S) {} pub fn unlisted() {}", "pub use x::{S, f};");
+    let lines = |source: &str, leaf: &str| {
+        let [source, leaf] = [source, leaf].map(|code| [syn::parse_file(code).unwrap()]);
+        signatures::of(&source, &Leaf::new(&leaf), &[], false)
+    };
+    let others = "pub fn f(s: S) {} pub fn unlisted() {} pub struct W { w: u8 }
+        impl W { pub fn count(&self) -> u8 {} pub fn get(&self) -> S {} }";
+    let released = lines(&format!("pub struct S {{ pub a: u8 }} {others}"), "pub use rscaler_x::{S, W, f};");
     let today = lines(
-        "pub struct S { pub a: u8, pub b: u8 } pub fn f(s: S) {}",
-        "pub use x::f; pub struct S { pub a: u8 }",
+        &format!("pub struct S {{ pub a: u8, pub b: u8 }} {others}"),
+        "pub use rscaler_x::f; pub struct S { pub a: u8 } pub struct W(x::W); wraps!(W: x::W);",
     );
-    assert_eq!(released.difference(&today).collect::<Vec<_>>(), ["f(S) -> ()"]);
+    assert_eq!(released.difference(&today).collect::<Vec<_>>(), ["W::get(&W) -> S", "f(S) -> ()"]);
 }

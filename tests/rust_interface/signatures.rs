@@ -10,46 +10,87 @@ use quote::ToTokens;
 use regex::Regex;
 use syn::{Attribute, Fields, FnArg, ImplItem, Item, ReturnType, Signature, TraitItem, UseTree, Visibility};
 
-/// If there is a `list` of released items, only those count. It may also define items of its own.
-pub(crate) fn of(files: Vec<syn::File>, list: Option<syn::File>) -> BTreeSet<String> {
-    let mut found = Interface::default();
-    for file in &files {
-        found.add(&file.items);
-    }
-    found.private.retain(|name| !found.offered.contains(name));
-    if let Some(list) = list {
-        // If the list has a copy of a struct, the crate's own items mean another type by that name.
-        let copies: Vec<_> = list.items.iter().filter_map(defined_type).collect();
-        let is_copied = |word: &str| copies.iter().any(|copy| **copy == word);
-        found.facts.retain(|(subject, fact)| !words(subject).chain(words(fact)).any(is_copied));
-        found.offered.clear();
-        found.add(&list.items);
-    }
-    let is_offered = |subject: &str| {
-        words(subject).any(|word| found.offered.contains(word))
-            && !words(subject).any(|word| found.private.contains(word))
-    };
-    let facts = found.facts.iter().filter(|(subject, _)| is_offered(subject));
-    facts.map(|(subject, fact)| format!("{subject}{fact}")).chain(found.offered.iter().cloned()).collect()
+/// What a leaf says about one crate.
+#[derive(Default)]
+pub(crate) struct Leaf {
+    found: Interface,
+    /// The names that mean something else in the leaf than in the crate.
+    pub(crate) copies: BTreeSet<String>,
+    /// The copies that dereference to the crate's type.
+    pub(crate) wrappers: BTreeSet<String>,
 }
 
-fn defined_type(item: &Item) -> Option<&syn::Ident> {
-    match item {
-        Item::Struct(it) => Some(&it.ident),
-        Item::Enum(it) => Some(&it.ident),
-        _ => None,
+impl Leaf {
+    pub(crate) fn new(files: &[syn::File]) -> Leaf {
+        let found = Interface::of(files);
+        let copies = found.declared.difference(&found.imported).cloned().collect();
+        Leaf { copies, wrappers: found.wrappers.clone(), found }
     }
+}
+
+/// The items that `leaf` lists or copies, and with `is_whole` all others of the crate. `below` are the leaves of the crates that
+/// this one uses. An item of the crate that names a copy does not count, because a program could not pass the copy to it.
+pub(crate) fn of(files: &[syn::File], leaf: &Leaf, below: &[&Leaf], is_whole: bool) -> BTreeSet<String> {
+    let mut found = Interface::of(files);
+    found.private.retain(|name| !found.offered.contains(name));
+    let is_foreign_type =
+        |name: &&String| name.starts_with(char::is_uppercase) && !found.declared.contains(*name);
+    let foreign = below.iter().flat_map(|leaf| &leaf.copies).filter(is_foreign_type);
+    let copies: BTreeSet<&str> = foreign.chain(&leaf.copies).map(String::as_str).collect();
+    let wrappers = Vec::from_iter(below.iter().flat_map(|leaf| &leaf.wrappers).chain(&leaf.wrappers));
+    let mut facts = found.facts.clone();
+    facts.retain(|(subject, fact)| {
+        !named_types(subject, fact, &wrappers).iter().any(|name| copies.contains(&**name))
+    });
+    facts.extend(leaf.found.facts.iter().cloned());
+    let mut offered = leaf.found.offered.clone();
+    offered.extend(found.offered.iter().filter(|_| is_whole).cloned());
+    let is_offered = |subject: &str| {
+        words(subject).any(|word| offered.contains(word))
+            && !words(subject).any(|word| found.private.contains(word) && !offered.contains(word))
+    };
+    let facts = facts.iter().filter(|(subject, _)| is_offered(subject));
+    facts.map(|(subject, fact)| format!("{subject}{fact}")).chain(offered.iter().cloned()).collect()
+}
+
+/// Without the name of a variant, and without the wrappers that are only borrowed by a function.
+fn named_types(subject: &str, fact: &str, wrappers: &[&String]) -> Vec<String> {
+    static MEMBER: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"^::\w+").unwrap());
+    static BORROWED: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"&(mut )?(\w+)").unwrap());
+    let fact = MEMBER.replace(fact, "");
+    let Some((inputs, output)) = fact.rsplit_once(") -> ") else {
+        return words(subject).chain(words(&fact)).map(str::to_string).collect();
+    };
+    let is_wrapper = |name: &str| wrappers.iter().any(|wrapper| *wrapper == name);
+    let is_method = BORROWED.captures(inputs).is_some_and(|first| first[2] == *subject);
+    let inputs =
+        BORROWED.replace_all(
+            inputs,
+            |it: &regex::Captures| if is_wrapper(&it[2]) { String::new() } else { it[0].to_string() },
+        );
+    let owner = words(subject).filter(|_| !(is_method && is_wrapper(subject)));
+    owner.chain(words(&inputs)).chain(words(output)).map(str::to_string).collect()
 }
 
 #[derive(Default)]
 struct Interface {
     offered: BTreeSet<String>,
     private: BTreeSet<String>,
+    /// The offered names that it declares, and those that it takes from other crates.
+    declared: BTreeSet<String>,
+    imported: BTreeSet<String>,
+    wrappers: BTreeSet<String>,
     /// The item that each is about, and the rest of its line.
     facts: Vec<(String, String)>,
 }
 
 impl Interface {
+    fn of(files: &[syn::File]) -> Interface {
+        let mut found = Interface::default();
+        files.iter().for_each(|file| found.add(&file.items));
+        found
+    }
+
     fn add(&mut self, items: &[Item]) {
         for item in items {
             match item {
@@ -67,7 +108,18 @@ impl Interface {
                 Item::Type(it) => {
                     self.declare(&it.attrs, &it.vis, &it.ident, [format!(" = {}", text(&it.ty))])
                 }
-                Item::Use(it) if is_public(&it.attrs, &it.vis) => self.offer(&it.tree, ""),
+                Item::Use(it) if is_public(&it.attrs, &it.vis) => {
+                    let names = imported_names(&it.tree, "");
+                    if matches!(&it.tree, UseTree::Path(path) if path.ident.to_string().starts_with("rscaler_"))
+                    {
+                        self.imported.extend(names.iter().cloned());
+                    }
+                    self.offered.extend(names);
+                }
+                Item::Macro(it) if it.mac.path.is_ident("wraps") => {
+                    let arguments = it.mac.tokens.to_string();
+                    self.wrappers.extend(words(&arguments).find(|word| *word != "mut").map(str::to_string));
+                }
                 Item::Mod(it) if !is_hidden(&it.attrs) => {
                     self.add(it.content.as_ref().map_or(&[], |it| &it.1))
                 }
@@ -89,21 +141,11 @@ impl Interface {
             return;
         }
         self.offered.insert(name.to_string());
+        self.declared.insert(name.to_string());
         self.facts.extend(facts.into_iter().map(|fact| (name.to_string(), fact)));
         for derive in attrs.iter().filter(|attr| attr.path().is_ident("derive")).map(text) {
             self.facts
                 .extend(words(&derive).skip(1).map(|derived| (name.to_string(), format!(" is {derived}"))));
-        }
-    }
-
-    fn offer(&mut self, tree: &UseTree, module: &str) {
-        match tree {
-            UseTree::Path(path) => self.offer(&path.tree, &path.ident.to_string()),
-            UseTree::Group(group) => group.items.iter().for_each(|tree| self.offer(tree, module)),
-            UseTree::Name(it) if it.ident != "self" => self.offered.extend([it.ident.to_string()]),
-            UseTree::Name(_) => self.offered.extend([module.to_string()]),
-            UseTree::Rename(it) => self.offered.extend([it.rename.to_string()]),
-            UseTree::Glob(_) => {}
         }
     }
 
@@ -124,6 +166,17 @@ impl Interface {
             };
             self.facts.push((owner.clone(), fact.replace("Self", &owner)));
         }
+    }
+}
+
+fn imported_names(tree: &UseTree, module: &str) -> Vec<String> {
+    match tree {
+        UseTree::Path(path) => imported_names(&path.tree, &path.ident.to_string()),
+        UseTree::Group(group) => group.items.iter().flat_map(|tree| imported_names(tree, module)).collect(),
+        UseTree::Name(it) if it.ident != "self" => vec![it.ident.to_string()],
+        UseTree::Name(_) => vec![module.to_string()],
+        UseTree::Rename(it) => vec![it.rename.to_string()],
+        UseTree::Glob(_) => Vec::new(),
     }
 }
 

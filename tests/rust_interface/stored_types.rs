@@ -6,7 +6,7 @@ use std::path::Path;
 
 use syn::{Attribute, Expr, ExprLit, Fields, Item, Lit};
 
-use crate::{parse, read_sources, record, releases};
+use crate::{listed, parse, read_sources, record, releases};
 
 /// One of the two attributes, on a type, variant or field such as `MachineRow.facts`.
 struct Mark {
@@ -92,7 +92,9 @@ fn new_without_a_new_level<'a>(today: &'a BTreeSet<String>, released: &BTreeSet<
 fn each_tagged_field_has_golden_bytes() {
     let files = fs::read_dir("raft/tests/golden").unwrap();
     let golden: String = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect();
-    let tagged = marks().into_iter().filter(|it| it.is_on_field && !it.arguments.contains("within"));
+    let tagged = marks().into_iter().filter(|it| {
+        it.is_on_field && !it.arguments.contains("within") && !it.arguments.contains("old_form")
+    });
     let mut tags: Vec<_> = tagged.map(|it| format!("+{}", it.place)).collect();
     assert!(!tags.is_empty(), "no tagged field was found");
     tags.retain(|tag| !golden.contains(&format!("ff{:02x}{}", tag.len(), hex::encode(tag))));
@@ -111,8 +113,16 @@ fn todays_new_fields_and_variants_have_a_level_that_no_release_knows() {
     today.extend(old_names);
     let recorded: String =
         releases().flat_map(|release| fs::read_to_string(release.join("stored.txt"))).collect();
-    let released: BTreeSet<_> = recorded.lines().map(str::to_string).collect();
+    let mut released: BTreeSet<_> = recorded.lines().map(str::to_string).collect();
     assert!(!released.is_empty(), "no release has a list of its stored types");
+
+    for exception in releases().flat_map(|release| listed(&release.join("stored-exceptions.txt"))) {
+        let is_needed = match exception.split_at(2) {
+            ("- ", line) => released.remove(line) && !today.contains(line),
+            (_, line) => released.insert(line.to_string()),
+        };
+        assert!(is_needed, "needless exception: {exception}");
+    }
 
     let changed: Vec<_> = released.difference(&today).collect();
     assert!(changed.is_empty(), "released counts and levels must stay: {changed:?}");
