@@ -7,28 +7,26 @@ use utoipa::ToSchema;
 use crate::CheckOutput;
 
 /// Asks what a counter would yield.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TryCounter {
     /// The document of a counter, which need not be saved. Give this or `name`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub counter: Option<serde_json::Value>,
     /// The name of a saved counter.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub name: Option<Name>,
     /// The host on which it is read. Default: the first one on which the counter can be read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// The cluster for which it is read. Default: the first one of the counter.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
 }
 
 /// What one reading of a counter has yielded.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct CounterTrial {
     /// The name of the counter.
@@ -38,19 +36,15 @@ pub struct CounterTrial {
     #[schema(value_type = String)]
     pub cluster: Name,
     /// The host on which it was read, unless it is read for a whole cluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// How long the reading took, in ms.
     pub duration_ms: u64,
     /// Why it failed. Absent if it did not.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
     /// What was wrong with a part of it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
     /// What the script printed, for a counter of type `ssh`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<CheckOutput>,
     /// How many series it has yielded.
     pub series: usize,

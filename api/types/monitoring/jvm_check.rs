@@ -8,6 +8,7 @@ use utoipa::{PartialSchema, ToSchema};
 use crate::ConnectionTest;
 
 /// The result of reading a JVM once.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct JvmTest {
@@ -20,10 +21,8 @@ pub struct JvmTest {
     pub detail: String,
     /// If the test failed, the reason for programs: `unreachable`, `authentication`, `timed-out`, `no-java`, `invalid` for a
     /// profile that can't be used, or `unavailable` if no peer could run the test.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
     /// Why some metrics are missing, although the JVM was read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
     /// Whether a Tomcat runs in the JVM.
     pub tomcat: bool,

@@ -28,28 +28,23 @@ pub enum Agg {
 }
 
 /// The query parameters of a request for samples.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct SampleQuery {
     /// Start of the time range, inclusive: RFC 3339, ms since the Unix epoch, or relative to now, such as `-1h`.
     /// Default: one hour before `to`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// End of the time range, exclusive. Default: now. With `step`, the range is extended to whole steps.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
     /// The length of a step, such as `1m`. Steps start at multiples of this length since the Unix epoch. Without it,
     /// the answer has the samples as they are stored.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub step: Option<String>,
     /// How the samples of a step are combined. Default: `avg`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub agg: Option<Agg>,
     /// Combines all series into one: `avg`, `min`, `max`, `sum` or `count`. Requires `step`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub across: Option<Agg>,
     /// Only the series of this instance.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
 }
 
@@ -112,6 +107,7 @@ pub struct SeriesInfo {
 }
 
 /// A sample to store.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Sample)]
@@ -123,19 +119,15 @@ pub struct LabelledSample {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub node: String,
     /// The cluster, if the value belongs to no single host, such as the length of a shared queue.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<String>,
     /// The JVM, if the value belongs to one: 1 to 200 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jvm: Option<String>,
     /// Which of the counter's values on this host, if it has several, such as one per disk: 1 to 200 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// Further labels for PromQL. Elsewhere they are the instance, written like `{shop="eu"}`, which may take 200 bytes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
     /// When it was measured, in ms since the Unix epoch. Default: now.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub t: Option<i64>,
     /// The measured value, in the unit of the counter.
     pub v: f64,
@@ -152,6 +144,7 @@ pub struct LabelledSamples {
 }
 
 /// A sample of a host, without labels. Other programs build this struct, so it can't get another field.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Sample {
@@ -160,13 +153,10 @@ pub struct Sample {
     /// The host it was measured on.
     pub node: String,
     /// The JVM, if the value belongs to one: 1 to 200 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jvm: Option<String>,
     /// Which of the counter's values on this host, if it has several, such as one per disk: 1 to 200 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// When it was measured, in ms since the Unix epoch. Default: now.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub t: Option<i64>,
     /// The measured value, in the unit of the counter.
     pub v: f64,

@@ -9,45 +9,36 @@ const REGION: &str = "us-east-1";
 
 /// Backups that the peers make by themselves. Give `cron` or `every`, and a `directory` or a `bucket`. With neither, they go to
 /// `backups` in the data directory.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct BackupPlan {
     /// The five fields of a crontab, or a nickname such as `@daily`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "0 3 * * *")]
     pub cron: Option<String>,
     /// The time zone of `cron`. Default: `UTC`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
     /// An interval, in place of `cron`: `1h` makes one on each full hour.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every: Option<Span>,
     /// How many of the newest backups stay: 1 to 1000.
     #[serde(default = "a_week")]
     #[schema(default = 7)]
     pub keep: u32,
     /// An absolute path on the peer that makes the backup, which may be any of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     /// The name of a bucket of S3, or of a service with the same API.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bucket: Option<String>,
     /// What the key of each backup in the bucket begins with, such as `rscaler/`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prefix: Option<String>,
     /// The region of the bucket. Default: `us-east-1`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// The URL of the API, if it is not AWS's own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint_url: Option<String>,
     /// The keys for the bucket as JSON: `{"access_key_id": "...", "secret_access_key": "..."}`. Empty: what the AWS SDK finds on
     /// the peer, such as the role of its own instance.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credentials: Option<Credential>,
     /// The certificates to trust for `endpoint_url` instead of those of the system, in PEM.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
 }
 

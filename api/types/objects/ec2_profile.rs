@@ -12,6 +12,8 @@ use crate::documents::variants::same_variants;
 use crate::{Credential, Document, FieldError, Fields, Span, Text};
 
 /// How to launch instances of EC2, or of another cloud with the same API. `rscaler ec2 check NAME` tests it without launching one.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ec2Profile {
@@ -19,33 +21,25 @@ pub struct Ec2Profile {
     #[schema(example = "eu-west-1")]
     pub region: String,
     /// The image to start. Empty if the launch template has one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "ami-0123456789abcdef0")]
     pub image_id: Option<String>,
     /// The id or name of a launch template. The other fields replace what it says.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub launch_template: Option<String>,
     /// The version of the launch template. Empty: its default version.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub launch_template_version: Option<String>,
     /// The instance type, or several: if there is no capacity for the first one, the next one is tried.
     #[serde(default, skip_serializing_if = "OneOrMore::is_empty")]
     pub instance_type: OneOrMore,
     /// The key pair for logins. The SSH profile of the hosts needs its private key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_name: Option<String>,
     /// The ids of security groups. They must let the peers connect over SSH.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub security_groups: Vec<String>,
     /// The ids of subnets. Instances are spread over them, and so over availability zones.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub subnets: Vec<String>,
     /// What the instance runs when it starts for the first time, such as a cloud-init configuration: up to 16 KiB. `{{node}}` and
     /// `{{cluster}}` are replaced by the names.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user_data: Option<Text>,
     /// The IAM instance profile, by name or ARN.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance_profile: Option<String>,
     /// Whether the instance's metadata can be read only with a session token (IMDSv2). That keeps attackers from reading its
     /// credentials through a web application.
@@ -53,13 +47,11 @@ pub struct Ec2Profile {
     #[schema(default = true)]
     pub metadata_tokens: bool,
     /// Further disks, or changes to the image's disks.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disks: Vec<Ec2Disk>,
     /// Launch spot instances, which are cheaper but can be taken away at any time.
     #[serde(default)]
     pub spot: bool,
     /// With `spot`: how many machines of each cluster are on-demand instances nevertheless.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_demand_base: Option<u32>,
     /// With `spot`: launch on demand if there is no spot capacity of any type in any subnet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -68,17 +60,13 @@ pub struct Ec2Profile {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tags: BTreeMap<String, String>,
     /// The names of classic load balancers in which hosts are registered.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub load_balancers: Vec<String>,
     /// The ARNs of target groups in which hosts are registered.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub target_groups: Vec<String>,
     /// Replace a host that a load balancer has found unhealthy for this time. Empty: never.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace_unhealthy: Option<Span>,
     /// Whether instances get a public IP address. Empty: yes if `address` is a public one; otherwise the launch template or the
     /// subnet decides.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub public_ip: Option<bool>,
     /// At which address the peers reach an instance.
     #[serde(default)]
@@ -86,17 +74,13 @@ pub struct Ec2Profile {
     pub address: Ec2Address,
     /// The URL of the API, if it is not AWS's own. Load balancers and STS are asked there, too, unless it is an endpoint of AWS for
     /// EC2 alone, such as a FIPS or VPC endpoint.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint_url: Option<String>,
     /// The keys of an AWS account as JSON: `{"access_key_id": "...", "secret_access_key": "..."}`, and `session_token` if there is one.
     /// Empty: what the AWS SDK finds on the peer, such as the role of its own instance.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credentials: Option<Credential>,
     /// An IAM role that rscaler assumes with the credentials, for example in another account.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role_arn: Option<String>,
     /// The external id, if the role's trust policy asks for one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_id: Option<String>,
 }
 
@@ -105,6 +89,7 @@ fn yes() -> bool {
 }
 
 /// A disk of an instance.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ec2Disk {
@@ -114,19 +99,15 @@ pub struct Ec2Disk {
     /// The size in GiB.
     pub size_gib: u32,
     /// The volume type, such as `gp3`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume_type: Option<String>,
     /// Whether it is encrypted.
     #[serde(default)]
     pub encrypted: bool,
     /// With `encrypted`: the id, alias or ARN of the KMS key. Empty: the account's default key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kms_key: Option<String>,
     /// Operations per second. The volume types `io1` and `io2` need it, and `gp3` may have it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub iops: Option<u32>,
     /// MiB per second, for the volume type `gp3`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub throughput: Option<u32>,
 }
 

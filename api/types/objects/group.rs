@@ -5,18 +5,16 @@ use utoipa::ToSchema;
 use crate::{Document, FieldError, Fields, GivenRights, Grant, Role};
 
 /// A named set of rights. Users and tokens list their groups. An identity provider maps its own groups to rscaler's groups.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Group {
     /// What its members may do in the whole control plane: `viewer` reads, `operator` also runs actions, `admin` does everything. Empty:
     /// only what `grants` allow.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
     /// With `role`: whether terminals may be opened and replayed. Default: yes for operators and admins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub terminals: Option<bool>,
     /// With `role`: whether secrets may be set, and given to own commands. Default: yes for admins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<bool>,
     /// Further roles, each for some clusters or labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -8,6 +8,7 @@ use crate::{Credential, Document, FieldError, Fields};
 
 /// A provider of OpenID Connect, at which people log in. Register `https://PEER/login/callback` there as a redirect address, for each
 /// address at which people open the web page. Every change of this object ends the logins that came from it.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct IdentityProvider {
@@ -17,7 +18,6 @@ pub struct IdentityProvider {
     /// The name under which rscaler is registered there.
     pub client_id: String,
     /// The secret of that registration. Empty for a public client.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_secret: Option<Credential>,
     /// Maps each group of the provider to a group of rscaler. People who are in none of these groups can't log in.
     #[schema(value_type = BTreeMap<String, String>)]
@@ -36,7 +36,6 @@ pub struct IdentityProvider {
     #[schema(default = "groups")]
     pub groups_claim: String,
     /// The certificates to trust, as PEM. Empty: the system's trusted certificates.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
 }
 

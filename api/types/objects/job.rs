@@ -10,12 +10,12 @@ use crate::{
 };
 
 /// Steps with parameters, such as those of a release. A person, a program, a webhook, a trigger or a schedule starts them.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Job {
     /// The cluster that the targets `cluster` and `last-node` refer to. Empty: each start names it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
     /// The values that it asks for. Each reaches the steps whose action has a parameter of the same name.
@@ -28,15 +28,12 @@ pub struct Job {
     #[schema(default = "queue")]
     pub overlap: Overlap,
     /// The refs that a start may choose for its projects, such as `v*`. Absent: all. An empty list: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refs: Option<Vec<String>>,
     /// Actions of type email or webhook that send a message when a step waits for approval, and when a run of its webhook fails.
     /// Absent: the default receivers from the settings. An empty list: nobody is notified.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub notify: Option<Vec<Name>>,
     /// Lets GitHub, GitLab, Alertmanager or any program that knows a secret start it, at `/api/v1/jobs/NAME/webhook`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<JobWebhook>,
     /// Makes the job a release: the cluster remembers the job's last successful run. Before a new machine serves, it gets
     /// that run's steps for the cluster, with the same values.

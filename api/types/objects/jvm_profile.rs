@@ -6,36 +6,30 @@ use crate::documents::variants::same_variants;
 use crate::{Credential, Document, FieldError, Fields, Text};
 
 /// How to connect to a JVM on a host.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JvmProfile {
     /// The port of the JMX agent, or of Jolokia, on the host. Give the port or the `url`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = 9010)]
     pub port: Option<u16>,
     /// The whole address, if the port alone does not say it: `service:jmx:rmi:///jndi/rmi://{host}:9010/jmxrmi`, or
     /// `http://{host}:8778/jolokia/`. `{host}` stands for the host's `hostname`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// The user to log in as, if the JVM asks for one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The password of that user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Credential>,
     /// Use TLS: the connection is encrypted, and the JVM must show a certificate that is trusted.
     #[serde(default)]
     pub tls: bool,
     /// With TLS: the certificates to trust, as PEM, PKCS #12 or a Java key store (JKS). Empty: the trusted certificates of
     /// Java or the system.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust_store: Option<Text>,
     /// The password of the trust store, if it is PKCS #12 or JKS.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust_store_password: Option<Credential>,
     /// The name in the JVM's certificate, if it differs from the host's `hostname`. `{host}` stands for the `hostname`, as in
     /// `{host}.example.org`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "jmx.example.org")]
     pub tls_server_name: Option<String>,
     /// How to connect: `rmi` is what JMX does by default, `rmi-over-ssh` needs no open port but that of SSH, `jolokia` needs a Jolokia agent

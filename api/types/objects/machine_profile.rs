@@ -7,28 +7,23 @@ use utoipa::ToSchema;
 use crate::{Document, FieldError, Fields, Span, Text};
 
 /// Machines that do not come from EC2: a `pool` of standby hosts, or the three scripts `create`, `list` and `delete`.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct MachineProfile {
     /// Standby hosts, each as `HOST` or `HOST:PORT`. Each one serves in one cluster at a time.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = json!(["10.0.0.21", "10.0.0.22"]))]
     pub pool: Option<Vec<String>>,
     /// A script that starts the standby host in `$RSCALER_ADDRESS`. Empty: the hosts always run.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<Text>,
     /// A script that stops the standby host in `$RSCALER_ADDRESS`, before that goes back to the pool.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub stop: Option<Text>,
     /// A script that orders one machine, and marks it with `$RSCALER_TOKEN` and `$RSCALER_OWNER`. Exit code 75 means no capacity.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub create: Option<Text>,
     /// A script that prints the machines of `$RSCALER_OWNER` as a JSON array of objects with `id`, `token`, `state` and `address`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub list: Option<Text>,
     /// A script that deletes the machine with the id in `$RSCALER_ID`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<Text>,
     /// The places over which a cluster's machines are spread. `create` gets one in `$RSCALER_ZONE`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -37,7 +32,6 @@ pub struct MachineProfile {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub types: Vec<String>,
     /// The host on which the scripts run. Empty: they run confined on a peer.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// Run the scripts as root on that host, through sudo.
@@ -47,7 +41,6 @@ pub struct MachineProfile {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, Text>,
     /// How long one script may take, at most 1h. Default: 5m.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
 }
 

@@ -7,6 +7,7 @@ use utoipa::ToSchema;
 use crate::{Document, FieldError, Fields, Filter};
 
 /// A host that rscaler monitors and runs actions on. It belongs to exactly one cluster.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Node {
@@ -17,11 +18,9 @@ pub struct Node {
     #[schema(example = "10.0.0.11")]
     pub hostname: String,
     /// Its SSH port, if that differs from the one in the SSH profile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
     /// How peers log in to it. Without an SSH profile no script runs on it, but it can still have JVMs and samples that
     /// clients push.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ssh_profile: Option<Name>,
     /// The JVMs that run on it, by the names of their JVM profiles.

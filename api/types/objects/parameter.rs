@@ -10,6 +10,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 /// A value that an action asks for when it is run. Scripts get it as an environment variable, Fabric tasks as the argument of
 /// that name, and playbooks as an extra variable.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Parameter {
@@ -20,13 +21,11 @@ pub struct Parameter {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub description: String,
     /// The value if none is given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<String>,
     /// If there are any, the value must be one of them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub choices: Vec<String>,
     /// A regular expression that the whole value must match.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pattern: Option<String>,
     /// Whether it needs a value that is not empty.
     #[serde(default)]

@@ -130,6 +130,7 @@ impl From<&rscaler_model::ProjectVersion> for ProjectVersion {
 }
 
 /// The versions of a project, and how it was last fetched.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ProjectState {
     /// The name of the project.
@@ -138,14 +139,13 @@ pub struct ProjectState {
     /// The versions that are kept, newest first; at most 10.
     pub versions: Vec<ProjectVersion>,
     /// When its repository was last fetched, or when that failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub synced: Option<Time>,
     /// Why it failed then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sync_failure: Option<String>,
 }
 
 /// The version of a project that a run uses.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct UsedProject {
     /// The name of the project.
@@ -154,10 +154,8 @@ pub struct UsedProject {
     /// The number of the version.
     pub version: u64,
     /// The hash of its commit; absent if it was pushed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<String>,
     /// Why the repository could not be fetched for this run, which then used the last version.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sync_failure: Option<String>,
 }
 
@@ -179,6 +177,7 @@ pub struct ProjectFiles {
 }
 
 /// A file or a symbolic link of a project.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ProjectFile {
     /// From the project's root.
@@ -188,10 +187,8 @@ pub struct ProjectFile {
     /// Its permissions in octal digits, such as `755`.
     pub mode: String,
     /// The target, if it is a link.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
     /// `fabric`, `ansible` or `puppet`, if it looks like a script that such an action could run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tool: Option<String>,
 }
 

@@ -5,6 +5,7 @@ use utoipa::ToSchema;
 use crate::{Document, FieldError, Fields, Text};
 
 /// A store such as VictoriaMetrics, Mimir or Thanos, to which the peers forward samples by remote write.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RemoteStore {
@@ -20,19 +21,14 @@ pub struct RemoteStore {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
     /// The tenant in Mimir or Thanos.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tenant: Option<String>,
     /// The user for basic authentication.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub username: Option<String>,
     /// A secret with the password of that user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Text>,
     /// A secret with a bearer token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Text>,
     /// The certificates to trust, in PEM. They replace the system's trusted certificates.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
 }
 

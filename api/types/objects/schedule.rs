@@ -8,30 +8,26 @@ use crate::documents::variants::same_variants;
 use crate::{Argument, Arguments, Document, FieldError, Fields, RunState, Span, Step, Time};
 
 /// Runs actions at certain times. Give `cron` or `every`.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Schedule {
     /// The five fields of a crontab: minute, hour, day of the month, month, day of the week. Or a nickname, such as `@daily`.
     /// If daylight saving skips a fixed time, it runs right after the change; if it repeats one, it runs once.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "0 3 * * *")]
     pub cron: Option<String>,
     /// The time zone of `cron`. Default: `UTC`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "Europe/Madrid")]
     pub time_zone: Option<String>,
     /// An interval, counted from midnight UTC of 1 January 1970: `1h` runs on each full hour.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every: Option<Span>,
     /// The cluster that the targets `cluster` and `last-node` refer to.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
     /// The actions that run, one after the other: 1 to 64. Not with `job`.
     #[serde(default)]
     pub steps: Vec<Step>,
     /// The job that it runs, in place of `steps`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub job: Option<Name>,
     /// Values for the parameters of the job.
@@ -46,7 +42,6 @@ pub struct Schedule {
     pub overlap: Overlap,
     /// Actions of type email or webhook that send a message when its runs fail. Absent: the default receivers from the
     /// settings. An empty list: nobody is notified.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub notify: Option<Vec<Name>>,
     /// Turn this off to stop the schedule without deleting it.

@@ -7,15 +7,14 @@ use utoipa::ToSchema;
 use crate::{Document, FieldError, Fields};
 
 /// A secret value, such as a password or key. It is stored encrypted, and the API never returns it.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Secret {
     /// The value as text. Nobody can read it back; leave it out to keep the present one. For binary values use `value_base64`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(write_only)]
     pub value: Option<String>,
     /// The value in base64, if it is not text.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(write_only)]
     pub value_base64: Option<String>,
 }

@@ -10,6 +10,7 @@ use utoipa::{PartialSchema, ToSchema};
 use crate::{Credential, Document, FieldError, Fields, Text};
 
 /// How to log in to hosts over SSH.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SshProfile {
@@ -20,16 +21,12 @@ pub struct SshProfile {
     #[schema(default = 22)]
     pub port: u16,
     /// The private key to log in with (ed25519, ECDSA or RSA), best kept as a secret. Give a key, a password or both.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Credential>,
     /// The passphrase of the key, if it has one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<Credential>,
     /// A user certificate for the key: the content of its `-cert.pub` file. If a host refuses it, the key alone is tried.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Text>,
     /// The password to log in with, if the hosts accept passwords.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Credential>,
     /// Whether a host is trusted at the first connection. `strict`: only if its host key was recorded before. `accept-new`:
     /// the first key is
@@ -45,11 +42,9 @@ pub struct SshProfile {
     #[schema(schema_with = legacy_algorithms)]
     pub legacy_algorithms: Vec<String>,
     /// The jump host (bastion) to connect through, if the hosts cannot be reached directly.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub jump: Option<Name>,
     /// The password for sudo, if it asks for one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sudo_password: Option<Credential>,
 }
 

@@ -10,6 +10,7 @@ use crate::{Argument, Arguments, FieldError, Retry, Role, Span, Target};
 const APPROVE_WITHIN: Span = Span::secs(24 * 3600);
 
 /// A step of a job, a trigger or a schedule: an action, and where it runs.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
@@ -17,7 +18,6 @@ pub struct Step {
     #[schema(value_type = String)]
     pub action: Name,
     /// Where it runs. A pause needs no target, nor does a Fabric script or a playbook that chooses its hosts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<Target>,
     /// Values for the parameters of the action.
     #[serde(default, skip_serializing_if = "Arguments::is_empty")]
@@ -33,16 +33,12 @@ pub struct Step {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub approve: bool,
     /// How long it waits for approval; then it fails. Default: 24h.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approve_within: Option<Span>,
     /// The lowest role that may approve the step: `operator` (default) or `admin`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approve_role: Option<Role>,
     /// Replaces the `timeout` of the action.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
     /// Replaces the `retry` of the action.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry: Option<Retry>,
 }
 

@@ -13,18 +13,16 @@ use crate::{Document, FieldError, Fields, Filter, GivenRights, Grant, Name, Role
 
 /// An API token for programs and the command line. The control plane generates its secret text and returns it only
 /// once, in the answer that creates the token. Only a hash of it is stored.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Token {
     /// What a program with this token may do in the whole control plane: `viewer` reads, `operator` also runs actions, `admin` does everything. Empty:
     /// only what `grants` and `groups` allow.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
     /// With `role`: whether terminals may be opened and replayed. Default: yes for operators and admins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub terminals: Option<bool>,
     /// With `role`: whether secrets may be set, and given to own commands. Default: yes for admins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<bool>,
     /// Further roles, each for some clusters or labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -34,10 +32,8 @@ pub struct Token {
     #[schema(value_type = Vec<String>)]
     pub groups: Vec<Name>,
     /// When it stops working: a time, or a duration such as `90d` after it was created. Empty: never.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires: Option<Expiry>,
     /// The secret text of the token. Only in the answer that created it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(read_only)]
     pub token: Option<String>,
 }

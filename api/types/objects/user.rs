@@ -8,18 +8,16 @@ use crate::plane::rights::has_role;
 use crate::{Document, FieldError, Fields, Filter, GivenRights, Grant, Name, Role};
 
 /// A person who can log in.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct User {
     /// What this user may do in the whole control plane: `viewer` reads, `operator` also runs actions, `admin` does everything. Empty:
     /// only what `grants` and `groups` allow.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
     /// With `role`: whether terminals may be opened and replayed. Default: yes for operators and admins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub terminals: Option<bool>,
     /// With `role`: whether secrets may be set, and given to own commands. Default: yes for admins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<bool>,
     /// Further roles, each for some clusters or labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -29,7 +27,6 @@ pub struct User {
     #[schema(value_type = Vec<String>)]
     pub groups: Vec<Name>,
     /// The password: at least 8 characters. A new user needs one; leave it out to keep the present one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(write_only)]
     pub password: Option<String>,
 }

@@ -7,6 +7,7 @@ use crate::{Difference, Time};
 
 /// Something that happened, such as a change of the configuration, a login, or a trigger that fired. What people and their programs
 /// did forms the audit trail, which is kept as long as the settings say. Of other events, at most 20,000 are kept.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Event {
     /// The number of the event. Later events have greater numbers.
@@ -17,10 +18,8 @@ pub struct Event {
     pub actor: String,
     /// The client's IP address, as the peer that took the request saw it; it may be that of a proxy. Absent for what
     /// the control plane did itself.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
     /// The name of the token that the request came with. Each login and each browser session has its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub token: Option<Name>,
     /// The type of the event, for programs. `message` is for people.
@@ -29,20 +28,15 @@ pub struct Event {
     /// A sentence that describes the event.
     pub message: String,
     /// The kind of object it is about.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub object: Option<String>,
     /// The name of the object, trigger or host it is about. For a failed login: the user name that was given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub name: Option<Name>,
     /// The run it is about.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<u64>,
     /// The task it is about.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<u64>,
     /// The peer it is about.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peer: Option<u64>,
     /// The samples that made a trigger fire.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -51,7 +45,6 @@ pub struct Event {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Difference>,
     /// Its position in the audit trail, if it belongs to it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audit: Option<AuditLink>,
 }
 

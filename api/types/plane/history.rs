@@ -60,23 +60,20 @@ impl HistoryEntry {
 }
 
 /// What is to be undone: either a `change`, or an object with `kind` and `name`.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct Undo {
     /// Undo all that one request has created, changed or deleted. This is the id of any of its events. With
     /// `version`: the change that has made it, which is needed if several objects have had the name.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub change: Option<u64>,
     /// The kind of the object, such as `node`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
     /// The name of the object.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub name: Option<Name>,
     /// The version of the object to bring back. Absent: undo its last change.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
     /// Only return what would change.
     pub dry_run: bool,

@@ -5,6 +5,7 @@ use utoipa::ToSchema;
 use crate::{RunState, Time};
 
 /// An event that can explain a change in a graph. Dashboards draw it above their graphs.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct Mark {
@@ -21,10 +22,8 @@ pub struct Mark {
     /// A sentence that describes it.
     pub message: String,
     /// The run of a release.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<u64>,
     /// The present state of that run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<RunState>,
 }
 

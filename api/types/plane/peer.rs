@@ -94,6 +94,7 @@ pub struct Diagnosis {
 }
 
 /// One result of a check.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct DiagnosisFinding {
     /// What was checked, such as `disks`, `certificates`, `java`, `python` or `confinement`.
@@ -101,12 +102,10 @@ pub struct DiagnosisFinding {
     /// Whether something has to be done.
     pub status: DiagnosisStatus,
     /// The name of the peer that it is about, in a report about several.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peer: Option<String>,
     /// What was found, for people.
     pub message: String,
     /// What to do about it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advice: Option<String>,
 }
 

@@ -39,6 +39,7 @@ impl Role {
 }
 
 /// A role that holds only for some clusters, labels or jobs. If several of these are given, all must fit.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Grant {
@@ -57,10 +58,8 @@ pub struct Grant {
     #[schema(value_type = Vec<String>)]
     pub jobs: Vec<Name>,
     /// Whether terminals may be opened and replayed there. Default: yes for operators and admins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub terminals: Option<bool>,
     /// Whether the secrets of these clusters or with these labels may be set, and given to scripts. Default: yes for admins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<bool>,
 }
 

@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 use crate::{Labels, Size, Span};
 
 /// Settings that apply to the whole control plane.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
@@ -24,13 +25,10 @@ pub struct Settings {
     pub raw_only: Vec<rscaler_model::Name>,
     /// How much disk space the samples may take on each peer, such as `10GB`; at least 64KiB. Above it, the oldest are deleted before
     /// their time. Absent: no limit.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_bytes: Option<Size>,
     /// The most series, live and ended: 1000 to 16000000. Above 1572864, their limits of memory grow with it. Absent: 1572864.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub series_max: Option<u32>,
     /// The most live series of one counter, or of one client that pushes, on one host: 10 to 1000000. Absent: 100000.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub series_per_node: Option<u32>,
     /// How long the audit trail is kept: 1d to 10 years. If it outgrows its space before, the oldest events of the user or token with
     /// the most are deleted.
@@ -44,17 +42,14 @@ pub struct Settings {
     #[schema(value_type = BTreeMap<String, String>)]
     pub routes: BTreeMap<rscaler_model::Name, Labels>,
     /// A webhook that is called every minute while a majority of the peers works, for an outside service that notices when this stops.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub heartbeat: Option<rscaler_model::Name>,
     /// Labels that templates get as `$externalLabels`, and Alertmanagers with each alert.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub external_labels: BTreeMap<String, String>,
     /// The address at which people reach the web page, such as `https://rscaler.example.com`. Messages link to it.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub public_url: Option<String>,
     /// How long a peer that does not answer keeps its running tasks, before other peers take them over: 10s to 10m. Absent: 40s.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub stall_grace: Option<Span>,
     /// Increases with each change. Also used as the ETag. Ignored in requests.
     #[schema(read_only)]

@@ -14,20 +14,18 @@ pub struct Changes {
 }
 
 /// Identifies an item that changed. It does not contain the new content: read the item to get that.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Change {
     /// What changed: a kind of configuration object, such as `node`, or `run`, `task`, `output`, `assignment`,
     /// `host-keys`, `session`, `peer`, `samples`, `check`, `trigger-state`, `schedule-state`, `event`.
     pub kind: String,
     /// The name of the object, host or trigger.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub name: Option<Name>,
     /// The number of the run, task, peer or event.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<u64>,
     /// The counter. Only for `check`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub counter: Option<Name>,
 }

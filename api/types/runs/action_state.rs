@@ -5,6 +5,7 @@ use utoipa::ToSchema;
 use crate::LastRun;
 
 /// How an action has fared in the runs that are still kept. Only its own steps count, not the rest of a run.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ActionState {
     /// The name of the action.
@@ -17,12 +18,9 @@ pub struct ActionState {
     /// How often it has failed. The rest was cancelled or goes on.
     pub failed: u32,
     /// The median of the times from its beginning to its success or failure.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub median_ms: Option<u64>,
     /// The longest of these times.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub longest_ms: Option<u64>,
     /// The newest run in which it has begun, with the state of its own step.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_run: Option<LastRun>,
 }

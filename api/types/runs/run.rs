@@ -16,6 +16,7 @@ use crate::{
 /// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of hosts
 /// may be given as well, because the action defines the rest. With `invoke`, `env`, `stdin` and `sudo` are not allowed. The other fields mean
 /// the same as in an action.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RunRequest {
@@ -28,7 +29,6 @@ pub struct RunRequest {
     #[schema(value_type = String)]
     pub labels: Labels,
     /// Only hosts of this cluster.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
     /// Values for the parameters of the action. `{secret: NAME}` needs the role admin.
@@ -37,14 +37,11 @@ pub struct RunRequest {
     pub with: Arguments,
     /// A script. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`. The script,
     /// `args` and `env` are stored with the run, and every viewer can read them: pass secrets as `{secret: NAME}`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<Text>,
     /// The name of an action to run.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub action: Option<Name>,
     /// An operation of an MBean to call. It takes its arguments from `args`; its result becomes the output of the task.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub invoke: Option<Invoke>,
     /// The arguments of the script, which it finds in `$1`, `$2` and so on. The shell never interprets them. With
     /// `invoke`: the arguments of the operation.
@@ -54,34 +51,24 @@ pub struct RunRequest {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, Text>,
     /// What the script reads from its standard input.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub stdin: Option<Text>,
     /// Whether to run the script as root, through sudo.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub sudo: Option<bool>,
     /// How long it may take on one host. Default: 60s.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
     /// On how many hosts it runs at the same time. Default: as many as the peers can handle.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub parallelism: Option<u32>,
     /// Process the hosts in groups of this size, each after the one before has ended. Default: all in one group.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub batch: Option<u32>,
     /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`. Default: `100%`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub max_failures: Option<Percent>,
     /// The number of canary hosts, which go first. If the action fails on a canary, it is not started on the other hosts.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub canary: Option<u32>,
     /// The time between two batches, and after the canaries.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub batch_pause: Option<Span>,
     /// Which hosts come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub order: Option<String>,
     /// A script that has to succeed on each host after the command. It is tried until `timeout`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub health: Option<Text>,
 }
 
@@ -116,18 +103,16 @@ pub struct Selected {
 }
 
 /// The approval that a step needs.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Approval {
     /// The least role that may approve or reject it.
     pub role: Role,
     /// When the step fails if nobody decides. Only while it waits.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Time>,
     /// Who has decided: `user/NAME` or `token/NAME`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
     /// What was decided; absent if nobody has.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approved: Option<bool>,
 }
 
@@ -263,6 +248,7 @@ same_variants! {
 }
 
 /// Why a run was started.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Cause {
     /// `person`: a user or a client started it; `trigger`: a trigger fired; `execute`: somebody ran the steps of a
@@ -271,27 +257,21 @@ pub struct Cause {
     #[serde(rename = "type")]
     pub kind: String,
     /// Who started it: `user/NAME` or `token/NAME`. Absent if a trigger fired.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub actor: Option<String>,
     /// The client's IP address, as the peer that took the request saw it; it may be that of a proxy.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
     /// The trigger that fired, or whose steps were run by hand.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub trigger: Option<Name>,
     /// The samples that made the trigger fire.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<Evidence>,
     /// Why the cluster changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The schedule that started it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub schedule: Option<Name>,
     /// The time of the schedule that the run is for. It may have begun later.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<Time>,
 }
 

@@ -189,6 +189,7 @@ pub struct TaskOutput {
 }
 
 /// A piece of a task's output.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct OutputChunk {
     /// The sequence number. If a number is missing, that piece was removed from the middle of the output.
@@ -198,10 +199,8 @@ pub struct OutputChunk {
     /// Where it was written.
     pub stream: Stream,
     /// The output, if it is valid UTF-8.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
     /// The output in base64, if it is not valid UTF-8.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base64: Option<String>,
 }
 

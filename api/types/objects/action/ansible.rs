@@ -11,6 +11,8 @@ use crate::{FieldError, Text};
 /// Runs an Ansible playbook once for all hosts of a step. Each cluster is a group of the inventory, and so is each label, such as
 /// `role_web`. The playbook needs no keys, passwords or known hosts, because all its connections go through the peer that runs it.
 /// The action's `timeout` is 5m by default.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AnsibleAction {
@@ -19,25 +21,19 @@ pub struct AnsibleAction {
     #[schema(example = json!({"file": "site.yml"}))]
     pub playbook: Text,
     /// The project that has the script. The tool works in a copy of its files.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub project: Option<Name>,
     /// With `project`: the path of the playbook, from the project's root.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "site.yml")]
     pub path: Option<String>,
     /// With `project`: the directory in which the tool starts. Empty: the project's root.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     /// With `project`: the paths of inventories, as with `-i`. Empty: what `ansible.cfg` says.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub inventory: Vec<String>,
     /// With `project`: the path of the file with the Python packages to install, or `none`. Empty: the `requirements.txt` in
     /// `directory` or in the root, if there is one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requirements: Option<String>,
     /// Names of file objects that are put next to the playbook. Archives (`.tar.gz`) with roles or collections are unpacked.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub files: Vec<Name>,
     /// Extra variables, as with `--extra-vars`.
@@ -45,10 +41,8 @@ pub struct AnsibleAction {
     #[schema(example = json!({"version": "2.5"}))]
     pub variables: BTreeMap<String, Text>,
     /// Only run tasks with one of these tags.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<String>,
     /// Run no tasks with one of these tags.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skip_tags: Vec<String>,
     /// Only show what would change.
     #[serde(default)]
@@ -57,7 +51,6 @@ pub struct AnsibleAction {
     #[serde(default)]
     pub diff: bool,
     /// The password of encrypted files and variables: `{secret: NAME}`. Without it, a person is asked.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vault_password: Option<Text>,
     /// Whether the playbook itself can open TCP connections from the peer, for example with `delegate_to: localhost`. It always
     /// reaches the hosts.
@@ -65,11 +58,9 @@ pub struct AnsibleAction {
     pub network: bool,
     /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
     /// Empty: the user of that profile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ssh_profile: Option<Name>,
     /// Variables that keep their types: numbers, booleans, lists and maps. Those in `variables` are texts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extra_vars: Option<ExtraVars>,
 }
 

@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 use crate::Text;
 
 /// Runs a script on a host.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandAction {
@@ -20,14 +21,12 @@ pub struct CommandAction {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, Text>,
     /// What the script reads from its standard input. `$RSCALER_STDIN_BYTES` says how many bytes that are.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stdin: Option<Text>,
     /// Run it as root, through sudo.
     #[serde(default)]
     pub sudo: bool,
     /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
     /// Empty: the user of that profile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ssh_profile: Option<rscaler_model::Name>,
 }

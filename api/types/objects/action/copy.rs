@@ -3,6 +3,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// Copies a file to a host.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CopyAction {
@@ -17,7 +18,6 @@ pub struct CopyAction {
     #[schema(default = "0644", example = "0644")]
     pub mode: String,
     /// The owner and group of the file, as for `chown`. Empty: the user that writes the file.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "app:app")]
     pub owner: Option<String>,
     /// Write the file as root, through sudo.
@@ -25,7 +25,6 @@ pub struct CopyAction {
     pub sudo: bool,
     /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
     /// Empty: the user of that profile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ssh_profile: Option<Name>,
 }

@@ -10,19 +10,17 @@ use crate::FieldError;
 /// Adds a host to the run's cluster: starts a machine for it, waits until a peer can log in, runs the `steps` that set it up, and
 /// registers it with its load balancers. The host is named after the cluster, such as `web-4`. If anything fails, the machine is
 /// deleted again. The `timeout` applies to each of these parts separately.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeployNodeAction {
     /// The profile with which an instance of EC2 is launched. Give this or `machine_profile`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ec2_profile: Option<Name>,
     /// The profile from which the machine comes: standby hosts, or scripts. Give this or `ec2_profile`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub machine_profile: Option<Name>,
     /// `demo`: a simulated host of `rscaler demo`, in place of an `ec2_profile`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<Provider>,
     /// The SSH profile of the host.
     #[schema(value_type = String)]

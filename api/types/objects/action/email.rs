@@ -5,6 +5,7 @@ use crate::documents::variants::same_variants;
 use crate::{FieldError, Text};
 
 /// Sends a message by mail, as text and as HTML.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EmailAction {
@@ -12,19 +13,15 @@ pub struct EmailAction {
     #[schema(example = "smtp.example.com")]
     pub host: String,
     /// Its port. Empty: 587 for `starttls`, 465 for `tls`, 25 for `none`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
     /// How the connection is encrypted.
     #[serde(default)]
     pub security: SmtpSecurity,
     /// The certificates to trust, in PEM. They replace the system's trusted certificates.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
     /// The user to log in as.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub username: Option<String>,
     /// A secret with its password.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Text>,
     /// The address of the sender.
     #[schema(example = "rscaler@example.com")]
@@ -32,10 +29,8 @@ pub struct EmailAction {
     /// The addresses of the receivers: 1 to 50.
     pub to: Vec<String>,
     /// A Jinja template that replaces the usual subject, such as `[prod] {{ title }}`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<String>,
     /// A Jinja template that replaces the usual text.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<String>,
 }
 

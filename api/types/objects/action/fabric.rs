@@ -8,6 +8,7 @@ use crate::documents::variants::same_variants;
 
 /// Runs tasks of a Fabric script for a host. Scripts for Fabric 1 and for Fabric 2 and 3 run unchanged. They need no keys,
 /// passwords or known hosts, because all their connections go through the peer that runs them.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FabricAction {
@@ -16,19 +17,15 @@ pub struct FabricAction {
     #[schema(example = json!({"file": "deploy.py"}))]
     pub fabfile: Text,
     /// The project that has the script. The tool works in a copy of its files.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub project: Option<Name>,
     /// With `project`: the path of the fabfile, or its directory if it is a package, from the project's root.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "fabfile.py")]
     pub path: Option<String>,
     /// With `project`: the directory in which the tool starts. Empty: the project's root.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     /// With `project`: the path of the file with the Python packages to install, or `none`. Empty: the `requirements.txt` in
     /// `directory` or in the root, if there is one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requirements: Option<String>,
     /// The tasks to run with their arguments, as on the command line of `fab`.
     #[schema(example = json!(["deploy:version=2.5"]))]
@@ -42,12 +39,10 @@ pub struct FabricAction {
     pub network: bool,
     /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
     /// Empty: the user of that profile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ssh_profile: Option<Name>,
     /// Whether one `fab` serves all hosts, as in a checkout (`one`), or each host has its own (`each`), which `canary`, `batch`,
     /// `health` and `max_failures` need. Empty: `one` for a project without these; without a project, the code of the script decides.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fab: Option<Fab>,
 }
 

@@ -7,23 +7,20 @@ use utoipa::ToSchema;
 use super::{Action, ActionKind, ExtraVars, Fab, MachineStep};
 
 /// Further fields of actions that work on hosts.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct HostOptions {
     /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
     /// Empty: the user of that profile.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     ssh_profile: Option<Name>,
     /// Whether one `fab` serves all hosts, as in a checkout (`one`), or each host has its own (`each`), which `canary`, `batch`,
     /// `health` and `max_failures` need. Empty: `one` for a project without these; without a project, the code of the script decides.
-    #[serde(skip_serializing_if = "Option::is_none")]
     fab: Option<Fab>,
     /// Variables that keep their types: numbers, booleans, lists and maps. Those in `variables` are texts.
-    #[serde(skip_serializing_if = "Option::is_none")]
     extra_vars: Option<ExtraVars>,
     /// The profile from which the machine comes: standby hosts, or scripts. Give this or `ec2_profile`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     machine_profile: Option<Name>,
     /// Actions such as commands, playbooks, Fabric scripts and Puppet manifests, in order. They set a new host up before it gets

@@ -210,6 +210,7 @@ impl From<&rscaler_model::ActionKind> for ActionKind {
 }
 
 /// An action: a command or other work that can be run by name.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Action)]
@@ -219,7 +220,6 @@ pub struct ActionOptions {
     pub parameters: Vec<Parameter>,
     /// How long it may take on one host before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet,
     /// `add-node` and all that name a project, and 15m for `deploy-node` and `remove-node`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
     /// Whether, how often and after which pause it is tried again if it fails.
     #[serde(default)]
@@ -236,25 +236,20 @@ pub struct ActionOptions {
     #[serde(default)]
     pub batch: u32,
     /// The number of canary hosts, which go first. If the action fails on a canary, it is not started on the other hosts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<u32>,
     /// The time between two batches, and after the canaries.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch_pause: Option<Span>,
     /// Which hosts come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "-name")]
     pub order: Option<String>,
     /// A script that is run on each host after the action, every two seconds until it succeeds. If it doesn't within `timeout`, the
     /// task fails. Then no further batch begins, unless `max_failures` allows a share below 100%.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<Text>,
     /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`.
     #[serde(default)]
     pub max_failures: Percent,
     /// The name of a variable in which later steps get what this action printed: at most 4 KiB of text, without the last line end.
     /// A host gets its own result, or else the one on which all hosts of the action agree.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "version")]
     pub result: Option<String>,
     /// Only peers that have all of these labels run it, such as `zone=eu-1`. Peers get their labels with `--labels`.

@@ -9,6 +9,7 @@ use crate::Text;
 
 /// Applies a Puppet manifest to a host. The output shows each resource that changed or failed, with its difference. The action's
 /// `timeout` is 5m by default.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PuppetAction {
@@ -17,22 +18,18 @@ pub struct PuppetAction {
     #[schema(example = json!({"file": "site.pp"}))]
     pub manifest: Text,
     /// The project that has the script. The tool works in a copy of its files.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub project: Option<Name>,
     /// With `project`: the path of a manifest, or a directory of them, from the project's root.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "manifests/site.pp")]
     pub path: Option<String>,
     /// With `project`: the directory in which the tool starts. Empty: the project's root.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     /// Names of file objects with modules: archives as `puppet module build` makes them, or of a module's directory.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub modules: Vec<Name>,
     /// The name of a file object with Hiera data in YAML, or with an archive that has a `hiera.yaml`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub hiera: Option<Name>,
     /// Facts in addition to those of the host.
@@ -52,7 +49,6 @@ pub struct PuppetAction {
     pub sudo: bool,
     /// The SSH profile whose user logs in. The port, the jump host and the host keys are still those of each host's own profile.
     /// Empty: the user of that profile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub ssh_profile: Option<Name>,
 }

@@ -7,33 +7,27 @@ use crate::Text;
 use crate::documents::variants::same_variants;
 
 /// Posts a message as JSON, to a chat, a pager or a program of your own.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct WebhookAction {
     /// The service whose format it uses. Empty: rscaler's own format.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preset: Option<Preset>,
     /// Where it posts. For Slack, Mattermost and Teams it must be a secret. For Alertmanager, the address of the server. PagerDuty, Opsgenie
     /// and Telegram need it only for another region, such as `https://api.eu.opsgenie.com`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<Text>,
     /// A secret with PagerDuty's routing key, Opsgenie's API key or the token of a Telegram bot. For other receivers, a bearer token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Text>,
     /// The id of the chat, for Telegram.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chat: Option<String>,
     /// A Jinja template that replaces the usual body, such as `{"text": {{ title }}}`. Values are written as JSON, with their quotes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<String>,
     /// Further headers of the request.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, Text>,
     /// A secret with which each request is signed, as the specification Standard Webhooks describes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signing_key: Option<Text>,
     /// The certificates to trust, in PEM. They replace the system's trusted certificates.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
 }
 

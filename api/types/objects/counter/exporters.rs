@@ -16,52 +16,43 @@ pub const LINUX_GROUPS: &str = "arp bonding conntrack cpu cpufreq diskstats edac
     stat systemd tcpstat textfile thermal_zone time timex udp_queues uname vmstat";
 
 /// A counter that reads the metrics of a Linux host, without an agent.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LinuxCounter {
     /// Further groups of metrics, such as `vmstat`, `netstat`, `meminfo` or `hwmon`; `all` reads them all. CPU, load, memory,
     /// pressure, file systems, disks, network, failed units, the clock and text files are always read.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub collect: Vec<String>,
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
     /// Leave out the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
     /// The systemd units whose state is always read, such as `nginx` or `postgresql@*`. Failed units are read in any case.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub units: Vec<String>,
     /// The programs whose processes are counted and measured, as `ps -e` names them, such as `nginx`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub processes: Vec<String>,
     /// The directory with the `*.prom` files. By default, the two directories that node exporters usually use.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub textfile_directory: Option<String>,
     /// Leave out the disks and network devices whose whole name matches one of these regular expressions, such as `tap.*`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude_devices: Vec<String>,
     /// Leave out the file systems whose whole mount point matches one of these regular expressions, such as `/mnt/.*`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude_mounts: Vec<String>,
     /// Whether the network devices and mounts of containers are read. Default: no, except for counters that were created
     /// before version 0.2.0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub containers: Option<bool>,
 }
 
 /// A counter that takes the metrics that agents send to `/prometheus/api/v1/write`.
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RemoteWriteCounter {
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
     /// Leave out the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
     /// Rules that change the labels of the kept series, or drop them, as in Prometheus.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metric_relabel_configs: Vec<Relabel>,
 }
 
@@ -78,6 +69,8 @@ pub struct PeersCounter {
 }
 
 /// A counter that reads a URL.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ScrapeCounter {
@@ -93,22 +86,16 @@ pub struct ScrapeCounter {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub probe: bool,
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keep: Vec<String>,
     /// Leave out the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drop: Vec<String>,
     /// The user for basic authentication.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub username: Option<String>,
     /// A secret with the password of that user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Text>,
     /// A secret with a bearer token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Text>,
     /// The certificates to trust, in PEM. They replace the system's trusted certificates.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Text>,
     /// Turn this on to accept any certificate.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -117,19 +104,15 @@ pub struct ScrapeCounter {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, Text>,
     /// The label `instance` of its series, in which `{node}` and `{host}` are replaced. By default the host and the port.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// Turn this on to keep the exporter's own `job` and `instance`, as a Pushgateway needs it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub honor_labels: bool,
     /// Rules that change the labels of the kept series, or drop them, as in Prometheus.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metric_relabel_configs: Vec<Relabel>,
     /// The statuses with which a probe succeeds. By default those from 200 to 299.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expect_status: Vec<u16>,
     /// A text that the answer to a probe must contain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect_text: Option<String>,
 }
 

@@ -41,6 +41,7 @@ same_variants! {
 }
 
 /// A recording rule: it stores the results of a PromQL expression with their labels and those of the counter.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordCounter {
@@ -51,16 +52,13 @@ pub struct RecordCounter {
     #[schema(example = "avg by (instance) (node_load1)")]
     expr: String,
     /// The recording rules and triggers of a group are evaluated one after the other, if they have the same interval.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     group: Option<String>,
     /// Its place in the order of its `group`.
     #[serde(default, skip_serializing_if = "is_zero")]
     position: u32,
     /// How far in the past it is evaluated, for samples that arrive late.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     query_offset: Option<Span>,
     /// It fails if it has more results than this. Empty: 100000.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     limit: Option<u32>,
 }
 

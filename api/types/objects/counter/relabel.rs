@@ -7,29 +7,24 @@ use utoipa::ToSchema;
 use crate::documents::variants::same_variants;
 
 /// A rule that changes the labels of a series, or drops it.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Relabel {
     /// What the rule does. By default `replace`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     action: Option<RelabelAction>,
     /// The labels whose values are joined, and then matched. `__name__` is the name of the metric.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     source_labels: Vec<String>,
     /// What stands between these values. By default `;`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     separator: Option<String>,
     /// A regular expression for the whole of the joined values, or of a label's name. By default `(.*)`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     regex: Option<String>,
     /// The label that is set or compared.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     target_label: Option<String>,
     /// The new value, in which `$1` stands for the first group of `regex`. By default `$1`. An empty value removes the label.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     replacement: Option<String>,
     /// For `hashmod`: the number by which the hash is divided.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     modulus: Option<u64>,
 }
 

@@ -20,6 +20,7 @@ pub use self::values::{PanelThreshold, SeriesStyle, SortOrder, TableColumn, Valu
 use crate::{Document, FieldError, Fields, Span};
 
 /// Graphs, numbers and tables of PromQL queries, with one time range.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Dashboard {
@@ -28,11 +29,9 @@ pub struct Dashboard {
     pub title: String,
     /// Only roles for this cluster see it, and its admins may change it. Empty: all see it. Everybody's queries read only the
     /// series that their own role allows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
     /// How far back it looks when it is opened. Default: 1h.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub range: Option<Span>,
     /// Choices above the panels, at most 32. Queries and titles use them as `$NAME`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -41,7 +40,6 @@ pub struct Dashboard {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rows: Vec<DashboardRow>,
     /// Only in lists, in the place of `rows`. A document that has it is refused, because it would delete the panels.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(read_only)]
     pub panel_count: Option<usize>,
 }

@@ -8,6 +8,9 @@ use super::{PanelThreshold, SeriesStyle, TableColumn, ValueMapping};
 use crate::Span;
 
 /// One graph, number, gauge, table or text of a dashboard.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
+#[serde_with::apply(String => #[serde(default, skip_serializing_if = "String::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Panel {
@@ -15,91 +18,64 @@ pub struct Panel {
     #[serde(rename = "type")]
     pub kind: PanelType,
     /// Its heading.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub title: String,
     /// An explanation beside the heading.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub description: String,
     /// Its place and size. Default: the next free place.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<PanelPosition>,
     /// The name of a variable. The panel is drawn once for each chosen value.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub repeat: String,
     /// With `repeat`: how many copies share the width of the row, 1 to 24. With 1, they keep their place and width. Default: 4.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per_row: Option<u16>,
     /// How far back it looks while the dashboard's range ends now. Default: the dashboard's range.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub range: Option<Span>,
     /// Moves its time range so far into the past.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shift: Option<Span>,
     /// The shortest time between two points, and so the least `$__interval`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<Span>,
     /// What it shows: at most 64 queries.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub queries: Vec<PanelQuery>,
     /// The unit of the values, such as `bytes`, `bits/s`, `s` or `%`. `ratio` shows 0.5 as 50 %, and `date` a Unix time.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,
     /// How many digits follow the decimal point: at most 20.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decimals: Option<u8>,
     /// The lower end of the axis or the gauge.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min: Option<f64>,
     /// The upper end of the axis or the gauge.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max: Option<f64>,
     /// For a graph: draws the series on top of each other.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stack: Option<Stacking>,
     /// For a graph: how it draws its series. Default: `lines`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub draw: Option<DrawStyle>,
     /// For a graph: whether its left axis is logarithmic. Values of 0 and below are then drawn at the lower end.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub log_axis: bool,
     /// For a graph: which series its legend names. Default: all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub legend: Option<LegendContent>,
     /// For a graph: what its legend tells about each series, beside the value.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub statistics: Vec<Reduction>,
     /// Except for a graph: which value of the time range stands for a series. Default: `last`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reduce: Option<Reduction>,
     /// Colours by value. A graph draws them as lines.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub thresholds: Vec<PanelThreshold>,
     /// Words in place of values, such as `{"0": down, "1": up}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub texts: BTreeMap<String, String>,
     /// Words and colours for ranges of values. The first entry that fits counts.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mappings: Vec<ValueMapping>,
     /// What it shows if there is no series. Default: No data.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub no_data: String,
     /// For a number: shows the name of each series, such as the legend `{{version}}`. Default: the value.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shows: Option<NumberContent>,
     /// For a table: the order, headings and units of its columns. Other labels come first, and other queries last.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub columns: Vec<TableColumn>,
     /// For a table: series share a row if they agree in these labels. Default: in all labels that both have.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub join: Vec<String>,
     /// For a table: rows that agree in these labels become one row. A column's `reduce` says how its values are combined.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub group_by: Vec<String>,
     /// How single series are drawn. Later entries win.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub styles: Vec<SeriesStyle>,
     /// For the type `text`: Markdown, without HTML.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub text: String,
 }
 

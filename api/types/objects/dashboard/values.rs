@@ -24,29 +24,24 @@ impl PanelThreshold {
 }
 
 /// How some series of a panel are drawn. Give `series`, `pattern` or `query`.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(String => #[serde(default, skip_serializing_if = "String::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SeriesStyle {
     /// The series with this name in the legend.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub series: String,
     /// The series in whose names this regular expression is found.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub pattern: String,
     /// The series of this query, counted from 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub query: Option<usize>,
     /// Another name for the legend.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub name: String,
     /// With `pattern`: replaces what the pattern finds in the name, before other styles apply. `$1` is its first group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace: Option<String>,
     /// In a graph: `lines`, `bars` or `points`. Default: as in the panel.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub draw: Option<DrawStyle>,
     /// Their colour, as for thresholds.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub color: String,
     /// Whether they are drawn below the axis.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -64,16 +59,12 @@ pub struct SeriesStyle {
     #[serde(default, skip_serializing_if = "Not::not")]
     pub right_axis: bool,
     /// The lower end of their own axis, or of their gauges.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min: Option<f64>,
     /// The upper end of their own axis, or of their gauges.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max: Option<f64>,
     /// Their unit. Default: the panel's. `short` is a number without a unit.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,
     /// How many digits follow the decimal point. Default: as in the panel.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decimals: Option<u8>,
     /// Except for a graph: colours by value. Default: the panel's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -84,56 +75,47 @@ pub struct SeriesStyle {
 }
 
 /// A word or a colour for the values from `from` to `to`, both included.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(String => #[serde(default, skip_serializing_if = "String::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ValueMapping {
     /// The lowest value. Empty: no limit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<f64>,
     /// The highest value. Empty: no limit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<f64>,
     /// In place of `from` and `to`: this text in a table's column of a label, or as the name that a number shows.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub equals: String,
     /// The word in place of the value.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub text: String,
     /// The colour, as for thresholds.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub color: String,
 }
 
 /// How a table shows some columns. Give `label`, `query` or `pattern`.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(String => #[serde(default, skip_serializing_if = "String::is_empty")])]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TableColumn {
     /// The column of this label.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub label: String,
     /// The values of this query, counted from 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub query: Option<usize>,
     /// The labels in whose names this regular expression is found, unless another entry names them.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub pattern: String,
     /// The heading of the column.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub name: String,
     /// Whether the table leaves it out.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub hidden: bool,
     /// Sorts the rows by this column.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sort: Option<SortOrder>,
     /// With the table's `group_by`: how the values of a group's rows become one. Default: `last`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reduce: Option<Reduction>,
     /// Their unit. Default: the panel's. `short` is a number without a unit.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,
     /// How many digits follow the decimal point. Default: as in the panel.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decimals: Option<u8>,
     /// Except for a graph: colours by value. Default: the panel's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -13,6 +13,7 @@ use crate::{Document, FieldError, Fields, Filter, Span, Step};
 
 /// Keeps the number of a cluster's hosts between two bounds, as its rules ask for. It grows if any rule wants more hosts, and
 /// shrinks only if every rule asks for fewer hosts. Each cluster has at most one policy.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ScalingPolicy {
@@ -27,7 +28,6 @@ pub struct ScalingPolicy {
     #[schema(value_type = String)]
     pub deploy: Name,
     /// The action of type `remove-node` that removes a host. Empty: the oldest one goes, without further steps.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub remove: Option<Name>,
     /// When it grows and shrinks: at most 16 rules. Without rules, it only keeps the number of hosts that you ask for.
@@ -47,7 +47,6 @@ pub struct ScalingPolicy {
     pub warm_up: Span,
     /// Replace a host that no peer has reached for this time. Empty: never. A host is deleted only when another one is in
     /// service, so no host is lost if the fault is in the peers' own network.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace_unreachable: Option<Span>,
     /// Only record the decisions, without adding or removing hosts.
     #[serde(default)]
@@ -56,18 +55,14 @@ pub struct ScalingPolicy {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub balancers: Vec<Step>,
     /// PromQL whose results are the hosts that don't work. They are replaced.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "probe_success == 0")]
     pub unhealthy: Option<String>,
     /// How long a host must be among those results. Default: 1m.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unhealthy_for: Option<Span>,
     /// PromQL whose results are the hosts that have work. They are not chosen to leave, and are not deleted until they are idle.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "jobs_running > 0")]
     pub busy: Option<String>,
     /// How often the policy's expressions and measures are evaluated. Default: 15s.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interval: Option<Span>,
 }
 

@@ -13,6 +13,7 @@ use crate::Span;
 use crate::documents::variants::same_variants;
 
 /// One comparison of a counter's value with a threshold.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Condition {
@@ -20,7 +21,6 @@ pub struct Condition {
     #[schema(value_type = String, example = "load1")]
     pub counter: Name,
     /// If the counter has several values for a host, such as one per disk: the one to compare. Empty: all of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// How the value is compared with the threshold: `>` holds while the value is above it.
     pub op: Operator,
@@ -28,7 +28,6 @@ pub struct Condition {
     pub threshold: f64,
     /// The value at which it is over. With `> 4` and `recover: 3` it fires above 4 and is over at 3 or below, so a value around 4 does not make
     /// it fire again and again. Empty: the threshold itself.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recover: Option<f64>,
 }
 
