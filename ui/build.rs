@@ -42,7 +42,8 @@ fn main() {
 
 fn build(web: &Path, out: &Path) -> Result<(), String> {
     // As scripts/lib.sh has it: what the lock file names is there already where it is the same as when it was installed.
-    let (lock, installed) = (web.join("package-lock.json"), web.join("node_modules/.rscaler-lock"));
+    let installed = web.join("node_modules/.rscaler-lock");
+    let lock = web.join("package-lock.json");
     let wanted = fs::read(&lock).map_err(|error| format!("{}: {error}", lock.display()))?;
     if fs::read(&installed).ok().as_ref() != Some(&wanted) {
         npm(web, &["ci", "--no-audit", "--no-fund", "--silent"])?;

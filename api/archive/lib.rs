@@ -65,7 +65,8 @@ pub fn read(
     let allowance = Cell::new(HEADER_BYTES_MAX);
     let joined = Joined { pieces, current: Cursor::new(&[]) };
     let mut archive = Archive::new(Limited { from: MultiGzDecoder::new(joined), allowance: &allowance });
-    let (mut entries, mut bytes) = (Vec::new(), 0_u64);
+    let mut entries = Vec::new();
+    let mut bytes = 0_u64;
     for (count, stored) in archive.entries()?.enumerate() {
         let mut stored = stored?;
         bytes = bytes.saturating_add(stored.size());
@@ -165,7 +166,8 @@ pub fn links_to_outside(entries: &[Entry]) -> Vec<&Entry> {
     });
     let links: BTreeMap<&Path, &Path> = links.collect();
     let leaves = |link: &Path| {
-        let (mut at, mut followed) = (PathBuf::new(), 0);
+        let mut at = PathBuf::new();
+        let mut followed = 0;
         let mut rest: Vec<Component<'_>> = link.components().rev().collect();
         while let Some(part) = rest.pop() {
             match part {

@@ -25,7 +25,9 @@ const ENTRIES_PER_PIECE: u64 = 64;
 /// # Errors
 /// Something can't be read, or there is too much for a project.
 pub fn list(root: &Path, mut is_left_out: impl FnMut(&Path) -> io::Result<bool>) -> io::Result<Vec<Entry>> {
-    let (mut entries, mut bytes, mut directories) = (Vec::new(), 0, vec![PathBuf::new()]);
+    let mut entries = Vec::new();
+    let mut bytes = 0;
+    let mut directories = vec![PathBuf::new()];
     while let Some(directory) = directories.pop() {
         for found in fs::read_dir(root.join(&directory)).map_err(at(&root.join(&directory)))? {
             let found = found?;

@@ -521,7 +521,8 @@ impl Client {
             loop {
                 let Answer { response, from } = self.send(call.clone()).await?;
                 let endpoint = self.endpoints[from].clone();
-                let (status, warnings) = (response.status(), warnings(&response));
+                let status = response.status();
+                let warnings = warnings(&response);
                 match read_bytes(response).await {
                     Ok(body) => return Ok(Whole { endpoint, status, warnings, body }),
                     // Every peer would give the same answer.

@@ -123,7 +123,8 @@ pub fn fuzz_events(data: &[u8]) {
     let mut lines = Lines::new(Box::pin(stream::iter(pieces)), 0);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
     let read = async {
-        let (mut event, mut count) = (SseEvent::default(), 0);
+        let mut event = SseEvent::default();
+        let mut count = 0;
         while let Ok(Some(line)) = lines.next().await {
             count += 1;
             let _ = serde_json::from_str::<Output>(&line);

@@ -15,7 +15,9 @@ pub(super) fn repair(text: &str) -> Option<String> {
     if masked == text {
         return None;
     }
-    let (mut repaired, mut copied, mut depth) = (String::new(), 0, 0);
+    let mut repaired = String::new();
+    let mut copied = 0;
+    let mut depth = 0;
     for Event { token, bytes, .. } in Events::new(&masked).ok()?.map_while(Result::ok) {
         let source = text.get(bytes.clone())?;
         let scalar = match token {

@@ -94,7 +94,8 @@ impl Batch {
 
     pub(crate) fn add_encoded(&mut self, labels: &[u8], samples: impl IntoIterator<Item = (i64, f64)>) {
         self.samples.clear();
-        let (mut count, mut is_timely) = (0, true);
+        let mut count = 0;
+        let mut is_timely = true;
         for (at, value) in samples {
             if at > self.now_ms.saturating_add(FUTURE_MS) {
                 self.invalid += 1;

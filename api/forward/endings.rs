@@ -95,13 +95,15 @@ impl Endings {
 
     /// The readings that should have been repeated by now.
     pub(crate) fn overdue(&self) -> Vec<Key> {
-        let (all, now) = (self.0.lock(), Instant::now());
+        let all = self.0.lock();
+        let now = Instant::now();
         all.readings.iter().filter(|(_, it)| it.due <= now).map(|(key, _)| key.clone()).collect()
     }
 
     /// Forgets a reading, and returns stale markers for all of its series.
     pub(crate) fn end(&self, key: &Key, now_ms: i64) -> Batch {
-        let (mut all, mut batch) = (self.0.lock(), Batch::new(now_ms, 0));
+        let mut all = self.0.lock();
+        let mut batch = Batch::new(now_ms, 0);
         if let Some(last) = all.readings.remove(key) {
             all.bytes -= last.bytes();
             last.end_missing(&mut batch);
@@ -121,7 +123,8 @@ impl Endings {
     }
 
     pub(crate) fn forget_old(&self) {
-        let (mut all, now) = (self.0.lock(), Instant::now());
+        let mut all = self.0.lock();
+        let now = Instant::now();
         let freed: usize = all.readings.extract_if(|_, it| it.until < now).map(|(_, it)| it.bytes()).sum();
         all.bytes -= freed;
     }
@@ -147,12 +150,14 @@ mod tests {
 
     #[test]
     fn a_series_that_a_reading_lacks_is_ended_once() {
-        let (endings, (node, cluster)) = (Endings::default(), Default::default());
+        let endings = Endings::default();
+        let (node, cluster) = Default::default();
         let key = Key { counter: Name::first(), node, cluster };
         for (at, present, ended) in
             [(1, &["a", "b"][..], None), (2, &["b", "c"], Some("a")), (3, &["c", "b"], None)]
         {
-            let (mut batch, mut expected) = (Batch::of(present, at), Batch::of(present, at));
+            let mut batch = Batch::of(present, at);
+            let mut expected = Batch::of(present, at);
             endings.mark(key.clone(), Duration::ZERO, &mut batch);
             ended.into_iter().for_each(|metric| expected.add(Source::default(), metric, [(at, STALE)]));
             assert_eq!(batch.bytes, expected.bytes, "{at}");

@@ -171,7 +171,8 @@ pub(crate) mod tests {
     #[test]
     fn samples_with_odd_times_can_not_take_others_with_them() {
         const HOUR: i64 = 3_600_000;
-        let (queue, mut batch) = (Queue::new(store("").into()), Batch::of(&["a", "b"], 3 * HOUR));
+        let queue = Queue::new(store("").into());
+        let mut batch = Batch::of(&["a", "b"], 3 * HOUR);
         batch.add(crate::Source::default(), "old", [(0, 1.0)]);
         batch.add(crate::Source::default(), "ahead", [(5 * HOUR, 1.0)]);
         queue.push(&"linux".into(), &batch);
@@ -182,7 +183,8 @@ pub(crate) mod tests {
 
     #[test]
     fn clients_can_not_take_readings_or_each_other_with_them() {
-        let (queue, of) = (Queue::new(store("").into()), |count| Batch::of(&["m"; 3][..count], 5));
+        let queue = Queue::new(store("").into());
+        let of = |count| Batch::of(&["m"; 3][..count], 5);
         for batch in [of(1).sent_by("token/a"), of(2).sent_by("token/b"), of(3), of(3)] {
             queue.push(&"linux".into(), &batch);
         }
@@ -208,7 +210,8 @@ pub(crate) mod tests {
 
     #[test]
     fn a_full_queue_drops_its_oldest_samples_and_counts_them() {
-        let (queue, metric) = (Queue::new(store("").into()), "m".repeat(200));
+        let queue = Queue::new(store("").into());
+        let metric = "m".repeat(200);
         (0..50_000).for_each(|at| queue.push(&"linux".into(), &Batch::of(&[&metric], at)));
         queue.seal();
         let status = queue.status();

@@ -82,8 +82,8 @@ pub(crate) struct Routes {
 
 impl Routes {
     pub(crate) fn update(&mut self, configuration: Configuration) {
-        let (mut queues, mut parsed) =
-            (std::mem::take(&mut self.queues), std::mem::take(&mut self.selectors));
+        let mut queues = std::mem::take(&mut self.queues);
+        let mut parsed = std::mem::take(&mut self.selectors);
         let mut stores = Vec::new();
         for (name, object) in &configuration.0 {
             let Spec::RemoteStore(store) = &object.spec else { continue };

@@ -119,7 +119,8 @@ impl Sender {
             request.headers().get(AUTHORIZATION).and_then(|it| it.to_str().ok()?.rsplit(' ').next());
         let hidden = [encoded.map(String::from), secret];
         let mut answer = client.execute(request).await.map_err(causes)?;
-        let (status, said) = (answer.status(), answer.chunk().await.ok().flatten().unwrap_or_default());
+        let status = answer.status();
+        let said = answer.chunk().await.ok().flatten().unwrap_or_default();
         if status.is_success() {
             return Ok(());
         }
@@ -183,7 +184,8 @@ mod tests {
 
     /// Answers one request, and returns its head and its plain body.
     async fn answer(listener: &TcpListener, status: u16, text: &str) -> (String, Vec<u8>) {
-        let (mut stream, mut head) = (BufReader::new(listener.accept().await.unwrap().0), String::new());
+        let mut stream = BufReader::new(listener.accept().await.unwrap().0);
+        let mut head = String::new();
         while stream.read_line(&mut head).await.unwrap() > 2 {}
         let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
         let mut body = vec![0; length.parse().unwrap()];
@@ -201,7 +203,8 @@ mod tests {
         let plain = store(&format!("http://{}/write", listener.local_addr().unwrap()));
         let store =
             RemoteStore { token: Some(Value::Secret(Name::first())), tenant: Some("shop".into()), ..plain };
-        let (queue, stop) = (Arc::new(Queue::new(store.into())), CancellationToken::new());
+        let queue = Arc::new(Queue::new(store.into()));
+        let stop = CancellationToken::new();
         for at in 1..=3 {
             queue.seal();
             queue.push(&"linux".into(), &Batch::of(&["m"], at));

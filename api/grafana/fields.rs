@@ -72,7 +72,8 @@ pub(crate) fn colors_cells(fields: &Value) -> bool {
 
 pub(crate) fn thresholds(fields: &Value, notes: &mut Notes) -> Vec<PanelThreshold> {
     let source = &fields["thresholds"];
-    let (mut start, mut length) = (0.0, None);
+    let mut start = 0.0;
+    let mut length = None;
     if source["mode"] == "percentage" {
         let (min, max) = bounds(fields);
         let Some(max) = max.or(units::whole(text(&fields["unit"]))) else {

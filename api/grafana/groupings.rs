@@ -101,7 +101,9 @@ fn matched_groupings(tokens: Vec<Token<'_>>) -> BTreeMap<usize, &str> {
     let is_grouping =
         |it: &Token<'_>| matches!(it, Token::Clause(word, ..) if is_among(word, &["by", "without"]));
     let mut tokens = tokens.into_iter().chain([Token::Close]).peekable();
-    let (mut matched, mut outer, mut level) = (BTreeMap::new(), Vec::new(), Operands::default());
+    let mut matched = BTreeMap::new();
+    let mut outer = Vec::new();
+    let mut level = Operands::default();
     while let Some(token) = tokens.next() {
         match token {
             Token::Word(function) => {

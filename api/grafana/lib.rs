@@ -109,7 +109,8 @@ fn fit_queries(
 }
 
 fn range(time: &Value, notes: &mut Notes) -> Option<Span> {
-    let (from, to) = (text(&time["from"]), text(&time["to"]));
+    let from = text(&time["from"]);
+    let to = text(&time["to"]);
     // For Grafana, `M` is a month.
     let back = from.strip_prefix("now-").filter(|back| to == "now" && !back.ends_with('M'));
     let range = back.and_then(|back| back.parse().ok());

@@ -73,7 +73,8 @@ fn placed(panels: &[Value]) -> Vec<(PanelPosition, &Value)> {
 
 fn position(grid: &Value) -> PanelPosition {
     let whole = |field: &str, usual| number(&grid[field]).map_or(usual, |number| number.round() as u16);
-    let (w, h) = (whole("w", 12).clamp(1, COLUMNS), whole("h", 8).clamp(1, PanelPosition::HEIGHT_MAX));
+    let w = whole("w", 12).clamp(1, COLUMNS);
+    let h = whole("h", 8).clamp(1, PanelPosition::HEIGHT_MAX);
     PanelPosition { x: whole("x", 0).min(COLUMNS - w), y: whole("y", 0), w, h }
 }
 
@@ -81,7 +82,9 @@ fn position(grid: &Value) -> PanelPosition {
 fn of_spans(row: &Value) -> Group<'_> {
     let pixels = number(&row["height"]).or_else(|| text(&row["height"]).trim_end_matches("px").parse().ok());
     let h = ((pixels.unwrap_or(250.0) / LINE_PIXELS).ceil() as u16).clamp(3, PanelPosition::HEIGHT_MAX);
-    let (mut x, mut y, mut panels) = (0, 0_u16, Vec::new());
+    let mut x = 0;
+    let mut y = 0_u16;
+    let mut panels = Vec::new();
     for panel in list(&row["panels"]).iter().filter(|panel| panel["repeatPanelId"].is_null()) {
         let w = ((number(&panel["span"]).unwrap_or(4.0) * 2.0) as u16).clamp(1, COLUMNS);
         if x + w > COLUMNS {

@@ -239,7 +239,8 @@ impl Table {
             let operand = &binary[side];
             [operand, &operand["matcher"]["options"], &operand["fixed"]].into_iter().find_map(Value::as_str)
         };
-        let (left, right) = (name_of("left")?, name_of("right")?);
+        let left = name_of("left")?;
+        let right = name_of("right")?;
         let query_of = |name: &str| {
             let number = self.columns.iter().find(|it| it.is_called(name))?.query?;
             // The line break ends a comment.
@@ -312,7 +313,8 @@ impl Table {
     }
 
     fn apply_override(&mut self, source: &Value, targets: &[Target], notes: &mut Notes) {
-        let (id, option) = (text(&source["matcher"]["id"]), text(&source["matcher"]["options"]));
+        let id = text(&source["matcher"]["id"]);
+        let option = text(&source["matcher"]["options"]);
         let regex = if id == "byRegexp" { regex(&pattern(option), notes) } else { None };
         let query = targets.iter().position(|it| it.id == option).map(|position| position + 1);
         let fits = |column: &Column| match id {

@@ -39,8 +39,8 @@ static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(|| {
     let of_section = |section: &'static str| {
         let (head, lines) = section.split_once('\n')?;
         let (patterns, labelling) = head.split_once(" |")?;
-        let (labelling, metrics) =
-            (labelling.trim(), lines.lines().filter_map(Metric::parse).collect::<Vec<_>>());
+        let labelling = labelling.trim();
+        let metrics = lines.lines().filter_map(Metric::parse).collect::<Vec<_>>();
         Some(patterns.split(' ').map(move |pattern| Source { pattern, labelling, metrics: metrics.clone() }))
     };
     include_str!("builtin.txt").split("\n@ ").skip(1).filter_map(of_section).flatten().collect()
@@ -85,7 +85,8 @@ pub struct Builtin {
 impl Builtin {
     /// Asks only for MBeans of which `wants` accepts a metric, and always for the start of the JVM.
     pub fn new(wants: impl Fn(&str) -> bool) -> Builtin {
-        let (finds_deadlocks, counts_states) = (DEADLOCKED.into_iter().any(&wants), wants(STATE));
+        let finds_deadlocks = DEADLOCKED.into_iter().any(&wants);
+        let counts_states = wants(STATE);
         let mut builtin = Builtin {
             request: Request { finds_deadlocks, counts_states, ..Request::default() },
             sources: Vec::new(),
@@ -94,7 +95,8 @@ impl Builtin {
             let wanted = source.metrics.iter().filter(|it| it.name == START_TIME || wants(it.name));
             let attributes: BTreeSet<_> = wanted.map(|it| it.attribute.to_string()).collect();
             if !attributes.is_empty() {
-                let (pattern, attributes) = (source.pattern.to_string(), attributes.into_iter().collect());
+                let pattern = source.pattern.to_string();
+                let attributes = attributes.into_iter().collect();
                 builtin.request.selections.push(Selection { pattern, attributes });
                 builtin.sources.push(index);
             }

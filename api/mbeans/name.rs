@@ -13,7 +13,8 @@ impl<'a> ObjectName<'a> {
     /// Splits any text. Commas separate keys only outside of quotes.
     pub fn parse(name: &'a str) -> ObjectName<'a> {
         let (domain, keys) = name.split_once(':').unwrap_or((name, ""));
-        let (mut is_quoted, mut is_escaped) = (false, false);
+        let mut is_quoted = false;
+        let mut is_escaped = false;
         let separates = |c: char| {
             is_quoted ^= c == '"' && !is_escaped;
             is_escaped = c == '\\' && !is_escaped;
@@ -33,7 +34,8 @@ pub fn unquoted(value: &str) -> String {
     let Some(quoted) = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) else {
         return value.to_string();
     };
-    let (mut plain, mut chars) = (String::new(), quoted.chars());
+    let mut plain = String::new();
+    let mut chars = quoted.chars();
     while let Some(c) = chars.next() {
         plain.push(match c {
             '\\' => chars.next().map_or(c, |next| if next == 'n' { '\n' } else { next }),

@@ -22,7 +22,8 @@ pub(crate) fn compile(pattern: &str) -> Result<Regex, String> {
 
 /// Rewrites what Java and the crate `regex` read differently.
 fn translate(pattern: &str) -> String {
-    let (mut out, mut chars) = (String::new(), pattern.chars());
+    let mut out = String::new();
+    let mut chars = pattern.chars();
     while let Some(c) = chars.next() {
         if c != '\\' {
             out.push(c);
@@ -63,7 +64,8 @@ enum Piece {
 impl Template {
     /// `$12` is the group 12 if the pattern has one, and otherwise the first group and a 2.
     pub(crate) fn new(text: &str, pattern: &Regex) -> Result<Template, String> {
-        let (mut pieces, mut chars) = (Vec::new(), text.chars().peekable());
+        let mut pieces = Vec::new();
+        let mut chars = text.chars().peekable();
         while let Some(c) = chars.next() {
             pieces.push(match c {
                 '\\' => Piece::Char(chars.next().ok_or("a backslash at the end escapes nothing")?),

@@ -97,7 +97,8 @@ impl Rules {
 
     /// The metrics that they make of the answer, as far as that is done by `deadline`.
     pub fn metrics(&self, answer: &Answer, deadline: Instant) -> Metrics {
-        let (mut families, mut trouble) = (BTreeMap::<String, Vec<Series>>::new(), answer.trouble.clone());
+        let mut families = BTreeMap::<String, Vec<Series>>::new();
+        let mut trouble = answer.trouble.clone();
         'all: for mbean in &answer.mbeans {
             let name = ObjectName::parse(&mbean.name);
             for value in &mbean.values {
@@ -122,8 +123,10 @@ impl Rules {
 
     /// What the first rule that matches makes of a value.
     fn series(&self, placed: &Placed<'_>, deadline: Instant) -> Result<Option<Series>, String> {
-        let (mut line, value) = (placed.prefix(), placed.value);
-        let (prefix_end, snake_case) = (line.len(), snake_case(&value.name));
+        let mut line = placed.prefix();
+        let value = placed.value;
+        let prefix_end = line.len();
+        let snake_case = snake_case(&value.name);
         for (position, rule) in self.rules.iter().enumerate().take_while(|_| Instant::now() <= deadline) {
             let attribute = if rule.given.is_snake_case { &snake_case } else { &value.name };
             line.truncate(prefix_end);
@@ -149,9 +152,11 @@ impl Rules {
                 }
                 None => placed.usual_name(attribute),
             };
-            let (name, source) = (self.metric_name(&name), line[..prefix_end + attribute.len()].to_string());
+            let name = self.metric_name(&name);
+            let source = line[..prefix_end + attribute.len()].to_string();
             let help = rule.help.as_ref().map_or_else(|| source.clone(), |help| help.fill(&groups));
-            let (labels, kind) = (self.labels(labels), rule.given.kind);
+            let labels = self.labels(labels);
+            let kind = rule.given.kind;
             return Ok(number.filter(|_| !name.is_empty()).map(|value| Series {
                 name,
                 labels,
@@ -258,7 +263,8 @@ fn safe_name(text: &str, is_lowercase: bool) -> String {
 }
 
 fn snake_case(name: &str) -> String {
-    let (mut snake, mut may_begin_word) = (String::new(), false);
+    let mut snake = String::new();
+    let mut may_begin_word = false;
     for c in name.chars() {
         if may_begin_word && c.is_uppercase() {
             snake.push('_');

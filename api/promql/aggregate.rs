@@ -92,7 +92,8 @@ impl Evaluator<'_> {
     }
 
     fn quantile(&self, input: Input, share: &Scalar, sink: Sink) -> Result<()> {
-        let (shares, mut values) = (self.share(share, input.grid)?, Vec::new());
+        let shares = self.share(share, input.grid)?;
+        let mut values = Vec::new();
         self.reduce(
             input,
             || Ok(Vec::new()),
@@ -122,13 +123,15 @@ impl Evaluator<'_> {
         /// The rank, the index of the series, and the bits of the value. A heap has the worst on top.
         type Entry = (i64, usize, u64);
         let counts = self.counts(count, grid)?;
-        let (mut groups, mut names, mut held) =
-            (Groups::new(self.budget, grouping), Vec::new(), self.budget.nothing());
+        let mut groups = Groups::new(self.budget, grouping);
+        let mut names = Vec::new();
+        let mut held = self.budget.nothing();
         self.vector(vector, grid, &mut |series| {
             let heaps = groups.entry(series.labels, || self.column(grid, BinaryHeap::<Entry>::new()))?;
             let mut is_entered = false;
             for (step, value) in series.values.iter().enumerate().filter(|(_, value)| is_present(**value)) {
-                let (heap, entry) = (&mut heaps[step], (order.rank(*value), names.len(), value.to_bits()));
+                let heap = &mut heaps[step];
+                let entry = (order.rank(*value), names.len(), value.to_bits());
                 if heap.len() < counts[step] as usize {
                     let capacity = heap.capacity();
                     heap.push(entry);
@@ -182,7 +185,8 @@ impl Evaluator<'_> {
 
     fn count_values(&self, Input { vector, grouping, grid }: Input, label: &str, sink: Sink) -> Result<()> {
         let mut groups = Groups::<(Labels, Column)>::new(self.budget, grouping);
-        let (mut text, mut drops_name) = (String::new(), false);
+        let mut text = String::new();
+        let mut drops_name = false;
         self.vector(vector, grid, &mut |series| {
             drops_name |= series.drops_name && label != NAME;
             let mut start = 0;

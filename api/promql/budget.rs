@@ -109,7 +109,8 @@ impl Budget {
 
 impl Held<'_> {
     pub(crate) fn grow(&mut self, bytes: usize) -> Result<()> {
-        let (total, max) = (self.budget.bytes.get().saturating_add(bytes), self.budget.options.memory_max);
+        let total = self.budget.bytes.get().saturating_add(bytes);
+        let max = self.budget.options.memory_max;
         if total > max {
             let max = if max < 1 << 20 { format!("{max} bytes") } else { format!("{} MiB", max >> 20) };
             return Err(Error::Limit(format!(

@@ -23,7 +23,8 @@ impl Lowering<'_> {
     }
 
     fn function(&self, name: &str, arguments: Vec<Expr>) -> Result<Expr> {
-        let (count, mut arguments) = (arguments.len(), arguments.into_iter());
+        let count = arguments.len();
+        let mut arguments = arguments.into_iter();
         let mut next =
             || arguments.next().ok_or_else(|| Error::BadQuery(format!("{name}() lacks an argument")));
         let vector = match name {
@@ -68,16 +69,19 @@ impl Lowering<'_> {
                 ));
             }
             "label_replace" => {
-                let (vector, target) = (next()?.vector()?, label_name(next()?.string()?)?);
-                let (template, source) = (next()?.string()?, next()?.string()?);
+                let vector = next()?.vector()?;
+                let target = label_name(next()?.string()?)?;
+                let template = next()?.string()?;
+                let source = next()?.string()?;
                 self.admit_pattern()?;
                 let pattern = anchored(&next()?.string()?)
                     .map_err(|why| Error::BadQuery(format!("label_replace(): {why}")))?;
                 Vector::Relabel(vector, target, NewValue::Replace { source, pattern, template })
             }
             "label_join" => {
-                let (vector, target, separator) =
-                    (next()?.vector()?, label_name(next()?.string()?)?, next()?.string()?);
+                let vector = next()?.vector()?;
+                let target = label_name(next()?.string()?)?;
+                let separator = next()?.string()?;
                 let sources = (3..count).map(|_| label_name(next()?.string()?)).collect::<Result<_>>()?;
                 Vector::Relabel(vector, target, NewValue::Join { sources, separator })
             }

@@ -151,7 +151,8 @@ impl<'a> Evaluator<'a> {
     }
 
     fn clamp(&self, vector: &Vector, min: &Scalar, max: &Scalar, grid: Grid, sink: Sink) -> Result<()> {
-        let (min, max) = (self.scalar(min, grid)?, self.scalar(max, grid)?);
+        let min = self.scalar(min, grid)?;
+        let max = self.scalar(max, grid)?;
         self.map(vector, grid, |step, value| clamp(value, min[step], max[step]), sink)
     }
 

@@ -30,7 +30,8 @@ impl Evaluator<'_> {
             Estimate::Quantile(share) => (self.share(share, grid)?, None),
             Estimate::Fraction(lower, upper) => (self.scalar(lower, grid)?, Some(self.scalar(upper, grid)?)),
         };
-        let (mut buckets, mut is_repaired) = (Vec::new(), false);
+        let mut buckets = Vec::new();
+        let mut is_repaired = false;
         self.reduce(
             Input { vector, grouping: &Grouping::ALL.clone().without(BOUND), grid },
             || Ok(Vec::new()),
@@ -103,7 +104,8 @@ fn quantile(share: f64, buckets: &mut [Bucket], is_repaired: &mut bool) -> f64 {
         return f64::NAN;
     }
     for index in 1..=last {
-        let (below, count) = (buckets[index - 1].count, buckets[index].count);
+        let below = buckets[index - 1].count;
+        let count = buckets[index].count;
         let is_rounding = (count - below).abs() / (count.abs() + below.abs()).min(f64::MAX) < TOLERANCE;
         if is_rounding || count < below {
             buckets[index].count = below;

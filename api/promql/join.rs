@@ -49,13 +49,15 @@ impl<'a> Evaluator<'a> {
     }
 
     pub(crate) fn join(&self, join: &Join, grid: Grid, sink: Sink) -> Result<()> {
-        let (mut groups, mut clashes) = (Groups::new(self.budget, &join.matching), None);
+        let mut groups = Groups::new(self.budget, &join.matching);
+        let mut clashes = None;
         self.vector(&join.one, grid, &mut |series| {
             let new = || Ok(Partners { series: Vec::with_capacity(1), matched: self.column(grid, false)? });
             self.add_partner(groups.entry(series.labels, new)?, &series, &mut clashes, grid)
         })?;
         groups.items.iter_mut().for_each(|partners| partners.matched.fill(false));
-        let (mut results, mut values) = (Groups::new(self.budget, Grouping::ALL), self.column(grid, ABSENT)?);
+        let mut results = Groups::new(self.budget, Grouping::ALL);
+        let mut values = self.column(grid, ABSENT)?;
         self.vector(&join.many, grid, &mut |series| {
             check_clashes(join, &clashes, series.values)?;
             let Some(partners) = groups.find(series.labels)? else { return Ok(()) };

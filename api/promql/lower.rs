@@ -98,7 +98,8 @@ impl<'a> Lowering<'a> {
         let metric = selector.name.as_ref().map(|name| self.text(name));
         let mut matchers = Vec::from_iter(metric.iter().map(|metric| Matcher::equal(NAME, metric)));
         for matcher in &selector.matchers.matchers {
-            let (name, (value, op)) = (self.text(&matcher.name), self.texts.get(&matcher.value));
+            let name = self.text(&matcher.name);
+            let (value, op) = self.texts.get(&matcher.value);
             if let Some(metric) = metric.as_ref().filter(|_| name == NAME) {
                 return bad(format!("metric name must not be set twice: {metric:?} or {value:?}"));
             }

@@ -275,7 +275,8 @@ pub(crate) fn regression(times: &[i64], values: &[f64], origin_ms: i64) -> (f64,
         let x = (time - origin_ms) as f64 / 1000.0;
         sums.iter_mut().zip([x, *y, x * y, x * x]).for_each(|(sum, term)| sum.add(term));
     }
-    let ([x, y, xy, xx], count) = (sums.map(|sum| sum.result()), values.len() as f64);
+    let [x, y, xy, xx] = sums.map(|sum| sum.result());
+    let count = values.len() as f64;
     let slope = (xy - x * y / count) / (xx - x * x / count);
     (slope, y / count - slope * x / count)
 }

@@ -30,7 +30,8 @@ impl Evaluator<'_> {
         // Under `@`, all steps have the same window.
         let distinct = if ends.step_ms == 0 && parameter.is_none() { 1 } else { grid.len };
         let drops_name = !matches!(function, OverTime::First | OverTime::Last);
-        let (mut column, mut last_name) = (self.column(grid, ABSENT)?, String::new());
+        let mut column = self.column(grid, ABSENT)?;
+        let mut last_name = String::new();
         let rollup_ms = rollups::reading(function).map_or(0, |_| range.length_ms / rollups::PER_WINDOW_MIN);
         self.range(range, ends, rollup_ms, &mut |labels, samples| {
             let (out, rest) = column.split_at_mut(distinct);
@@ -76,7 +77,8 @@ impl Windows<'_> {
             OverTime::Rate | OverTime::Increase | OverTime::Delta => self.extrapolate(function, out),
             OverTime::Idelta => self.slide(2, out, |_, it| Ok(values[it.end - 1] - values[it.end - 2])),
             OverTime::Irate => self.slide(2, out, |_, it| {
-                let (before, last) = (it.end - 2, it.end - 1);
+                let before = it.end - 2;
+                let last = it.end - 1;
                 let increase =
                     if values[last] < values[before] { values[last] } else { values[last] - values[before] };
                 Ok(increase / seconds(times[last] - times[before]))
@@ -109,7 +111,8 @@ impl Windows<'_> {
     /// Computes again the steps whose windows have rollups. Returns whether there are any.
     fn compute_from_rollups(&self, function: OverTime, out: &mut [f64]) -> Result<bool> {
         let Some(newest) = self.samples.rollups.last() else { return Ok(false) };
-        let (reading, mut has_any) = (rollups::reading(function), false);
+        let reading = rollups::reading(function);
+        let mut has_any = false;
         let mut cursor = rollups::Cursor::default();
         for (step, out) in out.iter_mut().enumerate() {
             let end_ms = self.ends.time(step);
@@ -161,7 +164,8 @@ impl Windows<'_> {
         out: &mut [f64],
         mut function: impl FnMut(usize, Indexes<usize>) -> Result<f64>,
     ) -> Result<()> {
-        let (mut start, mut end) = (0, 0);
+        let mut start = 0;
+        let mut end = 0;
         for (step, out) in out.iter_mut().enumerate() {
             let time = self.ends.time(step);
             start = first_after(&self.samples.times, start, time - self.length_ms);
@@ -191,7 +195,8 @@ impl Windows<'_> {
     fn extreme<const IS_MAX: bool>(&self, out: &mut [f64]) -> Result<()> {
         let values = &self.samples.values;
         // The samples that no later one beats, so the best comes first.
-        let (mut candidates, mut next) = (VecDeque::new(), 0);
+        let mut candidates = VecDeque::new();
+        let mut next = 0;
         self.slide(1, out, |_, window| {
             for index in next.max(window.start)..window.end {
                 while candidates
@@ -215,7 +220,9 @@ impl Windows<'_> {
         // With regular samples, the spacing repeats from step to step, and all but one division are saved.
         let mut known = None::<(_, Stretch)>;
         self.slide(2, out, |step, window| {
-            let (first, last, end_ms) = (window.start, window.end - 1, self.ends.time(step));
+            let first = window.start;
+            let last = window.end - 1;
+            let end_ms = self.ends.time(step);
             let mut change = values[last] - values[first];
             for reset in resets.within(&window) {
                 self.budget.work(1)?;

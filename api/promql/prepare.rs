@@ -63,9 +63,11 @@ fn lower(query: &str, tokens: &[Token]) -> Result<(Expr, Vec<Vec<Matcher>>)> {
 }
 
 fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {
-    let (mut out, mut at) = (String::new(), 0);
+    let mut out = String::new();
+    let mut at = 0;
     while let Some(token) = tokens.get(at) {
-        let (before, rest) = (tokens[..at].last(), &tokens[at + 1..]);
+        let before = tokens[..at].last();
+        let rest = &tokens[at + 1..];
         let follows_operand = before.is_some_and(|it| !it.is_operator() && !it.is_any(&["(", ",", "bool"]));
         let unexpected = |why: &str| Err(tokens::error_at(query, token.at, why));
         let _ = match &token.kind {

@@ -123,7 +123,8 @@ fn no_mix_of_tokens_panics() {
         "[5m:]",
         "#",
     ];
-    let (memory, mut random) = (counters(2), 1_u64);
+    let memory = counters(2);
+    let mut random = 1_u64;
     let mut below = |bound: usize| {
         random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (random >> 33) as usize % bound
@@ -177,7 +178,8 @@ fn the_deepest_queries_fit_a_small_stack() {
 
 #[test]
 fn series_samples_and_steps_are_limited() {
-    let (memory, default) = (counters(10), Options::default);
+    let memory = counters(10);
+    let default = Options::default;
     let exact = Options { series_max: 10, samples_max: 1000, ..default() };
     assert_eq!(range(&memory, "x_total", &exact).unwrap().samples_read, 1000);
     assert_limit(range(&memory, "x_total + x_total", &exact), "more than 1000 samples");
@@ -198,7 +200,8 @@ fn series_samples_and_steps_are_limited() {
 #[test]
 fn aggregations_stream_and_all_that_is_held_counts() {
     // All columns would take 400 kB.
-    let (memory, options) = (counters(500), Options { memory_max: 100_000, ..Options::default() });
+    let memory = counters(500);
+    let options = Options { memory_max: 100_000, ..Options::default() };
     for text in
         ["sum(abs(rate(x_total[5m])) * 8 > 0)", "topk(3, x_total)", "max(x_total / scalar(sum(x_total)))"]
     {

@@ -151,7 +151,8 @@ fn clip(rollup: &Rollup, start_ms: i64, end_ms: i64, reading: Reading) -> Option
     if rollup.first_ms > start_ms && rollup.last_ms <= end_ms {
         return Some(*rollup);
     }
-    let (span_ms, gaps) = (rollup.last_ms - rollup.first_ms, i64::from(rollup.count - 1));
+    let span_ms = rollup.last_ms - rollup.first_ms;
+    let gaps = i64::from(rollup.count - 1);
     // The number of the last sample up to a time.
     let number = |time: i64| ((time - rollup.first_ms) * gaps).div_euclid(span_ms.max(1));
     let from = if rollup.first_ms > start_ms { 0 } else { number(start_ms) + 1 };

@@ -175,7 +175,8 @@ impl<'a> Case<'a> {
 
     /// Tells why the case does not apply, if it does not.
     fn run(&self, memory: &Memory) -> Result<Option<&'static str>, String> {
-        let ([start, end, step], options) = (self.times, Options::default());
+        let [start, end, step] = self.times;
+        let options = Options::default();
         let query = Query::parse(self.query);
         let range = |start, end, step| query.clone()?.range(memory, start, end, step, &options);
         let answer = if step == 0 {

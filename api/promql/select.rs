@@ -36,7 +36,8 @@ impl Evaluator<'_> {
         drops_name: bool,
         sink: Sink,
     ) -> Result<()> {
-        let (grid, lookback_ms) = (self.shifted(grid, selector.shift), self.budget.options.lookback_ms);
+        let grid = self.shifted(grid, selector.shift);
+        let lookback_ms = self.budget.options.lookback_ms;
         let mut column = self.column(grid, ABSENT)?;
         self.stored(
             &selector.matchers,
@@ -44,7 +45,8 @@ impl Evaluator<'_> {
             grid.end_ms(),
             grid.step_ms / rollups::PER_WINDOW_MIN,
             &mut |labels, samples| {
-                let (mut end, mut cursor) = (0, rollups::Cursor::default());
+                let mut end = 0;
+                let mut cursor = rollups::Cursor::default();
                 for (step, out) in column.iter_mut().enumerate() {
                     let time = grid.time(step);
                     end = first_after(&samples.times, end, time);
@@ -65,7 +67,8 @@ impl Evaluator<'_> {
     /// The samples of each series in all windows that end at `ends`, without stale markers. No series is empty. Rollups of
     /// up to `rollup_ms` may stand in for samples.
     pub(crate) fn range(&self, range: &Range, ends: Grid, rollup_ms: i64, reader: Reader) -> Result<()> {
-        let (from_ms, to_ms) = (ends.start_ms - range.length_ms + 1, ends.end_ms());
+        let from_ms = ends.start_ms - range.length_ms + 1;
+        let to_ms = ends.end_ms();
         match &range.source {
             Source::Stored(matchers) => {
                 self.stored(matchers, from_ms, to_ms, rollup_ms, &mut |labels, samples| {
@@ -113,7 +116,8 @@ impl Evaluator<'_> {
         let _labels = self
             .budget
             .hold(set.labels().iter().map(|labels| labels.packed().len() + OVERHEAD_BYTES).sum())?;
-        let (mut samples, mut held) = (Samples::default(), self.budget.nothing());
+        let mut samples = Samples::default();
+        let mut held = self.budget.nothing();
         for index in 0..set.labels().len() {
             set.read(index, &mut samples).map_err(failed)?;
             let count = samples.times.len() + samples.rollups.len();
@@ -148,7 +152,8 @@ impl Evaluator<'_> {
         }
         let grid = Grid { start_ms: first * step_ms, step_ms, len: len as usize };
         let mut table = self.table(vector, grid)?;
-        let (mut samples, _held) = (Samples::default(), self.budget.hold(grid.len * BYTES_PER_SAMPLE)?);
+        let mut samples = Samples::default();
+        let _held = self.budget.hold(grid.len * BYTES_PER_SAMPLE)?;
         for (labels, column) in table.drain() {
             self.budget.work(grid.len)?;
             grid.samples(&column, &mut samples);

@@ -74,8 +74,15 @@ pub struct Rollup {
 impl Rollup {
     /// The summary of one sample.
     pub fn of_sample(time: i64, value: f64) -> Rollup {
-        let (first, last, min, max, sum) = (value, value, value, value, value);
-        let (first_ms, last_ms, has_ended, is_estimated) = (time, time, false, false);
+        let first = value;
+        let last = value;
+        let min = value;
+        let max = value;
+        let sum = value;
+        let first_ms = time;
+        let last_ms = time;
+        let has_ended = false;
+        let is_estimated = false;
         Rollup {
             first_ms,
             last_ms,

@@ -21,7 +21,9 @@ pub fn parse_duration_ms(text: &str) -> Option<i64> {
     if text == "0" {
         return Some(0);
     }
-    let (mut rest, mut units, mut total) = (text, UNITS.iter(), 0_i64);
+    let mut rest = text;
+    let mut units = UNITS.iter();
+    let mut total = 0_i64;
     loop {
         let (count, unit);
         (count, rest) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);

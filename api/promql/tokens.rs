@@ -50,7 +50,10 @@ pub(crate) fn split(query: &str) -> Result<Vec<Token<'_>>> {
     if query.len() > BYTES_MAX {
         return bad(format!("the query is longer than {BYTES_MAX} bytes"));
     }
-    let (mut tokens, mut at, mut is_in_braces, mut is_in_brackets) = (Vec::new(), 0, false, false);
+    let mut tokens = Vec::new();
+    let mut at = 0;
+    let mut is_in_braces = false;
+    let mut is_in_brackets = false;
     while let Some(first) = query[at..].chars().next() {
         let rest = &query[at..];
         if first.is_ascii_whitespace() || first == '#' {
@@ -141,7 +144,9 @@ fn string(rest: &str, quote: u8) -> Result<(Kind, &str), String> {
 
 /// Bounds the depth of the tree without building it: between two parentheses, each operator may add a level.
 fn check_depth(query: &str, tokens: &[Token]) -> Result<()> {
-    let (mut outer, mut operators, mut inner) = (Vec::new(), 0, 0);
+    let mut outer = Vec::new();
+    let mut operators = 0;
+    let mut inner = 0;
     for token in tokens {
         if token.is_any(&["("]) {
             outer.push((token.at, operators, inner));

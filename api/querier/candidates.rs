@@ -124,7 +124,8 @@ impl Querier {
         visit: ValueVisitor<'_>,
     ) -> Result<(), StorageError> {
         // Many visits end with one of the first values.
-        let (mut after, mut wanted) = (None::<Arc<str>>, 4);
+        let mut after = None::<Arc<str>>;
+        let mut wanted = 4;
         loop {
             let from = after.as_deref().map_or(Bound::Included(from), Bound::Excluded);
             let some: Vec<_> = self.step(|state| {

@@ -54,7 +54,8 @@ mod tests {
     fn a_long_name_is_cut_at_a_character_and_stays_distinct() {
         let one = format!("{}a", "é".repeat(150));
         let two = format!("{}b", "é".repeat(150));
-        let (cut_one, cut_two) = (bounded(Cow::Borrowed(&one), 200), bounded(Cow::Borrowed(&two), 200));
+        let cut_one = bounded(Cow::Borrowed(&one), 200);
+        let cut_two = bounded(Cow::Borrowed(&two), 200);
         assert!(cut_one.len() <= 200 && cut_two.len() <= 200);
         assert_ne!(cut_one, cut_two);
         assert_eq!(cut_one, bounded(Cow::Borrowed(&one), 200));

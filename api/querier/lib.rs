@@ -87,8 +87,10 @@ impl Querier {
         cancelled: Arc<AtomicBool>,
         sees: impl Fn(&State, Owner<'_>) -> bool + Send + Sync + 'static,
     ) -> Querier {
-        let (earliest_ms, unmatched) = (AtomicI64::new(i64::MAX), OnceLock::new());
-        let (sees, lacks_rollups) = (Box::new(sees), AtomicBool::new(false));
+        let earliest_ms = AtomicI64::new(i64::MAX);
+        let unmatched = OnceLock::new();
+        let sees = Box::new(sees);
+        let lacks_rollups = AtomicBool::new(false);
         Querier { handle, sees, deadline, cancelled, earliest_ms, lacks_rollups, hidden: None, unmatched }
     }
 
@@ -110,7 +112,8 @@ impl Querier {
         if clusters.contains(&ClusterSelector::All) {
             return self;
         }
-        let (sees, clusters) = (self.sees, clusters.to_vec());
+        let sees = self.sees;
+        let clusters = clusters.to_vec();
         let is_within = move |owner: Owner<'_>| match owner {
             Owner::Rule(read) => read.iter().all(|it| clusters.contains(it)),
             _ => owner.cluster().is_some_and(|cluster| clusters.iter().any(|it| it.covers(cluster))),
@@ -169,7 +172,8 @@ impl Storage for Querier {
             return Ok(Box::new(unstored::Constant { labels, from_ms, to_ms }));
         }
         self.earliest_ms.fetch_min(from_ms, Ordering::Relaxed);
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut bytes = 0;
         Selection::new(self, matchers, from_ms, to_ms).visit_all(&mut |series| {
             let labels = Labels::new(series.labels());
             bytes += labels.packed().len();

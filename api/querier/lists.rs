@@ -52,8 +52,8 @@ impl Querier {
         max: usize,
         texts: &mut BTreeSet<String>,
     ) -> Result<(), StorageError> {
-        let (mut selection, mut list) =
-            (Selection::new(self, matchers, from_ms, to_ms), List { label, max, texts });
+        let mut selection = Selection::new(self, matchers, from_ms, to_ms);
+        let mut list = List { label, max, texts };
         if let Some(all) = self.unstored(matchers)? {
             return all.iter().try_for_each(|labels| list.add(labels.iter()));
         }

@@ -23,7 +23,8 @@ pub fn read(
     at: Timestamp,
     mut querier: impl FnMut() -> Querier,
 ) -> PolicyReadings {
-    let (mut results, mut unmatched) = (BTreeMap::new(), BTreeMap::new());
+    let mut results = BTreeMap::new();
+    let mut unmatched = BTreeMap::new();
     let cluster = &policy.cluster;
     for (purpose, expression) in policy.expressions() {
         let querier = querier().within(cluster);

@@ -49,7 +49,8 @@ impl<'a> Selected<'a> {
         to_ms: i64,
     ) -> Selected<'a> {
         let mut indexes = HashMap::with_capacity_and_hasher(found.len(), RandomState::default());
-        let (mut labels, mut parts) = (Vec::with_capacity(found.len()), Vec::with_capacity(found.len()));
+        let mut labels = Vec::with_capacity(found.len());
+        let mut parts = Vec::with_capacity(found.len());
         let mut namesakes: HashMap<usize, Vec<Part>, RandomState> = HashMap::default();
         for (own, part) in &found {
             let index = *indexes.entry(own).or_insert(labels.len());

@@ -38,8 +38,10 @@ fn convert(stored: &rscaler_series::Rollup, edges: Option<Edges>, width_ms: i64)
         let last_ms = if count > 1 { start + width_ms - 1 - half_gap } else { mean.first_ms };
         return Rollup { last_ms, min, max, sum, count, is_estimated: true, ..mean };
     };
-    let ((first_ms, first), (last_ms, last)) = (edges.first, edges.last);
-    let (increase, has_ended) = (edges.increase(), edges.has_ended);
+    let (first_ms, first) = edges.first;
+    let (last_ms, last) = edges.last;
+    let increase = edges.increase();
+    let has_ended = edges.has_ended;
     Rollup { first_ms, last_ms, first, last, min, max, sum, count, increase, has_ended, is_estimated: false }
 }
 

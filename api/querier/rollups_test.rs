@@ -39,7 +39,8 @@ struct Store {
 impl Store {
     /// Adds two days of a series. Its samples come a little late, each by another time.
     fn add(&mut self, metric: &str, le: &str, mut value: impl FnMut(i64) -> Option<f64>) {
-        let (mut target, mut set) = (String::new(), String::new());
+        let mut target = String::new();
+        let mut set = String::new();
         write_target(&mut [("job", "app")], &mut target);
         write_set(metric, &mut [("le", le)], &mut set);
         // A name without a label stands for a counter of an earlier release.
@@ -72,7 +73,8 @@ impl Store {
 
     /// The steps meet neither the samples nor the rollups.
     fn answer(&self, query: &str) -> Answer {
-        let (query, step) = (Query::parse(query).unwrap(), 17 * MINUTE + 1_234);
+        let query = Query::parse(query).unwrap();
+        let step = 17 * MINUTE + 1_234;
         query.range(self, START + 6 * HOUR, END - MINUTE, step, &Options::default()).unwrap()
     }
 
@@ -180,7 +182,8 @@ fn queries(window: &str) -> Vec<String> {
 
 /// Asserts that the queries over this window give nearly the same after samples are gone.
 fn assert_kept(window: &str, (raw_ms, five_minutes_ms): (i64, i64)) {
-    let (mut store, queries) = (generated(), queries(window));
+    let mut store = generated();
+    let queries = queries(window);
     let expected: Vec<_> = queries.iter().map(|query| store.points(query)).collect();
     store.keep(raw_ms, five_minutes_ms);
     let errors =

@@ -150,8 +150,10 @@ impl<'a> Selection<'a> {
         visit: Visitor<'_>,
     ) -> Result<ControlFlow<()>, StorageError> {
         // Many visits end with the first series.
-        let (mut next, mut steps) = (Some(SeriesId(0)), 1);
-        let (querier, mut ids) = (self.querier, Vec::new());
+        let mut next = Some(SeriesId(0));
+        let mut steps = 1;
+        let querier = self.querier;
+        let mut ids = Vec::new();
         while let Some(from) = next {
             let candidates: Vec<_> = querier.step(|state| {
                 next = state.series().postings().intersect(list, others, from, steps, &mut ids);
@@ -211,11 +213,13 @@ impl<'a> Selection<'a> {
 
     /// `None` if the place is hidden, is of another cluster, or has no owner any more.
     fn place(&self, state: &State, key: &SeriesKey) -> Option<Place> {
-        let (counter, stored) = (&*key.counter, key.parts().owner());
+        let counter = &*key.counter;
+        let stored = key.parts().owner();
         if !key.is_labelled() && (stored == Stored::None || self.hides_plain(state, counter)) {
             return None;
         }
-        let (node, cluster) = (stored.node().and_then(|node| Name::new(node).ok()), OnceCell::new());
+        let node = stored.node().and_then(|node| Name::new(node).ok());
+        let cluster = OnceCell::new();
         let owner = match stored {
             Stored::Node(_) => Owner::Node(node.as_ref()?, &state.node(node.as_ref()?)?.cluster),
             Stored::FormerNode(..) => Owner::Former(state.former_node(&key.node)?),

@@ -35,7 +35,8 @@ impl Querier {
         self.step(|state| {
             let failures = state.troubled_checks_after(only.as_ref(), None).take(FAILURES_MAX);
             let failures = failures.filter_map(|((node, counter), status)| {
-                let (cluster, (_, reason)) = (&state.node(node)?.cluster, status.failure.as_ref()?);
+                let cluster = &state.node(node)?.cluster;
+                let (_, reason) = status.failure.as_ref()?;
                 let place = [("node", node), ("cluster", cluster), ("job", counter)]
                     .map(|(name, it)| (name, it.as_str()));
                 let is_shown =

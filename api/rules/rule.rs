@@ -207,7 +207,8 @@ mod tests {
             labels,
             ..Definition::default()
         };
-        let (options, external_labels) = (&Options::default(), &BTreeMap::new());
+        let options = &Options::default();
+        let external_labels = &BTreeMap::new();
         Rule::new(definition)?
             .evaluate(&Context { storage: &storage, options, at_ms: 0, external_labels, external_url: "" }, 2)
     }

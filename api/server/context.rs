@@ -260,7 +260,8 @@ impl Context {
     /// The present time to the millisecond. The replicated clock moves in steps of up to a third of a second, so all
     /// events within a step would seem to happen at the same time.
     pub(crate) fn now_exactly(&self) -> Timestamp {
-        let (replicated, latest) = (self.now(), self.now_at_latest());
+        let replicated = self.now();
+        let latest = self.now_at_latest();
         if latest.since(replicated) <= STEP_MAX { latest } else { replicated }
     }
 

@@ -111,7 +111,8 @@ impl Metrics {
         );
         let objects = Family::default();
         registry.register("objects", "Configuration objects, by kind", objects.clone());
-        let (kept_bytes, kept_bytes_max) = (Family::default(), Family::default());
+        let kept_bytes = Family::default();
+        let kept_bytes_max = Family::default();
         registry.register(
             "kept_bytes",
             "Stored bytes of data that has a limit: configuration, runs, output, events, remembered requests",

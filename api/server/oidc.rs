@@ -62,7 +62,8 @@ impl Attempt<'_> {
         }
         let client = CoreClient::from_provider_metadata(description, self.client_id(), None);
         let client = client.set_redirect_uri(RedirectUrl::from_url(self.callback.clone()));
-        let (state, nonce) = (CsrfToken::new(self.derived("state")), Nonce::new(self.derived("nonce")));
+        let state = CsrfToken::new(self.derived("state"));
+        let nonce = Nonce::new(self.derived("nonce"));
         let request = client
             .authorize_url(CoreAuthenticationFlow::AuthorizationCode, || state, || nonce)
             .add_scopes(

@@ -76,7 +76,8 @@ impl Puts {
     fn take(&self) -> Vec<QueuedPuts> {
         let mut queue = self.queue.lock();
         let mut batch: Vec<QueuedPuts> = Vec::new();
-        let (mut puts, mut bytes) = (0, 0);
+        let mut puts = 0;
+        let mut bytes = 0;
         while let Some(next) = queue.waiting.front() {
             let fits = bytes < BATCH_BYTES && puts + next.puts.len() <= FilePut::PUTS_MAX;
             if batch.first().is_some_and(|first| first.origin != next.origin || !fits) {
@@ -155,7 +156,8 @@ mod tests {
         let handle = InMemoryEngine::start().await;
         let puts = Arc::new(Puts::default());
         let writes = (0..50).map(|number| {
-            let (puts, handle) = (Arc::clone(&puts), handle.clone());
+            let puts = Arc::clone(&puts);
+            let handle = handle.clone();
             async move {
                 // Two writes to each file, which must not exist yet: the second one is refused.
                 let write = put(&format!("file-{}", number / 2), "x", Expect::Absent);
@@ -175,10 +177,12 @@ mod tests {
 
     #[tokio::test]
     async fn batches_are_of_one_actor_and_bounded() {
-        let (puts, handle) = (Arc::new(Puts::default()), InMemoryEngine::start().await);
+        let puts = Arc::new(Puts::default());
+        let handle = InMemoryEngine::start().await;
         puts.queue.lock().under_way = true;
         let many = |actor: Actor, count: usize| {
-            let (puts, handle) = (Arc::clone(&puts), handle.clone());
+            let puts = Arc::clone(&puts);
+            let handle = handle.clone();
             let contents = (0..count).map(|n| put(&format!("f{n}"), "x", Expect::Any)).collect();
             tokio::spawn(async move { puts.put_all(&handle, actor.into(), contents).await })
         };

@@ -20,7 +20,8 @@ impl Query {
         let mut given = BTreeMap::new();
         for pair in text.split('&').filter(|pair| !pair.is_empty()) {
             let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let (key, value) = (unescape(key)?, unescape(value)?);
+            let key = unescape(key)?;
+            let value = unescape(value)?;
             if given.insert(key.clone(), value).is_some() {
                 return Err(Problem::malformed(format!("parameter `{key}` is given twice")));
             }

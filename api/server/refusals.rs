@@ -62,8 +62,8 @@ mod tests {
 
     #[test]
     fn many_refusals_of_one_client_are_few_records_and_hide_none_of_another() {
-        let (refused, user) =
-            (RefusedRequests::default(), |name| Actor::User(Name::new(name).unwrap()).into());
+        let refused = RefusedRequests::default();
+        let user = |name| Actor::User(Name::new(name).unwrap()).into();
         for number in 0..10_000 {
             refused.count(user("eve"), format!("GET /{}", number % 100));
         }

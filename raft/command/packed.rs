@@ -115,7 +115,8 @@ impl Readings {
 
 /// `None` if the readings exceed a limit.
 fn compress(mut readings: Readings) -> Option<Compressed> {
-    let (mut lengths, mut all) = (Vec::new(), Vec::new());
+    let mut lengths = Vec::new();
+    let mut all = Vec::new();
     for batch in readings.batches() {
         lengths.push(u32::try_from(batch.rows.len()).ok()?);
         all.append(&mut batch.rows);
@@ -141,7 +142,8 @@ fn decompress(Compressed { unpacked_bytes, bytes }: &Compressed) -> Result<Readi
     let Columns { without_rows: mut readings, lengths, rows } =
         rscaler_codec::decode_plain(&plain).map_err(|error| error.to_string())?;
     let all = rows::unpack_columns(&rows, SampleBatch::ROWS_MAX)?;
-    let (batches, mut rest) = (readings.batches(), all.as_slice());
+    let batches = readings.batches();
+    let mut rest = all.as_slice();
     if lengths.len() != batches.len()
         || lengths.iter().map(|length| u64::from(*length)).sum::<u64>() != all.len() as u64
     {
@@ -203,8 +205,8 @@ mod tests {
     fn series_and_times_of_a_fleet_take_next_to_no_room() {
         let values = |node: u32| (0..20).map(|n| f64::from((node * 20 + n).pow(2) % 9973) / 100.0).collect();
         let command = collected(&(0..100).map(values).collect::<Vec<_>>());
-        let (before, after) =
-            (rscaler_codec::size_plain(&command), rscaler_codec::size_plain(&command.packed()));
+        let before = rscaler_codec::size_plain(&command);
+        let after = rscaler_codec::size_plain(&command.packed());
         assert!(before > 2000 * 4 && after < 2000 * 5 / 2, "{before} and {after} bytes");
     }
 

@@ -155,7 +155,8 @@ mod tests {
             steps in prop::collection::vec((1i64..5, verdict()), 1..30), hold in 0u64..10,
         ) {
             let hold = Duration::from_millis(hold);
-            let (mut phase, mut now) = (Phase::Ok, 0);
+            let mut phase = Phase::Ok;
+            let mut now = 0;
             for (delta, verdict) in steps {
                 now += delta;
                 phase = advance(phase, verdict, Timestamp(now), Duration::ZERO, hold);
@@ -168,7 +169,9 @@ mod tests {
             steps in prop::collection::vec((1i64..5, verdict()), 1..40), hold in 1u64..10,
         ) {
             let span = Duration::from_millis(hold);
-            let (mut phase, mut now, mut began) = (Phase::Ok, 0, None);
+            let mut phase = Phase::Ok;
+            let mut now = 0;
+            let mut began = None;
             for (delta, verdict) in steps {
                 now += delta;
                 let before = phase;

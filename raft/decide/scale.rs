@@ -144,7 +144,8 @@ pub fn observe(situation: &Situation<'_>, before: &[Option<Load>]) -> Vec<Option
 /// Decides with the `loads` of [`observe`], as the peers of a feature level do. So entries of an older log still have the same result.
 pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16) -> Verdict {
     let Situation { policy, row, now, .. } = situation;
-    let (holding, is_careful) = (holding(situation), level >= level::SCALING);
+    let holding = holding(situation);
+    let is_careful = level >= level::SCALING;
     // Without nodes, a reading is one of the whole cluster. It must not count for nothing.
     let serving = situation.serving.max(is_careful.into());
     let of_rule = |at: usize| match load_of(situation, at, serving) {
@@ -282,7 +283,8 @@ impl Verdict {
 /// A step adds no nodes while those that were ordered are missing, unless they are overdue. And it keeps other rules from shrinking the cluster until a
 /// condition for fewer nodes is met on its measure: an empty queue does not show that the workers are idle.
 fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want]) {
-    let (rules, desired) = (&situation.policy.rules, situation.row.desired);
+    let rules = &situation.policy.rules;
+    let desired = situation.row.desired;
     let last = situation.row.decisions.back().map(|decision| situation.now.since(decision.at));
     let is_overdue = last.is_some_and(|passed| passed > situation.policy.warm_up + BOOT_MAX);
     let calm =
@@ -417,7 +419,8 @@ fn explain(situation: &Situation<'_>, reason: Reason) -> String {
         (Some(ScalingRule::Step { measure, op, threshold, .. }), Some(reading))
             if !op.holds(reading, *threshold) =>
         {
-            let (of, op) = (measure.aggregate.as_str(), op.as_str());
+            let of = measure.aggregate.as_str();
+            let op = op.as_str();
             format!(
                 "{of} of `{}` is {}, which is not {op} {threshold}",
                 measure.source.title(),
@@ -425,7 +428,8 @@ fn explain(situation: &Situation<'_>, reason: Reason) -> String {
             )
         }
         (Some(ScalingRule::Step { measure, op, threshold, hold, .. }), Some(reading)) => {
-            let (of, op) = (measure.aggregate.as_str(), op.as_str());
+            let of = measure.aggregate.as_str();
+            let op = op.as_str();
             let long = if hold.is_zero() { String::new() } else { format!(" for {}", seconds(*hold)) };
             format!(
                 "{of} of `{}` is {}, which is {op} {threshold}{long}",

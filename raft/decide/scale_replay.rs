@@ -116,7 +116,8 @@ impl Simulation {
         let loads =
             (0..now.readings.len()).filter_map(|at| scale::load_of(&situation, at, in_service.max(1)));
         let load = loads.fold(0.0, f64::max) - ROUNDING;
-        let (is_short, was_short) = (load > f64::from(in_service), load > f64::from(now.nodes));
+        let is_short = load > f64::from(in_service);
+        let was_short = load > f64::from(now.nodes);
         self.last = Some(Moment { at: now.at, real_nodes: now.nodes, is_short, was_short });
         self.loads = scale::observe(&situation, &self.loads);
         let verdict = scale::decide_with(&situation, &self.loads, level::FEATURE_LEVEL);
@@ -153,7 +154,8 @@ impl Simulation {
         self.set_bounds(rule);
         let Some(ScalingRule::Schedule { cron, desired, .. }) = self.policy.rules.get(rule) else { return };
         let (min, max) = scale::bounds(&self.policy, &self.row);
-        let (from, to) = (self.row.desired, desired.unwrap_or(self.row.desired).clamp(min, max));
+        let from = self.row.desired;
+        let to = desired.unwrap_or(self.row.desired).clamp(min, max);
         if from != to {
             let reason = format!("the schedule `{cron}` wants it");
             self.resize(ScalingDecision { at, from, to, reason, inputs: Vec::new(), dry_run: true });

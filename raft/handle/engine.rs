@@ -104,14 +104,16 @@ pub(crate) fn why_needed(members: &[Member], peer: PeerId) -> Option<String> {
         return None;
     }
     let others = || voters().filter(|member| member.peer != peer);
-    let (left, answering) = (others().count(), others().filter(|member| member.answers).count());
+    let left = others().count();
+    let answering = others().filter(|member| member.answers).count();
     if answering > left / 2 {
         return None;
     }
     if left == 0 {
         return Some(format!("peer {peer} is the only voter: without it nothing could be decided"));
     }
-    let (all, up) = (voters().count(), voters().filter(|member| member.answers).count());
+    let all = voters().count();
+    let up = voters().filter(|member| member.answers).count();
     if up <= all / 2 {
         return Some(format!(
             "only {up} of {all} voters answer, too few to change anything: start others again or, if they are gone for good, \

@@ -111,8 +111,8 @@ impl Handle {
         origin: impl Into<Origin>,
         command: Command,
     ) -> Result<Reply, SubmitError> {
-        let (deadline, proposal) =
-            (Instant::now() + timeout, Proposal { request: None, origin: origin.into(), command });
+        let deadline = Instant::now() + timeout;
+        let proposal = Proposal { request: None, origin: origin.into(), command };
         self.commit(proposal, &|payload| self.engine.propose_unhurried(payload, deadline)).await
     }
 

@@ -108,7 +108,8 @@ impl<'a> LabelsRef<'a> {
 
     /// Whether the text is what [`Labels::pack`] writes.
     pub fn is_well_formed(self) -> bool {
-        let (mut iter, mut last) = (self.iter(), "");
+        let mut iter = self.iter();
+        let mut last = "";
         while !iter.0.is_empty() {
             match iter.next() {
                 Some((name, value)) if name > last && !value.is_empty() => last = name,

@@ -117,7 +117,9 @@ pub fn any_of(patterns: &[impl AsRef<str>]) -> Result<Regex, BadPattern> {
 
 /// Rewrites what Go and the crate `regex` read differently.
 fn translate(pattern: &str) -> Result<String, &'static str> {
-    let (mut rest, mut out, mut depth) = (pattern, String::new(), 0_usize);
+    let mut rest = pattern;
+    let mut out = String::new();
+    let mut depth = 0_usize;
     while let Some(first) = take_char(&mut rest) {
         match first {
             '\\' if take(&mut rest, "Q") => {

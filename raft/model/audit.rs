@@ -54,7 +54,8 @@ impl ChainedFields<'_> {
     /// The SHA-256 of the fields as text, in their order, with a line break between them.
     pub fn hash(&self) -> ChainHash {
         let ChainedFields { number, previous, details, at, actor, address, token, message } = self;
-        let (previous, details) = (hex::encode(previous), hex::encode(details));
+        let previous = hex::encode(previous);
+        let details = hex::encode(details);
         sha256(&[format!("{number}\n{previous}\n{details}\n{at}\n{actor}\n{address}\n{token}\n{message}")
             .as_bytes()])
     }
@@ -63,7 +64,8 @@ impl ChainedFields<'_> {
 impl Link {
     /// The link of the event that follows this one.
     pub fn next(&self, event: &Event) -> Link {
-        let (number, previous) = (self.number + 1, self.hash);
+        let number = self.number + 1;
+        let previous = self.hash;
         let details = rscaler_codec::fingerprint(&(event.id, &event.kind, &event.revision));
         let fields = ChainedFields {
             number,

@@ -228,7 +228,8 @@ impl Notification {
 
     /// One line that says the most important.
     pub fn title(&self) -> String {
-        let ((kind, name), place) = (&self.source, self.firing.place());
+        let (kind, name) = &self.source;
+        let place = self.firing.place();
         match (self.status, self.occasion) {
             (Status::Waiting, _) if self.failures == 1 => {
                 format!("A run of {kind} {name} waits for approval")

@@ -249,7 +249,8 @@ mod tests {
             of_cluster in prop::collection::btree_map("[ab]", "[xy]", 0..3),
             of_node in prop::collection::btree_map("[ab]", "[xy]", 0..3),
         ) {
-            let (grant, cluster) = (grant(&[], &selector), Place::default().labelled(&of_cluster));
+            let grant = grant(&[], &selector);
+            let cluster = Place::default().labelled(&of_cluster);
             prop_assert!(!grant.covers(&cluster) || grant.covers(&cluster.labelled(&of_node)));
         }
     }

@@ -109,7 +109,8 @@ impl PeerClocks {
 
     /// How many ms the clock of `peer` is ahead of the agreed time, negative if it is behind; `None` if it agrees.
     pub fn error_of(&self, peer: PeerId) -> Option<i64> {
-        let (clock, agreed) = (self.peers.get(&peer).filter(|clock| clock.is_wrong)?, self.agreed?);
+        let clock = self.peers.get(&peer).filter(|clock| clock.is_wrong)?;
+        let agreed = self.agreed?;
         // The clock may be right again, although `is_wrong` is not updated yet.
         (!are_near(agreed, clock.offset)).then(|| clock.offset.saturating_sub(agreed))
     }
@@ -276,8 +277,10 @@ mod tests {
 
     #[test]
     fn what_is_stored_expires_by_a_jump_only_after_a_week() {
-        let (second, day) = (Duration::from_secs(1), Duration::from_secs(86_400));
-        let (before, jumped) = (Timestamp(BEGIN_MS), Timestamp(BEGIN_MS + 40 * DAY_MS));
+        let second = Duration::from_secs(1);
+        let day = Duration::from_secs(86_400);
+        let before = Timestamp(BEGIN_MS);
+        let jumped = Timestamp(BEGIN_MS + 40 * DAY_MS);
         assert_eq!(expiry(Timestamp(0), before, second, second), before, "the first tick");
         assert_eq!(expiry(before, jumped, second, day), before + second * 2);
         assert_eq!(expiry(before, jumped, second, day * 7), jumped);
@@ -296,7 +299,8 @@ mod tests {
             let wrong = &wrong[..wrong.len().min(right.len() - 1)];
             let mut all: Vec<i64> = right.iter().chain(wrong).copied().collect();
             let agreed = majority(all.clone(), all.len()).unwrap();
-            let (least, most) = (right.iter().min().unwrap(), right.iter().max().unwrap());
+            let least = right.iter().min().unwrap();
+            let most = right.iter().max().unwrap();
             prop_assert!((*least..=*most).contains(&agreed), "{agreed} of {all:?}");
             let count = all.len();
             for (one, other) in swaps {

@@ -141,7 +141,8 @@ impl Peer {
         Box::pin(async move {
             let setup = PeerSetup::new(config)?;
             setup.refuse_used().await?;
-            let (control_plane, peer) = (ControlPlaneId::generate()?, PeerId(1));
+            let control_plane = ControlPlaneId::generate()?;
+            let peer = PeerId(1);
             let data = &setup.data;
             data.save_keyring(&Keyring::generate()?)?;
             data.save_private_key(&certificate::generate_key()?)?;

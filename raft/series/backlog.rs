@@ -89,7 +89,8 @@ impl SeriesStore {
     pub fn push_late(&mut self, at: At, id: SeriesId, late: impl Iterator<Item = (i64, f64)>) -> usize {
         let is_held = self.has_room_for_backlogs() && self.backlogs.holds(at, self.dictionary.entry(id));
         let Some(series) = self.series(id).filter(|_| is_held) else { return 0 };
-        let (head, usual) = (&series.head, series.seals_at(id, &self.rules).0);
+        let head = &series.head;
+        let usual = series.seals_at(id, &self.rules).0;
         let room = ((usual + SAMPLES_MAX - 1).saturating_sub(head.count()) as usize)
             .min(BYTES_MAX.saturating_sub(head.stream().len()) / SAMPLE_BYTES);
         let mut before =
@@ -218,7 +219,8 @@ mod tests {
 
     #[test]
     fn late_samples_that_are_added_together_give_what_each_alone_would() {
-        let ((mut together, ids), (mut alone, _)) = (catching_up(1), catching_up(1));
+        let (mut together, ids) = catching_up(1);
+        let (mut alone, _) = catching_up(1);
         let at = |back: i64| (NOW.now_ms - back * 1000, -0.0);
         let late: Vec<_> = (95..200).rev().map(at).collect();
         for (t_ms, value) in (0..100).rev().map(at) {
@@ -233,7 +235,8 @@ mod tests {
 
     #[test]
     fn a_sample_that_the_next_one_has_overtaken_is_taken_whenever_that_happens() {
-        let (mut target, mut set) = (String::new(), String::new());
+        let mut target = String::new();
+        let mut set = String::new();
         crate::labelled::write_target(&mut [], &mut target);
         crate::labelled::write_set("queue", &mut [], &mut set);
         let mut store = restarted(SeriesStore::new());
@@ -249,7 +252,8 @@ mod tests {
     #[test]
     fn the_largest_heads_fit_into_rows_and_blocks() {
         let (mut store, ids) = catching_up(4);
-        let (mut random, mut t_ms) = (1u64, NOW.now_ms - SPAN_MAX_MS);
+        let mut random = 1u64;
+        let mut t_ms = NOW.now_ms - SPAN_MAX_MS;
         while store.takes_from(ids[0]) < 0 {
             random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             t_ms += 1 + (random >> 20) as i64 % 40_000;

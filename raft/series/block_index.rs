@@ -87,14 +87,18 @@ impl BlockIndex {
 
     /// The blocks of a resolution, the oldest first.
     pub(super) fn of(&self, resolution: Resolution) -> impl Iterator<Item = Stored> + '_ {
-        let (mut rest, mut numbers, mut end) = (self.open(resolution).1, [0; 6], 0_i64);
+        let mut rest = self.open(resolution).1;
+        let mut numbers = [0; 6];
+        let mut end = 0_i64;
         std::iter::from_fn(move || {
             deltas::take(&mut rest, &mut numbers)?;
             let digest = u32::from_le_bytes(rest.split_off(..4)?.try_into().ok()?);
             let [gap, span, sealed_at, count, bytes, tier] = numbers;
             let start = end.wrapping_add(gap);
             end = start.wrapping_add(span);
-            let (count, bytes, tier) = (count as u16, bytes as u16, tier as u8);
+            let count = count as u16;
+            let bytes = bytes as u16;
+            let tier = tier as u8;
             Some(Stored { start, end, sealed_at: sealed_at as u64, digest, count, bytes, tier })
         })
     }
@@ -118,7 +122,8 @@ impl BlockIndex {
         let mut blocks = Vec::with_capacity(self.summary(resolution).blocks + 1);
         blocks.extend(self.of(resolution));
         let result = change(&mut blocks);
-        let (new, mut old) = (encode(&blocks), Reader::new(&self.lists));
+        let new = encode(&blocks);
+        let mut old = Reader::new(&self.lists);
         let mut all = Vec::with_capacity(self.lists.len() + new.len() + 8);
         for other in Resolution::ALL {
             let list = old.bytes().unwrap_or_default();
@@ -137,11 +142,14 @@ impl BlockIndex {
 
 fn encode(blocks: &[Stored]) -> Vec<u8> {
     let Some(last) = blocks.last() else { return Vec::new() };
-    let (mut out, mut before, mut end) = (Vec::with_capacity(blocks.len() * 16 + 32), [0; 6], 0);
+    let mut out = Vec::with_capacity(blocks.len() * 16 + 32);
+    let mut before = [0; 6];
+    let mut end = 0;
     let bytes = blocks.iter().map(|block| i64::from(block.bytes)).sum();
     deltas::put(&mut out, &[0; 3], &[blocks.len() as i64, bytes, last.end]);
     for block in blocks {
-        let (gap, span) = (block.start.wrapping_sub(end), block.end.wrapping_sub(block.start));
+        let gap = block.start.wrapping_sub(end);
+        let span = block.end.wrapping_sub(block.start);
         let numbers =
             [gap, span, block.sealed_at as i64, block.count.into(), block.bytes.into(), block.tier.into()];
         deltas::put(&mut out, &before, &numbers);
@@ -162,7 +170,8 @@ mod tests {
         fn each_list_comes_back_whatever_the_others_are(
             changes in prop::collection::vec((0..3_usize, prop::collection::vec(any::<(i64, i64, u64, u32, u16, u16, u8)>(), 0..6)), 0..6),
         ) {
-            let (mut index, mut expected) = (BlockIndex::default(), [Vec::new(), Vec::new(), Vec::new()]);
+            let mut index = BlockIndex::default();
+            let mut expected = [Vec::new(), Vec::new(), Vec::new()];
             for (at, blocks) in changes {
                 let block = |(start, end, sealed_at, digest, count, bytes, tier)| Stored { start, end, sealed_at, digest, count, bytes, tier };
                 expected[at] = blocks.into_iter().map(block).collect();

@@ -294,8 +294,9 @@ impl Dictionary {
             return;
         };
         entry.is_counted = is_counted;
-        let (key, client, change) =
-            (Arc::clone(&entry.key), entry.client.clone(), if is_counted { 1 } else { -1 });
+        let key = Arc::clone(&entry.key);
+        let client = entry.client.clone();
+        let change = if is_counted { 1 } else { -1 };
         let count = |count: &mut usize| *count = count.saturating_add_signed(change);
         count(&mut self.counted);
         if let Some(of_counter) = self.by_counter.get_mut(&key.counter) {

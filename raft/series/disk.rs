@@ -64,7 +64,8 @@ impl DiskUse {
     /// only as a whole, and the open samples of present nodes not at all: if those alone take more, it is the time after the last block. `None` if
     /// everything fits, or if there are no blocks.
     pub fn cut_to(&self, bytes_max: u64) -> Option<i64> {
-        let (mut left, mut cut) = (self.bytes, None);
+        let mut left = self.bytes;
+        let mut cut = None;
         for (age, bytes) in self.by_age.iter().enumerate().rev().filter(|(_, bytes)| **bytes > 0) {
             if left <= bytes_max {
                 break;

@@ -236,7 +236,8 @@ impl SeriesStore {
                 rolls_up,
                 has_edges: self.rolls_up_all,
             };
-            let (blocks, fan) = (&blocks[..ready], &self.fan(resolution));
+            let blocks = &blocks[..ready];
+            let fan = &self.fan(resolution);
             if resolution == Resolution::Raw && !self.rolls_up(id) {
                 // Without rollups, only the tier tells which blocks were merged.
                 let fresh = &blocks[blocks.iter().rposition(|block| block.tier > 0).map_or(0, |at| at + 1)..];
@@ -280,7 +281,8 @@ fn within_entries(blocks: &[Stored]) -> usize {
 /// How many of the oldest `blocks` are to be merged into one. `None` if one more block could still be added.
 fn full_run(blocks: &[Stored], fan: &Fan) -> Option<usize> {
     let first = blocks.first()?;
-    let (mut entries, mut bytes) = (0, 0);
+    let mut entries = 0;
+    let mut bytes = 0;
     for (at, block) in blocks.iter().enumerate() {
         entries += u32::from(block.count);
         bytes += u32::from(block.bytes);

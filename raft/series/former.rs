@@ -139,7 +139,8 @@ impl SeriesStore {
         while max > 0
             && let Some((node, all)) = self.leaving.first_key_value()
         {
-            let (node, Leaving { number, below }) = (Arc::clone(node), all[0]);
+            let node = Arc::clone(node);
+            let Leaving { number, below } = all[0];
             let ids: Vec<_> = self.dictionary.of_node(&node).take_while(|id| *id < below).take(max).collect();
             ids.iter().for_each(|id| self.rename_former(*id));
             if ids.len() == max {

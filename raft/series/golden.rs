@@ -13,7 +13,8 @@ const START: i64 = 1_700_000_000_000;
 /// decode these to the same contents.
 fn content(id: BlockId, bytes: &[u8]) -> Result<Vec<u8>, String> {
     let opened = open(id, bytes).map_err(|error| error.to_string())?;
-    let (mut samples, mut rollups) = (Samples::default(), Vec::new());
+    let mut samples = Samples::default();
+    let mut rollups = Vec::new();
     match id.resolution {
         Resolution::Raw => decode_samples(&opened, &mut Vec::new(), &mut samples),
         _ => decode_rollups(&opened, &mut rollups),

@@ -38,7 +38,8 @@ impl Packed {
     }
 
     pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Bad> {
-        let (base, count) = (reader.signed()?, reader.at_most(super::BLOCK_SAMPLES_MAX)? as u32);
+        let base = reader.signed()?;
+        let count = reader.at_most(super::BLOCK_SAMPLES_MAX)? as u32;
         Ok(Self { base, count, bytes: reader.bytes()?.to_vec() })
     }
 }
@@ -171,8 +172,11 @@ impl Head {
 
     /// The times and the values of the waiting samples, and their number.
     fn waiting(&self) -> ([i64; CHUNK], [f64; CHUNK], usize) {
-        let (mut times, mut values, count) = ([0; CHUNK], [0.0; CHUNK], usize::from(self.waiting));
-        let (mut last, mut reader) = (Waiting::default(), Reader::new(&self.bytes[self.stream_bytes..]));
+        let mut times = [0; CHUNK];
+        let mut values = [0.0; CHUNK];
+        let count = usize::from(self.waiting);
+        let mut last = Waiting::default();
+        let mut reader = Reader::new(&self.bytes[self.stream_bytes..]);
         for (time, value) in times.iter_mut().zip(&mut values).take(count) {
             let (after, read) = last.take(&mut reader).unwrap_or_default();
             (*time, *value) = (self.base + i64::from(after), read);

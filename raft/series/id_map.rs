@@ -96,7 +96,8 @@ mod tests {
     proptest! {
         #[test]
         fn it_behaves_like_a_b_tree(steps in prop::collection::vec((0..200_u32, any::<Option<u8>>()), 0..200)) {
-            let (mut map, mut tree) = (IdMap::default(), BTreeMap::new());
+            let mut map = IdMap::default();
+            let mut tree = BTreeMap::new();
             for (id, value) in steps.into_iter().map(|(id, value)| (SeriesId(id), value)) {
                 prop_assert_eq!((map.get(id), map.len()), (tree.get(&id), tree.len()));
                 match value {

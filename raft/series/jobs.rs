@@ -113,7 +113,8 @@ impl Job {
 
 /// Reads the samples of raw blocks, which must be ordered by time.
 fn read_samples(inputs: &[BlockMeta], source: &dyn BlockSource) -> Result<Samples, Error> {
-    let (mut samples, mut scratch) = (Samples::default(), Vec::new());
+    let mut samples = Samples::default();
+    let mut scratch = Vec::new();
     for input in inputs {
         let bytes = source.get(&input.id)?.ok_or(Error::Gone(input.id))?;
         let opened = open(input.id, &bytes)?;
@@ -179,7 +180,8 @@ impl Rollups {
 }
 
 fn read_rollups(inputs: &[BlockMeta], source: &dyn BlockSource) -> Result<Rollups, Error> {
-    let (mut rollups, mut end) = (Rollups::without_edges(Vec::new()), i64::MIN);
+    let mut rollups = Rollups::without_edges(Vec::new());
+    let mut end = i64::MIN;
     for input in inputs {
         let bytes = source.get(&input.id)?.ok_or(Error::Gone(input.id))?;
         let opened = open(input.id, &bytes)?;

@@ -190,7 +190,8 @@ impl<'a> KeyRef<'a> {
     /// The name of the metric and all labels but the `node` and `cluster` of the owner, in no order.
     #[inline]
     pub fn labels(self) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let (jvm, instance) = (self.jvm.unwrap_or_default(), self.instance.unwrap_or_default());
+        let jvm = self.jvm.unwrap_or_default();
+        let instance = self.instance.unwrap_or_default();
         let none = LabelsRef::of_packed("");
         let ([metric, jvm, instance], packed) = match (self.target(), self.pushed_labels()) {
             (Some(target), _) => {
@@ -249,7 +250,8 @@ mod tests {
 
     #[test]
     fn each_form_of_key_has_a_metric_and_labels() {
-        let (mut target, mut set) = (String::new(), String::new());
+        let mut target = String::new();
+        let mut set = String::new();
         write_target(&mut [("job", "linux")], &mut target);
         write_set("cpu", &mut [("mode", "idle")], &mut set);
         let pushed = write_instance(&Labels::new([("shop", "a\"b"), ("instance", "x")]));

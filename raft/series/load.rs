@@ -88,7 +88,8 @@ impl SeriesStore {
         let groups_max = self.dictionary.next().div_ceil(GROUP as u32);
         let mut sealing = Vec::new();
         let mut previous = None;
-        let (mut rows, mut heads) = (rows.into_iter().peekable(), BTreeMap::new());
+        let mut rows = rows.into_iter().peekable();
+        let mut heads = BTreeMap::new();
         while let Some(((group, row), payload)) = rows.next() {
             let corrupt = |why| Error::corrupt(format_args!("row {row} of the heads of group {group}"), why);
             if group >= groups_max {
@@ -144,7 +145,8 @@ impl SeriesStore {
     }
 
     fn load_blocks(&mut self, blocks: impl IntoIterator<Item = BlockMeta>, applied: u64) {
-        let (mut blocks, mut of_series) = (blocks.into_iter().peekable(), Vec::new());
+        let mut blocks = blocks.into_iter().peekable();
+        let mut of_series = Vec::new();
         while let Some(meta) = blocks.next() {
             if meta.sealed_at > applied {
                 self.ahead.push((meta.sealed_at, meta.id));
@@ -215,7 +217,8 @@ impl Group {
     ) -> Result<(), Bad> {
         let mut reader = Reader::new(payload);
         while !reader.is_empty() {
-            let (slot, flags) = (reader.u8()?, reader.u8()?);
+            let slot = reader.u8()?;
+            let flags = reader.u8()?;
             let id = SeriesId(number.wrapping_mul(GROUP as u32) + u32::from(slot));
             let Some(place) = self.slots.get_mut(usize::from(slot)) else {
                 return Err(Bad("it names a slot that no group has"));
@@ -236,7 +239,9 @@ impl Group {
 
 impl Sealed {
     fn read(series: SeriesId, reader: &mut Reader<'_>) -> Result<Self, Bad> {
-        let (end, sealed_at, digest) = (reader.signed()?, reader.varint()?, reader.u32()?);
+        let end = reader.signed()?;
+        let sealed_at = reader.varint()?;
+        let digest = reader.u32()?;
         let packed = Packed::read(reader)?;
         let id = BlockId { resolution: Resolution::Raw, tier: 0, series, start: packed.base };
         Ok(Self { id, end, sealed_at, digest, packed })
@@ -275,7 +280,8 @@ impl Series {
 /// Reads the key of a series, and the client that pushes it.
 fn read_key<'a>(reader: &mut Reader<'a>) -> Result<(KeyRef<'a>, Option<&'a str>), Bad> {
     let flags = reader.u8()?;
-    let (counter, node) = (reader.str()?, reader.str()?);
+    let counter = reader.str()?;
+    let node = reader.str()?;
     let jvm = if flags & 1 != 0 { Some(reader.str()?) } else { None };
     let instance = if flags & 2 != 0 { Some(reader.str()?) } else { None };
     let client = if flags & 4 != 0 { Some(reader.str()?) } else { None };

@@ -328,7 +328,9 @@ fn check(peer: &Peer, model: &Model, reference: &Peer) {
 
 /// Runs `ops` on a peer that runs jobs, writes checkpoints and crashes, and on a reference peer that only applies commands.
 fn play(ops: Vec<Op>) -> (Peer, Model, Peer) {
-    let (mut peer, mut reference, mut model) = (Peer::new(), Peer::new(), Model::default());
+    let mut peer = Peer::new();
+    let mut reference = Peer::new();
+    let mut model = Model::default();
     let mut log = Vec::new();
     for op in ops {
         match op {
@@ -405,7 +407,8 @@ proptest! {
         arrived in prop_oneof![Just(u64::MAX), any::<u64>()],
         only_overlap: bool,
     ) {
-        let (mut peers, mut model) = ([Peer::new(), Peer::new(), Peer::new()], Model { now: START, ..Model::default() });
+        let mut peers = [Peer::new(), Peer::new(), Peer::new()];
+        let mut model = Model { now: START, ..Model::default() };
         for (hours, work) in turns {
             let times = (1..=hours * 15).map(|n| model.now + n * 240_000);
             let samples: Vec<_> = times.map(|t| (0, t, (t / 60_000 % 97) as f64)).collect();
@@ -442,7 +445,8 @@ proptest! {
             }
             // A rollup hides all finer data before it. So there is a gap if the one before it is missing, or was replaced by a shorter one.
             for (kept, step) in [(5 * DAY, 300_000), (15 * DAY, HOUR)] {
-                let (from, to) = (up(model.now - kept, HOUR), up(model.now + 1, HOUR));
+                let from = up(model.now - kept, HOUR);
+                let to = up(model.now + 1, HOUR);
                 let steps = model.steps(0, from, to, step);
                 for (at, count) in peer.query(0, from, to, Some(step), Agg::Count) {
                     assert!(count as usize <= steps[&at].len(), "{count} samples at {at}, by {step}");
@@ -518,7 +522,8 @@ fn a_month_of_a_series_ends_in_few_blocks_and_few_rows() {
 #[test]
 fn a_counter_has_its_rate_also_where_only_rollups_are_left() {
     let mut peer = Peer::new();
-    let (every, hours) = (60_000, 12 * 24);
+    let every = 60_000;
+    let hours = 12 * 24;
     let mut t = START;
     for _ in 0..hours {
         let minutes = (1..=60).map(|minute| t + minute * every);
@@ -564,7 +569,9 @@ fn a_series_that_falls_silent_is_sealed_rolled_up_and_at_last_gone() {
             seen.push(kinds);
         }
     }
-    let (raw, minutes, hour) = (Resolution::Raw, Resolution::FiveMinutes, Resolution::Hour);
+    let raw = Resolution::Raw;
+    let minutes = Resolution::FiveMinutes;
+    let hour = Resolution::Hour;
     assert_eq!(
         seen,
         [vec![], vec![raw], vec![raw, minutes], vec![minutes], vec![minutes, hour], vec![hour], vec![]]

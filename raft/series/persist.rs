@@ -91,7 +91,8 @@ impl SeriesStore {
     /// the peer if that fails. Takes about 100 ns for each changed series; the values are computed later, by
     /// [`RowChange::value`].
     pub fn drain(&mut self) -> Drain {
-        let (mut deletions, mut rows) = (self.begin_drain(), Vec::new());
+        let mut deletions = self.begin_drain();
+        let mut rows = Vec::new();
         while self.read_drain(usize::MAX, &mut rows) > 0 {}
         deletions.append(&mut self.take_not_made_again());
         Drain { rows, deletions }
@@ -244,8 +245,8 @@ mod tests {
 
     #[test]
     fn a_block_from_before_the_start_is_not_deleted_while_or_after_it_is_made_again() {
-        let (mut store, key) =
-            (SeriesStore::new(), KeyRef { counter: "load", node: "web01", jvm: None, instance: None });
+        let mut store = SeriesStore::new();
+        let key = KeyRef { counter: "load", node: "web01", jvm: None, instance: None };
         let series = store.intern(At { index: 1, now_ms: 0 }, key).expect("there is room");
         let [again, never] =
             [0, 9].map(|start| BlockId { resolution: Resolution::Raw, tier: 1, series, start });

@@ -145,7 +145,8 @@ impl SeriesStore {
             self.groups.resize_with(at + 1, || None);
         }
         self.keep_for_views(at);
-        let (drain, hashes) = (self.views.drain, self.views.hashes);
+        let drain = self.views.drain;
+        let hashes = self.views.hashes;
         let new = || Box::new(Group { drain, hashes, ..Group::new() });
         let group = self.groups[at].get_or_insert_with(new);
         (group.changed, group.unhashed) = (true, true);
@@ -330,7 +331,8 @@ impl SeriesStore {
         };
         (*changed.0, *changed.1, series.changed) = (true, true, true);
         let is_held = || has_room && backlogs.holds(at, dictionary.entry(id));
-        let (is_verbatim, usual) = (series.is_labelled || is_marker, series.seals_at(id, &self.rules));
+        let is_verbatim = series.is_labelled || is_marker;
+        let usual = series.seals_at(id, &self.rules);
         // Turns negative zero into zero, because it can't be stored as an integer.
         let value = if is_verbatim { value } else { value + 0.0 };
         let added = if value.is_nan() && !is_verbatim {

@@ -407,10 +407,12 @@ proptest! {
         let mut rows = std::collections::BTreeMap::new();
         let mut events = events.iter().cycle().take(events.len() * 2);
         for (count, at_once) in pauses {
-            let (digest, index) = (driver.state.digest(), driver.index);
+            let digest = driver.state.digest();
+            let index = driver.index;
             let mut to_disk = driver.state.view_for_checkpoint();
             let mut to_digest = driver.state.view_for_digest().unwrap();
-            let (mut writes, mut digests) = (true, true);
+            let mut writes = true;
+            let mut digests = true;
             while writes || digests {
                 events.by_ref().take(count).for_each(|event| happen(&mut driver, event));
                 writes = writes && driver.state.read_view(&mut to_disk, at_once).unwrap();

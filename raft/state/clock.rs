@@ -110,7 +110,8 @@ impl State {
     pub(super) fn set_wall(&mut self, wall: Timestamp) {
         let before = std::mem::replace(&mut self.globals.clock.wall, wall);
         self.globals_changed.set();
-        let (skipped, ahead) = (wall.since(before), before.since(wall));
+        let skipped = wall.since(before);
+        let ahead = before.since(wall);
         if skipped > PAUSE || ahead > Duration::ZERO {
             self.globals.resumed = wall;
             self.globals.jumped_at = self.globals.clock.elapsed;

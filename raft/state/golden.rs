@@ -379,7 +379,8 @@ pub(crate) fn family() -> Vec<Entry> {
         all.push(row(&format!("alarm-{at}"), prefix::ALARMS, (name("hot"), node), alarm));
     }
     for (at, kind) in rscaler_model::testing::event_kinds().into_iter().enumerate() {
-        let (id, message) = (EventId(at as u64), "words".to_string());
+        let id = EventId(at as u64);
+        let message = "words".to_string();
         let event = Event {
             id,
             at: Timestamp(6),
@@ -464,7 +465,8 @@ pub(crate) fn family() -> Vec<Entry> {
         run: Some(RunId(7)),
     };
     all.push(row("schedule", prefix::SCHEDULES, name("nightly"), progress));
-    let (detail, changes) = (rscaler_model::testing::notification().details.remove(0), vec![Elapsed(3)]);
+    let detail = rscaler_model::testing::notification().details.remove(0);
+    let changes = vec![Elapsed(3)];
     for (at, phase) in alert_phases().into_iter().enumerate() {
         let alert = AlertRow {
             detail: detail.clone(),
@@ -597,7 +599,8 @@ pub(crate) fn family() -> Vec<Entry> {
     let limits = KeepLimits::of(&rscaler_model::testing::plane_settings());
     let deletion_delay = Some(DeletionDelay { limits, left: std::time::Duration::from_secs(60) });
     all.push(entry("globals-with-deletion-delay", &Globals { deletion_delay, ..globals() }));
-    let (backup_downloaded, saved_key) = (Some(Timestamp(7)), Some(2));
+    let backup_downloaded = Some(Timestamp(7));
+    let saved_key = Some(2);
     let of_backups = Globals { backup_downloaded, saved_key, is_paused: true, ..globals() };
     all.push(entry("globals-with-backups", &of_backups));
     let services_since = Some(Timestamp(8));

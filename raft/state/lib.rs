@@ -344,7 +344,8 @@ impl State {
         for table in self.tables() {
             table.each(&mut |key, row| rows.push(RowChange { key, value: value(row) }));
         }
-        let (series, samples) = (self.series.hashes().collect(), self.series.global_hash());
+        let series = self.series.hashes().collect();
+        let samples = self.series.global_hash();
         let mut digest = StateDigest::default();
         digest.absorb(Undigested { rows, series, samples });
         digest.finish()

@@ -70,7 +70,8 @@ impl Workload<'_> {
         let actor = if is_of_people { Actor::User(name("ada")) } else { Actor::System };
         let proposal = Proposal { request: None, origin: actor.into(), command };
         self.driver.index += 1;
-        let (index, state) = (self.driver.index, &mut self.driver.state);
+        let index = self.driver.index;
+        let state = &mut self.driver.state;
         let mut outcome = None;
         (self.measure)(what, &proposal.command, &mut || outcome = Some(state.apply(index, &proposal)));
         state.take_notices();
@@ -88,7 +89,8 @@ impl Workload<'_> {
             self.driver.evaluation("rule", &rows.iter().map(|it| (it.as_str(), 1.0)).collect::<Vec<_>>());
         self.apply("many alerts begin", Command::Evaluated(vec![evaluation])).unwrap();
         self.configure("that trigger is deleted", vec![delete(Kind::Trigger, "rule")]);
-        let (from, to) = (rscaler_model::Timestamp(1), rscaler_model::Timestamp(2));
+        let from = rscaler_model::Timestamp(1);
+        let to = rscaler_model::Timestamp(2);
         self.apply(
             "a window is planned",
             Command::PlanWindow { window: name("none"), version: (1, 1), from, to },
@@ -277,8 +279,9 @@ impl Workload<'_> {
         let tasks = held().count();
         let piece = OutputChunk { attempt: 1, stream: Stream::Stdout, bytes: b"x"[..].into() };
         let output = Progress::Output { chunks: vec![piece; 5_400 / tasks], missed_bytes: 0 };
-        let (begun, output, ended) =
-            (report(Progress::Started), report(output), report(finished(EndingResult::Failed)));
+        let begun = report(Progress::Started);
+        let output = report(output);
+        let ended = report(finished(EndingResult::Failed));
         self.apply("tasks begin", begun).unwrap();
         // Each piece takes more than 100 bytes, so the last ones exceed the budget.
         for _ in 0..limits::OUTPUT_BYTES / (5_000 * 100) {
@@ -302,7 +305,8 @@ impl Workload<'_> {
         }
         self.apply("a run on all nodes is tried again", retry(run)).unwrap();
         self.settle("a run on all nodes is tried again");
-        let (trigger, node) = (name(&self.counter(0)), Some(name(&self.node(0))));
+        let trigger = name(&self.counter(0));
+        let node = Some(name(&self.node(0)));
         // It has sent no message.
         self.apply(
             "a trigger is acknowledged",
@@ -416,7 +420,8 @@ impl Workload<'_> {
         self.put_policy();
         let state = &self.driver.state;
         let meta = &state.object(Kind::ScalingPolicy, &name("web")).unwrap().meta;
-        let (version, at) = ((meta.uid, meta.version), state.clock().wall);
+        let version = (meta.uid, meta.version);
+        let at = state.clock().wall;
         let (results, unmatched) = Default::default();
         let readings =
             rscaler_command::PolicyReadings { cluster: name("web"), version, at, results, unmatched };
@@ -430,7 +435,8 @@ impl Workload<'_> {
     fn scale(&mut self) {
         self.put_policy();
         let nodes = self.fleet.nodes as u32;
-        let (cluster, wall) = (name("web"), self.driver.state.clock().wall);
+        let cluster = name("web");
+        let wall = self.driver.state.clock().wall;
         let version = self.driver.state.object(Kind::ScalingPolicy, &cluster).unwrap().meta.version;
         let at = Timestamp(wall.0 + 1);
         let schedule = Command::ScheduleScaling { cluster: cluster.clone(), version, rule: 1, at };
@@ -454,10 +460,12 @@ impl Workload<'_> {
     }
 
     fn change_peers(&mut self) {
-        let (peer, hash) = (PeerId(4), [4; 32]);
+        let peer = PeerId(4);
+        let hash = [4; 32];
         let token = Command::CreateJoinToken { hash, ttl_ms: 60_000, role: PeerRole::Voter, proof: sealed() };
         self.apply("a join token", token).unwrap();
-        let (peer_addr, api_url) = ("127.0.0.4:7000".to_string(), "http://127.0.0.4:8000".to_string());
+        let peer_addr = "127.0.0.4:7000".to_string();
+        let api_url = "http://127.0.0.4:8000".to_string();
         let admit = Command::AdmitPeer {
             token: Some(hash),
             name: "peer4".to_string(),
@@ -500,9 +508,11 @@ impl Workload<'_> {
     }
 
     fn change_little(&mut self) {
-        let (first, counter_name) = (self.node(0), self.counter(0));
+        let first = self.node(0);
+        let counter_name = self.counter(0);
         let key = "ssh-ed25519 AAAA".to_string();
-        let (node_name, keys) = (name(&first), vec![key.clone()]);
+        let node_name = name(&first);
+        let keys = vec![key.clone()];
         let (peer, session) =
             self.driver.state.sessions().map(|(peer, own)| (peer, own.epoch)).next().unwrap();
         let terminal = Command::OpenTerminal { node: node_name.clone(), command: None, peer, session };
@@ -630,7 +640,8 @@ impl Workload<'_> {
         };
         self.apply("files", many(0)).unwrap();
         self.configure("a file is deleted", vec![delete(Kind::File, "file0")]);
-        let (mut bytes, mut count) = (File::BYTES_MAX, FilePut::PUTS_MAX);
+        let mut bytes = File::BYTES_MAX;
+        let mut count = FilePut::PUTS_MAX;
         while bytes > 0 {
             let stored = self.apply("a large file", Command::PutFiles(vec![put(count, bytes)])).unwrap();
             match stored {

@@ -19,7 +19,8 @@ mod tests {
 
     #[test]
     fn it_doubles_up_to_the_maximum_and_varies_by_a_quarter() {
-        let (min, max) = (Duration::from_millis(500), Duration::from_secs(30));
+        let min = Duration::from_millis(500);
+        let max = Duration::from_secs(30);
         for (failures, ms) in [(0, 500), (1, 500), (2, 1000), (6, 16_000), (7, 30_000), (u32::MAX, 30_000)] {
             let expected = Duration::from_millis(ms);
             assert_eq!(pause(failures, min, max), expected, "{failures}");

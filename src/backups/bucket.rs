@@ -63,7 +63,8 @@ impl Bucket {
             .connect_timeout(CONNECT_TIMEOUT)
             .read_timeout(READ_TIMEOUT)
             .build()?;
-        let (bucket, prefix) = (locate(bucket)?, bucket.prefix.clone());
+        let prefix = bucket.prefix.clone();
+        let bucket = locate(bucket)?;
         Ok(Bucket { http, bucket, prefix, credentials, keys: Mutex::default() })
     }
 
@@ -129,7 +130,8 @@ impl Bucket {
         id: &str,
         mut pieces: BoxStream<'_, io::Result<Bytes>>,
     ) -> anyhow::Result<()> {
-        let (mut part, mut tags) = (BytesMut::new(), Vec::new());
+        let mut part = BytesMut::new();
+        let mut tags = Vec::new();
         while let Some(piece) = pieces.try_next().await.context("the peer can't read its data")? {
             part.extend_from_slice(&piece);
             let part_bytes = PART_BYTES << (tags.len() / PARTS_OF_A_SIZE);
@@ -216,7 +218,8 @@ impl Destination for Bucket {
     }
 
     async fn list(&self, start: &str) -> anyhow::Result<Vec<String>> {
-        let (mut names, mut token) = (Vec::new(), None::<String>);
+        let mut names = Vec::new();
+        let mut token = None::<String>;
         for _ in 0..PAGES_MAX {
             let list = |keys: &Credentials| {
                 let mut action = self.bucket.list_objects_v2(Some(keys));

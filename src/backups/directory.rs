@@ -70,7 +70,8 @@ impl Directory {
 
     /// How many bytes must be freed so that `bytes` more fit after those `written`, and how many must stay free.
     async fn lack(&self, written: u64, bytes: u64) -> anyhow::Result<(u64, u64)> {
-        let (path, (data_dir, needed_bytes)) = (self.path.clone(), self.own.clone());
+        let path = self.path.clone();
+        let (data_dir, needed_bytes) = self.own.clone();
         let measure = move || {
             let disk = rustix::fs::statvfs(&path)?;
             let is_own_disk = std::fs::metadata(&path)?.dev() == std::fs::metadata(data_dir)?.dev();
@@ -91,7 +92,8 @@ impl Directory {
         if lack == 0 {
             return Ok(0);
         }
-        let (mut older, mut needless) = (self.names.among(self.list("").await?), 0);
+        let mut older = self.names.among(self.list("").await?);
+        let mut needless = 0;
         older.pop();
         for name in &older {
             if lack > 0 {
@@ -148,7 +150,8 @@ impl Destination for Directory {
     }
 
     async fn list(&self, _start: &str) -> anyhow::Result<Vec<String>> {
-        let (mut entries, mut names) = (fs::read_dir(&self.path).await?, Vec::new());
+        let mut entries = fs::read_dir(&self.path).await?;
+        let mut names = Vec::new();
         while let Some(entry) = entries.next_entry().await? {
             names.extend(entry.file_name().into_string());
         }

@@ -62,8 +62,10 @@ impl Maker {
     pub fn run(self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             // A destination that hangs must not hold up the other plans.
-            let (mut running, mut busy) = (FuturesUnordered::new(), BTreeSet::new());
-            let (this, mut look) = (&self, interval(LOOK_EVERY));
+            let mut running = FuturesUnordered::new();
+            let mut busy = BTreeSet::new();
+            let this = &self;
+            let mut look = interval(LOOK_EVERY);
             look.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 tokio::select! {
@@ -109,10 +111,12 @@ impl Maker {
 
     /// Takes on the backup of a plan if it is due, and returns this peer's session.
     async fn begin(&self, name: &Name) -> Option<Executor> {
-        let (peer, leads) = (self.handle.local(), self.handle.leadership().borrow().is_local());
+        let peer = self.handle.local();
+        let leads = self.handle.leadership().borrow().is_local();
         let (maker, after) = self.handle.read(|state| {
             let maker = Executor { peer, session: state.session(peer)?.epoch };
-            let (plan, progress) = (plan_of(state, name)?, state.backup_progress(name));
+            let plan = plan_of(state, name)?;
+            let progress = state.backup_progress(name);
             let is_ours = match progress.begun {
                 // An entry may have been applied although its answer was lost.
                 Some((begun_by, _)) => begun_by == maker,
@@ -141,7 +145,8 @@ impl Maker {
     /// The plan's last good backup, if this peer has made it.
     fn own_last(&self, name: &Name) -> Option<StoredBackup> {
         self.handle.read(|state| {
-            let (last, own) = (state.backup_progress(name).last?, state.peer(self.handle.local())?);
+            let last = state.backup_progress(name).last?;
+            let own = state.peer(self.handle.local())?;
             (last.peer == own.name).then_some(last.stored)
         })
     }

@@ -53,7 +53,8 @@ mod tests {
     #[test]
     fn only_the_backups_of_the_same_plan_and_control_plane_are_its_own() {
         let names = |plan, id| Names::new(&Name::new(plan).unwrap(), id);
-        let (own, time) = (names("daily", "0a1b2c3d4e"), Timestamp(1_769_828_400_000));
+        let own = names("daily", "0a1b2c3d4e");
+        let time = Timestamp(1_769_828_400_000);
         assert_eq!(own.at(time), "daily-20260131T030000Z-0a1b2c3d.backup");
         assert!(own.has(&own.at(time)));
         for other in [

@@ -42,7 +42,8 @@ pub(crate) async fn store(
 ) -> anyhow::Result<StoredBackup> {
     let name = names.at(began);
     let location = destination.location(&name);
-    let (mut written, mut bytes) = (Hasher::new(&SHA256), 0);
+    let mut written = Hasher::new(&SHA256);
+    let mut bytes = 0;
     let pieces = pieces.inspect_ok(|piece| {
         written.update(piece);
         bytes += piece.len() as u64;
@@ -62,7 +63,8 @@ pub(crate) async fn store(
 /// Reads again if reading breaks off, because that says nothing about the backup.
 async fn read_back(destination: &dyn Destination, name: &str, written: Hasher) -> anyhow::Result<()> {
     let digest = || async {
-        let (mut pieces, mut read) = (destination.read(name).await?, Hasher::new(&SHA256));
+        let mut pieces = destination.read(name).await?;
+        let mut read = Hasher::new(&SHA256);
         while let Some(piece) = pieces.try_next().await? {
             read.update(&piece);
         }

@@ -80,7 +80,8 @@ pub trait Provider: Send + Sync {
 
     /// Lists its own machines, and says what has become of those in service. A provider that limits requests does it with fewer.
     async fn survey(&self, machines: &[Watched]) -> Survey {
-        let (own, mut sights) = (self.own_instances().await, BTreeMap::new());
+        let own = self.own_instances().await;
+        let mut sights = BTreeMap::new();
         for Watched { instance, .. } in machines {
             sights.insert(instance.clone(), self.describe(instance).await.map(Sight::of));
         }

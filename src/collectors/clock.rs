@@ -67,7 +67,8 @@ struct SharedTime {
 
 impl SharedTime {
     fn new(now: Instant, machine: Timestamp, shared: Timestamp) -> SharedTime {
-        let (tick, last) = ((now, shared), (now, machine));
+        let tick = (now, shared);
+        let last = (now, machine);
         SharedTime { tick, last, follows_machine: true, is_shared: false, was_set: None }
     }
 
@@ -78,7 +79,8 @@ impl SharedTime {
             self.tick = (now, shared);
         }
         let goes_on = |(at, shown): (Instant, Timestamp)| shown + now.saturating_duration_since(at);
-        let (shared, before) = (goes_on(self.tick), goes_on(self.last));
+        let shared = goes_on(self.tick);
+        let before = goes_on(self.last);
         let agrees = if self.follows_machine { AGREES } else { AGREES_AGAIN };
         self.follows_machine = distance(machine, shared) <= agrees;
         let shown = if self.follows_machine {
@@ -133,7 +135,8 @@ mod tests {
                 self.passed += Duration::from_millis(500);
                 let truth = Timestamp(BEGIN_MS) + self.passed;
                 let late = self.passed.as_millis() as i64 * 7 % 1_900;
-                let (machine, shared) = (Timestamp(truth.0 + machine), Timestamp(truth.0 - late + shared));
+                let machine = Timestamp(truth.0 + machine);
+                let shared = Timestamp(truth.0 - late + shared);
                 let shown = self.time.look(self.begin + self.passed, machine, shared, is_wrong);
                 self.times_set += usize::from(self.time.was_set.take().is_some());
                 if self.time.is_shared {

@@ -64,7 +64,8 @@ impl Clusters {
     }
 
     pub(super) async fn run(mut self, stop: CancellationToken) {
-        let (mut clock, mut plan_at) = (Clock::new(self.reader.handle.clone()), Instant::now());
+        let mut clock = Clock::new(self.reader.handle.clone());
+        let mut plan_at = Instant::now();
         loop {
             if clock.was_set().is_some() {
                 self.own.clear();
@@ -98,8 +99,8 @@ impl Clusters {
             if responsible_peer(&peers, &format!("{} {cluster}", job.counter)) != Some(handle.local()) {
                 continue;
             }
-            let (cadence, key) =
-                (Cadence::new(job.interval, cluster.as_str()), (job.counter.clone(), cluster));
+            let cadence = Cadence::new(job.interval, cluster.as_str());
+            let key = (job.counter.clone(), cluster);
             let kept = before.remove(&key).filter(|scheduled| scheduled.job.is_same(&job));
             self.own.insert(
                 key,
@@ -115,8 +116,10 @@ impl Clusters {
             if scheduled.last.as_ref().is_some_and(|last| !last.is_finished()) {
                 self.metrics.checks_overrun.inc();
             } else if may_read {
-                let (reader, metrics) = (Arc::clone(&self.reader), Arc::clone(&self.metrics));
-                let (job, cluster) = (Arc::clone(&scheduled.job), cluster.clone());
+                let reader = Arc::clone(&self.reader);
+                let metrics = Arc::clone(&self.metrics);
+                let job = Arc::clone(&scheduled.job);
+                let cluster = cluster.clone();
                 let reading = async move { read_and_store(&reader, &metrics, &job, &cluster, tick).await };
                 scheduled.last = Some(self.readings.spawn(reading));
             }
@@ -172,7 +175,9 @@ pub(super) async fn evaluate(
         .ok()
         .flatten()
         .ok_or_else(waited)?;
-    let (handle, job, cluster) = (reader.handle.clone(), Arc::clone(job), cluster.clone());
+    let handle = reader.handle.clone();
+    let job = Arc::clone(job);
+    let cluster = cluster.clone();
     let evaluated = tokio::task::spawn_blocking(move || {
         let (Work::Query(counter), _turn) = (&job.work, turn) else { return Ok(query::Results::default()) };
         query::evaluate(&handle, &job, counter, &cluster, tick)
@@ -249,7 +254,8 @@ pub(super) async fn store(
         ));
         let batch = handle
             .read(|state| encode(state, SampleSource::Push, some.iter().map(|(place, row)| (place, row))));
-        let (actor, command) = (Actor::Peer(handle.local()), Command::Samples(batch));
+        let actor = Actor::Peer(handle.local());
+        let command = Command::Samples(batch);
         let answer = if rows.is_empty() && pace == Pace::NextTick {
             handle.submit_unhurried(SUBMIT_TIMEOUT, actor, command).await
         } else {

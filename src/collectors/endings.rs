@@ -18,8 +18,11 @@ pub(super) fn find_series<'a>(
     measured: impl Iterator<Item = &'a mut Measured>,
     is_whole: bool,
 ) -> Vec<Measured> {
-    let (store, counter, is_labelled) = (state.series(), job.counter.as_str(), job.definition.is_labelled());
-    let (mut present, mut of_target) = (Vec::new(), None::<(*const u8, TargetSeries<'_>)>);
+    let store = state.series();
+    let counter = job.counter.as_str();
+    let is_labelled = job.definition.is_labelled();
+    let mut present = Vec::new();
+    let mut of_target = None::<(*const u8, TargetSeries<'_>)>;
     for one in measured {
         let key = one.key(counter, place);
         one.id = match key.target().zip(key.label_set()) {

@@ -122,7 +122,8 @@ impl Fleet {
         items: mpsc::Sender<OutboxItem>,
         backlog: Backlog,
     ) -> Fleet {
-        let (now, (results, ended)) = (Instant::now(), mpsc::unbounded_channel());
+        let now = Instant::now();
+        let (results, ended) = mpsc::unbounded_channel();
         Fleet {
             clock: Clock::new(handle.clone()),
             handle,
@@ -340,7 +341,8 @@ impl Fleet {
                 } else {
                     self.metrics.lag_ms.inc_by(u64::try_from(late.as_millis()).unwrap_or(0));
                     watched.in_flight = true;
-                    let (job, earlier) = (Arc::clone(&watched.job), Arc::clone(&watched.earlier));
+                    let job = Arc::clone(&watched.job);
+                    let earlier = Arc::clone(&watched.earlier);
                     readings.push(Due { id: watched.id, job, earlier, tick, priority: watched.priority });
                 }
             }
@@ -348,10 +350,11 @@ impl Fleet {
             if readings.is_empty() {
                 continue;
             }
-            let (round, left) =
-                (Round { node: name, permits: Arc::clone(&node.permits), readings }, node.left.clone());
-            let (reader, metrics, results) =
-                (Arc::clone(&self.reader), Arc::clone(&self.metrics), self.results.clone());
+            let round = Round { node: name, permits: Arc::clone(&node.permits), readings };
+            let left = node.left.clone();
+            let reader = Arc::clone(&self.reader);
+            let metrics = Arc::clone(&self.metrics);
+            let results = self.results.clone();
             self.rounds.spawn(async move {
                 left.run_until_cancelled(round.run(&reader, &metrics, &results)).await;
             });
@@ -361,8 +364,10 @@ impl Fleet {
 
     fn take_results(&mut self, name: Name, ended: Vec<Ended>) {
         let Some(node) = self.nodes.get_mut(&name) else { return };
-        let (now, epoch) = (self.began.elapsed(), node.epoch);
-        let (mut rows, mut reports) = (Vec::with_capacity(ended.len()), Vec::new());
+        let now = self.began.elapsed();
+        let epoch = node.epoch;
+        let mut rows = Vec::with_capacity(ended.len());
+        let mut reports = Vec::new();
         for Ended { due: Due { id, job, tick, .. }, outcome, duration } in ended {
             let counter = &job.counter;
             let Some(watched) = node.counters.get_mut(counter).filter(|watched| watched.id == id) else {

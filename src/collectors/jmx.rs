@@ -128,7 +128,8 @@ impl JmxReader {
         let mut measured = Vec::new();
         let mut failed: Vec<(Name, Fault)> = Vec::new();
         let mut warnings = Vec::new();
-        let (mut is_read, mut is_incomplete) = (false, false);
+        let mut is_read = false;
+        let mut is_incomplete = false;
         for (jvm, result) in read {
             let (readings, started) = match result {
                 Ok(read) => read,

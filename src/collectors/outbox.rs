@@ -190,7 +190,10 @@ impl Queue {
 
     /// Takes as much as fits into an entry. A node that has more goes to the end of the line.
     fn take(&mut self) -> Batch {
-        let (mut batch, mut rows, mut reports, mut bytes) = (Batch::new(), 0, 0, 0);
+        let mut batch = Batch::new();
+        let mut rows = 0;
+        let mut reports = 0;
+        let mut bytes = 0;
         let mut key_bytes_left = SampleBatch::KEY_BYTES_MAX;
         for _ in 0..self.turns.len() {
             let is_full = |reports, bytes| reports == Collected::REPORTS_MAX || bytes >= REPORT_BYTES_MAX;
@@ -322,7 +325,8 @@ impl Outbox {
     async fn send(&mut self, batch: &Batch) -> bool {
         let handle = self.handle.clone();
         let command = Command::Collected(handle.read(|state| collected(state, batch)));
-        let (actor, is_last) = (Actor::Peer(handle.local()), self.queue.turns.is_empty());
+        let actor = Actor::Peer(handle.local());
+        let is_last = self.queue.turns.is_empty();
         let mut sent = std::pin::pin!(async {
             if is_last {
                 handle.submit_unhurried(TIMEOUT, actor, command).await
@@ -385,8 +389,9 @@ pub(super) fn encode<'a>(
     let mut keys: Vec<SeriesKey> = Vec::new();
     let mut new: BTreeMap<KeyRef<'a>, RowSeries> = BTreeMap::new();
     let encode = |(place, row): (&'a Arc<str>, &'a Sample)| {
-        let (counter, jvm, instance) =
-            (&*row.counter, row.target_labels.as_deref(), row.own_labels.as_deref());
+        let counter = &*row.counter;
+        let jvm = row.target_labels.as_deref();
+        let instance = row.own_labels.as_deref();
         let key = KeyRef { counter, node: place, jvm, instance };
         let series = row.id.or_else(|| state.series().id(key)).map(RowSeries::Known).unwrap_or_else(|| {
             *new.entry(key).or_insert_with(|| {
@@ -457,7 +462,9 @@ mod tests {
         fn each_sample_is_sent_once_and_in_order_whichever_entries_fail(
             steps in prop::collection::vec((0..4_u8, 0..900_i64, prop::option::of(any::<bool>())), 1..16),
         ) {
-            let (mut queue, mut added, mut sent) = (Queue::default(), [0; 4], [0; 4]);
+            let mut queue = Queue::default();
+            let mut added = [0; 4];
+            let mut sent = [0; 4];
             let end = std::iter::repeat_n((0, 0, Some(true)), 12);
             for (node, count, succeeds) in steps.into_iter().chain(end) {
                 let batch = if succeeds.is_some() { queue.take() } else { Batch::new() };

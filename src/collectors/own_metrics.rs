@@ -40,7 +40,9 @@ pub async fn store_own_metrics(
             let leads = handle.leadership().borrow().is_local();
             let mut measured =
                 if leads { handle.read(|state| of_absent(state, &name, &counter, tick)) } else { Vec::new() };
-            let (render, peer, job) = (render.clone(), peer.clone(), name.clone());
+            let render = render.clone();
+            let peer = peer.clone();
+            let job = name.clone();
             let read = tokio::task::spawn_blocking(move || {
                 exporters::read_own(&job, &counter, &peer, Instant::now(), &render())
             });

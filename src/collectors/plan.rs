@@ -114,7 +114,9 @@ impl Job {
             | CounterSource::Peers(_)
             | CounterSource::Record(_) => return None,
         };
-        let (interval, timeout, definition) = (counter.interval, counter.timeout, counter.clone());
+        let interval = counter.interval;
+        let timeout = counter.timeout;
+        let definition = counter.clone();
         Some(Job { counter: name.clone(), origin: (0, 0), interval, timeout, work, definition })
     }
 

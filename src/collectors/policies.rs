@@ -31,14 +31,17 @@ struct Last {
 }
 
 pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
-    let (mut clock, turns) = (Clock::new(handle.clone()), Arc::new(Turns::default()));
-    let (mut last, mut evaluations) = (BTreeMap::<Name, Last>::new(), JoinSet::new());
+    let mut clock = Clock::new(handle.clone());
+    let turns = Arc::new(Turns::default());
+    let mut last = BTreeMap::<Name, Last>::new();
+    let mut evaluations = JoinSet::new();
     while stop.run_until_cancelled(sleep(PERIOD)).await.is_some() {
         while evaluations.try_join_next().is_some() {}
         if clock.was_set().is_some() {
             last.clear();
         }
-        let (now, own) = (clock.now(), handle.read(|state| own_policies(state, &handle)));
+        let now = clock.now();
+        let own = handle.read(|state| own_policies(state, &handle));
         last.retain(|name, _| own.contains_key(name));
         for (name, object) in own.into_iter().filter(|_| lease.session().is_some() && clock.is_shared()) {
             let interval = object.spec.get().map_or(Duration::MAX, ScalingPolicy::interval);
@@ -69,7 +72,9 @@ async fn evaluate(handle: Handle, turns: Arc<Turns>, object: Arc<Object>, at: Ti
     let turn = turns.acquire(Some(&object.spec.get::<ScalingPolicy>()?.cluster)).await?;
     let reader = handle.clone();
     let evaluated = tokio::task::spawn_blocking(move || {
-        let (policy, deadline, _turn) = (object.spec.get::<ScalingPolicy>()?, Instant::now() + TIMEOUT, turn);
+        let policy = object.spec.get::<ScalingPolicy>()?;
+        let deadline = Instant::now() + TIMEOUT;
+        let _turn = turn;
         let querier = || Querier::new(reader.clone(), deadline, Arc::default(), |_, _| true);
         let mut readings = rscaler_querier::policy::read(&reader, policy, at, querier);
         readings.version = (object.meta.uid, object.meta.version);

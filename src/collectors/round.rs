@@ -92,7 +92,8 @@ impl Round {
     pub(super) async fn run(self, reader: &Reader, metrics: &Metrics, results: &Results) {
         let visit = &Visit::new(reader, &self.node, &self.permits);
         let measure = |due: Due| async move {
-            let (_level, begun) = (GaugeGuard::new(&metrics.checks_in_flight), Instant::now());
+            let _level = GaugeGuard::new(&metrics.checks_in_flight);
+            let begun = Instant::now();
             // Otherwise the other readings of the round would never end.
             let outcome = AssertUnwindSafe(visit.read(&due.job, due.tick, &due.earlier)).catch_unwind().await;
             let panicked = || {
@@ -121,7 +122,8 @@ impl Round {
         let shortest = scripts.iter().map(|due| due.job.interval).min().unwrap_or_default();
         let share =
             (shortest / SPREAD).min(SPREAD_MAX) / u32::try_from(scripts.len().max(1)).unwrap_or(u32::MAX);
-        let (mut latest, mut ended) = (Instant::now(), Vec::with_capacity(scripts.len()));
+        let mut latest = Instant::now();
+        let mut ended = Vec::with_capacity(scripts.len());
         for due in scripts {
             // Only slow readings join `running`, which wakes the runtime's other threads each time that it is polled.
             let mut reading = Box::pin(read(due));

@@ -112,7 +112,8 @@ mod tests {
     #[test]
     fn who_takes_a_node_over_makes_the_reading_that_was_not_made() {
         let cadence = Cadence::new(Duration::from_secs(10), "web01");
-        let (last, next) = (cadence.last_due(1_000_000), cadence.next_due(1_000_000));
+        let last = cadence.last_due(1_000_000);
+        let next = cadence.next_due(1_000_000);
         for (name, newest, expected) in [
             ("it was lost on the way", Some(last - 10_000), last),
             ("it was made", Some(last), next),
@@ -153,7 +154,8 @@ mod tests {
             seconds in 1u64..100_000, node in "[a-z0-9]{1,20}", now in 0i64..4_000_000_000_000,
         ) {
             let cadence = Cadence::new(Duration::from_secs(seconds), &node);
-            let (last, next) = (cadence.last_due(now), cadence.next_due(now));
+            let last = cadence.last_due(now);
+            let next = cadence.next_due(now);
             prop_assert!(last <= now && now < next);
             prop_assert_eq!((next - last, cadence.between(last, next)), (cadence.interval_ms, 1));
             prop_assert_eq!((cadence.last_due(next), cadence.next_due(last)), (next, next));

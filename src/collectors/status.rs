@@ -187,7 +187,8 @@ mod tests {
     }
 
     fn output(stdout: &str) -> CheckOutput {
-        let (stdout, stderr) = (stdout.as_bytes().to_vec(), Vec::new());
+        let stdout = stdout.as_bytes().to_vec();
+        let stderr = Vec::new();
         CheckOutput { at: Timestamp(0), stdout, stderr, exit_code: Some(0), duration_ms: 3 }
     }
 

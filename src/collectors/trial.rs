@@ -51,7 +51,8 @@ impl Trials {
             let job = Counter::try_from(document).ok().map(as_readable);
             let job = job.and_then(|counter| self.0.handle.read(|state| Job::new(state, &name, &counter)));
             let job = Arc::new(job.ok_or("this peer can't read such a counter")?);
-            let (began, samples) = (Instant::now(), Vec::new());
+            let began = Instant::now();
+            let samples = Vec::new();
             let mut trial = CounterTrial {
                 counter: name,
                 cluster,
@@ -86,7 +87,8 @@ impl Trials {
 
     /// Returns the values with their places, and notes the rest in `trial`.
     async fn read(&self, job: &Arc<Job>, trial: &mut CounterTrial) -> Option<Vec<(Arc<str>, Measured)>> {
-        let (reader, now) = (&self.0, wall_clock());
+        let reader = &self.0;
+        let now = wall_clock();
         let read: ReadResult = match (&trial.node, &job.work) {
             (Some(node), _) => {
                 Visit::new(reader, node, &Semaphore::new(1)).read(job, now, &Earlier::default()).await?

@@ -149,7 +149,8 @@ fn traffic(seconds: f64) -> f64 {
     let last = TRAFFIC[TRAFFIC.len() - 1].0;
     let at = seconds % last;
     let next = TRAFFIC.iter().position(|(from, _)| *from > at).unwrap_or(TRAFFIC.len() - 1).max(1);
-    let ((from, low), (to, high)) = (TRAFFIC[next - 1], TRAFFIC[next]);
+    let (from, low) = TRAFFIC[next - 1];
+    let (to, high) = TRAFFIC[next];
     low + (high - low) * (at - from) / (to - from)
 }
 

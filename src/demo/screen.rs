@@ -66,7 +66,8 @@ impl Line {
     /// Formats the line, without a newline.
     fn render(&self, zone: &TimeZone, colours: bool) -> String {
         let time = self.at.to_zoned(zone.clone()).strftime("%H:%M:%S");
-        let (word, text) = (self.tag.word(), plain(&self.text));
+        let word = self.tag.word();
+        let text = plain(&self.text);
         if colours {
             format!("\x1b[2m{time}\x1b[0m  \x1b[{}m{word:<8}\x1b[0m {text}", self.tag.colour())
         } else {

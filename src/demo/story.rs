@@ -261,7 +261,8 @@ impl Story {
 
     /// The number of samples per second over the last seconds.
     fn rate(&self) -> Option<f64> {
-        let (first, last) = (self.counts.front()?.0, self.counts.back()?.0);
+        let first = self.counts.front()?.0;
+        let last = self.counts.back()?.0;
         // Skip the first view: its samples were collected before it.
         let samples: usize = self.counts.iter().skip(1).map(|(_, new)| new).sum();
         (last > first).then(|| samples as f64 * 1000.0 / (last - first) as f64)

@@ -79,7 +79,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn fifty_runs_share_a_request_every_few_seconds() {
-        let (batch, sent) = (&Batch::default(), &Mutex::new(0));
+        let batch = &Batch::default();
+        let sent = &Mutex::new(0);
         let send = |ids| async move {
             *sent.lock() += 1;
             sleep(Duration::from_millis(100)).await;

@@ -29,7 +29,8 @@ pub(super) fn client() -> SharedHttpClient {
             builder.connector_settings(settings.clone()).proxy_config(proxy).build()
         };
         let routes = || {
-            let (direct, proxied) = (connector(ProxyConfig::disabled()), connector(ProxyConfig::from_env()));
+            let direct = connector(ProxyConfig::disabled());
+            let proxied = connector(ProxyConfig::from_env());
             SharedHttpConnector::new(Routes { direct, proxied })
         };
         let timeouts = [settings.connect_timeout(), settings.read_timeout()];
@@ -66,7 +67,8 @@ pub(super) fn rate_limited(
     rate_limit: &Arc<RateLimit>,
     bucket: fn(&RateLimit) -> &Bucket,
 ) -> SharedHttpClient {
-    let (http, rate_limit) = (http.clone(), Arc::clone(rate_limit));
+    let http = http.clone();
+    let rate_limit = Arc::clone(rate_limit);
     http_client_fn(move |settings, components| {
         let connector = http.http_connector(settings, components);
         SharedHttpConnector::new(RateLimited { connector, rate_limit: Arc::clone(&rate_limit), bucket })

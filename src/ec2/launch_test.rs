@@ -19,7 +19,8 @@ fn sent(cloud: &Cloud, begin: &str) -> Vec<String> {
 }
 
 fn in_subnet(node: &str, subnet: &str) -> Order {
-    let (instance_type, subnet) = (Some("t3.small".to_string()), Some(subnet.to_string()));
+    let instance_type = Some("t3.small".to_string());
+    let subnet = Some(subnet.to_string());
     let choice = MachineChoice { instance_type, subnet, ..MachineChoice::default() };
     Order { choice, ..order(node) }
 }
@@ -36,7 +37,8 @@ async fn refusal(ec2: &Ec2, order: &Order) -> String {
 async fn a_request_has_the_form_that_ec2_accepts() {
     let cloud = Cloud::start().await;
     let plain = full_profile(&cloud).await;
-    let (subnet, group) = (plain.subnets[0].clone(), plain.security_groups[0].clone());
+    let subnet = plain.subnets[0].clone();
+    let group = plain.security_groups[0].clone();
     let of_interface = |more: &[&str]| {
         let own =
             ["DeviceIndex=0".to_string(), format!("SecurityGroupId.1={group}"), format!("SubnetId={subnet}")];
@@ -123,7 +125,8 @@ async fn a_launch_tells_when_another_choice_may_work() {
     }
 
     cloud.set(Faults { dead_zone: Some("eu-west-1a"), ..Faults::default() });
-    let (dead, alive) = (in_subnet("web-1", &subnets[0]), in_subnet("web-2", &subnets[1]));
+    let dead = in_subnet("web-1", &subnets[0]);
+    let alive = in_subnet("web-2", &subnets[1]);
     let (dead, alive) = tokio::join!(ec2.launch(&dead), ec2.launch(&alive));
     assert!(matches!(dead, Err(ProviderError::Unknown(_))), "{dead:?}");
     assert!(matches!(&alive, Ok(LaunchResult::Made(made)) if made.details.ends_with("1b")), "{alive:?}");

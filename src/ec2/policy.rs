@@ -151,7 +151,8 @@ impl Draft<'_> {
 
     /// The ARNs of the classic load balancers and of the target groups that only machines still have.
     fn former_balancers(&self) -> (Vec<String>, Vec<String>) {
-        let (mut classic, mut groups) = (Vec::new(), Vec::new());
+        let mut classic = Vec::new();
+        let mut groups = Vec::new();
         for balancer in &self.in_use.balancers {
             match balancer {
                 Balancer::Classic(name) if !self.profile.load_balancers.contains(name) => {
@@ -171,7 +172,8 @@ impl Draft<'_> {
     }
 
     fn roles(&mut self) {
-        let (profile, partition) = (self.profile, self.partition());
+        let profile = self.profile;
+        let partition = self.partition();
         if let Some(instance_profile) = &profile.instance_profile {
             // With the right to pass any role, the peers could get the permissions of each of them.
             let name = instance_profile.rsplit('/').next().unwrap_or(instance_profile);
@@ -234,7 +236,8 @@ impl Draft<'_> {
 
     /// The condition that the request or the resource has the tags of this profile's instances.
     fn has_tags(&self, of: &str) -> Value {
-        let (control_plane, profile) = (format!("{of}/{CONTROL_PLANE}"), format!("{of}/{PROFILE}"));
+        let control_plane = format!("{of}/{CONTROL_PLANE}");
+        let profile = format!("{of}/{PROFILE}");
         json!({"StringEquals": {control_plane: self.control_plane, profile: self.name.as_str()}})
     }
 

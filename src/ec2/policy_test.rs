@@ -143,7 +143,8 @@ fn allows(statements: &[Value], action: &str, resource: &str, context: &Texts) -
             && texts(&statement["Resource"]).iter().any(|pattern| WildMatch::new(pattern).matches(resource))
             && conditions.all(|(operator, keys)| {
                 keys.as_object().unwrap().iter().all(|(key, wanted)| {
-                    let (wanted, given) = (texts(wanted), context.get(key));
+                    let wanted = texts(wanted);
+                    let given = context.get(key);
                     match operator.as_str() {
                         "StringEquals" => given.is_some_and(|given| wanted.contains(&given.as_str())),
                         "ForAllValues:StringEquals" => {
@@ -163,7 +164,9 @@ fn questions(action: &str, asked: &Texts, of_instance: &Texts) -> (Vec<(String, 
         |service: &str, resource: String| format!("arn:aws:{service}:eu-west-1:123456789012:{resource}");
     let mut context = Texts::from([("aws:RequestedRegion".to_string(), "eu-west-1".to_string())]);
     context.extend(of_instance.iter().map(|(key, value)| (format!("aws:ResourceTag/{key}"), value.clone())));
-    let (mut resources, mut more, mut keys) = (Vec::new(), Vec::new(), Vec::new());
+    let mut resources = Vec::new();
+    let mut more = Vec::new();
+    let mut keys = Vec::new();
     for (name, value) in asked {
         let last = name.rsplit('.').find(|part| part.parse::<u32>().is_err()).unwrap();
         let kind = match last {

@@ -31,7 +31,8 @@ impl Ec2 {
         order: &Order,
         template: Template<'_>,
     ) -> Result<RunInstancesFluentBuilder, String> {
-        let (profile, choice) = (&self.profile, &order.choice);
+        let profile = &self.profile;
+        let choice = &order.choice;
         if profile.spot && !choice.spot && template::is_spot(template) {
             let why = "the launch template asks for spot instances, so none can be on demand: take that out of it, since the \
                        profile has `spot: true`";

@@ -159,7 +159,8 @@ impl AttemptRunner {
     }
 
     fn reports(&self) -> Reports {
-        let (reporter, session) = (self.reporter.clone(), self.session);
+        let reporter = self.reporter.clone();
+        let session = self.session;
         Reports { reporter, task: self.id(), attempt: self.task.attempt, session }
     }
 

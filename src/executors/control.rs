@@ -45,11 +45,13 @@ pub(super) fn open_gateway(
     work: &Work,
 ) -> io::Result<Gateway> {
     let find = {
-        let (targets, task) = (Arc::clone(targets), Arc::clone(&work.task));
+        let targets = Arc::clone(targets);
+        let task = Arc::clone(&work.task);
         move |address: &Address| targets.find(&task, address)
     };
     let password = {
-        let (targets, output) = (Arc::clone(targets), work.output.clone());
+        let targets = Arc::clone(targets);
+        let output = work.output.clone();
         move |node: &str| {
             let password = targets.sudo_password(&Name::new(node).ok()?).ok()??;
             output.hide(password.expose().as_bytes());

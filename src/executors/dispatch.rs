@@ -253,7 +253,8 @@ impl Dispatcher {
 
     /// Reports a task that no attempt here works on as ended, so that nobody has to wait for its deadline.
     fn report_unknown(&mut self, task: &Arc<Task>, session: u64, why: &'static str) {
-        let (reporter, task) = (self.reporter.clone(), Arc::clone(task));
+        let reporter = self.reporter.clone();
+        let task = Arc::clone(task);
         self.attempts.spawn(async move {
             let unknown = ending(EndingResult::Unknown, None, why);
             reporter.report(task.id, task.attempt, session, [Progress::Finished(unknown)]).await;

@@ -87,7 +87,8 @@ impl Download {
 /// The last whole lines of a stream.
 async fn end_of(stream: Option<impl AsyncRead + Unpin>) -> String {
     let Some(mut stream) = stream else { return String::new() };
-    let (mut end, mut buffer) = (Vec::new(), vec![0; 8 << 10]);
+    let mut end = Vec::new();
+    let mut buffer = vec![0; 8 << 10];
     while let Ok(count @ 1..) = stream.read(&mut buffer).await {
         end.extend_from_slice(&buffer[..count]);
         if let Some(excess @ 1..) = end.len().checked_sub(SAID_BYTES_MAX) {

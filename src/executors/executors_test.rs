@@ -52,7 +52,8 @@ fn dispatch(world: &World) -> Dispatching {
 }
 
 pub(super) fn dispatch_with(world: &World, terminal: Arc<Terminals>) -> Dispatching {
-    let (drain, stop) = (CancellationToken::new(), CancellationToken::new());
+    let drain = CancellationToken::new();
+    let stop = CancellationToken::new();
     let task = tokio::spawn(dispatcher(world, terminal).run(drain.clone(), stop.clone()));
     Dispatching { drain, stop, task }
 }
@@ -268,7 +269,9 @@ async fn what_can_not_be_done_is_said_and_nothing_was_started() {
 #[ignore = "needs sshd"]
 async fn without_a_lease_a_command_goes_on_and_no_other_begins() {
     let (host, world, _dispatching) = world().await;
-    let (file, other, go) = (host.dir().join("first"), host.dir().join("other"), host.dir().join("go"));
+    let file = host.dir().join("first");
+    let other = host.dir().join("other");
+    let go = host.dir().join("go");
     let task = world.run("web01", command(&waiting(&file, &go, "echo done; exit 3"))).await;
     until_begun(&world, task, &file).await;
 
@@ -288,7 +291,8 @@ async fn without_a_lease_a_command_goes_on_and_no_other_begins() {
 #[ignore = "needs sshd"]
 async fn when_the_session_is_over_the_next_attempt_follows_the_command_and_late_reports_are_refused() {
     let (host, world, _dispatching) = world().await;
-    let (file, go) = (host.dir().join("lapsed"), host.dir().join("go"));
+    let file = host.dir().join("lapsed");
+    let go = host.dir().join("go");
     let task = world.run("web01", command(&waiting(&file, &go, "exit 3"))).await;
     until_begun(&world, task, &file).await;
     let before = world.task(task);
@@ -427,7 +431,8 @@ async fn a_cancelled_command_that_lost_its_executor_and_its_node_is_ended_when_t
 #[ignore = "needs sshd"]
 async fn a_command_that_may_have_got_only_a_part_of_its_input_does_not_count_as_a_success() {
     let (host, world, dispatching) = world().await;
-    let (file, go) = (host.dir().join("cut"), host.dir().join("go"));
+    let file = host.dir().join("cut");
+    let go = host.dir().join("go");
     world.put("input", Spec::File(File { content: vec![b'x'; 1 << 20].into() })).await;
     let mut action = command(&waiting(&file, &go, "wc -c"));
     let ActionKind::Command(parts) = &mut action.kind else { panic!("it is one") };
@@ -477,7 +482,8 @@ async fn a_command_that_died_with_its_executor_is_made_again_only_where_the_acti
     ];
     for (on_executor_loss, on, state, times) in table {
         let (host, world, dispatching) = world().await;
-        let (file, go) = (host.dir().join("repeated"), host.dir().join("go"));
+        let file = host.dir().join("repeated");
+        let go = host.dir().join("go");
         let rest = format!("[ $(wc -l <{}) = 2 ] || kill -9 $$", file.display());
         let mut action = Action { on_executor_loss, ..command(&waiting(&file, &go, &rest)) };
         action.retry.on = on;

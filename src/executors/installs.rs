@@ -234,7 +234,8 @@ mod tests {
         let used = add(cache, "used", Some(HOUR * 50), 1);
         let interrupted = add(cache, "interrupted", None, 0);
         let unfinished = add(cache, "unfinished", None, 0);
-        let (_installing, script) = (try_lock(&unfinished).unwrap().unwrap(), File::open(&used).unwrap());
+        let _installing = try_lock(&unfinished).unwrap().unwrap();
+        let script = File::open(&used).unwrap();
         script.lock_shared().unwrap();
         delete_unused(cache);
         assert_eq!([&old, &used, &interrupted, &unfinished].map(|it| left(cache, it)), [0, 3, 0, 2]);

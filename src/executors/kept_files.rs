@@ -28,16 +28,19 @@ pub(super) async fn keep_files_if(
     work: &Work,
     is_wanted: impl Fn(&Path) -> bool + Send + 'static,
 ) {
-    let (root, below) = (root.to_path_buf(), below.to_path_buf());
+    let root = root.to_path_buf();
+    let below = below.to_path_buf();
     let found = tokio::task::spawn_blocking({
         let directory = root.join(&below);
         move || find(&directory).into_iter().filter(|path| is_wanted(path)).collect::<Vec<_>>()
     });
     let mut refused = Vec::new();
-    let (mut kept, mut left) = (0, TaskFile::BYTES_PER_TASK_MAX);
+    let mut kept = 0;
+    let mut left = TaskFile::BYTES_PER_TASK_MAX;
     for path in found.await.unwrap_or_default() {
         let name = path.display().to_string();
-        let (root, path) = (root.clone(), below.join(path));
+        let root = root.clone();
+        let path = below.join(path);
         let content = match kept {
             TaskFile::PER_TASK_MAX => None,
             _ => tokio::task::spawn_blocking(move || read(&root, &path, left)).await.ok().flatten(),
@@ -69,7 +72,8 @@ pub(super) async fn keep_files_if(
 
 /// The paths of the files below a directory, without links.
 fn find(directory: &Path) -> Vec<PathBuf> {
-    let (mut found, mut looked_at) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut looked_at = 0;
     // The directory itself may have been replaced by a link.
     let is_real = std::fs::symlink_metadata(directory).is_ok_and(|known| known.is_dir());
     let mut directories = if is_real { vec![directory.to_path_buf()] } else { Vec::new() };
@@ -100,7 +104,8 @@ fn read(root: &Path, path: &Path, left: u64) -> Option<Vec<u8>> {
     for part in path {
         file = File::from(openat(&file, part, flags, Mode::empty()).ok()?);
     }
-    let (known, most) = (file.metadata().ok()?, left.min(TaskFile::BYTES_MAX as u64));
+    let known = file.metadata().ok()?;
+    let most = left.min(TaskFile::BYTES_MAX as u64);
     // A file with a second name may be one of this peer.
     if !known.is_file() || known.nlink() != 1 || known.len() > most {
         return None;
@@ -119,7 +124,8 @@ mod tests {
 
     #[test]
     fn files_are_read_but_nothing_through_links() {
-        let (own, secret) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let own = tempfile::tempdir().unwrap();
+        let secret = tempfile::tempdir().unwrap();
         std::fs::write(secret.path().join("key"), "secret").unwrap();
         let at = |name: &str| own.path().join("work").join(name);
         std::fs::create_dir_all(at("web01/log")).unwrap();

@@ -62,7 +62,8 @@ struct Mask {
 
 impl OutputSink {
     pub(super) fn new() -> OutputSink {
-        let (mask, buffer) = (Mutex::default(), Mutex::default());
+        let mask = Mutex::default();
+        let buffer = Mutex::default();
         OutputSink { shared: Arc::new(Shared { mask, buffer, changed: Notify::new(), taken: Notify::new() }) }
     }
 
@@ -140,7 +141,8 @@ impl OutputSink {
     /// Releases the output that was held back, because no more follows or some is missing.
     pub(super) fn end(&self) {
         let mut mask = self.shared.mask.lock();
-        let (stdout, stderr) = (mask.stdout.end(), mask.stderr.end());
+        let stdout = mask.stdout.end();
+        let stderr = mask.stderr.end();
         self.put(|buffer| {
             buffer.put(Stream::Stdout, &stdout);
             buffer.put(Stream::Stderr, &stderr);
@@ -360,7 +362,8 @@ impl Allowance {
 #[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_output(data: &[u8]) {
     let output = OutputSink::new();
-    let (mut printed, mut sent) = (0, 0);
+    let mut printed = 0;
+    let mut sent = 0;
     let mut collect = |batch: Batch| {
         sent += batch.missed_bytes;
         for (stream, bytes) in batch.chunks {
@@ -465,7 +468,10 @@ mod tests {
             steps in prop::collection::vec((0u8..4, 1usize..200_000), 1..60),
         ) {
             let mut buffer = Buffer::default();
-            let (mut printed, mut sent, mut missed, mut marks) = (0u64, Vec::new(), 0u64, Vec::new());
+            let mut printed = 0u64;
+            let mut sent = Vec::new();
+            let mut missed = 0u64;
+            let mut marks = Vec::new();
             let mut collect = |batch: Batch| {
                 missed += batch.missed_bytes;
                 if batch.missed_bytes > 0 { marks.push(sent.len()); }

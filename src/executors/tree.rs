@@ -66,11 +66,13 @@ pub(super) fn unpack(pieces: &[Arc<[u8]>], root: &Path, modified: SystemTime) ->
 pub(super) fn copy(from: &Path, to: &Path, modes: &Modes, user: User) -> io::Result<()> {
     let mut directories = vec![PathBuf::new()];
     while let Some(directory) = directories.pop() {
-        let (original, new) = (from.join(&directory), to.join(&directory));
+        let original = from.join(&directory);
+        let new = to.join(&directory);
         fs::create_dir(&new)?;
         for entry in fs::read_dir(&original)? {
             let entry = entry?;
-            let (path, known) = (directory.join(entry.file_name()), entry.metadata()?);
+            let path = directory.join(entry.file_name());
+            let known = entry.metadata()?;
             let target = to.join(&path);
             if known.is_dir() {
                 directories.push(path);

@@ -52,7 +52,9 @@ impl Workspace {
         files: &[Name],
     ) -> Result<Workspace, String> {
         let project = work.action.kind.in_project().cloned().zip(projects::version_of(handle, work)?);
-        let (handle, script, files) = (handle.clone(), script.clone(), files.to_vec());
+        let handle = handle.clone();
+        let script = script.clone();
+        let files = files.to_vec();
         blocking(move || Workspace::write(&handle, project, &script, default_name, &files)).await
     }
 
@@ -141,7 +143,9 @@ impl Workspace {
     /// The disk is full.
     pub(super) async fn copy(&self, name: &str, user: User) -> Result<Tree, String> {
         let folder = self.project.as_ref().map_or("files", |(action, _)| action.project.as_str()).to_string();
-        let (files, modes, own) = (self.files(), Arc::clone(&self.modes), self.work().join(name));
+        let files = self.files();
+        let modes = Arc::clone(&self.modes);
+        let own = self.work().join(name);
         let root = own.join(&folder);
         let inside =
             |path: &Path| root.join(path.strip_prefix(&files).unwrap_or(path)).components().collect();
@@ -160,7 +164,8 @@ impl Workspace {
 
     /// Keeps the files with the task that its script has made or changed in a copy.
     pub(super) async fn keep_changes(&self, copy: &Tree, work: &Work) {
-        let (files, root) = (self.files(), copy.root.clone());
+        let files = self.files();
+        let root = copy.root.clone();
         let is_changed = move |path: &Path| {
             let state = |root: &Path| {
                 root.join(path).symlink_metadata().ok().map(|it| (it.len(), it.modified().ok()))
@@ -205,7 +210,8 @@ fn write_project(
     version: &ProjectVersion,
     root: &Path,
 ) -> anyhow::Result<Modes> {
-    let (project, number) = (&action.project, version.number);
+    let project = &action.project;
+    let number = version.number;
     let pieces = handle.read(|state| state.project_pieces(&version.content));
     let pieces =
         pieces.with_context(|| format!("version {number} of project `{project}` is no longer kept"))?;

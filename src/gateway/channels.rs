@@ -28,7 +28,8 @@ impl Channels {
                 Ok(opening) => opening,
                 Err(error) => return error,
             };
-            let (this, node) = (Arc::clone(self), Arc::clone(node));
+            let this = Arc::clone(self);
+            let node = Arc::clone(node);
             self.futures.spawn(async move { this.open(opening, &node).await });
         }
     }

@@ -144,7 +144,8 @@ impl Gateway {
         let token = Secret::new(hex::encode(rand::random::<[u8; 32]>()));
         let host_key = Arc::new(HostKey::generate().map_err(io::Error::other)?);
         let (send, control) = mpsc::channel(1);
-        let (futures, closing) = (TaskTracker::new(), CancellationToken::new());
+        let futures = TaskTracker::new();
+        let closing = CancellationToken::new();
         let channels = Arc::new(Channels {
             allows_tcp: options.allows_tcp,
             futures: futures.clone(),

@@ -92,7 +92,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn each_use_counts_from_the_beginning() {
         let hour = Duration::from_secs(3600);
-        let (life, begun) = (Life::new(CancellationToken::new()), Instant::now());
+        let life = Life::new(CancellationToken::new());
+        let begun = Instant::now();
         let using = async {
             tokio::time::sleep(hour / 2).await;
             life.note_use();

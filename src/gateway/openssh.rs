@@ -39,7 +39,8 @@ impl Gateway {
             paths.find(|path| path.is_file()).map(|path| quoted(&path.canonicalize().unwrap_or(path)))
         };
         let Some(ssh) = real("ssh") else { return Ok(directory) };
-        let (config, helper) = (self.path.with_file_name(CONFIG), directory.join("rscaler_ssh.py"));
+        let config = self.path.with_file_name(CONFIG);
+        let helper = directory.join("rscaler_ssh.py");
         let [config, helper, python] = [&*config, &*helper, python].map(quoted);
         let network = if is_offline { "offline" } else { "online" };
         let script = format!(
@@ -73,8 +74,8 @@ impl Gateway {
     /// # Errors
     /// The files can't be written.
     pub fn write_ssh_config(&self, python: &Path) -> io::Result<PathBuf> {
-        let (config, known_hosts) =
-            (self.path.with_file_name(CONFIG), self.path.with_file_name("known_hosts"));
+        let config = self.path.with_file_name(CONFIG);
+        let known_hosts = self.path.with_file_name("known_hosts");
         fs::write(&known_hosts, self.known_hosts())?;
         let quoted = |path: &Path| format!("\"{}\"", path.display().to_string().replace('%', "%%"));
         // It is not this binary, because an upgrade may replace or delete its file while the peer runs.

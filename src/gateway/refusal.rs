@@ -35,7 +35,8 @@ where
     R: AsyncRead + Send + Unpin + 'static,
     W: AsyncWrite + Send + Unpin + 'static,
 {
-    let (host_key, places) = (Arc::new(HostKey::generate()?), Arc::new(Semaphore::new(1)));
+    let host_key = Arc::new(HostKey::generate()?);
+    let places = Arc::new(Semaphore::new(1));
     let mut client = Client::accept(input, output, &[], host_key, vec![places]).await?;
     client.user().await?;
     client.admit().await?;

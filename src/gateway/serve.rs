@@ -62,7 +62,8 @@ impl Shared {
                     sleep(Duration::from_millis(100)).await;
                     continue;
                 };
-                let (this, places) = (Arc::clone(&self), Arc::clone(&places));
+                let this = Arc::clone(&self);
+                let places = Arc::clone(&places);
                 self.futures.spawn(async move {
                     this.closing.run_until_cancelled(this.serve(stream, newcomer, &places)).await;
                 });
@@ -104,7 +105,8 @@ impl Shared {
         port: Option<u16>,
     ) -> Result<(), server::Error> {
         let read = stream.buffer().to_vec();
-        let (host_key, places) = (Arc::clone(&self.host_key), vec![Arc::clone(&self.places)]);
+        let host_key = Arc::clone(&self.host_key);
+        let places = vec![Arc::clone(&self.places)];
         let logged_in = async {
             let (input, output) = stream.into_inner().into_split();
             let mut client = Client::accept(input, output, &read, host_key, places).await?;

@@ -76,7 +76,8 @@ async fn exec(client: &Handle<AnyHost>, command: &str) -> Channel<Msg> {
 
 /// Reads stdout until it contains `end`, or to the end of the channel. Also returns the exit code.
 async fn read_until(channel: &mut Channel<Msg>, end: &str) -> (String, Option<u32>) {
-    let (mut said, mut code) = (Vec::new(), None);
+    let mut said = Vec::new();
+    let mut code = None;
     while end.is_empty() || !String::from_utf8_lossy(&said).contains(end) {
         match timeout(LIMIT, channel.wait()).await.expect("an answer in time") {
             Some(ChannelMsg::Data { data }) => said.extend_from_slice(&data),
@@ -176,7 +177,8 @@ async fn a_terminal_has_a_size_and_programs_end_with_their_gateway() {
         terminal.data_bytes("\x03").await.unwrap();
     }
 
-    let (with_terminal, without) = (odd_seconds(), odd_seconds());
+    let with_terminal = odd_seconds();
+    let without = odd_seconds();
     let mut first = client.channel_open_session().await.unwrap();
     first.request_pty(true, "xterm", 80, 24, 0, 0, &[]).await.unwrap();
     first.exec(true, format!("echo started; sleep {with_terminal}")).await.unwrap();
@@ -271,7 +273,8 @@ async fn visit(sshd: &Sshd, notes: &Notes) -> Visit {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn the_output_of_visitors_is_followed_but_not_their_input() {
-    let (sshd, notes) = (Sshd::start(Setup::default()), Notes::default());
+    let sshd = Sshd::start(Setup::default());
+    let notes = Notes::default();
     let (near, far) = tokio::io::duplex(4096);
     let (stop, stopped) = tokio::sync::oneshot::channel::<String>();
     let visit = visit(&sshd, &notes).await;
@@ -304,7 +307,8 @@ async fn the_output_of_visitors_is_followed_but_not_their_input() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn a_terminal_without_an_ssh_client_has_a_size_and_an_exit_code() {
-    let (sshd, notes) = (Sshd::start(Setup::default()), Notes::default());
+    let sshd = Sshd::start(Setup::default());
+    let notes = Notes::default();
     let (type_in, input) = mpsc::channel(4);
     let (output, mut shown) = mpsc::channel(1);
     let typed = |text: &'static str| type_in.send(TerminalInput::Bytes(text.into()));

@@ -198,7 +198,8 @@ impl JvmTargets {
             let text = found.map(|found| found.text(&keyring)).transpose().map_err(value)?;
             Ok(text.map(|text| text.trim_end_matches(['\r', '\n']).to_string()))
         };
-        let (password, trust_store_password) = (text(password)?, text(trust_store_password)?);
+        let password = text(password)?;
+        let trust_store_password = text(trust_store_password)?;
         let trust_store = trust_store.map(|found| found.bytes(&keyring)).transpose().map_err(value)?;
         let trust_store =
             trust_store.map(|store| self.trust_stores.open(store, trust_store_password)).transpose();

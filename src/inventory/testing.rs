@@ -113,7 +113,8 @@ impl World {
     /// Replaces the session in the state, as if the control plane had believed this peer dead. New work belongs to the new
     /// session; the lease does not change.
     pub async fn replace_session(&self, boot: u128) {
-        let (peer, session) = (self.handle.local(), self.session());
+        let peer = self.handle.local();
+        let session = self.session();
         let open = Command::OpenSession {
             peer,
             boot,

@@ -521,7 +521,8 @@ mod tests {
                 answered
             };
             start(&mut supervisor);
-            let (hostile, good) = (Arc::new(Target::new(Vec::new())), Arc::new(Target::new(Vec::new())));
+            let hostile = Arc::new(Target::new(Vec::new()));
+            let good = Arc::new(Target::new(Vec::new()));
             let hung = ask(&mut supervisor, &hostile);
             advance(Duration::from_secs(1) + GRACE).await;
             supervisor.tend();

@@ -187,7 +187,9 @@ impl Jvms {
             connect_ms: u32::try_from(CONNECT_TIMEOUT.as_millis()).unwrap_or(u32::MAX),
         };
         let target = || Arc::new(Target::new(spec.encode()));
-        let (target, aside, bulk) = (target(), target(), target());
+        let aside = target();
+        let bulk = target();
+        let target = target();
         Line::Java { java: self.java.clone(), target, aside, bulk, _way: way.map(|(_, way)| way) }
     }
 
@@ -540,7 +542,8 @@ mod tests {
             trust_store: Vec::new(),
             server_name: "127.0.0.1".to_string(),
         });
-        let (jvm, limit) = (("web01", "app"), Duration::from_secs(10));
+        let jvm = ("web01", "app");
+        let limit = Duration::from_secs(10);
         let read = jvms.read(jvm, &address, "a:type=B", ("C", ""), limit).await.unwrap_err();
         let list = MbeanList { pattern: "a:*".to_string(), limit: 10, after: String::new(), values: true };
         let browsed = jvms.browse(jvm, &address, &list, limit).await.unwrap_err();

@@ -110,7 +110,8 @@ impl Tunnels {
                 accepted = listener.accept() => match accepted {
                     Ok((stream, _)) => {
                         let Ok(place) = Arc::clone(&places).try_acquire_owned() else { continue };
-                        let (pool, ways) = (self.pool.clone(), Arc::clone(&self.ways));
+                        let pool = self.pool.clone();
+                        let ways = Arc::clone(&self.ways);
                         streams.spawn(async move {
                             forward(stream, pool, ways).await;
                             drop(place);

@@ -218,9 +218,11 @@ impl<'a> Reader<'a> {
                 2 => ValueKind::Flag,
                 _ => ValueKind::Text,
             };
-            let (mut row, mut path) = (self.texts()?.into_iter(), self.texts()?);
+            let mut row = self.texts()?.into_iter();
+            let mut path = self.texts()?;
             let row = std::iter::from_fn(|| row.next().zip(row.next())).collect();
-            let (text, name) = (path.pop()?, path.pop()?);
+            let text = path.pop()?;
+            let name = path.pop()?;
             mbean.values.push(Value { row, path, name, text, kind });
         }
     }

@@ -92,7 +92,8 @@ pub fn lease() -> (Keeper, Lease) {
 
 /// Like [`lease`], with another clock.
 pub fn lease_by(clock: Clock) -> (Keeper, Lease) {
-    let (session, tenure) = (watch::Sender::new(None), watch::Sender::new(None));
+    let session = watch::Sender::new(None);
+    let tenure = watch::Sender::new(None);
     let until_nanos = Arc::new(AtomicU64::new(0));
     let lease = Lease {
         clock,

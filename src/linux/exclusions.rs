@@ -27,10 +27,8 @@ impl Exclusions {
             given.iter().cloned().chain(more.map(String::from)).collect()
         };
         let compile = |all: &[String]| (!all.is_empty()).then(|| rscaler_labels::any_of(all).ok()).flatten();
-        let (devices, mounts) = (
-            all(&options.exclude_devices, CONTAINER_DEVICES),
-            all(&options.exclude_mounts, CONTAINER_MOUNTS),
-        );
+        let devices = all(&options.exclude_devices, CONTAINER_DEVICES);
+        let mounts = all(&options.exclude_mounts, CONTAINER_MOUNTS);
         let compiled = compile(&mounts);
         let portable = mounts.iter().filter(|pattern| compiled.is_some() && is_portable(pattern));
         // In a line of `/proc/mounts`, a blank ends the mount point.

@@ -80,7 +80,8 @@ impl Exporter {
 
     /// Also checks our types of the metrics against the exporter's.
     fn scrape(&self) -> Series {
-        let (mut stream, mut text) = (TcpStream::connect(&self.address).unwrap(), String::new());
+        let mut stream = TcpStream::connect(&self.address).unwrap();
+        let mut text = String::new();
         stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
         stream.read_to_string(&mut text).unwrap();
         for (name, kind) in text.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' ')) {
@@ -140,12 +141,15 @@ fn this_host_has_the_exporters_series_and_values() {
     let groups = groups_but(&["arp", "processes", "tcpstat"]);
     let Some(exporter) = Exporter::start(Path::new("/"), &groups, &[]) else { return };
     for shell in Shell::all() {
-        let (before, reading, after) =
-            (exporter.scrape(), shell.read(Path::new("/"), &groups), exporter.scrape());
+        let before = exporter.scrape();
+        let reading = shell.read(Path::new("/"), &groups);
+        let after = exporter.scrape();
         let ours = ours(reading);
         assert_same_series(&shell, &ours, &after);
         for (labels, value) in ours {
-            let (name, before, after) = (labels.name(), before[&labels], after[&labels]);
+            let name = labels.name();
+            let before = before[&labels];
+            let after = after[&labels];
             let is_constant = [
                 "_info",
                 "Total_bytes",

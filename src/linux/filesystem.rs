@@ -23,10 +23,12 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     hanging.retain(|point| !sizes.contains_key(point.as_str()) && !samples.exclusions.has_mount(point));
 
     let mounts = output.text("mounts");
-    let (mut measured, mut unmeasured) = (BTreeSet::new(), Vec::new());
+    let mut measured = BTreeSet::new();
+    let mut unmeasured = Vec::new();
     for line in mounts.lines() {
         let [device, point, kind, mode] = line.splitn(4, ' ').collect::<Vec<_>>()[..] else { continue };
-        let (device, point) = (unescape(device), unescape(point));
+        let device = unescape(device);
+        let point = unescape(point);
         if samples.exclusions.has_mount(&point) {
             continue;
         }

@@ -17,7 +17,8 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
         *uses.entry((chip, None)).or_insert(0) += 1;
     }
     for (folder, files) in &chips {
-        let (chip, name) = (chip_name(folder, files), files.text("name"));
+        let chip = chip_name(folder, files);
+        let name = files.text("name");
         // One device may have several chips.
         let is_unique = |name| uses.get(&(chip.clone(), name)) == Some(&1);
         let chip = if is_unique(None) {

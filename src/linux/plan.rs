@@ -87,7 +87,8 @@ impl Plan {
         }
         // The strict check is several times quicker.
         let text = str::from_utf8(output).map_or_else(|_| String::from_utf8_lossy(output), Into::into);
-        let (output, mut samples) = (Output::split(&text)?, Samples::new(&self.exclusions));
+        let output = Output::split(&text)?;
+        let mut samples = Samples::new(&self.exclusions);
         for group in self.groups() {
             samples.group(group.name, |samples| (group.parse)(&output, samples));
         }

@@ -44,8 +44,8 @@ done"#;
 #[test]
 #[ignore = "needs busybox"]
 fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
-    let (root, options) =
-        (server(), Options { units: texts(&["nginx", "ngnix", "*.mount", "none@*"]), ..Options::default() });
+    let root = server();
+    let options = Options { units: texts(&["nginx", "ngnix", "*.mount", "none@*"]), ..Options::default() };
     write(root.path(), "run/systemd/system/x", "");
     for shell in Shell::all() {
         // A busy machine must not run into the script's own limit.
@@ -104,7 +104,8 @@ fn the_clock_is_read_by_whatever_the_host_has() {
 fn the_time_of_a_program_goes_on_when_one_of_its_processes_ends() {
     let options = Options { processes: texts(&["it's-a-very-long-name", "none"]), ..Options::default() };
     for shell in Shell::all() {
-        let (root, mut times) = (server(), ProcessTimes::default());
+        let root = server();
+        let mut times = ProcessTimes::default();
         let process = |id: u32, name: &str, state: &str, ticks: u32| {
             let stat =
                 format!("{id} ({name}) {state} {}{ticks} 0 0 0 0 0 2 0 {id}00 1000 3\n", "0 ".repeat(10));
@@ -170,7 +171,8 @@ fn devices_and_mounts_are_left_out_by_pattern_and_those_of_containers_as_a_kind(
     let mounts = ["/", "/var/lib/kubelet/pods/a", "/mnt/x", "/srv/1", "/mnt"]
         .map(|point| format!("tmpfs {point} tmpfs rw 0 0\n"));
     write(root.path(), "proc/self/mounts", mounts.concat());
-    let (exclude_devices, exclude_mounts) = (texts(&["tap.*"]), texts(&["/mnt/.*", r"/srv/\d"]));
+    let exclude_devices = texts(&["tap.*"]);
+    let exclude_mounts = texts(&["/mnt/.*", r"/srv/\d"]);
     let options =
         Options { exclude_devices, exclude_mounts, excludes_containers: true, ..Options::default() };
     for shell in Shell::all() {

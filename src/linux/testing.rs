@@ -32,7 +32,8 @@ pub(crate) struct Shell {
 
 impl Shell {
     pub(crate) fn new(name: &'static str) -> Option<Shell> {
-        let (program, bin) = (program(name)?, TempDir::new().unwrap());
+        let program = program(name)?;
+        let bin = TempDir::new().unwrap();
         symlink(&program, bin.path().join("sh")).unwrap();
         if name == "busybox" {
             for applet in "awk busybox cat date env grep head sleep stat timeout tr uname".split(' ') {

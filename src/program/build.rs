@@ -29,7 +29,8 @@ fn main() {
 /// Watches the Rust files that are not tests. A new one is noticed because another one has to name it.
 fn watch_sources(directory: &Path) {
     for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+        let path = entry.path();
+        let name = entry.file_name().to_string_lossy().into_owned();
         if path.is_dir() {
             if name != "tests" {
                 watch_sources(&path);

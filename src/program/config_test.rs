@@ -128,7 +128,8 @@ fn how_a_peer_began_does_not_matter_when_it_starts_again() {
 #[test]
 fn a_join_token_comes_from_a_file_or_the_environment() {
     let dir = tempfile::tempdir().unwrap();
-    let (file, empty) = (dir.path().join("token"), dir.path().join("empty"));
+    let file = dir.path().join("token");
+    let empty = dir.path().join("empty");
     std::fs::write(&file, "hush-hush\n").unwrap();
     std::fs::write(&empty, "\n").unwrap();
     let with = |name: &str, value: &str| {

@@ -185,7 +185,8 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "needs moto"]
     async fn instances_with_the_tag_are_nodes_until_they_are_terminated() {
-        let (world, cloud) = (World::start().await, Cloud::start().await);
+        let world = World::start().await;
+        let cloud = Cloud::start().await;
         let credentials = Some(Credential::Secret(name("aws")));
         let ec2_profile = rscaler_model::Ec2Profile { credentials, ..profile(&cloud.url) };
         world.put_secret("aws", r#"{"access_key_id": "test", "secret_access_key": "test"}"#).await;
@@ -211,7 +212,8 @@ mod tests {
             ];
             values(&cloud.call("ec2", &asked).await, "instanceId").remove(0)
         };
-        let (first, second) = (launch("db", "DB 1").await, launch("db", "DB 1").await);
+        let first = launch("db", "DB 1").await;
+        let second = launch("db", "DB 1").await;
         launch("web", "web").await;
         // A node that people have made for an instance stays the only one.
         let third = launch("db", "DB 3").await;
@@ -291,7 +293,8 @@ mod tests {
         });
         let states = [("i-0123456789abcdef0".to_string(), InstanceState::Missing)].into();
         for (hostname, deleted) in [("10.9.9.8", 0), ("10.9.9.9", 1)] {
-            let (instance, hostname) = ("i-new".to_string(), hostname.to_string());
+            let instance = "i-new".to_string();
+            let hostname = hostname.to_string();
             let running = [Ec2Instance { instance, hostname, details: String::new(), tags: BTreeMap::new() }];
             let compared = world.handle.read(|state| compare(state, &name("db"), &tag, &running));
             assert_eq!(compared.unseen.into_iter().filter_map(|it| it.deletion(&states)).count(), deleted);

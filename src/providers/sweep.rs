@@ -56,7 +56,8 @@ impl Sweeper {
     /// Sweeps regularly until `stop`.
     pub fn run(mut self, stop: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let (handle, providers) = (self.handle.clone(), Arc::clone(&self.providers));
+            let handle = self.handle.clone();
+            let providers = Arc::clone(&self.providers);
             let leads = || handle.leadership().borrow().is_local();
             let sweeps = async {
                 let mut ticks = every(PERIOD);
@@ -70,7 +71,8 @@ impl Sweeper {
                 }
             };
             let notices = async {
-                let (mut ticks, mut notices) = (every(spot::PERIOD), Notices::default());
+                let mut ticks = every(spot::PERIOD);
+                let mut notices = Notices::default();
                 loop {
                     ticks.tick().await;
                     if leads() {
@@ -148,7 +150,8 @@ impl Sweeper {
         let is_missing_gone = survey.own.as_ref().is_ok_and(|own| !own.is_empty() || !answering.is_empty());
         let mut before = self.doubts.remove(source).unwrap_or_default();
         let doubts = self.doubts.entry(source.clone()).or_default();
-        let (mut seen, mut unseen) = (Vec::new(), BTreeMap::<String, usize>::new());
+        let mut seen = Vec::new();
+        let mut unseen = BTreeMap::<String, usize>::new();
         for (Serving { node, stored, is_reached, is_silent, unseen: known }, machine) in
             serving.iter().zip(watched)
         {
@@ -248,7 +251,8 @@ fn orphans<'a, 'b>(
     own: &'a [OwnInstance],
     machines: impl Iterator<Item = (Option<&'b str>, Option<&'b str>)>,
 ) -> Vec<&'a OwnInstance> {
-    let (mut instances, mut tokens) = (BTreeSet::new(), BTreeSet::new());
+    let mut instances = BTreeSet::new();
+    let mut tokens = BTreeSet::new();
     for (instance, token) in machines {
         instances.extend(instance);
         // If an order was repeated in another zone, two instances have its token. So that only counts until the id is known.
@@ -280,7 +284,8 @@ fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watch
             zone: machine.details.split(", ").nth(1).unwrap_or_default().to_string(),
             registered: facts.and_then(|facts| facts.registered.clone()),
         };
-        let (is_reached, is_silent) = (state.is_reached(node), !machine.unreached_by.is_empty());
+        let is_reached = state.is_reached(node);
+        let is_silent = !machine.unreached_by.is_empty();
         let unseen =
             facts.and_then(|facts| facts.waiting.as_ref()).map(|it| it.reason.clone()).unwrap_or_default();
         Some((Serving { node: node.clone(), stored, is_reached, is_silent, unseen }, watched))

@@ -38,7 +38,8 @@ fn serving(instance: &str, is_silent: bool) -> Serving {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs moto"]
 async fn only_own_old_orphans_that_never_served_are_deleted_and_what_ec2_finds_is_reported() {
-    let (world, cloud) = (World::start().await, Cloud::start().await);
+    let world = World::start().await;
+    let cloud = Cloud::start().await;
     let ec2 = connect(&profile(&cloud.url)).await;
     let unused = launch(&ec2, "unused").await.instance;
     let served = launch(&ec2, "served").await.instance;
@@ -51,7 +52,8 @@ async fn only_own_old_orphans_that_never_served_are_deleted_and_what_ec2_finds_i
         ("Tag.1.Value", "other"),
     ];
     cloud.call("ec2", &tag).await;
-    let (mut sweeper, source) = (sweeper(&world), source());
+    let mut sweeper = sweeper(&world);
+    let source = source();
 
     let own = ec2.own_instances().await.unwrap();
     assert_eq!(orphans(&own, [(None, Some("unused")), (Some(&*served), None)].into_iter()).len(), 0);
@@ -91,7 +93,8 @@ async fn only_own_old_orphans_that_never_served_are_deleted_and_what_ec2_finds_i
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs moto"]
 async fn two_thousand_machines_need_few_requests_and_a_failed_zone_hides_only_its_own() {
-    let (world, cloud) = (World::start().await, Cloud::start().await);
+    let world = World::start().await;
+    let cloud = Cloud::start().await;
     let mut profile = profile(&cloud.url);
     profile.options.replace_unhealthy = Some(PERIOD);
     let ec2 = connect(&profile).await;

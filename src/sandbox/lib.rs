@@ -197,7 +197,8 @@ impl Confinement {
     }
 
     fn rules(&self, level: Level, program: &OsStr) -> Result<RulesetCreated, RulesetError> {
-        let (read, all) = (AccessFs::from_read(ABI), AccessFs::from_all(ABI));
+        let read = AccessFs::from_read(ABI);
+        let all = AccessFs::from_all(ABI);
         let network = if self.offline { AccessNet::from_all(ABI) } else { AccessNet::BindTcp.into() };
         Ruleset::default()
             .handle_access(all)?
@@ -217,7 +218,8 @@ impl Confinement {
 }
 
 fn change_user(id: u32) -> io::Result<()> {
-    let (user, group) = (Uid::from_raw(id), Gid::from_raw(id));
+    let user = Uid::from_raw(id);
+    let group = Gid::from_raw(id);
     set_thread_groups(&[])?;
     set_thread_res_gid(group, group, group)?;
     Ok(set_thread_res_uid(user, user, user)?)

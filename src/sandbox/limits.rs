@@ -132,7 +132,8 @@ impl Meter {
     }
 
     fn check_disk(&mut self) -> Result<(), Exceeded> {
-        let (free, (at, bytes, free_then)) = (free_bytes(&self.directories), self.counted);
+        let free = free_bytes(&self.directories);
+        let (at, bytes, free_then) = self.counted;
         let (most, why) = match self.disk_max {
             most if free < FREE_BYTES_MIN && most > SMALL_BYTES => (SMALL_BYTES, Exceeded::FreeSpace),
             most => (most, Exceeded::Disk),
@@ -192,7 +193,8 @@ fn processes() -> Vec<PathBuf> {
             entries("/proc".as_ref()).filter(|entry| entry.file_name().to_str().is_some_and(is_other));
         return others.map(|entry| entry.path()).collect();
     }
-    let (mut found, mut next) = (vec![PathBuf::from("/proc/self")], 0);
+    let mut found = vec![PathBuf::from("/proc/self")];
+    let mut next = 0;
     while let Some(parent) = found.get(next) {
         for thread in entries(&parent.join("task")) {
             let children = fs::read_to_string(thread.path().join("children")).unwrap_or_default();

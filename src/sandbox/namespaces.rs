@@ -35,7 +35,8 @@ const LINKS: [(&str, &str); 4] =
 /// Creates all namespaces but the one for mounts. The next child of this process is their process 1.
 pub(super) fn create(confinement: &Confinement) -> io::Result<()> {
     if !geteuid().is_root() {
-        let (user, group) = (geteuid().as_raw(), getegid().as_raw());
+        let user = geteuid().as_raw();
+        let group = getegid().as_raw();
         unshare(libc::CLONE_NEWUSER)?;
         fs::write("/proc/self/setgroups", "deny")?;
         fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
@@ -53,7 +54,8 @@ pub(super) fn change_root(
     program: &Path,
     tmp_bytes: u64,
 ) -> io::Result<()> {
-    let (directory, mask) = (env::current_dir()?, umask(Mode::from_raw_mode(0o022)));
+    let directory = env::current_dir()?;
+    let mask = umask(Mode::from_raw_mode(0o022));
     unshare(libc::CLONE_NEWNS)?;
     mount(c"none", "/".as_ref(), libc::MS_REC | libc::MS_PRIVATE)?;
     mount(c"tmpfs", NEW_ROOT.as_ref(), 0)?;
@@ -113,7 +115,8 @@ pub(super) fn change_root(
 
 /// Makes an existing path work in the new root, with the symbolic links on its way. A file that is there already stays.
 fn expose(path: &Path) -> io::Result<()> {
-    let (mut walked, mut rest) = (PathBuf::new(), path.components());
+    let mut walked = PathBuf::new();
+    let mut rest = path.components();
     while let Some(part) = rest.next() {
         fs::create_dir_all(inside(&walked))?;
         let next = walked.join(part);

@@ -73,7 +73,8 @@ fn older(state: &State, kind: Kind, name: &Name) -> Vec<(String, Sealed)> {
 async fn reseal(handle: &Handle, objects: Vec<Key>) {
     let mut left = objects.into_iter().peekable();
     while left.peek().is_some() {
-        let (mut piece, mut bytes) = (Vec::new(), 0);
+        let mut piece = Vec::new();
+        let mut bytes = 0;
         while piece.len() < Resealed::OBJECTS_MAX
             && bytes < BYTES_MAX
             && let Some((kind, name)) = left.next()

@@ -20,7 +20,8 @@ const VALID: Duration = Duration::from_secs(120);
 
 /// Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle) {
-    let (mut pause, mut last) = (PAUSE, None::<(Instant, u64)>);
+    let mut pause = PAUSE;
+    let mut last = None::<(Instant, u64)>;
     loop {
         sleep(pause).await;
         let (keep_bytes, now) = handle.read(|state| (state.keep_limits().bytes, state.clock().wall));

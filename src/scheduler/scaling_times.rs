@@ -92,7 +92,8 @@ fn schedules(state: &State) -> Vec<Schedule> {
 
 /// The last time of each schedule that has come, in the order of the times, and the next one that has not.
 fn plan(schedules: &[Schedule], now: Timestamp) -> (Vec<(Timestamp, &Schedule)>, Option<Timestamp>) {
-    let (mut due, mut next) = (Vec::new(), None);
+    let mut due = Vec::new();
+    let mut next = None;
     for schedule in schedules {
         // The API has checked it, but with the time zones that its peer knows.
         let Ok(cron) = Cron::new(&schedule.cron, &schedule.time_zone) else { continue };

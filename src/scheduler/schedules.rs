@@ -72,8 +72,8 @@ fn positions(state: &State) -> Vec<(Name, Position)> {
     }
     let enabled = state.objects_of(Kind::Schedule).filter_map(|(name, object)| {
         let schedule = object.spec.get::<Schedule>().filter(|schedule| schedule.enabled)?;
-        let (version, applied) =
-            ((object.meta.uid, object.meta.version), state.schedule_progress(name)?.applied);
+        let version = (object.meta.uid, object.meta.version);
+        let applied = state.schedule_progress(name)?.applied;
         Some((name.clone(), Position { version, times: schedule.times.clone(), applied }))
     });
     enabled.collect()

@@ -122,7 +122,9 @@ mod tests {
             pauses in prop::collection::vec((0u64..5_000, any::<bool>()), 1..60),
         ) {
             let start = Instant::now();
-            let (mut now, mut steps, mut told) = (start, Steps::default(), Duration::ZERO);
+            let mut now = start;
+            let mut steps = Steps::default();
+            let mut told = Duration::ZERO;
             let mut begun = None;
             for (pause_ms, is_committed) in pauses {
                 now += Duration::from_millis(pause_ms);

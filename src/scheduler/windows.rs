@@ -91,8 +91,9 @@ mod tests {
 
     /// All times are minutes since the Unix epoch.
     fn open(cron: &str, length: u64, bounds: (i64, i64), now: i64) -> [i64; 3] {
-        let (from, to, scope) =
-            (Timestamp(bounds.0 * MINUTE), Timestamp(bounds.1 * MINUTE), WindowScope::Cluster(Name::first()));
+        let from = Timestamp(bounds.0 * MINUTE);
+        let to = Timestamp(bounds.1 * MINUTE);
+        let scope = WindowScope::Cluster(Name::first());
         let times = Times::Cron { cron: cron.to_string(), time_zone: "UTC".to_string() };
         let recurrence = Some(Recurrence { times, length: Duration::from_secs(length * 60) });
         let window = MaintenanceWindow { scope, from, to, reason: String::new(), only: None, recurrence };

@@ -78,7 +78,8 @@ impl Address {
     pub(crate) fn join(&self, location: &str) -> Result<Address, Error> {
         let location = before(location, &['#']).replace(' ', "%20");
         let scheme = if self.is_tls { "https" } else { "http" };
-        let (origin, path) = (format!("{scheme}://{}", self.authority), before(&self.path, &['?']));
+        let origin = format!("{scheme}://{}", self.authority);
+        let path = before(&self.path, &['?']);
         let mut next = Address::parse(&match location.as_bytes() {
             [] => format!("{origin}{}", self.path),
             [b'/', b'/', ..] => format!("{scheme}:{location}"),

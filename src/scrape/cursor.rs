@@ -59,7 +59,8 @@ impl<'a> Cursor<'a> {
     /// What is between double quotes, unescaped.
     pub(crate) fn quoted(&mut self, may_span_lines: bool) -> Option<Cow<'a, str>> {
         let inner = self.rest.strip_prefix('"')?;
-        let (mut length, mut has_escapes) = (0, false);
+        let mut length = 0;
+        let mut has_escapes = false;
         loop {
             match inner.as_bytes().get(length..)? {
                 [b'"', ..] => break,

@@ -189,7 +189,8 @@ impl<'a> Parser<'a> {
         if !self.separator() && !self.is_text {
             return Err(self.at.expected("a space after the name of the metric"));
         }
-        let (start, text) = (self.at, self.at.line());
+        let start = self.at;
+        let text = self.at.line();
         match keyword {
             "HELP" => self.families.describe(name, |family| family.help = text),
             "TYPE" => {
@@ -235,7 +236,8 @@ impl<'a> Parser<'a> {
                 Expected::CommaOrBrace => "`,` or `}`",
             })
         })?;
-        let (value, timestamp) = (self.value()?, self.timestamp()?);
+        let value = self.value()?;
+        let timestamp = self.timestamp()?;
         self.padding();
         if !self.is_text && self.at.eat(" # {") {
             self.at.line();
@@ -267,7 +269,8 @@ impl<'a> Parser<'a> {
             self.at = before;
             return Ok(None);
         }
-        let (start, word) = (self.at, self.at.word());
+        let start = self.at;
+        let word = self.at.word();
         if self.is_text {
             let ms = word.parse().ok().filter(|_| !word.starts_with(['+', '-']));
             ms.map(Some).ok_or_else(|| start.expected("a timestamp in whole milliseconds"))

@@ -40,8 +40,11 @@ pub struct Probed {
 impl Target {
     /// Requests the URL, and follows redirects that are not expected. Success is the expected answer with its whole body, in time.
     pub async fn probe(&self, dial: &impl Dial, expected: &Expectation) -> Probed {
-        let (start, mut trail, purpose) = (Instant::now(), Trail::default(), Purpose::Probe(expected));
-        let (deadline, mut lacks_text) = (start + self.timeout, false);
+        let start = Instant::now();
+        let mut trail = Trail::default();
+        let purpose = Purpose::Probe(expected);
+        let deadline = start + self.timeout;
+        let mut lacks_text = false;
         let trouble = match timeout_at(deadline, self.get(dial, purpose, &mut trail)).await {
             Ok(Ok(answer)) if purpose.accepts(answer.status()) => {
                 let missing = expected.text.as_ref().filter(|text| !contains(answer.body(), text));
@@ -101,7 +104,8 @@ pub async fn probe_port(
     text: Option<&str>,
     limit: Duration,
 ) -> Probed {
-    let (start, mut is_connected) = (Instant::now(), false);
+    let start = Instant::now();
+    let mut is_connected = false;
     let attempt = async {
         let mut stream = dial
             .dial(host, port)

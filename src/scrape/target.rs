@@ -79,7 +79,8 @@ impl Target {
         trust: &Trust,
         timeout: Duration,
     ) -> Result<Target, Error> {
-        let (address, tls) = (Address::parse(url)?, Tls::shared(trust));
+        let address = Address::parse(url)?;
+        let tls = Tls::shared(trust);
         if address.is_tls {
             server_name(&address)?;
             tls.config()?;

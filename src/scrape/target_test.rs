@@ -40,7 +40,8 @@ impl Server {
                         Err(_) => continue,
                     },
                 };
-                let (mut stream, mut request) = (BufReader::new(stream), String::new());
+                let mut stream = BufReader::new(stream);
+                let mut request = String::new();
                 while stream.read_line(&mut request).await.is_ok_and(|length| length > 2) {}
                 if !request.is_empty() {
                     requests.lock().unwrap().push(request);
@@ -242,7 +243,9 @@ async fn a_probe_needs_a_status_of_success_and_the_whole_body() {
         answer("200 OK\r\nContent-Length: 9", "<html>"),
     ];
     let server = Server::plain(&answers).await;
-    let (good, bad, cut) = (server.probe().await, server.probe().await, server.probe().await);
+    let good = server.probe().await;
+    let bad = server.probe().await;
+    let cut = server.probe().await;
     assert_eq!((outcome(&good), good.samples.len(), good.trouble), ([1.0, 201.0, 0.0], 4, None));
     assert_eq!([outcome(&bad), outcome(&cut)], [[0.0, 503.0, 0.0], [0.0, 200.0, 0.0]]);
     assert!(bad.trouble.unwrap().contains("503"));

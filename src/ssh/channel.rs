@@ -203,7 +203,8 @@ impl Drop for Session {
         let (Some((read, write)), slot) = (self.halves.take(), self.slot.take()) else { return };
         let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
         let held = std::mem::take(&mut self.held);
-        let (exited, cut) = (self.exited, self.cut);
+        let exited = self.exited;
+        let cut = self.cut;
         runtime.spawn(async move {
             end_session(read.half, write, exited, cut).await;
             drop((slot, held));

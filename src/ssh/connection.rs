@@ -333,7 +333,8 @@ impl Inner {
     pub(super) async fn another(&self) -> Option<Arc<Self>> {
         match self.dialer.dial(&self.endpoint, self.via.as_ref().map(Connection::dialled)).await {
             Ok(dialled) => {
-                let (endpoint, dialer) = (self.endpoint.clone(), self.dialer.clone());
+                let endpoint = self.endpoint.clone();
+                let dialer = self.dialer.clone();
                 Some(Self::new(endpoint, dialer, dialled, self.via.clone(), self.orphans.clone()))
             }
             Err(error) => {

@@ -148,7 +148,8 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "needs sshd"]
     async fn a_dedicated_connection_closes_with_its_own_one_to_the_jump_host() {
-        let (jump, node) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
+        let jump = Sshd::start(Setup::default());
+        let node = Sshd::start(Setup::default());
         let endpoint = Endpoint { jump: Some(Arc::new(jump.endpoint())), ..node.endpoint() };
         let (pool, _) = pool(quick_options());
 

@@ -89,7 +89,8 @@ pub(super) enum Verdict {
 /// attacker would only have to offer another algorithm, for example RSA for a host that is known by its ed25519 key, to be
 /// accepted as a new host.
 pub(super) fn judge(host: &str, policy: &HostKeyPolicy, recorded: &[String], offered: &PublicKey) -> Verdict {
-    let (host, node) = (host.to_owned(), "NODE".to_owned());
+    let host = host.to_owned();
+    let node = "NODE".to_owned();
     let shown = describe(offered);
     match policy {
         HostKeyPolicy::Pinned(pinned) if pinned.iter().any(|pin| is_same(pin, offered)) => Verdict::Accept,
@@ -201,7 +202,8 @@ mod tests {
 
     #[test]
     fn changed_key_error_names_host_both_fingerprints_and_the_way_out() {
-        let (old, new) = (key(Algorithm::Ed25519), key(Algorithm::Ed25519));
+        let old = key(Algorithm::Ed25519);
+        let new = key(Algorithm::Ed25519);
         let verdict = judge("db1:22", &HostKeyPolicy::Strict, &[record_form(&old).unwrap()], &new);
         let Verdict::Refuse(error) = verdict else { panic!("{verdict:?}") };
         let text = error.of_node(Some("db".to_owned())).to_string();
@@ -218,7 +220,8 @@ mod tests {
     #[tokio::test]
     async fn first_record_wins() {
         let at = |port| {
-            let (host, user) = ("h".to_string(), "u".to_string());
+            let host = "h".to_string();
+            let user = "u".to_string();
             let host_key = HostKeyPolicy::AcceptNew;
             Endpoint {
                 host,

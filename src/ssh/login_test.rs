@@ -311,7 +311,8 @@ async fn until_checks_run(pool: &Pool, endpoint: &Arc<Endpoint>) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn checks_recover_when_the_account_or_the_jump_host_is_repaired() {
-    let (jump, sshd) = (server(""), server(""));
+    let jump = server("");
+    let sshd = server("");
     let endpoint = Arc::new(Endpoint { jump: Some(Arc::new(jump.endpoint())), ..sshd.endpoint() });
     for (broken, restriction, why) in
         [(&sshd, NO_LOGIN, "not available"), (&jump, "no-port-forwarding", "could not connect there")]

@@ -221,7 +221,8 @@ impl Held {
         let mut out = Vec::with_capacity(count);
         let mut at = 0;
         for (begin, end) in &self.secret {
-            let (begin, end) = ((*begin).min(count), (*end).min(count));
+            let begin = (*begin).min(count);
+            let end = (*end).min(count);
             self.is_in_secret &= begin == at;
             out.extend_from_slice(&self.bytes[at..begin]);
             if begin < end && !self.is_in_secret {

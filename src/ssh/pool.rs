@@ -163,7 +163,8 @@ impl Slot {
         self.cancel_dial();
         self.retire();
         // The orphans run on the node, whatever endpoint is used to reach it.
-        let (previous, orphans) = (std::mem::take(&mut self.previous), Arc::clone(&self.orphans));
+        let previous = std::mem::take(&mut self.previous);
+        let orphans = Arc::clone(&self.orphans);
         *self = Slot { previous, orphans, ..Slot::new(endpoint) };
     }
 
@@ -208,7 +209,8 @@ impl Slot {
         if let Some((inner, since)) = &self.ready
             && !inner.is_usable()
         {
-            let (inner, lived) = (inner.clone(), since.elapsed());
+            let inner = inner.clone();
+            let lived = since.elapsed();
             self.ready = None;
             inner.close();
             if lived < SHORT_LIFE {
@@ -324,7 +326,8 @@ impl Pool {
     /// Lets the next work on `node` log in anew, without a backoff. Running work keeps its connection.
     pub fn reconnect(&self, node: &str) {
         if let Some(slot) = self.0.slots.lock().get_mut(&Key::Node(node.to_owned())) {
-            let (endpoint, is_released) = (Arc::clone(&slot.endpoint), slot.is_released);
+            let endpoint = Arc::clone(&slot.endpoint);
+            let is_released = slot.is_released;
             slot.change(&endpoint);
             slot.is_released = is_released;
         }

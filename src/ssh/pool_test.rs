@@ -33,7 +33,8 @@ async fn one_connection_serves_many_callers() {
     let endpoint = Arc::new(sshd.endpoint());
     let callers: Vec<_> = (0..20)
         .map(|_| {
-            let (pool, endpoint) = (pool.clone(), endpoint.clone());
+            let pool = pool.clone();
+            let endpoint = endpoint.clone();
             tokio::spawn(async move {
                 let connection = pool.connection("n", &endpoint, Urgency::Background).await.unwrap();
                 echo(&connection).await.unwrap()
@@ -179,7 +180,8 @@ async fn jump_hosts_are_gone_through_and_their_keys_checked() {
 
     // If the jump host's key has changed, neither it nor the nodes behind it are used.
     record.set(&bastion.endpoint().path(), vec![inner.host_key(KeyKind::Ed25519)]);
-    let (pool2, _) = (Pool::new(quick_options(), record.clone()), ());
+    let pool2 = Pool::new(quick_options(), record.clone());
+    let _ = ();
     let behind = Endpoint { jump: Some(Arc::new(bastion.endpoint())), ..inner.endpoint() };
     let error = connect(&pool2, behind).await.unwrap_err();
     assert!(
@@ -211,7 +213,8 @@ async fn killed_connection_is_reported_at_once_and_redialled() {
     eventually("both run", Duration::from_secs(5), || sshd.processes().len() >= 7).await;
 
     sshd.kill_connections();
-    let (ran, checked) = (running.wait().await, check.await.unwrap());
+    let ran = running.wait().await;
+    let checked = check.await.unwrap();
     assert!(matches!(ran, Err(Error::ConnectionLost { .. })), "{ran:?}");
     assert!(matches!(checked, Err(Error::ConnectionLost { .. })), "{checked:?}");
     let said = ran.unwrap_err().to_string();
@@ -307,7 +310,8 @@ async fn unreachable_node_backs_off_unless_somebody_waits() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn changed_endpoint_is_dialled_anew_and_the_old_one_kept_for_its_users() {
-    let (first, second) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
+    let first = Sshd::start(Setup::default());
+    let second = Sshd::start(Setup::default());
     let (pool, _) = pool(quick_options());
     let old = connect(&pool, first.endpoint()).await.unwrap();
     let same = connect(&pool, first.endpoint()).await.unwrap();
@@ -325,7 +329,8 @@ async fn changed_endpoint_is_dialled_anew_and_the_old_one_kept_for_its_users() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn a_prepared_command_keeps_its_connection_though_the_endpoint_changes() {
-    let (first, second) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
+    let first = Sshd::start(Setup::default());
+    let second = Sshd::start(Setup::default());
     let (pool, _) = pool(quick_options());
     let old = connect(&pool, first.endpoint()).await.unwrap();
     let prepared = old.prepare(Request::new("sleep 0.2; echo fine")).await.unwrap();
@@ -376,7 +381,8 @@ async fn who_waits_for_a_dial_gets_a_connection_though_it_was_closed() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn idle_connections_are_closed_and_busy_ones_not() {
-    let (idle, busy) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
+    let idle = Sshd::start(Setup::default());
+    let busy = Sshd::start(Setup::default());
     let options = Options { idle_close: Duration::from_millis(500), ..quick_options() };
     let (pool, _) = pool(options);
     let maintaining = tokio::spawn({
@@ -439,7 +445,8 @@ async fn what_is_not_ssh_is_an_error_in_time() {
 #[ignore = "needs sshd"]
 async fn a_server_that_hangs_up_on_some_is_tried_again() {
     let sshd = Sshd::start(Setup::default());
-    let (host, port) = (sshd.host.clone(), sshd.port);
+    let host = sshd.host.clone();
+    let port = sshd.port;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let door = listener.local_addr().unwrap().port();
     // sshd does the same if too many clients log in at once.
@@ -546,7 +553,8 @@ async fn many_nodes_on_one_server_are_dialled_few_at_a_time() {
     let endpoint = Arc::new(sshd.endpoint());
     let dials: Vec<_> = (0..30)
         .map(|nr| {
-            let (pool, endpoint) = (pool.clone(), endpoint.clone());
+            let pool = pool.clone();
+            let endpoint = endpoint.clone();
             tokio::spawn(async move { pool.connection(&format!("n{nr}"), &endpoint, Urgency::Now).await })
         })
         .collect();
@@ -577,7 +585,8 @@ impl HostKeys for Contested {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn who_loses_the_race_for_the_record_must_match_the_winner() {
-    let (sshd, other) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
+    let sshd = Sshd::start(Setup::default());
+    let other = Sshd::start(Setup::default());
     let connect_with = |record: Contested| {
         let endpoint = sshd.endpoint();
         async move { connect(&Pool::new(quick_options(), Arc::new(record)), endpoint).await }

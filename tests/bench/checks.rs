@@ -145,11 +145,15 @@ async fn measure(hosts: &[Sshd], asked: &Asked, is_kept: bool, in_flight: usize)
     }
     settled(hosts, if is_kept { hosts.len() } else { 0 }).await;
     let checks = if is_kept { asked.checks } else { asked.checks / 10 };
-    let (theirs, ours, begun) = (hosts_cpu(hosts), own_cpu(), Instant::now());
+    let theirs = hosts_cpu(hosts);
+    let ours = own_cpu();
+    let begun = Instant::now();
     let next = Arc::new(AtomicUsize::new(0));
     let workers: Vec<_> = (0..in_flight)
         .map(|worker| {
-            let (pool, endpoints, next) = (pool.clone(), Arc::clone(&endpoints), Arc::clone(&next));
+            let pool = pool.clone();
+            let endpoints = Arc::clone(&endpoints);
+            let next = Arc::clone(&next);
             let script = asked.script.clone();
             tokio::spawn(async move {
                 loop {
@@ -162,7 +166,8 @@ async fn measure(hosts: &[Sshd], asked: &Asked, is_kept: bool, in_flight: usize)
                         check(&pool, &format!("host{host}"), &endpoints[host], &script).await;
                     } else {
                         // Use a new name for each check, so that none waits for another one's connection.
-                        let (name, host) = (format!("fresh{number}"), number % endpoints.len());
+                        let name = format!("fresh{number}");
+                        let host = number % endpoints.len();
                         check(&pool, &name, &endpoints[host], &script).await;
                         pool.close(&name);
                     }

@@ -49,7 +49,9 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     })
     .await;
 
-    let (mut ours, mut theirs, mut cpu) = (Vec::new(), Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
+    let mut cpu = Vec::new();
     for _ in 0..asked.runs {
         let mut times = Vec::new();
         for host in hosts.iter().cycle().take(COMMANDS) {
@@ -78,9 +80,12 @@ async fn our_run(plane: &Plane) -> (Vec<f64>, f64) {
     let pids = plane.pids();
     let mut http = Http1::connect(&plane.peers[plane.leader().await].api, &plane.token).await.unwrap();
     let body = json!({"command": SCRIPT}).to_string();
-    let (before, began, mut runs) = (Usage::of(&pids), Instant::now(), Vec::new());
+    let before = Usage::of(&pids);
+    let began = Instant::now();
+    let mut runs = Vec::new();
     for host in (0..HOSTS).cycle().take(COMMANDS) {
-        let (path, asked) = (format!("/api/v1/nodes/n{host:03}/run"), now());
+        let path = format!("/api/v1/nodes/n{host:03}/run");
+        let asked = now();
         let answer = http.call("POST", &path, "application/json", body.as_bytes()).await.unwrap();
         runs.push((asked, serde_json::from_slice::<Value>(&answer.body).unwrap()["run"].as_u64().unwrap()));
         sleep(PAUSE).await;

@@ -26,7 +26,8 @@ pub(crate) async fn measure(_: &Asked, table: &mut Table) {
         let writers: Vec<_> = survivors
             .iter()
             .map(|place| {
-                let (api, token) = (plane.peers[*place].api.clone(), plane.token.clone());
+                let api = plane.peers[*place].api.clone();
+                let token = plane.token.clone();
                 tokio::spawn(write_on(api, token, acknowledged.clone()))
             })
             .collect();
@@ -64,8 +65,10 @@ async fn write_on(api: String, token: String, acknowledged: mpsc::UnboundedSende
     loop {
         ticker.tick().await;
         number += 1;
-        let (free, acknowledged) = (std::sync::Arc::clone(&free), acknowledged.clone());
-        let (api, token) = (api.clone(), token.clone());
+        let free = std::sync::Arc::clone(&free);
+        let acknowledged = acknowledged.clone();
+        let api = api.clone();
+        let token = token.clone();
         tokio::spawn(async move {
             let sent = Instant::now();
             let write = async {

@@ -40,7 +40,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let mut load = Load::new(Format::RemoteWrite, begin, hours);
     let products = if asked.compare { Product::installed("B", table) } else { Vec::new() };
     let mut others: Vec<_> = products.into_iter().map(|product| (product, Vec::new())).collect();
-    let (mut runs, mut last) = (Vec::new(), None);
+    let mut runs = Vec::new();
+    let mut last = None;
     for run in 1..=asked.runs {
         for (product, runs) in &mut others {
             runs.push(product.run(&load, begin, hours).await);
@@ -79,7 +80,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     );
     others.iter().for_each(|(product, runs)| product.show(runs, table));
 
-    let (Filled { mut plane, pids, addr }, total) = (last.unwrap(), load.samples() as f64);
+    let Filled { mut plane, pids, addr } = last.unwrap();
+    let total = load.samples() as f64;
     drop(load);
     // Each step waits for a checkpoint: merging blocks, merging their rollups, and deleting the inputs that the last snapshot has.
     for _ in 0..4 {
@@ -97,7 +99,9 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let of = |part: &str| -> Vec<f64> {
         plane.peers.iter().map(|peer| disk_bytes(&peer.data.join(part)) as f64 / total).collect()
     };
-    let (rows, layers, blocks) = (of("state"), of("layers"), of("blocks"));
+    let rows = of("state");
+    let layers = of("layers");
+    let blocks = of("blocks");
     let all: Vec<f64> = (0..blocks.len()).map(|peer| rows[peer] + layers[peer] + blocks[peer]).collect();
     table.at_most("B", "disk: data and index, a copy", &all, "B a sample", 1.0);
     table.note("B", "disk: of that the sealed blocks", &blocks, "B a sample");
@@ -128,7 +132,8 @@ impl Filled {
             }
         };
         send(&load.old).await;
-        let (before, began) = (Usage::of(&pids), Instant::now());
+        let before = Usage::of(&pids);
+        let began = Instant::now();
         send(&load.timed).await;
         let samples = load.timed.iter().map(|piece| piece.samples as f64).sum();
         let run =
@@ -153,7 +158,8 @@ async fn define(plane: &Plane) {
 
 async fn queries(plane: &Plane, addr: &str, begin: i64, hours: i64, pids: &[u32], table: &mut Table) {
     let mut http = Http1::connect(addr, &plane.token).await.unwrap();
-    let (first, end) = (begin - 3 * hours * HOUR_MS, begin + hours * HOUR_MS);
+    let first = begin - 3 * hours * HOUR_MS;
+    let end = begin + hours * HOUR_MS;
     let mut ask =
         async |name: &str, paths: &[String], points_min: usize, table: &mut Table, aim: Option<f64>| {
             let before = Usage::of(pids);
@@ -182,7 +188,8 @@ async fn queries(plane: &Plane, addr: &str, begin: i64, hours: i64, pids: &[u32]
     // Each query is shifted by a second, so that no answer can come from a cache.
     let one: Vec<String> = (0..QUERIES as i64)
         .map(|q| {
-            let (from, to) = (first + q * 1000, end + q * 1000);
+            let from = first + q * 1000;
+            let to = end + q * 1000;
             format!("/api/v1/nodes/h{q:03}/counters/c00/samples?from={from}&to={to}&step=1m")
         })
         .collect();
@@ -190,7 +197,8 @@ async fn queries(plane: &Plane, addr: &str, begin: i64, hours: i64, pids: &[u32]
     let many: Vec<String> = (0..QUERIES as i64)
         .flat_map(|q| {
             ["c00", "c10"].map(|counter| {
-                let (from, to) = (begin + q * 1000, end + q * 1000);
+                let from = begin + q * 1000;
+                let to = end + q * 1000;
                 format!("/api/v1/clusters/fleet/counters/{counter}/samples?from={from}&to={to}&step=60s&across=avg")
             })
         })
@@ -198,7 +206,8 @@ async fn queries(plane: &Plane, addr: &str, begin: i64, hours: i64, pids: &[u32]
     ask("of 1,000 series", &many, (hours * 60 - 2) as usize, table, Some(10.0)).await;
     let long: Vec<String> = (0..QUERIES as i64)
         .map(|q| {
-            let (from, to) = (end - LONG_MS + q * 1000, end + q * 1000);
+            let from = end - LONG_MS + q * 1000;
+            let to = end + q * 1000;
             format!("/api/v1/nodes/h000/counters/c{}/samples?from={from}&to={to}&step=1h", HOST.len())
         })
         .collect();

@@ -20,7 +20,8 @@ const WARM_UP: Duration = Duration::from_secs(15);
 /// The counter reads 100 JMX agents every 15 s. They are in one JVM, so that they fit on the machine.
 pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     const JVMS: usize = 100;
-    let ((jvm, ports), plane) = (Jvm::start_many(&Door::default(), JVMS), Plane::start(3).await);
+    let (jvm, ports) = Jvm::start_many(&Door::default(), JVMS);
+    let plane = Plane::start(3).await;
     let mut yaml = "{kind: cluster, name: web}\n---\n{kind: counter, name: jvm, type: jvm, interval: 15s, clusters: [web]}\n".to_string();
     for port in ports {
         let node =
@@ -31,7 +32,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let api = Api::of_peer(&plane, 0);
     api.until_found(&format!("sum(up) == {JVMS}")).await;
     tokio::time::sleep(WARM_UP * 2).await;
-    let (peers, seconds) = (plane.pids(), asked.minutes * 60);
+    let peers = plane.pids();
+    let seconds = asked.minutes * 60;
     let groups = [
         ("the peers", peers.clone()),
         ("their children with Java", workers(&peers)),

@@ -56,9 +56,10 @@ pub(crate) async fn start(count: usize) -> LightHosts {
     config.inactivity_timeout = None;
     let config = Arc::new(config);
     let (clock, last_clock) = watch::channel((0, 0));
-    let (listener, mut task) = (listen(), JoinSet::new());
-    let (port, (linux_output, linux)) =
-        (listener.local_addr().unwrap().port(), watch::channel(String::new()));
+    let listener = listen();
+    let mut task = JoinSet::new();
+    let port = listener.local_addr().unwrap().port();
+    let (linux_output, linux) = watch::channel(String::new());
     let hosts: HashMap<IpAddr, usize> = (0..count).map(|host| (address(host).into(), host)).collect();
     task.spawn(async move {
         while let Ok((socket, _)) = listener.accept().await {

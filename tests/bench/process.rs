@@ -126,7 +126,9 @@ pub(crate) fn value_in(metrics: &str, series: &str) -> f64 {
 /// The CPU time that a process takes for one `pass`, in ms. It is repeated for two seconds, because CPU time is counted in steps
 /// of 10 ms.
 pub(crate) async fn cpu_ms_of(pid: u32, pass: impl AsyncFn()) -> f64 {
-    let (before, began, mut passes) = (Usage::of(&[pid]), Instant::now(), 0.0);
+    let before = Usage::of(&[pid]);
+    let began = Instant::now();
+    let mut passes = 0.0;
     while began.elapsed() < Duration::from_secs(2) {
         pass().await;
         passes += 1.0;

@@ -52,7 +52,8 @@ struct Run {
 pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let hours = asked.hours as i64;
     let cpu = BTreeSet::from(["node_cpu_seconds_total".to_string()]);
-    let (mut works, mut metrics) = (Vec::new(), cpu.clone());
+    let mut works = Vec::new();
+    let mut metrics = cpu.clone();
     match Dashboard::read() {
         Ok(dashboard) => {
             let mut targets = dashboard.targets(0, STEP);
@@ -120,7 +121,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 
 /// Sends the samples of each group of series, for its hours before `end`.
 async fn load(sides: &[Side<'_>], mut groups: [(Vec<Series>, i64); 2], end: i64) {
-    let (began, mut samples) = (Instant::now(), 0);
+    let began = Instant::now();
+    let mut samples = 0;
     let begin = |hours: i64| end * 1000 - hours * HOUR_MS;
     let first = groups.iter().map(|(_, hours)| begin(*hours)).min().unwrap();
     for from in (first..end * 1000).step_by(PIECE_MS as usize) {
@@ -153,13 +155,16 @@ impl Work {
     }
 
     async fn run(&self, side: &Side<'_>, end: i64) -> Run {
-        let (before, began) = (Usage::of(&[side.pid]), Instant::now());
-        let (mut passes, mut answers) = (0.0, Vec::new());
+        let before = Usage::of(&[side.pid]);
+        let began = Instant::now();
+        let mut passes = 0.0;
+        let mut answers = Vec::new();
         while began.elapsed() < RUN_MIN {
             answers = self.pass(side.api, end).await;
             passes += 1.0;
         }
-        let (cpu, wall) = (Usage::of(&[side.pid]).since(before).cpu, began.elapsed().as_secs_f64());
+        let cpu = Usage::of(&[side.pid]).since(before).cpu;
+        let wall = began.elapsed().as_secs_f64();
         let count = |answer: &String| {
             let answer: Value = serde_json::from_str(answer).unwrap();
             let all = answer["data"]["result"].as_array().unwrap();
@@ -177,7 +182,8 @@ impl Work {
         for (side, runs) in sides.iter().zip(runs) {
             for run in runs {
                 for ((target, count), ours) in self.targets.iter().zip(&run.series).zip(ours) {
-                    let (name, query) = (side.name(), &target.query);
+                    let name = side.name();
+                    let query = &target.query;
                     assert!(count == ours && *count > 0, "{query}: {count} series in {name}, {ours} in ours");
                 }
             }

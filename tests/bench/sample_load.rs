@@ -91,7 +91,8 @@ impl Piece {
     pub(crate) async fn send(&self, addr: &str, token: &str, path: &str) -> Vec<Vec<u8>> {
         let media = if self.format == Format::Json { "application/json" } else { "application/x-protobuf" };
         let send = async |bodies: &Vec<Vec<u8>>| {
-            let (mut http, mut answers) = (Http1::connect(addr, token).await.unwrap(), Vec::new());
+            let mut http = Http1::connect(addr, token).await.unwrap();
+            let mut answers = Vec::new();
             for body in bodies {
                 let answer = http.call("POST", path, media, body).await.unwrap();
                 assert!(answer.status < 300, "{}: {}", answer.status, String::from_utf8_lossy(&answer.body));

@@ -71,7 +71,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let plane = Plane::start(3).await;
     let cores = std::thread::available_parallelism().map_or(2, usize::from);
     let _busy = Busy::start(cores);
-    let (from, began) = (term(&plane).await, Instant::now());
+    let from = term(&plane).await;
+    let began = Instant::now();
     let time = Duration::from_secs(asked.minutes * 60);
     while began.elapsed() < time {
         tokio::time::sleep(Duration::from_secs(5).min(time)).await;

@@ -37,8 +37,10 @@ pub(crate) async fn write(
     let mut idle: Vec<usize> = (0..clients.len()).collect();
     let mut under_way: VecDeque<Sent> = VecDeque::new();
     let mut answers = Answers::default();
-    let (mut times, mut written) = (Vec::new(), Written::new());
-    let (mut puts, mut sent) = (Vec::new(), Vec::new());
+    let mut times = Vec::new();
+    let mut written = Written::new();
+    let mut puts = Vec::new();
+    let mut sent = Vec::new();
     loop {
         let goes_on = !stop.load(Ordering::Relaxed);
         if goes_on && !idle.is_empty() {

@@ -41,13 +41,16 @@ async fn with(count: usize, time: Duration, table: &mut Table) {
     checkpoint(&plane).await;
 
     let before = (stored(&plane).await, missed(&plane).await, term(&plane).await, Usage::of(&pids));
-    let (began, mut lags) = (Instant::now(), Vec::new());
+    let began = Instant::now();
+    let mut lags = Vec::new();
     while began.elapsed() < time {
         tokio::time::sleep(Duration::from_secs(1)).await;
         lags.push(lag(&plane, &hosts).await);
         if lags.len() % 400 == 0 {
-            let (minutes, memory) = (began.elapsed().as_secs() / 60, Usage::of(&pids).rss_mb / 3.0);
-            let (missed, elections) = (missed(&plane).await - before.1, term(&plane).await - before.2);
+            let minutes = began.elapsed().as_secs() / 60;
+            let memory = Usage::of(&pids).rss_mb / 3.0;
+            let missed = missed(&plane).await - before.1;
+            let elections = term(&plane).await - before.2;
             println!("   {minutes} min: {memory:.0} MB a peer, {missed} missed, {elections} elections");
         }
     }

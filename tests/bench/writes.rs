@@ -80,7 +80,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         table.skipped("A", "etcd", "not installed (Debian: etcd-server)");
     }
     for &clients in &asked.clients {
-        let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+        let mut ours = Vec::new();
+        let mut theirs = Vec::new();
         for _ in 0..asked.runs {
             if compare {
                 theirs.push(etcd_run(clients).await);
@@ -168,9 +169,12 @@ async fn load(door: Door, addr: &str, token: &str, clients: usize, pids: &[u32])
     let mut tasks = Vec::new();
     for connection in 0..connections {
         let sources = (connection..clients).step_by(connections).map(|client| Source::new(client, clients));
-        let (warm, stop) = (Arc::clone(&warm), Arc::clone(&stop));
+        let warm = Arc::clone(&warm);
+        let stop = Arc::clone(&stop);
         if door == Door::Puts {
-            let (addr, token, sources) = (addr.to_string(), token.to_string(), sources.collect());
+            let addr = addr.to_string();
+            let token = token.to_string();
+            let sources = sources.collect();
             tasks.push(tokio::spawn(async move {
                 crate::stream::write(addr, token, sources, &warm, &stop).await.unwrap()
             }));

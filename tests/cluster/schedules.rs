@@ -48,7 +48,8 @@ async fn a_schedule_runs_its_steps_and_shows_its_next_times() {
 
 /// The times up to `end` that have got a run, by schedule.
 async fn started(plane: &Plane, end: i64) -> Option<BTreeMap<String, Vec<i64>>> {
-    let (mut started, mut cursor) = (BTreeMap::<String, Vec<i64>>::new(), String::new());
+    let mut started = BTreeMap::<String, Vec<i64>>::new();
+    let mut cursor = String::new();
     loop {
         let page = plane.get(&format!("runs?limit=1000{cursor}")).await.ok()?;
         for cause in page["items"]

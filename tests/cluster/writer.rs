@@ -27,9 +27,12 @@ impl Writer {
 
     /// Like [`Writer::start`], with this prefix for the names.
     pub(crate) fn start_as(plane: &Plane, place: usize, prefix: &'static str) -> Writer {
-        let (stop, acknowledged) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
-        let (stopped, count) = (Arc::clone(&stop), Arc::clone(&acknowledged));
-        let (api, token) = (plane.peers[place].api.clone(), plane.token.clone());
+        let stop = Arc::new(AtomicBool::new(false));
+        let acknowledged = Arc::new(AtomicUsize::new(0));
+        let stopped = Arc::clone(&stop);
+        let count = Arc::clone(&acknowledged);
+        let api = plane.peers[place].api.clone();
+        let token = plane.token.clone();
         let is_slow = Arc::new(AtomicBool::new(false));
         let pauses = Arc::clone(&is_slow);
         let writing = tokio::spawn(async move {

@@ -57,10 +57,12 @@ impl Asking {
             return None;
         }
         let host = &world.hosts[&up[chance.random_range(0..up.len())]];
-        let (handle, process) = (host.inside()?.handle.clone(), host.process.as_ref()?);
+        let handle = host.inside()?.handle.clone();
+        let process = host.process.as_ref()?;
         let answer = Arc::default();
         let slot: Arc<Mutex<Option<Result<Reply, SubmitError>>>> = Arc::clone(&answer);
-        let (request, command) = (self.request, self.command.clone());
+        let request = self.request;
+        let command = self.command.clone();
         let actor = Actor::User(Name::new("sim").expect("it follows the grammar"));
         process.spawn(async move {
             let told = handle.submit_within(TIMEOUT, Some(request), actor, command).await;

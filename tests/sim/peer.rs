@@ -142,7 +142,9 @@ impl Host {
             .start_paused(true)
             .build()
             .expect("a runtime without input and output needs nothing");
-        let (inside, refused, fatal) = (Arc::default(), Arc::default(), Fatal::new());
+        let inside = Arc::default();
+        let refused = Arc::default();
+        let fatal = Fatal::new();
         let start = Start {
             id: self.id,
             log: Arc::clone(&self.log),
@@ -153,8 +155,8 @@ impl Host {
             fatal: fatal.clone(),
             common: Arc::clone(common),
         };
-        let (slot, why): (Arc<OnceLock<Inside>>, Arc<Mutex<Option<String>>>) =
-            (Arc::clone(&inside), Arc::clone(&refused));
+        let slot: Arc<OnceLock<Inside>> = Arc::clone(&inside);
+        let why: Arc<Mutex<Option<String>>> = Arc::clone(&refused);
         runtime.spawn(async move {
             match start.run().await {
                 Ok(inside) => drop(slot.set(inside)),
@@ -235,7 +237,8 @@ impl Process {
         let Some(inside) = self.inside.get() else { return };
         inside.stops.drain.cancel();
         inside.stops.stop.cancel();
-        let (consensus, is_over) = (Arc::clone(&inside.consensus), Arc::clone(&inside.is_over));
+        let consensus = Arc::clone(&inside.consensus);
+        let is_over = Arc::clone(&inside.is_over);
         self.spawn(async move {
             consensus.shutdown(Duration::from_secs(2)).await;
             is_over.store(true, Ordering::Relaxed);
@@ -312,7 +315,8 @@ impl Start {
             machine.install(snapshot).await.map_err(|error| error.chain())?;
         }
         machine.count_log(wal.clone()).await.map_err(|error| error.chain())?;
-        let (replica, digests) = (Arc::clone(machine.replica()), machine.comparison().newest());
+        let replica = Arc::clone(machine.replica());
+        let digests = machine.comparison().newest();
         let upkeep = Upkeep::new(&machine);
         let (space, space_left) = watch::channel(Space::Ok);
         let parts = RaftParts {

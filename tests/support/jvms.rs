@@ -105,7 +105,8 @@ impl Jvm {
             .arg(property("ssl", &door.tls.is_some()))
             .arg(format!("-Djava.rmi.server.hostname={hostname}"));
         if let Some((user, password)) = &door.credentials {
-            let (passwords, access) = (dir.path().join("passwords"), dir.path().join("access"));
+            let passwords = dir.path().join("passwords");
+            let access = dir.path().join("access");
             std::fs::write(&passwords, format!("{user} {password}\n")).unwrap();
             std::fs::write(&access, format!("{user} readwrite\n")).unwrap();
             let private = std::os::unix::fs::PermissionsExt::from_mode(0o600);
@@ -184,7 +185,8 @@ impl Jvm {
         for part in ["conf", "logs", "temp", "webapps/ROOT", "work"] {
             std::fs::create_dir_all(dir.path().join(part)).unwrap();
         }
-        let (port, http) = (free_port(), free_port());
+        let port = free_port();
+        let http = free_port();
         let server = format!(
             "<Server port='-1'><Listener className='org.apache.catalina.mbeans.GlobalResourcesLifecycleListener'/>\
              <GlobalNamingResources><Resource name='jdbc/shop' type='javax.sql.DataSource' url='jdbc:none' maxTotal='7'/>\

@@ -128,7 +128,8 @@ impl Server {
 
     /// Starts a program with `{dir}` and `{addr}` filled in, and waits until the path `ready` answers. `None` if it is not installed.
     pub async fn start(program: &str, arguments: &str, ready: &str) -> Option<Server> {
-        let (dir, addr) = (tempfile::tempdir().unwrap(), free_address());
+        let dir = tempfile::tempdir().unwrap();
+        let addr = free_address();
         let fill = |word: &str| word.replace("{dir}", dir.path().to_str().unwrap()).replace("{addr}", &addr);
         let mut command = tokio::process::Command::new(crate::tools::program(program));
         command.args(arguments.split(' ').map(fill)).stderr(Stdio::null()).kill_on_drop(true);
@@ -308,7 +309,8 @@ impl Series {
     /// The series of these metrics on a host.
     pub fn of_host(host: usize, cores: usize, metrics: &BTreeSet<String>) -> Vec<Series> {
         let cores: Vec<_> = (0..cores).map(|core| core.to_string()).collect();
-        let (mut all, mut random) = (Vec::new(), Random(host as u64));
+        let mut all = Vec::new();
+        let mut random = Random(host as u64);
         for metric in metrics {
             let own = LABELS.iter().find(|(prefix, _)| metric.starts_with(prefix)).map_or("", |it| it.1);
             let words = fill(&format!("__name__={metric} instance=$node job=$job {own}"), host);
@@ -316,7 +318,8 @@ impl Series {
             for labels in combinations(&words) {
                 let (shape, value) = Shape::of(metric, labels.contains(&("mode", "idle")), random.even());
                 let offset_ms = host as i64 * 7 % 15 * 1000 + 1 + (host as i64 * 379 + 250) % 999;
-                let (labels, random) = (encode_labels(labels), Random(random.next()));
+                let labels = encode_labels(labels);
+                let random = Random(random.next());
                 all.push(Series { labels, offset_ms, shape, value, random });
             }
         }
@@ -325,7 +328,8 @@ impl Series {
 
     /// The sample of the scrape whose interval begins at `from_ms`.
     pub fn scrape(&mut self, from_ms: i64) -> (i64, f64) {
-        let (at, chance) = (from_ms + self.offset_ms, self.random.even());
+        let at = from_ms + self.offset_ms;
+        let chance = self.random.even();
         let per_unit = match self.shape {
             Shape::Constant => return (at, self.value),
             Shape::Clock => return (at, at as f64 / 1000.0),
@@ -396,7 +400,9 @@ pub fn remote_write(
     all: &mut [Series],
     mut samples: impl FnMut(&mut Series) -> Vec<(i64, f64)>,
 ) -> Vec<Vec<u8>> {
-    let (mut bodies, mut request, mut count) = (Vec::new(), Vec::new(), 0);
+    let mut bodies = Vec::new();
+    let mut request = Vec::new();
+    let mut count = 0;
     let mut rest = all.iter_mut().peekable();
     while let Some(series) = rest.next() {
         let samples = samples(series);

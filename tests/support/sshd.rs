@@ -453,7 +453,9 @@ fn descendants(root: u32) -> Vec<u32> {
             children.entry(parent).or_default().push(pid);
         }
     }
-    let (mut found, mut next, mut seen) = (Vec::new(), vec![root], HashSet::new());
+    let mut found = Vec::new();
+    let mut next = vec![root];
+    let mut seen = HashSet::new();
     while let Some(pid) = next.pop() {
         for child in children.get(&pid).into_iter().flatten() {
             if seen.insert(*child) {

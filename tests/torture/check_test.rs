@@ -29,9 +29,12 @@ fn correct_history(rng: &mut StdRng, clients: u64, steps: usize) -> Vec<Operatio
         at: usize,
         effect: Option<Answer>,
     }
-    let (mut history, mut open) = (Vec::new(), Vec::<Option<Open>>::new());
+    let mut history = Vec::new();
+    let mut open = Vec::<Option<Open>>::new();
     open.resize_with(clients as usize, || None);
-    let (mut state, mut next_value, mut now) = (0, 1, 0);
+    let mut state = 0;
+    let mut next_value = 1;
+    let mut now = 0;
     for _ in 0..steps {
         now += 1;
         let client = rng.random_range(0..open.len());
@@ -101,7 +104,8 @@ fn spoil(rng: &mut StdRng, history: &mut [Operation<Ask, Answer>]) -> bool {
 /// Both checkers agree about small histories, correct and wrong ones.
 pub(crate) fn the_checker_agrees_with_another() {
     let mut rng = StdRng::seed_from_u64(7);
-    let (mut right, mut wrong) = (0, 0);
+    let mut right = 0;
+    let mut wrong = 0;
     for round in 0..3000 {
         let mut history = correct_history(&mut rng, 3, 24);
         if round % 2 == 1 && !spoil(&mut rng, &mut history) {

@@ -232,7 +232,8 @@ impl Fault {
             }
             Fault::LeaderMute | Fault::LeaderDeaf | Fault::LeaderCut => {
                 let leader = plane.leader().await;
-                let (mute, deaf) = (self != Fault::LeaderDeaf, self != Fault::LeaderMute);
+                let mute = self != Fault::LeaderDeaf;
+                let deaf = self != Fault::LeaderMute;
                 links::cut_off(plane, leader, mute, deaf, time).await;
             }
             Fault::Split => links::split(plane, rng, time).await,
@@ -279,7 +280,8 @@ async fn restart_each(plane: &mut Plane) -> Result<(), String> {
         plane.disturb(place);
         let code = plane.peers[place].stop_or_kill().await;
         if code != Some(0) {
-            let (name, end) = (&plane.peers[place].name, plane.peers[place].log_end(20));
+            let name = &plane.peers[place].name;
+            let end = plane.peers[place].log_end(20);
             return Err(format!("{name} did not stop well: {code:?}\n{end}"));
         }
         plane.peers[place].ensure_running();

@@ -94,7 +94,9 @@ fn programme(arguments: &[String]) -> bool {
     }
     let runtime = runtime();
     let end = Instant::now() + Duration::from_secs_f64(asked.minutes * 60.0);
-    let (mut figures, mut waiting, mut seed) = (Figures::default(), Vec::new(), asked.seed);
+    let mut figures = Figures::default();
+    let mut waiting = Vec::new();
+    let mut seed = asked.seed;
     let mut order = StdRng::seed_from_u64(seed);
     while Instant::now() < end {
         if waiting.is_empty() {

@@ -44,7 +44,8 @@ impl Net {
     /// Adds a namespace for a peer. Returns its index, from 0.
     pub(crate) fn add_peer(&mut self) -> Result<usize, String> {
         let place = self.peers;
-        let (ns, link) = (self.namespace(place), self.link_name(place));
+        let ns = self.namespace(place);
+        let link = self.link_name(place);
         ip(&["netns", "add", &ns])?;
         self.peers += 1;
         ip(&["link", "add", &link, "type", "veth", "peer", "name", "eth0", "netns", &ns])?;
@@ -84,7 +85,8 @@ impl Net {
 
     /// From now on everything that `from` sends to `to` is silently lost. The other direction works.
     pub(crate) fn cut(&self, from: usize, to: usize) {
-        let (ns, to) = (self.namespace(from), self.address(to));
+        let ns = self.namespace(from);
+        let to = self.address(to);
         expect(ip(&[
             "-n",
             &ns,
@@ -102,7 +104,8 @@ impl Net {
 
     /// Ends a [`Net::cut`].
     pub(crate) fn heal(&self, from: usize, to: usize) {
-        let (ns, to) = (self.namespace(from), self.address(to));
+        let ns = self.namespace(from);
+        let to = self.address(to);
         let _ = ip(&["-n", &ns, "neigh", "del", &to, "dev", "eth0"]);
     }
 
@@ -232,7 +235,8 @@ impl Switch {
         doubled: f64,
     ) -> Result<(), String> {
         let input = self.process.stdin.as_mut().ok_or("it has no input")?;
-        let (delay, jitter) = (delay.as_micros(), jitter.as_micros());
+        let delay = delay.as_micros();
+        let jitter = jitter.as_micros();
         writeln!(input, "{delay} {jitter} {} {}", (lost * 1e6) as u64, (doubled * 1e6) as u64)
             .map_err(|error| error.to_string())
     }

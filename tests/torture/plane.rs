@@ -286,7 +286,8 @@ impl Plane {
                 said.push(format!("{name}: {mine}"));
             }
             // The replicated clock adds entries all the time, and the peers are not asked at exactly the same moment.
-            let (least, most) = (applied.first().copied().unwrap_or(0), applied.last().copied().unwrap_or(0));
+            let least = applied.first().copied().unwrap_or(0);
+            let most = applied.last().copied().unwrap_or(0);
             if least > 0 && most - least < 60 {
                 return Ok(began.elapsed());
             }

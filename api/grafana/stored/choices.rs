@@ -68,7 +68,8 @@ impl Choices {
 
     /// The query with the values of its variables. `None` if a value is not known, or the query gets too long.
     pub(super) fn expand(&self, expr: &str) -> Option<String> {
-        let (mut is_known, mut bytes) = (true, expr.len());
+        let mut is_known = true;
+        let mut bytes = expr.len();
         let value = |found: &Captures<'_>| {
             let name = referenced(found);
             let text = match self.0.get(name) {

@@ -16,7 +16,8 @@ enum Section {
 
 /// A malformed line is an error in a file, as it is for Ansible. In a pasted text it is left out, because a person checks the hosts.
 pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), String> {
-    let (mut group, mut section) = (UNGROUPED, Section::Hosts);
+    let mut group = UNGROUPED;
+    let mut section = Section::Hosts;
     for (place, line) in file.lines().filter(|(_, line)| !line.starts_with(['#', ';'])) {
         let here = |why: &str| format!("{place}: {why}");
         if let Some(header) = header(line) {

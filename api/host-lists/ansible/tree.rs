@@ -121,7 +121,8 @@ impl Loader<'_> {
     }
 
     fn entries(&mut self, depth: usize) -> Result<Vec<Entry>, String> {
-        let (mut merged, mut own) = (Vec::new(), Vec::new());
+        let mut merged = Vec::new();
+        let mut own = Vec::new();
         while let Some(event) = self.next_child()? {
             let line = event.at.line;
             let key: Rc<str> = match &*self.node(event, depth)? {

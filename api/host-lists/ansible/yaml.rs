@@ -64,7 +64,8 @@ struct GroupReader<'a> {
 
 impl GroupReader<'_> {
     fn group(&mut self, group: &Entry, depth: usize) -> Result<(), String> {
-        let (name, place) = (&*group.key, self.file.place(group.line));
+        let name = &*group.key;
+        let place = self.file.place(group.line);
         if depth > DEPTH_MAX {
             return Err(format!("{place}: groups are nested more than {DEPTH_MAX} deep"));
         }

@@ -99,7 +99,8 @@ fn resolve(
     }
     let port = wanted.port.or(options.get("port").map(address::port).transpose()?);
     let mut host = Host { name: alias.to_string(), hostname: hostname.clone(), port, ..Host::default() };
-    let (port, id) = (host.port_or_default().to_string(), rustix::process::getuid().as_raw().to_string());
+    let port = host.port_or_default().to_string();
+    let id = rustix::process::getuid().as_raw().to_string();
     let home = local::path("~/");
     let home = home.to_string_lossy();
     let mut tokens = vec![('h', hostname.as_str()), ('k', alias), ('n', alias), ('p', port.as_str())];

@@ -89,7 +89,8 @@ impl Header {
     }
 
     fn explanation(&self) -> String {
-        let (name, address) = (&self.titles[self.name], &self.titles[self.addresses[0]]);
+        let name = &self.titles[self.name];
+        let address = &self.titles[self.addresses[0]];
         format!("names come from the column `{name}`, and addresses from `{address}`")
     }
 
@@ -122,7 +123,8 @@ impl Header {
             host.name = name.to_string();
         }
         if address_at != self.addresses[0] {
-            let (best, taken) = (&self.titles[self.addresses[0]], &self.titles[address_at]);
+            let best = &self.titles[self.addresses[0]];
+            let taken = &self.titles[address_at];
             notes.remark(&host.name, &format!("it has no `{best}`, so its address comes from `{taken}`"));
         }
         for (position, (title, column)) in self.titles.iter().zip(&self.columns).enumerate() {
@@ -150,7 +152,8 @@ impl Header {
 
 /// Gives a host the value of one cell.
 fn fill_in(host: &mut Host, column: Column, title: &str, value: &str, place: &str) -> Result<(), String> {
-    let (identity, origin) = (value.to_string(), format!("`{title}` of {place}"));
+    let identity = value.to_string();
+    let origin = format!("`{title}` of {place}");
     let differs = || format!("the column `{title}` differs from what is written in the address");
     match column {
         Column::Port => {

@@ -32,7 +32,10 @@ struct Spec<'a> {
 }
 
 pub(super) fn printf(format: &str, arguments: &[Value]) -> Result<String, String> {
-    let (mut out, mut rest, mut next, mut is_reordered) = (Bounded::default(), format, 0, false);
+    let mut out = Bounded::default();
+    let mut rest = format;
+    let mut next = 0;
+    let mut is_reordered = false;
     while let Some((text, after)) = rest.split_once('%') {
         out.add(text)?;
         rest = after;

@@ -94,7 +94,8 @@ pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Re
         ("value", [Value::Sample(_, value)]) => Value::Float(*value),
         ("strvalue", [Value::Sample(labels, _)]) => labels.get("__value__").into(),
         ("sortByLabel", [name, Value::Samples(samples)]) => {
-            let (name, mut samples) = (name.text()?, samples.to_vec());
+            let name = name.text()?;
+            let mut samples = samples.to_vec();
             samples.sort_by(|one, other| one.0.get(name).cmp(other.0.get(name)));
             Value::Samples(samples.into())
         }
@@ -217,9 +218,11 @@ fn replace_all(pattern: &str, with: &str, text: &str) -> Result<String, String> 
     if with.matches('$').count() > 64 {
         return Err("a replacement may name 64 groups".to_string());
     }
-    let (mut out, mut done) = (Bounded::default(), 0);
+    let mut out = Bounded::default();
+    let mut done = 0;
     for captures in compiled(pattern)?.captures_iter(text) {
-        let (whole, mut replacement) = (captures.get_match(), String::new());
+        let whole = captures.get_match();
+        let mut replacement = String::new();
         captures.expand(with, &mut replacement);
         out.add(format_args!("{}{replacement}", &text[done..whole.start()]))?;
         done = whole.end();

@@ -42,7 +42,8 @@ pub(super) fn duration(seconds: f64) -> String {
     if !seconds.is_finite() {
         return four_digits(seconds);
     }
-    let (sign, whole) = (if seconds < 0.0 { "-" } else { "" }, seconds.abs() as u64);
+    let sign = if seconds < 0.0 { "-" } else { "" };
+    let whole = seconds.abs() as u64;
     match (whole / 86_400, whole / 3600 % 24, whole / 60 % 60, whole % 60) {
         (0, 0, 0, _) => format!("{}s", metric(seconds)),
         (0, 0, minutes, seconds) => format!("{sign}{minutes}m {seconds}s"),
@@ -53,7 +54,8 @@ pub(super) fn duration(seconds: f64) -> String {
 
 /// As Go's type prints itself: `1h0m2.5s`.
 pub(super) fn go_duration(seconds: f64) -> String {
-    let (sign, nanos) = (if seconds < 0.0 { "-" } else { "" }, (seconds.abs() * 1e9) as u64);
+    let sign = if seconds < 0.0 { "-" } else { "" };
+    let nanos = (seconds.abs() * 1e9) as u64;
     let rest = (nanos % 60_000_000_000) as f64 / 1e9;
     match nanos / 60_000_000_000 {
         _ if (1..1000).contains(&nanos) => format!("{sign}{nanos}ns"),
@@ -105,7 +107,8 @@ pub(super) fn time_as(time: Timestamp, layout: &str) -> String {
         ("pm", "%P"),
         ("%", "%%"),
     ];
-    let (mut format, mut rest) = (String::new(), layout);
+    let mut format = String::new();
+    let mut rest = layout;
     while let Some(first) = rest.chars().next() {
         let other = &rest[..first.len_utf8()];
         let (part, meaning) =

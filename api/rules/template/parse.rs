@@ -199,7 +199,8 @@ impl<'a> Parser<'a> {
 
     /// Reads `$a :=`, `$a, $b :=` or `$a =`, if that comes next.
     fn declaration(&mut self) -> (Vec<String>, bool) {
-        let (before, mut variables) = (self.rest, Vec::new());
+        let before = self.rest;
+        let mut variables = Vec::new();
         while self.take("$") {
             variables.push(format!("${}", self.word()));
             let declares = self.take(":=");
@@ -280,7 +281,8 @@ impl<'a> Parser<'a> {
 
     /// Reads up to and including `quote`.
     fn unescaped(&mut self, quote: char) -> Result<String, String> {
-        let (mut text, mut chars) = (String::new(), self.rest.chars());
+        let mut text = String::new();
+        let mut chars = self.rest.chars();
         loop {
             let next = chars.next().filter(|c| *c != '\n').ok_or("a quote is not closed")?;
             if next == quote {

@@ -77,7 +77,8 @@ impl<'a> Run<'a> {
         if self.depth == 2 * DEPTH_MAX {
             return Err("templates call each other too deeply".to_string());
         }
-        let (known, mut flow) = (self.variables.len(), Flow::Next);
+        let known = self.variables.len();
+        let mut flow = Flow::Next;
         self.depth += 1;
         for node in nodes {
             flow = self.node(node, dot)?;

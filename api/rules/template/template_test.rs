@@ -13,7 +13,8 @@ fn expand(text: &str) -> String {
     storage.add(labels.clone(), [(0, 1234.5678)]);
     storage.add(labels.with("mount", "/"), [(0, 7.0)]);
     let external_labels = &[("site".to_string(), "eu".to_string())].into();
-    let (options, external_url) = (&Options::default(), "https://example.com/ops");
+    let options = &Options::default();
+    let external_url = "https://example.com/ops";
     let context = Context { storage: &storage, options, at_ms: 0, external_labels, external_url };
     Template::parse(text).map_or_else(|why| why, |template| template.expand(&context, &labels, 1234.5678))
 }

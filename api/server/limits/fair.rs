@@ -62,7 +62,8 @@ mod tests {
     async fn one_caller_never_has_all_places() {
         let places = FairSemaphore::new(3, 2);
         let caller = |name| Actor::User(Name::new(name).unwrap());
-        let (ada, bob) = (caller("ada"), caller("bob"));
+        let ada = caller("ada");
+        let bob = caller("bob");
         let held = [places.acquire(&ada).await.unwrap(), places.acquire(&ada).await.unwrap()];
         assert!(places.acquire(&ada).now_or_never().is_none());
         let bobs = places.acquire(&bob).now_or_never().unwrap().unwrap();

@@ -129,7 +129,8 @@ mod tests {
     fn a_bound_is_met_and_says_how_long_to_wait() {
         let limits = Limits { requests_per_second: 1, requests_burst: 2, ..Limits::default() };
         let limiter = Limiter::new(&limits);
-        let (a, b) = (Name::new("a").unwrap(), Name::new("b").unwrap());
+        let a = Name::new("a").unwrap();
+        let b = Name::new("b").unwrap();
         assert!(limiter.check_request(&a).is_ok() && limiter.check_request(&a).is_ok());
         let problem = limiter.check_request(&a).unwrap_err();
         assert_eq!((problem.status, problem.retry_after), (429, Some(1)));

@@ -165,7 +165,8 @@ mod tests {
     #[test]
     fn the_word_that_an_address_is_verified_does_not_pass_to_another_one() {
         for (claim, verified) in VERIFIED_BY {
-            let (verified, ada) = (json!({verified: true}), json!({"sub": "1", claim: "ada"}));
+            let verified = json!({verified: true});
+            let ada = json!({"sub": "1", claim: "ada"});
             for (token, more) in [(&verified, &ada), (&ada, &verified)] {
                 let mut all = claims(token);
                 all.complete(claims(more).0);

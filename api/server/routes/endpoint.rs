@@ -317,7 +317,8 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
     let ctx = request.ctx.clone();
     let reads = endpoint.method == Method::GET || endpoint.is_of_prometheus;
     let timeout = endpoint.timeout.unwrap_or(ctx.limits().request_timeout);
-    let (mut sender, path) = (None, request.path.clone());
+    let mut sender = None;
+    let path = request.path.clone();
     if endpoint.is_of_prometheus {
         auth::accept_basic(&mut request.headers);
     }

@@ -18,7 +18,8 @@ use rscaler_types::Problem;
 
 /// The whole API and the page as one filter.
 pub(crate) fn filter(ctx: &Context) -> BoxedFilter<(Response,)> {
-    let (router, ctx) = (Arc::new(Router::new(super::endpoints())), ctx.clone());
+    let router = Arc::new(Router::new(super::endpoints()));
+    let ctx = ctx.clone();
     let serve = move |method: Method,
                       path: FullPath,
                       query: String,
@@ -26,7 +27,8 @@ pub(crate) fn filter(ctx: &Context) -> BoxedFilter<(Response,)> {
                       address: Option<SocketAddr>,
                       name: Option<RequestName>,
                       body: BodyStream| {
-        let (router, ctx) = (Arc::clone(&router), ctx.clone());
+        let router = Arc::clone(&router);
+        let ctx = ctx.clone();
         async move {
             let path = path.as_str();
             let Some((endpoint, params)) = router.find(&method, path) else {

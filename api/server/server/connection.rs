@@ -59,7 +59,8 @@ where
 {
     /// Serves requests until either side closes the connection, or until it is closed because it is idle.
     pub(super) async fn serve(self, stream: TcpStream) {
-        let (presence, address) = (Arc::clone(&self.presence), self.address);
+        let presence = Arc::clone(&self.presence);
+        let address = self.address;
         let idle_timeout = self.ctx.limits().idle_timeout;
         tokio::select! {
             biased;
@@ -104,13 +105,20 @@ where
             .keep_alive_timeout(KEEP_ALIVE)
             .max_concurrent_streams(STREAMS_PER_CONNECTION_MAX)
             .max_header_list_size(HEAD_BYTES_MAX);
-        let (ctx, service, address, presence) = (self.ctx, self.service, self.address, self.presence);
-        let (is_crowd, proxies) = (self.is_crowd, self.proxies);
+        let ctx = self.ctx;
+        let service = self.service;
+        let address = self.address;
+        let presence = self.presence;
+        let is_crowd = self.is_crowd;
+        let proxies = self.proxies;
         let pending_upgrade = PendingUpgrade::default();
         let next = pending_upgrade.clone();
         let answers = service_fn(move |mut request: Request<Incoming>| {
-            let (ctx, service, presence) = (ctx.clone(), service.clone(), Arc::clone(&presence));
-            let (busy, next) = (presence.begin(), next.clone());
+            let ctx = ctx.clone();
+            let service = service.clone();
+            let presence = Arc::clone(&presence);
+            let busy = presence.begin();
+            let next = next.clone();
             let address = proxies.client_address(address, request.headers());
             async move {
                 let upgrade = hyper::upgrade::on(&mut request);
@@ -197,7 +205,8 @@ where
     headers.entry(APPLIED).or_insert_with(|| HeaderValue::from(ctx.handle().applied()));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
-    let (status, took) = (response.status().as_u16(), begun.elapsed());
+    let status = response.status().as_u16();
+    let took = begun.elapsed();
     ctx.metrics().answered(method.as_str(), &route, status, took);
     let took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
     if status >= 500 {

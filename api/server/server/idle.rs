@@ -30,7 +30,8 @@ struct IdleConnections {
 impl Idle {
     /// Adds a new connection. It is idle until the head of its first request has arrived.
     pub(super) fn enter(&self, address: IpAddr) -> Arc<Presence> {
-        let (cut, whose) = (CancellationToken::new(), network(address));
+        let cut = CancellationToken::new();
+        let whose = network(address);
         let place = self.insert(whose, cut.clone());
         let work = Mutex::new(Work { requests: 0, since: Instant::now(), place });
         Arc::new(Presence { idle: self.clone(), whose, cut, work })
@@ -48,7 +49,8 @@ impl Idle {
     /// The same for the connections of one address. This searches all idle connections, so call it only if the address
     /// has too many.
     pub(super) fn cut_one_of(&self, address: IpAddr) -> bool {
-        let (mut waiting, wanted) = (self.0.lock(), network(address));
+        let mut waiting = self.0.lock();
+        let wanted = network(address);
         let longest = waiting.connections.iter().find(|(_, (whose, _))| *whose == wanted);
         let Some(place) = longest.map(|(place, _)| *place) else { return false };
         waiting.connections.remove(&place).is_some_and(|(_, cut)| {
@@ -190,7 +192,8 @@ impl<B: Body<Data = Bytes> + Unpin> Body for Taken<B> {
     }
 
     fn size_hint(&self) -> SizeHint {
-        let (mut hint, rest) = (self.body.size_hint(), self.rest.len() as u64);
+        let mut hint = self.body.size_hint();
+        let rest = self.rest.len() as u64;
         match hint.exact() {
             Some(exact) => SizeHint::with_exact(exact + rest),
             None => {
@@ -212,7 +215,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_address_makes_room_for_itself() {
         let idle = Idle::default();
-        let (here, there) = (idle.enter(HERE), idle.enter(THERE));
+        let here = idle.enter(HERE);
+        let there = idle.enter(THERE);
         assert!(idle.cut_one_of(THERE) && !idle.cut_one_of(THERE));
         assert!(there.cut.is_cancelled() && !here.cut.is_cancelled());
     }
@@ -220,7 +224,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_connection_that_is_idle_for_longest_makes_room() {
         let idle = Idle::default();
-        let (first, second, third) = (idle.enter(HERE), idle.enter(HERE), idle.enter(HERE));
+        let first = idle.enter(HERE);
+        let second = idle.enter(HERE);
+        let third = idle.enter(HERE);
         drop(first.begin());
         let busy = second.begin();
         assert!(idle.cut_one());

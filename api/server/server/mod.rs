@@ -110,7 +110,8 @@ async fn serve(
 ) {
     let service = TowerToHyperService::new(warp::service(routes::filter(ctx)));
     let places = Arc::new(Semaphore::new(ctx.limits().connections_max));
-    let (idle, per_address) = (Idle::default(), ConnectionsPerAddress::default());
+    let idle = Idle::default();
+    let per_address = ConnectionsPerAddress::default();
     let of_one_max = ctx.limits().connections_per_address_max;
     let graceful = GracefulShutdown::new();
     let mut connections = JoinSet::new();

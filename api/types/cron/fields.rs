@@ -128,8 +128,8 @@ mod tests {
     fn other_times_are_those_of_the_library() {
         for cron in ["*/20 3 * * *", "0 0 13 * 5", "0 0 */2 * 1", "30 23 28-31 nov,dec *", "0 0 15W * sun#1"]
         {
-            let (ours, theirs) =
-                (Fields::new(cron).unwrap(), cronexpr::parse_crontab(&format!("{cron} UTC")).unwrap());
+            let ours = Fields::new(cron).unwrap();
+            let theirs = cronexpr::parse_crontab(&format!("{cron} UTC")).unwrap();
             let mut at: Timestamp = "2026-11-29T03:20:30Z".parse().unwrap();
             for _ in 0..60 {
                 let expected = theirs.find_next(at.to_string().as_str()).unwrap().timestamp();

@@ -40,7 +40,8 @@ impl Cron {
     pub fn next(&self, after: Timestamp) -> Option<Timestamp> {
         let instant = |ms: i64| jiff::Timestamp::from_millisecond(ms).ok();
         let offset_at = |ms: i64| Some(i64::from(self.zone.to_offset(instant(ms)?).seconds()) * 1000);
-        let (mut after, mut offset) = (after.0, offset_at(after.0)?);
+        let mut offset = offset_at(after.0)?;
+        let mut after = after.0;
         // The time from which on `offset` holds.
         let mut since = after;
         loop {

@@ -90,7 +90,9 @@ impl Field {
     fn unwrap_range(&self, item: &str) -> Option<String> {
         let (range, step) = item.split_once('/').unwrap_or((item, "1"));
         let (from, to) = range.split_once('-')?;
-        let (start, end, step) = (self.value(from)?, self.value(to)?, step.parse::<usize>().ok()?);
+        let start = self.value(from)?;
+        let end = self.value(to)?;
+        let step = step.parse::<usize>().ok()?;
         // Months differ in length, so it is not clear where a step across their end lands.
         if start <= end || step == 0 || (step > 1 && self.count == 31) {
             return None;

@@ -40,7 +40,8 @@ impl Document for Cluster {
                 let (key, value) = tag.split_once('=').ok_or_else(|| {
                     vec![FieldError::new("/follow/tag", "give the tag with its value, such as `role=web`")]
                 })?;
-                let (key, value) = (key.to_string(), value.to_string());
+                let key = key.to_string();
+                let value = value.to_string();
                 Some(rscaler_model::FollowedTag { ec2_profile, key, value, ssh_profile })
             }
         };

@@ -77,7 +77,8 @@ impl Document for Job {
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
         let Job { cluster, parameters, steps, overlap, refs, notify, webhook, release } = self;
-        let (steps, overlap) = (Step::convert_all(steps)?, overlap.into());
+        let steps = Step::convert_all(steps)?;
+        let overlap = overlap.into();
         let parameters = parameters.into_iter().map(Into::into).collect();
         let mut job = rscaler_model::Job {
             cluster,

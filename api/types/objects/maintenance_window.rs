@@ -141,7 +141,8 @@ impl Document for MaintenanceWindow {
                 .or(recurs.then_some(default))
                 .ok_or_else(|| wrong(field, "this field is needed"))
         };
-        let (from, to) = (time(self.from, "/from", Timestamp(0))?, time(self.to, "/to", FOR_GOOD)?);
+        let from = time(self.from, "/from", Timestamp(0))?;
+        let to = time(self.to, "/to", FOR_GOOD)?;
         let mut window = rscaler_model::MaintenanceWindow {
             scope,
             from,

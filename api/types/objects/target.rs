@@ -115,7 +115,8 @@ impl<'de> Deserialize<'de> for Target {
                 found.ok_or_else(|| E::invalid_value(de::Unexpected::Str(text), &self))
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Target, A::Error> {
-                let (mut node, mut selector) = (None, Selector::default());
+                let mut node = None;
+                let mut selector = Selector::default();
                 while let Some(key) = map.next_key::<String>()? {
                     match key.as_str() {
                         "node" => node = Some(map.next_value()?),

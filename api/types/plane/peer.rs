@@ -131,7 +131,8 @@ pub enum DiagnosisStatus {
 impl DiagnosisFinding {
     /// Something is in order.
     pub fn ok(check: &str, message: impl Into<String>) -> Self {
-        let (check, message) = (check.to_string(), message.into());
+        let check = check.to_string();
+        let message = message.into();
         DiagnosisFinding { check, status: DiagnosisStatus::Ok, peer: None, message, advice: None }
     }
 

@@ -198,7 +198,8 @@ impl Watch {
             return self.release_steps(unit, env, out);
         }
         let ready = alarm.fired.map(|fired| fired + self.plan.cooldown);
-        let (mut firing, mut at) = (Vec::new(), Timestamp(i64::MIN));
+        let mut firing = Vec::new();
+        let mut at = Timestamp(i64::MIN);
         let mut reason = None;
         for subject in active {
             let is_firing =

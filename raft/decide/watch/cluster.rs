@@ -91,7 +91,8 @@ impl Watch {
 
     /// A condition's series with a fresh sample, in series order.
     pub(super) fn fresh(&self, position: usize) -> impl Iterator<Item = (&Member, Sample)> {
-        let (clock, interval) = (self.row.clock, self.plan.intervals[position]);
+        let clock = self.row.clock;
+        let interval = self.plan.intervals[position];
         self.last_of(position).filter(move |(_, sample)| hold::is_fresh(sample.at, clock, interval))
     }
 

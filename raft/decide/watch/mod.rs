@@ -497,7 +497,8 @@ impl Watch {
         self.newest = self.newest.max(sample.at);
         let Some(member) = self.members.get_mut(&id) else { return };
         member.latest = Some(sample);
-        let (conditions, node) = (member.conditions, member.node.clone());
+        let conditions = member.conditions;
+        let node = member.node.clone();
         if !counts {
             return;
         }

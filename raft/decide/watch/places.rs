@@ -100,7 +100,8 @@ impl Watch {
 
 /// The places of a node: each of its JVMs with each of its instances, as far as the conditions tell them apart.
 fn places(spots: &[BTreeMap<Spot, (SeriesId, Sample)>]) -> Vec<Spot> {
-    let (mut jvms, mut instances) = (BTreeSet::new(), BTreeSet::new());
+    let mut jvms = BTreeSet::new();
+    let mut instances = BTreeSet::new();
     for (jvm, instance) in spots.iter().flat_map(|spots| spots.keys()) {
         jvms.extend(jvm.clone());
         instances.extend(instance.clone());
@@ -108,7 +109,8 @@ fn places(spots: &[BTreeMap<Spot, (SeriesId, Sample)>]) -> Vec<Spot> {
     let or_none = |some: BTreeSet<Arc<str>>| -> Vec<Option<Arc<str>>> {
         if some.is_empty() { vec![None] } else { some.into_iter().map(Some).collect() }
     };
-    let (jvms, instances) = (or_none(jvms), or_none(instances));
+    let jvms = or_none(jvms);
+    let instances = or_none(instances);
     let all = jvms.iter().flat_map(|jvm| instances.iter().map(|instance| (jvm.clone(), instance.clone())));
     all.take(PLACES_MAX).collect()
 }
@@ -120,7 +122,8 @@ fn pick(
     jvm: Option<&Arc<str>>,
     instance: Option<&Arc<str>>,
 ) -> Option<(SeriesId, Sample)> {
-    let (jvm, instance) = (jvm.cloned(), instance.cloned());
+    let jvm = jvm.cloned();
+    let instance = instance.cloned();
     let spot = |jvm: &Option<Arc<str>>, instance: &Option<Arc<str>>| {
         spots.get(&(jvm.clone(), instance.clone())).copied()
     };

@@ -57,7 +57,8 @@ impl Watch {
             return;
         }
         let mut next = Timestamp(i64::MAX);
-        let (mut silent, mut gone) = (Vec::new(), Vec::new());
+        let mut silent = Vec::new();
+        let mut gone = Vec::new();
         let of_all = self.heard_for_all();
         for subject in self.silences() {
             let Subject::Silence { condition, node } = &subject else { continue };
@@ -148,7 +149,8 @@ impl Watch {
     /// no samples while other instances of its counter on the same node have some, no data is missing: the instance no
     /// longer exists.
     pub(super) fn without_data(&self, env: &impl Environment) -> BTreeMap<Subject, Data> {
-        let (wall, conditions) = (env.wall(), &self.plan.conditions);
+        let wall = env.wall();
+        let conditions = &self.plan.conditions;
         // No samples can be expected from before this time. After a pause of the control plane, the first new samples are
         // awaited, whatever came before.
         let begin = self.row.from.max(env.resumed());

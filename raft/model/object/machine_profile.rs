@@ -139,7 +139,8 @@ impl ObjectContent for MachineProfile {
 fn check_pool(hosts: &[String], errors: &mut ValidationErrors) {
     errors.require((1..=MachineFacts::LIST_MAX).contains(&hosts.len()), "/pool", "give 1 to 256 hosts");
     for (position, host) in hosts.iter().enumerate().take(MachineFacts::LIST_MAX) {
-        let (at, address) = (format!("/pool/{position}"), MachineProfile::address(host));
+        let at = format!("/pool/{position}");
+        let address = MachineProfile::address(host);
         let is_right = host.len() <= Machine::TEXT_BYTES_MAX && check_host(address.0).is_ok();
         errors.require(
             is_right,

@@ -81,7 +81,8 @@ impl<'a> StoredRule<'a> {
         if let Some(Counter { source: CounterSource::Record(record), clusters, interval, timeout, .. }) =
             object.spec.get()
         {
-            let (interval, timeout) = (*interval, Self::TIMEOUT_MAX.min(*timeout));
+            let interval = *interval;
+            let timeout = Self::TIMEOUT_MAX.min(*timeout);
             return Some(StoredRule {
                 name: &record.metric,
                 rule: &record.rule,

@@ -107,7 +107,8 @@ mod tests {
 
     fn action(kind: ActionKind) -> Action {
         let retry = Retry { attempts: 1, backoff: Duration::ZERO, on: Vec::new() };
-        let (on_executor_loss, spread) = (OnExecutorLoss::Fail, Spread::default());
+        let on_executor_loss = OnExecutorLoss::Fail;
+        let spread = Spread::default();
         Action {
             kind,
             timeout: Duration::from_secs(60),

@@ -47,7 +47,8 @@ impl Load {
 
     /// The same after a further value. With `is_partial`, the true value may be higher.
     pub fn after(self, value: f64, is_partial: bool, now: Timestamp, policy: &ScalingPolicy) -> Load {
-        let (unit, passed) = (policy.cooldown_in.min(UNIT_MAX), now.since(self.at));
+        let unit = policy.cooldown_in.min(UNIT_MAX);
+        let passed = now.since(self.at);
         if passed >= unit * 2 || now < self.at {
             return self.shifted_to(value, now);
         }

@@ -141,7 +141,8 @@ mod tests {
     #[test]
     fn a_peer_proves_a_token_with_the_state_and_the_keyring_only_on_the_same_connection() {
         let keyring = Keyring::generate().unwrap();
-        let (token, other) = (JoinToken::of([1; 32]), JoinToken::of([2; 32]));
+        let token = JoinToken::of([1; 32]);
+        let other = JoinToken::of([2; 32]);
         let sealed = token.seal_proof(&keyring).unwrap();
         let proof = prove(&keyring, &token.hash(), &sealed, &[7; 32]).unwrap();
         assert_eq!(proof, token.prove(&[7; 32]));

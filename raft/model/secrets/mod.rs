@@ -459,7 +459,8 @@ mod tests {
 
     #[test]
     fn tokens_are_new_each_time_and_known_by_their_hash() {
-        let (one, two) = (random_token().unwrap(), random_token().unwrap());
+        let one = random_token().unwrap();
+        let two = random_token().unwrap();
         assert!(one.starts_with("rsc_") && one.len() == 47, "{}", one.len());
         assert_ne!(one, two);
         let keyring = keyring();

@@ -185,7 +185,8 @@ variants!(occasions: Occasion {
 
 pub fn notification() -> Notification {
     let named = |count| Named { count, nodes: vec![name("web01")] };
-    let (node, series) = (Some(name("web01")), Some(evidence().series));
+    let node = Some(name("web01"));
+    let series = Some(evidence().series);
     Notification {
         source: (Kind::Trigger, name("hot")),
         cluster: Some(name("web")),
@@ -306,7 +307,8 @@ variants!(pub window_parts: WindowPart {
 
 /// A window of feature level 5.
 fn window_for_steps() -> MaintenanceWindow {
-    let (scope, only) = (WindowScope::Node(name("web01")), Some(WindowPart::Steps));
+    let scope = WindowScope::Node(name("web01"));
+    let only = Some(WindowPart::Steps);
     MaintenanceWindow {
         scope,
         from: Timestamp(1),

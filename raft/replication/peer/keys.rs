@@ -83,7 +83,8 @@ impl LoopContext {
 
     /// Saves a keyring, and then uses it.
     async fn keep(&self, keyring: Keyring) -> Result<(), String> {
-        let (data, saved) = (Arc::clone(&self.data), keyring.clone());
+        let data = Arc::clone(&self.data);
+        let saved = keyring.clone();
         let saved = tokio::task::spawn_blocking(move || data.save_keyring(&saved)).await;
         saved.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
         self.keyring.replace(keyring);

@@ -144,7 +144,8 @@ impl LoopContext {
             let known = self.replica.read(|state| state.peer(peer).cloned());
             if known.is_some_and(|row| row.peer_addr != self.addr || row.feature_level != self.feature_level)
             {
-                let (peer_addr, feature_level) = (self.addr.clone(), self.feature_level);
+                let peer_addr = self.addr.clone();
+                let feature_level = self.feature_level;
                 let announce = Command::AnnouncePeer { peer, peer_addr, feature_level };
                 match submit(&self.consensus, None, announce, Instant::now() + TIMEOUT).await {
                     Ok(Ok(_)) => {
@@ -176,7 +177,8 @@ impl LoopContext {
             let mut neighbours = self.replica.read(State::neighbours);
             neighbours.retain(|neighbour| neighbour.peer != self.identity.peer);
             if !neighbours.is_empty() && neighbours != remembered {
-                let (data, saved) = (Arc::clone(&self.data), neighbours.clone());
+                let data = Arc::clone(&self.data);
+                let saved = neighbours.clone();
                 match tokio::task::spawn_blocking(move || data.save_neighbours(&saved)).await {
                     Ok(Ok(())) => remembered = neighbours,
                     Ok(Err(error)) => {
@@ -486,7 +488,8 @@ mod tests {
             .await;
         let snapshot = second.backups().snapshot().await.unwrap();
         let listed = blocks_in(&snapshot).unwrap();
-        let (key, segment) = (listed[0].0, second.blocks().segment_of(&listed[0].0));
+        let key = listed[0].0;
+        let segment = second.blocks().segment_of(&listed[0].0);
         second.blocks().damage_all();
         assert!(second.blocks().damaged_in(segment).await.len() > 1);
         assert!(second.blocks().get(&key).is_err());

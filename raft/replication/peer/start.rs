@@ -58,12 +58,16 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     }
     let space = Arc::new(SpaceWatch::new(data.path(), config.space_threshold_bytes)?);
 
-    let (key, keyring) = (data.private_key()?, SharedKeyring::new(data.keyring()?));
+    let key = data.private_key()?;
+    let keyring = SharedKeyring::new(data.keyring()?);
     let mut neighbours = data.neighbours()?;
     neighbours.retain(|neighbour| neighbour.peer != identity.peer);
     let known = Arc::new(KnownPeers::new(Keys::of_neighbours(&neighbours)));
-    let (boot, stop, loops) = (new_boot()?, CancellationToken::new(), TaskTracker::new());
-    let (control_plane, peer) = (identity.control_plane, identity.peer);
+    let boot = new_boot()?;
+    let stop = CancellationToken::new();
+    let loops = TaskTracker::new();
+    let control_plane = identity.control_plane;
+    let peer = identity.peer;
     let tls = Arc::new(Tls::new(control_plane, peer, &key, Arc::clone(&known))?);
     let dialer = Dialer::new(Arc::clone(&tls), boot, raft_runtime.clone(), stop.clone());
     let links = Links::new(Arc::clone(&dialer));
@@ -101,7 +105,8 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     let replica = Arc::clone(machine.replica());
     loops::follow_state(&known, &replica, &BTreeSet::new());
     let comparison = Arc::clone(machine.comparison());
-    let (upkeep, upkeep_loop) = (Upkeep::new(&machine), Upkeep::new(&machine));
+    let upkeep = Upkeep::new(&machine);
+    let upkeep_loop = Upkeep::new(&machine);
     let parts = RaftParts {
         local: identity.peer,
         timers: config.timers,

@@ -98,7 +98,8 @@ fn meta(resolution: Resolution, start: i64, end: i64, count: usize, hash: u64) -
 }
 
 fn block_of(samples: &Samples, packed: Vec<u8>) -> Block {
-    let (start, end) = (samples.times[0], *samples.times.last().unwrap());
+    let start = samples.times[0];
+    let end = *samples.times.last().unwrap();
     let (codec, payload) = encode_samples(start, samples, packed);
     Block::assemble(meta(Resolution::Raw, start, end, samples.times.len(), samples.hash()), codec, &payload)
         .unwrap()
@@ -106,7 +107,8 @@ fn block_of(samples: &Samples, packed: Vec<u8>) -> Block {
 
 fn rollup_block(samples: &Samples) -> (Vec<Rollup>, Block) {
     let rollups = of_samples(&samples.times, &samples.values, 300_000);
-    let (start, end) = (samples.times[0], *samples.times.last().unwrap());
+    let start = samples.times[0];
+    let end = *samples.times.last().unwrap();
     let payload = encode_rollups(start, 300_000, &rollups);
     let hash = rollups.iter().fold(0, |hash: u64, rollup| hash.wrapping_add(rollup.hash()));
     let meta = meta(Resolution::FiveMinutes, start, end, rollups.len(), hash);
@@ -180,7 +182,9 @@ proptest! {
 
     #[test]
     fn garbage_gives_few_samples_and_a_cut_changes_none(bytes in prop::collection::vec(any::<u8>(), 1..200), cut in any::<usize>()) {
-        let (mut all, mut first, mut scratch) = (Samples::default(), Samples::default(), Vec::new());
+        let mut all = Samples::default();
+        let mut first = Samples::default();
+        let mut scratch = Vec::new();
         let is_stream = unpack(0, &bytes, &mut scratch, &mut all).is_ok();
         prop_assert!(!is_stream || !all.times.is_empty());
         prop_assert_eq!(all.times.len(), all.values.len());
@@ -276,7 +280,8 @@ proptest! {
         let mut model = std::collections::BTreeMap::new();
         for (i, (time, value)) in ops.into_iter().enumerate() {
             // Mostly ascending, like real samples.
-            let (time, value) = (1_000_000 + time + 300 * i as i64, f64::from(value) / 4.0);
+            let time = 1_000_000 + time + 300 * i as i64;
+            let value = f64::from(value) / 4.0;
             if model.last_key_value().is_none_or(|(&last, _)| last < time) {
                 head.push(time, value);
                 model.insert(time, value);

@@ -44,7 +44,9 @@ impl Column {
         let mut by_mean = [0u64; CHUNK];
         let mut by_same_step = [0u64; CHUNK];
         let mut bits = [0u32; 3];
-        let (mut last, mut step, mut mean) = (self.last, self.step, self.mean);
+        let mut last = self.last;
+        let mut step = self.step;
+        let mut mean = self.mean;
         for (i, &int) in ints.iter().enumerate().take(CHUNK) {
             let now = int.wrapping_sub(last);
             by_step[i] = zigzag(now);

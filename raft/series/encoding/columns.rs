@@ -161,7 +161,8 @@ fn times(reader: &mut Reader<'_>, start: i64, count: usize) -> Result<Column, Ba
             let mut left = count;
             let mut runs = Vec::new();
             for _ in 0..reader.at_most(count)? {
-                let (gap, step) = (reader.signed()?, reader.signed()?);
+                let gap = reader.signed()?;
+                let step = reader.signed()?;
                 let length = reader.at_most(left)?;
                 if length == 0 {
                     return Err(Bad("a run of times is empty"));
@@ -237,7 +238,8 @@ pub(crate) fn decode_samples(
     scratch: &mut Vec<u8>,
     out: &mut impl Take,
 ) -> Result<(), Bad> {
-    let (start, count) = (block.meta.id.start, block.meta.count as usize);
+    let start = block.meta.id.start;
+    let count = block.meta.count as usize;
     let mut out = Counted { out, count: 0, first: None, last: None };
     if block.codec == Codec::Packed {
         unpack(start, block.payload, scratch, &mut out)?;
@@ -286,7 +288,8 @@ pub(crate) fn encode_rollups(start: i64, width: i64, rollups: &[Rollup]) -> Vec<
         // Stores max as the difference from min, and sum as the difference from `count` times the middle between min and
         // max.
         for i in 0..n {
-            let (min, max) = (ints[i], ints[n + i]);
+            let min = ints[i];
+            let max = ints[n + i];
             ints[n + i] = max.wrapping_sub(min);
             let middle = min.wrapping_add(ints[n + i] / 2);
             ints[2 * n + i] = ints[2 * n + i].wrapping_sub(middle.wrapping_mul(i64::from(counts[i])));
@@ -329,7 +332,8 @@ pub(crate) fn visit_with_edges(
 
 /// Appends the rollups of a block to `out`, and returns what follows them.
 fn take_rollups<'a>(block: &Opened<'a>, out: &mut Vec<Rollup>) -> Result<Reader<'a>, Bad> {
-    let (count, width) = (block.meta.count as usize, block.meta.id.resolution.width_ms());
+    let count = block.meta.count as usize;
+    let width = block.meta.id.resolution.width_ms();
     let mut reader = Reader::new(block.payload);
     let starts = match times(&mut reader, block.meta.id.start / width, count)? {
         Column::Each(starts) => starts,

@@ -21,8 +21,11 @@ const IS_MIN: u32 = 1;
 const IS_MAX: u32 = 2;
 
 pub(crate) fn encode_edges(width: i64, rollups: &[Rollup], edges: &[Option<Edges>], out: &mut Vec<u8>) {
-    let (mut flags, mut after, mut before) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut others, mut increases) = (Vec::new(), Vec::new());
+    let mut flags = Vec::new();
+    let mut after = Vec::new();
+    let mut before = Vec::new();
+    let mut others = Vec::new();
+    let mut increases = Vec::new();
     for (rollup, edges) in rollups.iter().zip(edges) {
         let Some(edges) = edges else {
             flags.push(0);
@@ -85,7 +88,8 @@ pub(crate) fn decode_edges(
         0 => Ok(Vec::new().into_iter()),
         known => column::<u32>(reader, known).map(Vec::into_iter),
     };
-    let (mut after, mut before) = (times()?, times()?);
+    let mut after = times()?;
+    let mut before = times()?;
     let others = count(|it| it >> FIRST_SHIFT & 3 == IS_OTHER) + count(|it| it >> LAST_SHIFT & 3 == IS_OTHER);
     let mut others = values(reader, others)?.into_iter();
     let mut increases = values(reader, count(|it| it & HAS_RESETS != 0))?.into_iter();

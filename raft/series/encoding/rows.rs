@@ -62,7 +62,8 @@ fn form_of(value: f64) -> (usize, i64) {
 
 /// Appends heads, times and values to three columns or, if there is only one, all to that.
 fn write<const N: usize>(rows: &[SampleRow], columns: &mut [Vec<u8>; N]) {
-    let (mut series_before, mut at_before) = (0, 0);
+    let mut series_before = 0;
+    let mut at_before = 0;
     for row in rows {
         let (number, is_new) = match row.series {
             RowSeries::Known(id) => (id.0, 0),
@@ -83,7 +84,8 @@ fn write<const N: usize>(rows: &[SampleRow], columns: &mut [Vec<u8>; N]) {
 /// The inverse of [`write()`].
 fn read<const N: usize>(count: usize, mut columns: [Reader<'_>; N]) -> Result<Vec<SampleRow>, Bad> {
     let mut rows = Vec::with_capacity(count);
-    let (mut series_before, mut at) = (0i64, 0i64);
+    let mut series_before = 0i64;
+    let mut at = 0i64;
     for _ in 0..count {
         let head = columns[HEADS % N].varint()?;
         let number = u32::try_from(series_before.wrapping_add(unzigzag(head >> 3)))

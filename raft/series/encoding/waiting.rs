@@ -22,7 +22,8 @@ pub(crate) struct Waiting {
 impl Waiting {
     #[inline]
     pub(crate) fn put(&mut self, time: u32, value: f64, out: &mut Vec<u8>) {
-        let (step, changed) = (time.wrapping_sub(self.time), value.to_bits() ^ self.bits);
+        let step = time.wrapping_sub(self.time);
+        let changed = value.to_bits() ^ self.bits;
         let lowest = changed.trailing_zeros() / 8 % 8;
         let changed = changed >> (lowest * 8);
         let unused = changed.leading_zeros() / 8;

@@ -39,7 +39,8 @@ impl LabelIndex {
     pub(crate) fn add(&mut self, key: &mut SeriesKey) {
         let Some((target, set)) = Target::of(key) else { return };
         let set = self.sets.entry(Arc::clone(set));
-        let (target, shared) = (self.targets.entry(target), Arc::clone(set.key()));
+        let target = self.targets.entry(target);
+        let shared = Arc::clone(set.key());
         *set.or_default() += 1;
         (key.jvm, key.instance) = (Some(Arc::clone(&target.key().text)), Some(shared));
         *target.or_default() += 1;

@@ -23,7 +23,8 @@ impl BlockSource for Blocks {
 }
 
 fn key(node: &str, metric: &str, cpu: &str) -> SeriesKey {
-    let (mut target, mut set) = (String::new(), String::new());
+    let mut target = String::new();
+    let mut set = String::new();
     write_target(&mut [("job", "linux"), ("instance", node)], &mut target);
     write_set(metric, &mut [("cpu", cpu)], &mut set);
     SeriesKey {
@@ -48,7 +49,8 @@ fn run_jobs(store: &mut SeriesStore, blocks: &mut Blocks) {
 }
 
 fn bits(store: &SeriesStore, blocks: &Blocks, id: SeriesId) -> Vec<u64> {
-    let (mut times, mut values) = (Vec::new(), Vec::new());
+    let mut times = Vec::new();
+    let mut values = Vec::new();
     store.plan_raw(id, 0, i64::MAX).read(blocks, &mut Vec::new(), &mut times, &mut values).unwrap();
     assert!(times.is_sorted_by(|one, next| one < next));
     values.into_iter().map(f64::to_bits).collect()
@@ -59,7 +61,8 @@ fn every_value_comes_back_from_heads_merged_blocks_and_a_restart() {
     let odd = [f64::NAN, STALE, f64::INFINITY, f64::NEG_INFINITY, -0.0, f64::MAX];
     let values: Vec<f64> =
         (0..10_000).map(|i| if i % 97 == 0 { odd[i / 97 % odd.len()] } else { i as f64 * 0.25 }).collect();
-    let (mut store, mut blocks) = (SeriesStore::new(), Blocks::default());
+    let mut store = SeriesStore::new();
+    let mut blocks = Blocks::default();
     let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
     for (t, value) in (0..).step_by(10_000).zip(&values) {
         store.push(at(t), id, t, *value).unwrap();
@@ -81,7 +84,8 @@ fn series_that_begin_together_are_sealed_apart() {
         let mut store = SeriesStore::new();
         let make = |cpu: u32| store.intern(at(0), key("web01", "up", &cpu.to_string()).parts()).unwrap();
         let ids: Vec<SeriesId> = (0..720).map(make).collect();
-        let (mut most, mut all) = (0, 0);
+        let mut most = 0;
+        let mut all = 0;
         for t in (0..=i64::from(SEAL_SAMPLES)).map(|round| round * interval_ms) {
             ids.iter().for_each(|id| store.push(at(t), *id, t, 1.0).unwrap());
             let sealed = store.take_jobs(usize::MAX).len();
@@ -94,7 +98,8 @@ fn series_that_begin_together_are_sealed_apart() {
 #[test]
 fn until_all_peers_know_rollups_series_end_with_their_raw_samples() {
     let retention = Retention { raw: Duration::from_millis(DAY_MS as u64), ..Retention::default() };
-    let (mut store, mut blocks) = (SeriesStore::new(), Blocks::default());
+    let mut store = SeriesStore::new();
+    let mut blocks = Blocks::default();
     let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
     (0..DAY_MS / 2).step_by(10_000).for_each(|t| store.push(at(t), id, t, 1.0).unwrap());
     run_jobs(&mut store, &mut blocks);
@@ -107,7 +112,8 @@ fn until_all_peers_know_rollups_series_end_with_their_raw_samples() {
 
 /// A store with three days of one series, whose blocks were merged before there were rollups.
 fn upgraded(raw_only: &[&str]) -> (SeriesStore, Blocks, SeriesId) {
-    let (mut store, mut blocks) = (SeriesStore::new(), Blocks::default());
+    let mut store = SeriesStore::new();
+    let mut blocks = Blocks::default();
     store.follow(Rules::Large(Retention::default()));
     let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
     (0..3 * DAY_MS).step_by(10_000).for_each(|t| store.push(at(t), id, t, 1.0).unwrap());

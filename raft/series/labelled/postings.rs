@@ -138,7 +138,8 @@ mod tests {
     use super::*;
 
     fn key(id: u32) -> SeriesKey {
-        let (node, instance) = (format!("web{}", id / 100), (id % 3).to_string());
+        let node = format!("web{}", id / 100);
+        let instance = (id % 3).to_string();
         SeriesKey { counter: "load".into(), node: node.into(), jvm: None, instance: Some(instance.into()) }
     }
 
@@ -148,7 +149,8 @@ mod tests {
         (0..10_000).for_each(|id| postings.add(SeriesId(id), &key(id)));
         postings.remove(SeriesId(5_004), &key(5_004));
         let list = |label, value| postings.list(label, value).unwrap();
-        let (others, mut found) = ([list(PLACE, "web50"), list("instance", "0")], Vec::new());
+        let others = [list(PLACE, "web50"), list("instance", "0")];
+        let mut found = Vec::new();
         assert_eq!(postings.intersect(list(NAME, "load"), &others, SeriesId(0), 100, &mut found), None);
         let expected = (5_000..5_100).filter(|id| id % 3 == 0 && *id != 5_004);
         assert_eq!(found, expected.map(SeriesId).collect::<Vec<_>>());

@@ -95,7 +95,8 @@ impl Run<'_> {
 
     /// A rollup becomes one point.
     fn as_they_are(&mut self) -> Result<(), Error> {
-        let (plan, mut earlier) = (self.plan, 0);
+        let plan = self.plan;
+        let mut earlier = 0;
         for series in &plan.series {
             let mut points = Vec::new();
             for source in &series.sources {
@@ -185,7 +186,8 @@ impl Steps<'_> {
         if self.plan.agg == Agg::Rate {
             return times.iter().zip(values).for_each(|(time, value)| self.grow_to((*time, *value)));
         }
-        let (mut at, mut end) = (0, i64::MIN);
+        let mut at = 0;
+        let mut end = i64::MIN;
         while let Some(&time) = times.first() {
             // Most samples are in the next step, and a division takes longer than adding them up.
             at = if time < end + self.step { at + 1 } else { self.position(time) };

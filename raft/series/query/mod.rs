@@ -115,7 +115,8 @@ impl Query {
             return Err(Error::Invalid("the range ends before it begins"));
         }
         // All samples are within these limits, and the sums below can't overflow.
-        let (from, to) = (self.from.clamp(0, TIME_MAX), self.to.clamp(0, TIME_MAX));
+        let from = self.from.clamp(0, TIME_MAX);
+        let to = self.to.clamp(0, TIME_MAX);
         let Some(step) = self.step else {
             return if self.across.is_some() || self.agg == Agg::Rate {
                 Err(Error::Invalid("this aggregation needs a step: set `step`, such as `1m`"))

@@ -155,7 +155,8 @@ impl SeriesStore {
     /// The ids of the series that match, ascending. Of former nodes, only those with samples in `from..to`.
     fn select(&self, query: &Query, limits: &Limits, from: i64, to: i64) -> Result<Vec<SeriesId>, Error> {
         let selector = &query.selector;
-        let (mut ids, takes_all) = (Vec::new(), selector.jvm.is_none() && selector.instance.is_none());
+        let mut ids = Vec::new();
+        let takes_all = selector.jvm.is_none() && selector.instance.is_none();
         let mut take = |found: &mut dyn Iterator<Item = SeriesId>| {
             // Their values need not be finite, so they can't be combined in steps.
             let found = found.filter(|&id| !self.is_labelled(id));

@@ -62,7 +62,8 @@ impl SeriesStore {
     pub fn plan_raw(&self, id: SeriesId, from: i64, to: i64) -> RawPlan {
         let Some(series) = self.series(id) else { return RawPlan::default() };
         // Peers delete expired blocks at their own pace, and must answer the same meanwhile.
-        let (from, to) = (from.max(self.raw_since()), to.saturating_add(1));
+        let from = from.max(self.raw_since());
+        let to = to.saturating_add(1);
         let blocks = series.blocks.of(Resolution::Raw).filter(|it| it.start < to && it.end >= from);
         let mut parts: Vec<_> = blocks.map(|it| (What::Block(it.id(id, Resolution::Raw)), it.end)).collect();
         let sealing = self.sealing.get(&id).into_iter().flatten().map(|(sealed, _)| sealed);
@@ -154,7 +155,8 @@ impl Source {
     ) -> Result<u64, Error> {
         let What::Block(id) = &self.what else { return Ok(0) };
         let bytes = blocks.get(id)?.ok_or(Error::Gone(*id))?;
-        let (opened, width_ms) = (open(*id, &bytes)?, id.resolution.width_ms());
+        let opened = open(*id, &bytes)?;
+        let width_ms = id.resolution.width_ms();
         let mut within = |rollup: &Rollup, edges| {
             if (self.from..self.to).contains(&rollup.start) {
                 take(*rollup, edges, width_ms);

@@ -226,7 +226,8 @@ impl SeriesStore {
     /// Whether counters and clients may exceed their quotas, if that ends at so many 64ths of each limit. Heads count as three
     /// quarters full, the most for series that began together. So borrowed series never grow until others have to give way.
     fn lends(&self, sixty_fourths: u64) -> bool {
-        let (counted, all) = (self.dictionary.counted() as u64, self.dictionary.len() as u64);
+        let counted = self.dictionary.counted() as u64;
+        let all = self.dictionary.len() as u64;
         let heads = self.memory_with(counted * u64::from(SEAL_SAMPLES / 4 * 3)) - self.memory_with(0);
         // Series that do not count will give way.
         let names = if self.settings.is_some() {
@@ -263,7 +264,9 @@ impl SeriesStore {
         client: Option<&str>,
         is_up: bool,
     ) -> Result<(), QuotaExceeded> {
-        let (is_lending, dictionary, mut quotas) = (self.lends(48), &self.dictionary, self.quotas());
+        let is_lending = self.lends(48);
+        let dictionary = &self.dictionary;
+        let mut quotas = self.quotas();
         // The shares of a node are halves of halves.
         if is_lending && self.settings.is_some() && self.quotas.is_none() {
             quotas.node = 4 * self.per_node_max();
@@ -301,7 +304,8 @@ impl SeriesStore {
 
     /// Whether one of the quotas that a series counts for is nearly full.
     fn is_crowded(&self, id: SeriesId) -> bool {
-        let (dictionary, quotas) = (&self.dictionary, self.quotas());
+        let dictionary = &self.dictionary;
+        let quotas = self.quotas();
         let Some(entry) = dictionary.entry(id).filter(|entry| entry.key.is_counted()) else {
             return false;
         };
@@ -313,7 +317,8 @@ impl SeriesStore {
         }
         let (_, common, common_max) = self.common_share(&entry.key.counter, client);
         let is_client_crowded = |client| {
-            let (has, pushed) = (dictionary.count_of_client(client), dictionary.pushed(quotas.client));
+            let has = dictionary.count_of_client(client);
+            let pushed = dictionary.pushed(quotas.client);
             let left = quotas.pushed.saturating_sub(pushed);
             crowded(pushed, quotas.pushed) || crowded(has, quotas.client.min(has + left))
         };

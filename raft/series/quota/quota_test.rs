@@ -138,7 +138,8 @@ fn one_client_may_fill_three_quarters_and_the_others_keep_their_shares() {
 
 #[test]
 fn silent_series_above_a_share_stay_while_there_is_room() {
-    let (mut store, later) = (lending(), At { index: 2, now_ms: NOW + SILENT_MS + 1 });
+    let mut store = lending();
+    let later = At { index: 2, now_ms: NOW + SILENT_MS + 1 };
     fill(&mut store, "agents", "", Some("token/large"));
     store.expire(later, &Retention::default(), SeriesId(0));
     assert_eq!(store.count_of_counter("agents"), 112);
@@ -146,7 +147,8 @@ fn silent_series_above_a_share_stay_while_there_is_room() {
 
 #[test]
 fn a_full_index_refuses_clients_first_and_deletes_nothing() {
-    let (mut store, century) = (SeriesStore::new(), std::time::Duration::from_secs(100 * 365 * 86_400));
+    let mut store = SeriesStore::new();
+    let century = std::time::Duration::from_secs(100 * 365 * 86_400);
     let retention = Retention { raw: century, ..Retention::default() };
     store.follow(Rules::Large(retention));
     let [pushed, collected] = [Some("token/ci"), None].map(|client| fill(&mut store, "a", "", client));
@@ -160,7 +162,8 @@ fn a_full_index_refuses_clients_first_and_deletes_nothing() {
 
 #[test]
 fn the_reservation_follows_the_interval_and_is_the_same_after_a_start() {
-    let (mut store, at) = (lending(), At { index: 1, now_ms: NOW });
+    let mut store = lending();
+    let at = At { index: 1, now_ms: NOW };
     let key = |node| KeyRef { counter: "a", node, jvm: None, instance: None };
     let ids = ["fast", "left", "removed"].map(|node| store.intern(at, key(node)).unwrap());
     let each = store.index_reserved_bytes() / 3;
@@ -176,7 +179,8 @@ fn the_reservation_follows_the_interval_and_is_the_same_after_a_start() {
 
 #[test]
 fn a_series_that_was_set_aside_leaves_its_reservation_to_its_successor() {
-    let (mut store, ahead) = (lending(), At { index: 1, now_ms: NOW + 100 * SILENT_MS });
+    let mut store = lending();
+    let ahead = At { index: 1, now_ms: NOW + 100 * SILENT_MS };
     let id = store.intern(ahead, KeyRef { counter: "a", node: "n1", jvm: None, instance: None }).unwrap();
     store.push(ahead, id, ahead.now_ms, 1.0).unwrap();
     let before = store.index_reserved_bytes();

@@ -106,7 +106,8 @@ mod tests {
 
     #[test]
     fn an_increase_counts_resets_within_and_between_finer_rollups() {
-        let (times, values) = ([0, 1, 2, 10, 11, 20, 21], [5.0, 9.0, 2.0, 1.0, 4.0, 6.0, STALE]);
+        let times = [0, 1, 2, 10, 11, 20, 21];
+        let values = [5.0, 9.0, 2.0, 1.0, 4.0, 6.0, STALE];
         let fine = of_samples(&times, &values, 10);
         assert_eq!(
             fine.iter().map(|it| it.unwrap().with_resets).collect::<Vec<_>>(),
@@ -120,7 +121,8 @@ mod tests {
 
     #[test]
     fn a_stale_marker_is_no_sample() {
-        let (times, values) = ([0, 1, 10], [STALE, 3.0, STALE]);
+        let times = [0, 1, 10];
+        let values = [STALE, 3.0, STALE];
         let rollups = super::super::of_samples(&times, &values, 10);
         assert_eq!(rollups.iter().map(|it| (it.count, it.min)).collect::<Vec<_>>(), [(1, 3.0), (0, 0.0)]);
         assert_eq!(of_samples(&times, &values, 10)[1], None);

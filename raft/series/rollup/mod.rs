@@ -39,7 +39,8 @@ impl Rollup {
 pub(super) fn of_samples(times: &[i64], values: &[f64], width: i64) -> Vec<Rollup> {
     let number = |value: &f64| if is_stale(*value) { 0.0 } else { *value };
     let parts = times.iter().zip(values).map(|(&start, value)| {
-        let (count, value) = (u32::from(!is_stale(*value)), number(value));
+        let count = u32::from(!is_stale(*value));
+        let value = number(value);
         Rollup { start, min: value, max: value, sum: value, count }
     });
     of_parts(parts, &values.iter().map(number).collect::<Vec<_>>(), width)

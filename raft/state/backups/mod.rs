@@ -125,7 +125,8 @@ impl State {
         let peer = self.peer(maker.peer).map(|peer| peer.name.clone()).unwrap_or_default();
         match result {
             Ok(StoredBackup { location, bytes, warning }) => {
-                let (location, warning) = (bounded(location), warning.as_ref().map(bounded));
+                let location = bounded(location);
+                let warning = warning.as_ref().map(bounded);
                 let stored = StoredBackup { location, bytes: *bytes, warning };
                 progress.last = Some(GoodBackup { at, peer, stored });
                 progress.failure = None;
@@ -209,7 +210,8 @@ mod tests {
     #[test]
     fn only_one_peer_makes_a_backup() {
         let mut driver = with_plan();
-        let (first, second) = (maker(&driver, 1), maker(&driver, 2));
+        let first = maker(&driver, 1);
+        let second = maker(&driver, 2);
         let began = driver.state.clock().wall;
         begin(&mut driver, 1, None).unwrap();
         driver.pass(5_000);
@@ -237,7 +239,8 @@ mod tests {
     #[test]
     fn a_failure_leaves_the_last_good_backup_and_a_new_place_has_none() {
         let mut driver = with_plan();
-        let (first, began) = (maker(&driver, 1), driver.state.clock().wall);
+        let first = maker(&driver, 1);
+        let began = driver.state.clock().wall;
         begin(&mut driver, 1, None).unwrap();
         end(&mut driver, first, None);
         begin(&mut driver, 1, Some(began)).unwrap();

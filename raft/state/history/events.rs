@@ -38,7 +38,9 @@ impl State {
         if revision == Some(None) {
             message += "; it is too large to keep its fields here";
         }
-        let (id, at, origin) = (self.next_event(), self.globals.clock.wall, origin.clone());
+        let id = self.next_event();
+        let at = self.globals.clock.wall;
+        let origin = origin.clone();
         self.add_event(Event { id, at, origin, kind, message, revision: revision.flatten(), link: None });
     }
 

@@ -54,7 +54,8 @@ impl<Owner: Ord + Clone, Id: Ord + Copy> FairRetention<Owner, Id> {
         if let Some(place) = own.place(owner.clone()) {
             self.order.remove(&place);
         }
-        let (ids, bytes) = (own.ids.len(), own.bytes);
+        let ids = own.ids.len();
+        let bytes = own.bytes;
         change(own);
         self.count = self.count + own.ids.len() - ids;
         self.bytes = self.bytes + own.bytes - bytes;

@@ -210,7 +210,8 @@ impl State {
     }
 
     fn lower(&mut self, name: &Name, key: &AlarmKey) {
-        let (clock, flapping) = (self.globals.clock, self.trigger(name).map_or(0, |it| it.notify.flapping));
+        let clock = self.globals.clock;
+        let flapping = self.trigger(name).map_or(0, |it| it.notify.flapping);
         if let Some(row) = self.messages.alerts.get_mut(&(name.clone(), key.clone())) {
             row.change(Phase::Ok, clock.elapsed, flapping);
             row.series.iter_mut().for_each(|series| series.ended = Some(clock.wall));
@@ -417,7 +418,8 @@ impl State {
     }
 
     fn alerts_now(&self, name: &Name, notify: &Notify, is_settling: bool) -> Vec<Seen> {
-        let (clock, around) = (self.globals.clock, Around::new(self));
+        let clock = self.globals.clock;
+        let around = Around::new(self);
         let causes = self.causes(&notify.depends_on);
         let exists = self.trigger(name).is_some();
         let seen = |(key, row): (&AlarmKey, &Arc<AlertRow>)| {

@@ -111,7 +111,8 @@ impl State {
             receivers.extend(old.receivers.iter().cloned());
         }
         receivers.retain(|name| self.alertmanager(name).is_some());
-        let (at, elapsed) = (self.globals.clock.wall, self.globals.clock.elapsed);
+        let at = self.globals.clock.wall;
+        let elapsed = self.globals.clock.elapsed;
         if receivers.is_empty() {
             self.messages.announcements.remove(&key);
         } else {

@@ -109,7 +109,9 @@ impl State {
     pub(crate) fn note_delivery(&mut self, id: TaskId, state: TaskState) {
         let Some(task) = self.tasks.by_id().get(&id) else { return };
         let Some((receiver, is_watched)) = self.receiver_of(task) else { return };
-        let (receiver, run, reason) = (receiver.clone(), task.run, task.reason.clone().unwrap_or_default());
+        let receiver = receiver.clone();
+        let run = task.run;
+        let reason = task.reason.clone().unwrap_or_default();
         match state {
             // Some of its recipients were refused.
             TaskState::Succeeded if !reason.is_empty() && !is_watched => {
@@ -169,8 +171,8 @@ impl State {
 
     /// The first peer that takes work and has the `peer_labels` of an action, or why there is none.
     pub(crate) fn sender_of(&self, action: &Action) -> Result<PeerId, String> {
-        let (sessions, needs) =
-            (self.working_sessions(), Needs::from_iter(action.peer_labels.iter().cloned()));
+        let sessions = self.working_sessions();
+        let needs = Needs::from_iter(action.peer_labels.iter().cloned());
         let first = able(&sessions, |(_, session)| &session.capabilities, &needs).first().map(|one| one.0);
         first.ok_or_else(|| match needs.is_empty() {
             true => "no peer takes work".to_string(),

@@ -66,7 +66,8 @@ fn ninety_triggers_lose_nothing_at_twenty_messages_a_minute() {
     let mut driver = driver(90);
     driver.use_level();
     load(&mut driver, 5.0);
-    let (mut taken, mut allowed_from) = ([0; 7], BTreeMap::new());
+    let mut taken = [0; 7];
+    let mut allowed_from = BTreeMap::new();
     for second in 0..420 {
         for task in assigned(&driver) {
             assert!(allowed_from.get(&task).is_none_or(|from| second >= *from), "task {task} is too early");
@@ -94,9 +95,10 @@ fn a_receiver_can_not_postpone_a_message_for_ever() {
     load(&mut driver, 5.0);
     driver.carry_out(1, EndingResult::Postponed { seconds: u32::MAX });
     assert!((3_600_000..4_600_000).contains(&pause_of(&driver, 1)));
-    let (mut task, retry) =
-        (driver.task(1).clone(), driver.state.action_of(TaskId(1)).unwrap().retry.clone());
-    let (mut now, at_once) = (task.created, Some(EndingResult::Postponed { seconds: 0 }));
+    let mut task = driver.task(1).clone();
+    let retry = driver.state.action_of(TaskId(1)).unwrap().retry.clone();
+    let mut now = task.created;
+    let at_once = Some(EndingResult::Postponed { seconds: 0 });
     while let Some(pause) = super::deliveries::pause_after(&mut task, &retry, TaskState::Failed, at_once, now)
     {
         (now, task.attempt) = (now + pause, task.attempt + 1);

@@ -60,7 +60,8 @@ impl State {
                 None => Rejection::not_found("trigger", name),
             });
         };
-        let (by, at) = (origin.actor.clone(), self.globals.clock.wall);
+        let by = origin.actor.clone();
+        let at = self.globals.clock.wall;
         incident.acknowledged = Some(Acknowledgement { by, at, note: note.to_string() });
         let note = if note.is_empty() { String::new() } else { format!(": {note}") };
         let message = format!("trigger `{name}` was acknowledged{note}");
@@ -324,7 +325,8 @@ impl State {
 /// Notes in the rows that their news are told. Returns what a message has to mention.
 fn note_as_told(alerts: &mut [Seen]) -> Vec<Mention> {
     let mention = |(at, Seen { row, is_silenced, .. }): (usize, &mut Seen)| {
-        let (news, told) = (row.news(*is_silenced), row.told);
+        let news = row.news(*is_silenced);
+        let told = row.told;
         (row.told, row.has_fired) = (news.unwrap_or(told), false);
         (news.is_some() || told != Phase::Ok).then_some(Mention { at, news, told })
     };

@@ -52,7 +52,8 @@ fn hot(bits: u8) -> Spec {
         flapping: if bit(1) { 3 } else { 0 },
         ..Notify::default()
     };
-    let (hold, cooldown) = (secs(if bit(2) { 8 } else { 0 }), secs(if bit(3) { 3600 } else { 0 }));
+    let hold = secs(if bit(2) { 8 } else { 0 });
+    let cooldown = secs(if bit(3) { 3600 } else { 0 });
     let per = [Per::Series, Per::Node, Per::Trigger, Per::Series][usize::from(bits >> 4 & 3)];
     let steps = vec![step("tidy", Target::FiringNode, |_| ())];
     match bit(6) {

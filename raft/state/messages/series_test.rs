@@ -103,7 +103,8 @@ fn a_receiver_with_a_route_hears_only_of_its_alerts_and_of_their_end() {
         .change_settings(|it| it.routes = [(name("page"), "severity=critical".parse().unwrap())].into())
         .unwrap();
     assert!(driver.change_settings(|it| it.heartbeat = Some(name("tidy"))).is_err());
-    let (warning, critical) = (("node=web01 severity=warning", 1.0), ("node=web02 severity=critical", 2.0));
+    let warning = ("node=web01 severity=warning", 1.0);
+    let critical = ("node=web02 severity=critical", 2.0);
     driver.evaluate("hot", &[warning]);
     assert_eq!(driver.told(3), ["tell: hot fires on web01: the value is 1"]);
     driver.evaluate("hot", &[warning, critical]);

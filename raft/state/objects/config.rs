@@ -98,7 +98,8 @@ impl State {
             _ => None,
         };
         for ((_, name), (before, after)) in keys.iter().zip(&preview.objects) {
-            let (before, after) = (cluster(before), cluster(after));
+            let before = cluster(before);
+            let after = cluster(after);
             if before == after || self.machine(name).is_some() {
                 continue;
             }
@@ -413,7 +414,8 @@ impl State {
             return Ok(());
         }
         let unchanged = Draft { state: self, changed: BTreeMap::new() };
-        let (before, after) = (unchanged.has_admin(), draft.has_admin());
+        let before = unchanged.has_admin();
+        let after = draft.has_admin();
         if before && !after {
             return Err(Rejection::conflict(
                 "no user or lasting token with role admin would be left: nobody could manage this control plane",

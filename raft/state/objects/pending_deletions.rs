@@ -165,7 +165,8 @@ mod tests {
         for node in &nodes {
             let node = name(node);
             let epoch = driver.state.assignment(&node).unwrap().epoch;
-            let (at, counter) = (driver.state.clock().wall, name("load1"));
+            let at = driver.state.clock().wall;
+            let counter = name("load1");
             let report = CheckReport { counter, at, failure: None, failures: 0, output: None };
             driver.apply(Command::Checks(CheckBatch { node, epoch, reports: vec![report] })).unwrap();
         }

@@ -47,7 +47,8 @@ impl State {
         if index > self.series.index_max().max(self.series.index_reserved_bytes()) {
             let Retention { raw, five_minutes, hour } = self.wanted_retention();
             let longer = kept.iter().zip([raw, five_minutes, hour]).find(|((_, new), old)| new > old);
-            let (needed, max) = (index >> 20, self.series.index_max() >> 20);
+            let needed = index >> 20;
+            let max = self.series.index_max() >> 20;
             errors.fail(longer.map_or("/keep_raw", |((pointer, _), _)| pointer), format!("the index of the present series would take {needed} MiB of memory, and may take {max}: keep samples for a shorter time"));
         }
         errors.duration("/keep_audit", wanted.keep_audit, DAY, KEEP_MOST);
@@ -122,8 +123,8 @@ impl State {
         errors.require(is_within(wanted.series_max, 1000, 16_000_000), "/series_max", "1000 to 16000000");
         errors.require(is_within(wanted.series_per_node, 10, 1_000_000), "/series_per_node", "10 to 1000000");
         // Near the limit, series that have ended are deleted. A slip must not cause that.
-        let (max, needed) =
-            (wanted.series_max.map_or(SERIES_MAX, |it| it as usize), self.series.count() * 4 / 3);
+        let max = wanted.series_max.map_or(SERIES_MAX, |it| it as usize);
+        let needed = self.series.count() * 4 / 3;
         if max < needed.min(self.series.quotas().all) {
             let count = self.series.count();
             errors.fail(

@@ -324,7 +324,8 @@ impl State {
         self.globals.next_peer += 1;
         self.globals_changed.set();
         let id = PeerId(self.globals.next_peer);
-        let (joined, newest_key) = (founder.joined, founder.newest_key);
+        let joined = founder.joined;
+        let newest_key = founder.newest_key;
         self.peers.by_id.insert(id, Peer { newest_key: self.globals.keys.current, ..founder });
         let message = format!("restored from a backup that reaches to entry {index}");
         self.record_at(joined, Actor::System, EventKind::PeerJoined(id), message);

@@ -81,8 +81,9 @@ impl State {
         self.check_is_needed(run, &project)?;
         check_size(commit.as_ref())?;
         if !self.projects.used_versions.contains(&(run, project.clone())) {
-            let (content, at, by) =
-                (self.add_archive(&pieces)?, self.globals.clock.wall, origin.actor.clone());
+            let content = self.add_archive(&pieces)?;
+            let at = self.globals.clock.wall;
+            let by = origin.actor.clone();
             let version = ProjectVersion { number: 0, content, at, by, files, bytes, commit };
             self.projects.contents.hold(content);
             self.projects.used_versions.insert((run, project), UsedVersion { version, stale: None });
@@ -123,7 +124,9 @@ impl State {
         let now = self.globals.clock.wall;
         let number = newest.map_or(1, |newest| newest.number + 1);
         let at = newest.map_or(now, |newest| now.max(newest.at + Duration::from_secs(1)));
-        let (by, files, bytes) = (origin.actor.clone(), *files, *bytes);
+        let by = origin.actor.clone();
+        let files = *files;
+        let bytes = *bytes;
         let version = ProjectVersion { number, content, at, by, files, bytes, commit: commit.clone() };
         self.projects.contents.hold(content);
         self.change_history(name, |history| history.versions.push(version));

@@ -65,7 +65,8 @@ impl State {
             let message = format!("a piece of a project takes at most {}", size_text(Piece::BYTES_MAX));
             return Err(Rejection::new(RejectionKind::TooLarge, message));
         }
-        let (digest, added) = (Piece::digest(content), self.globals.clock.elapsed);
+        let digest = Piece::digest(content);
+        let added = self.globals.clock.elapsed;
         if !self.projects.pieces.contains(&digest) {
             self.check_room((content.len() + ROW_BYTES) as u64)?;
             self.projects.pieces.insert(digest, Piece { added, content: Arc::clone(content) });

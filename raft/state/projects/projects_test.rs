@@ -7,13 +7,15 @@ use rscaler_command::{Command, Effect, EndingResult, NewVersion, ProjectChange, 
 use rscaler_model::*;
 
 fn git(reference: &str, sync: SyncPolicy) -> Spec {
-    let (repository, reference) = ("git@git.example.com:shop".to_string(), Some(reference.to_string()));
+    let repository = "git@git.example.com:shop".to_string();
+    let reference = Some(reference.to_string());
     let git = GitSource { repository, reference, secret: None, known_hosts: None, ca: None, sync };
     Spec::Project(Box::new(Project { git: Some(git) }))
 }
 
 fn commit(reference: &str, hash: &str) -> Option<Commit> {
-    let (repository, reference) = ("git@git.example.com:shop".to_string(), Some(reference.to_string()));
+    let repository = "git@git.example.com:shop".to_string();
+    let reference = Some(reference.to_string());
     Some(Commit { repository, reference, hash: hash.to_string(), subject: String::new() })
 }
 
@@ -39,7 +41,8 @@ fn start(driver: &mut Driver) -> RunId {
         install: false,
         sudo: false,
     });
-    let (path, directory) = ("site.pp".to_string(), String::new());
+    let path = "site.pp".to_string();
+    let directory = String::new();
     let action = ProjectAction {
         project: name("shop"),
         path,

@@ -28,7 +28,8 @@ impl State {
             return Err(Rejection::conflict(format!("run {id} has ended already")));
         }
         run.cancel_requested = true;
-        let (current, ends_pause) = (run.current, run.is_paused && cleans_up(run));
+        let current = run.current;
+        let ends_pause = run.is_paused && cleans_up(run);
         let tasks = run.steps[current as usize].tasks;
         let waited = run.steps[current as usize].state != StepState::Running;
         self.runs.shares.stop_waiting(&run.cause.owner(), id);
@@ -58,7 +59,8 @@ impl State {
 
     /// Whether a cancel ends the step at `index`, or keeps it from beginning.
     pub(super) fn is_cut_short(&self, run: &Run, index: u32) -> bool {
-        let (earlier, step) = (&run.steps[..index as usize], &run.steps[index as usize]);
+        let earlier = &run.steps[..index as usize];
+        let step = &run.steps[index as usize];
         // A run that has done nothing has nothing to clean up, and another run of its job may be at work.
         let cleans_up = || {
             step.when.outlasts_cancel()

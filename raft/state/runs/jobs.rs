@@ -176,7 +176,9 @@ impl State {
         for value in values.values_mut().filter(|it| matches!(it, Argument::Hidden(Credential::Sealed(_)))) {
             *value = Argument::Erased;
         }
-        let (cluster, overlap, choices) = (job.cluster.clone(), job.overlap, choices.clone());
+        let cluster = job.cluster.clone();
+        let overlap = job.overlap;
+        let choices = choices.clone();
         let run = Arc::new(JobRun { name: name.clone(), cluster, overlap, with: values, choices });
         // An approval may be meant for the steps after it, too, so it outlasts a step that check mode skips.
         let mut approval = None;
@@ -222,7 +224,8 @@ impl State {
 
     /// Refuses a new run of a job that can't wait for the earlier ones.
     pub(super) fn check_overlap(&self, job: &JobRun) -> Result<(), Rejection> {
-        let (name, mut open) = (&job.name, self.open_runs_of(&job.name));
+        let name = &job.name;
+        let mut open = self.open_runs_of(&job.name);
         match job.overlap {
             Overlap::Skip if let Some(run) = open.next() => Err(Rejection::conflict(format!(
                 "run {run} of job `{name}` has not ended, and the job has `overlap: skip`"

@@ -137,7 +137,8 @@ fn cleaning(job: &mut Job) {
 fn marked_steps_clean_up_after_a_cancel_even_of_a_paused_run() {
     use StepState::{Cancelled, Skipped, Succeeded};
     let mut driver = plane(cleaning);
-    let (run, waiting) = (release(&mut driver), release(&mut driver));
+    let run = release(&mut driver);
+    let waiting = release(&mut driver);
     driver.begin(1);
     driver.apply(Command::CancelRun(waiting)).unwrap();
     assert_eq!(

@@ -136,7 +136,8 @@ impl State {
         retry_of: Option<RunId>,
     ) -> Result<RunId, Rejection> {
         self.check_not_paused()?;
-        let (origin, owner) = (cause.origin(), cause.owner());
+        let origin = cause.origin();
+        let owner = cause.owner();
         let scope = self.scope_for_job(scope, &steps)?;
         let job = steps.first().and_then(Planned::job).cloned();
         let results = steps.first().map(Planned::results).cloned().unwrap_or_default();
@@ -308,12 +309,15 @@ impl State {
         let step = &run.steps[index as usize];
         let cancelled = self.is_cut_short(run, index);
         let Some(action) = self.plan(&step.plan).map(Arc::clone) else { return };
-        let (spread, total) = (&action.spread, step.tasks.count);
+        let spread = &action.spread;
+        let total = step.tasks.count;
         let is_between_groups = step.released > 0 && spread.end_of_group(step.released - 1) == step.released;
         let not_before =
             if is_between_groups { self.globals.clock.elapsed + spread.pause } else { Elapsed(0) };
-        let (mut released, mut ended) = (step.released, step.ended);
-        let (mut failed, mut unbegun) = (step.failed, step.unbegun);
+        let mut released = step.released;
+        let mut ended = step.ended;
+        let mut failed = step.failed;
+        let mut unbegun = step.unbegun;
         let mut going = Vec::new();
         while let Some(task) = step.tasks.get(released) {
             let state = self.tasks.by_id().get(&task).map_or(TaskState::Cancelled, |task| task.state);
@@ -555,7 +559,8 @@ fn is_to_run(steps: &[RunStep], index: usize) -> bool {
     let was_refused = |step: &RunStep| {
         step.approval.as_ref().is_some_and(|approval| !matches!(approval.decision, Some((_, true))))
     };
-    let (step, earlier) = (&steps[index], &steps[..index]);
+    let step = &steps[index];
+    let earlier = &steps[..index];
     // An action that consists of several steps is its first part and the inner steps after that.
     let mut actions = earlier.chunk_by(|_, next| next.is_inner);
     match step.when {

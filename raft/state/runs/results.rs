@@ -105,7 +105,8 @@ impl State {
             return (0..step.tasks.count).filter_map(task_at).find(|task| task.node.as_ref() == node);
         }
         // The tasks of a step are in the order of their nodes.
-        let (mut from, mut to) = (0, step.tasks.count);
+        let mut from = 0;
+        let mut to = step.tasks.count;
         while from < to {
             let middle = from.midpoint(to);
             if task_at(middle)?.node.as_ref() < node { from = middle + 1 } else { to = middle }

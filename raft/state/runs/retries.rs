@@ -42,7 +42,8 @@ impl State {
         {
             return Err(Rejection::conflict(format!("{risk}: repeat all of it")));
         }
-        let (mut steps, mut approval) = (Vec::new(), None);
+        let mut steps = Vec::new();
+        let mut approval = None;
         // Steps that belong to an earlier one are put into the run again.
         for step in run.steps.iter().filter(|step| !step.is_inner) {
             let mut with = step.with.clone();

@@ -31,7 +31,8 @@ fn query(places: Vec<String>, from: i64, to: i64) -> Query {
 
 /// The values of each series that a cluster has or had, by its place.
 fn graph(driver: &Driver, cluster: &str) -> Vec<(String, Vec<f64>)> {
-    let (state, cluster) = (&driver.state, name(cluster));
+    let state = &driver.state;
+    let cluster = name(cluster);
     let former = state.former_nodes_of(&cluster, Timestamp(0)).map(|former| former.place());
     let places = state.nodes_of(&cluster).map(Name::to_string).chain(former).collect();
     let plan = state.series().plan(&query(places, -BEGIN, 1 << 30), &Limits::default()).unwrap();

@@ -48,10 +48,12 @@ impl State {
         let rows: usize = samples.iter().map(|batch| batch.rows.len().max(batch.keys.len()).max(1)).sum();
         let reports: usize = checks.iter().map(|batch| batch.reports.len().max(1)).sum();
         if rows > SampleBatch::ROWS_MAX || reports > Collected::REPORTS_MAX {
-            let (rows, reports) = (SampleBatch::ROWS_MAX, Collected::REPORTS_MAX);
+            let rows = SampleBatch::ROWS_MAX;
+            let reports = Collected::REPORTS_MAX;
             return Err(State::too_many(format!("at most {rows} samples and {reports} reports at once")));
         }
-        let (mut taken, mut all) = (0, 0);
+        let mut taken = 0;
+        let mut all = 0;
         for batch in samples {
             all += batch.rows.len() as u32;
             if let Ok(Reply::Samples { accepted, .. }) = self.take_samples(index, actor, batch) {
@@ -80,7 +82,8 @@ impl State {
         let mut full = BTreeMap::new();
         let known: Vec<Option<SeriesId>> =
             batch.keys.iter().map(|key| self.known_series(at, key, client.as_deref(), &mut full)).collect();
-        let (mut accepted, mut ends) = (Vec::with_capacity(batch.rows.len()), Vec::new());
+        let mut accepted = Vec::with_capacity(batch.rows.len());
+        let mut ends = Vec::new();
         let mut rows = batch.rows.iter().enumerate();
         while let Some((position, row)) = rows.next() {
             if position % PREFETCHED == 0 {
@@ -402,7 +405,8 @@ impl State {
 
     /// Whether there can be samples of a counter on a node.
     pub fn is_measured(&self, node: &Name, counter: &Name) -> bool {
-        let (node, counter) = (self.node(node), self.counter(counter));
+        let node = self.node(node);
+        let counter = self.counter(counter);
         node.zip(counter).is_some_and(|(node, counter)| counter.is_measured_on(node))
     }
 
@@ -429,7 +433,8 @@ impl State {
         only: Option<&Name>,
         after: Option<&(Name, Name)>,
     ) -> impl Iterator<Item = (&(Name, Name), &Arc<CheckStatus>)> + use<'_> {
-        let (checks, only) = (self.samples.checks.range(keys_after(only, after)), only.cloned());
+        let checks = self.samples.checks.range(keys_after(only, after));
+        let only = only.cloned();
         checks.take_while(move |((node, _), _)| only.as_ref().is_none_or(|only| node == only))
     }
 
@@ -439,7 +444,8 @@ impl State {
         only: Option<&Name>,
         after: Option<&(Name, Name)>,
     ) -> impl Iterator<Item = (&(Name, Name), &Arc<CheckStatus>)> + use<'_> {
-        let (keys, only) = (self.samples.troubled_checks.range(keys_after(only, after)), only.cloned());
+        let keys = self.samples.troubled_checks.range(keys_after(only, after));
+        let only = only.cloned();
         let keys = keys.take_while(move |(node, _)| only.as_ref().is_none_or(|only| node == only));
         keys.filter_map(|key| Some((key, self.samples.checks.get(key)?)))
     }
@@ -508,7 +514,8 @@ mod tests {
         driver.apply(Command::UseLevel(level::MANY_SERIES - 1)).unwrap();
         let push = |driver: &mut Driver, node| {
             driver.state.series_mut().set_quotas(Quotas { client: 1, ..Quotas::default() });
-            let (origin, command) = (Actor::Token(name("ci")).into(), pushed(&[(node, 0, 1.0)]));
+            let origin = Actor::Token(name("ci")).into();
+            let command = pushed(&[(node, 0, 1.0)]);
             matches!(
                 driver.propose(Proposal { request: None, origin, command }),
                 Ok(Reply::Samples { accepted: 1, .. })
@@ -527,10 +534,11 @@ mod tests {
     fn a_retention_for_whose_index_there_is_no_room_is_refused() {
         let mut driver = Driver::new();
         driver.use_level();
-        let (state, origin) = (&mut driver.state, Actor::System.into());
+        let state = &mut driver.state;
+        let origin = Actor::System.into();
         for instance in (0..90_000).map(|number: u32| number.to_string()) {
-            let (at, key) =
-                (state.at(1), KeyRef { counter: "a", node: "", jvm: None, instance: Some(&instance) });
+            let at = state.at(1);
+            let key = KeyRef { counter: "a", node: "", jvm: None, instance: Some(&instance) };
             state.series.intern(at, key).unwrap();
         }
         let mut keep = |days| {
@@ -566,7 +574,8 @@ mod tests {
             driver.restart();
             let phase = driver.state.trigger_state(&name("hot")).unwrap().phase;
             assert_eq!(matches!(phase, Phase::Firing { .. }), goes_on, "{phase:?}");
-            let (store, id) = (driver.state.series(), SeriesId(0));
+            let store = driver.state.series();
+            let id = SeriesId(0);
             assert_eq!(driver.state.latest_on(&name("load1"), &name("web01")), None, "for scaling");
             assert_eq!((store.live_at(id), store.latest(id).map(|(_, value)| value)), (None, Some(9.0)));
         }
@@ -577,7 +586,8 @@ mod tests {
         let mut driver = Driver::with_peers(1);
         driver.fleet(&["web01"]);
         driver.use_level();
-        let (state, origin) = (&mut driver.state, Actor::System.into());
+        let state = &mut driver.state;
+        let origin = Actor::System.into();
         let mut fill = |series_max, series_per_node| {
             let mut wanted = state.settings().clone();
             (wanted.series_max, wanted.series_per_node) = (series_max, series_per_node);

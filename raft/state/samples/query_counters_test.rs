@@ -45,7 +45,8 @@ fn standing(driver: &Driver) -> (&'static str, Data) {
 }
 
 fn write(driver: &mut Driver, counter: &str, place: &str, value: f64) -> bool {
-    let (mut target, mut set) = (String::new(), String::new());
+    let mut target = String::new();
+    let mut set = String::new();
     write_target(&mut [("job", "node")], &mut target);
     write_set("up", &mut [], &mut set);
     let mut command = pushed(&[(place, 0, value)]);

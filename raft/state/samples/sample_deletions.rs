@@ -39,7 +39,8 @@ impl State {
     pub(crate) fn delete_some_samples(&mut self) {
         let Some(first) = self.samples.deletions.iter().next().map(|(first, _)| *first) else { return };
         let Some(part) = self.samples.deletions.remove(&first) else { return };
-        let (mut present, mut gone) = (Vec::new(), Vec::new());
+        let mut present = Vec::new();
+        let mut gone = Vec::new();
         // No sample is sealed here, so the index is not needed.
         let at = At { index: 0, now_ms: self.globals.clock.wall.0 };
         for &id in part.iter() {

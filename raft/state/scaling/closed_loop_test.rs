@@ -41,7 +41,8 @@ impl World {
 
     fn work(&mut self, now: u64) {
         for task in open(&self.driver) {
-            let (id, is_launch) = (task.0, task.1.starts_with("start"));
+            let id = task.0;
+            let is_launch = task.1.starts_with("start");
             let is_slow = is_launch || task.1.starts_with("take");
             let end = *self
                 .ends
@@ -67,8 +68,8 @@ impl World {
     fn measure(&mut self, load: f64, silent: f64) {
         let mut serving = nodes(&self.driver);
         serving.retain(|node| self.driver.state.is_in_service(&name(node)));
-        let (at, share) =
-            (self.driver.state.clock().wall.0 / 1000 - BEGIN, load * TARGET / serving.len() as f64);
+        let at = self.driver.state.clock().wall.0 / 1000 - BEGIN;
+        let share = load * TARGET / serving.len() as f64;
         serving.retain(|_| !self.random.random_bool(silent));
         if !serving.is_empty() {
             self.driver.push(&serving.iter().map(|node| (node.as_str(), at, share)).collect::<Vec<_>>());
@@ -83,7 +84,8 @@ fn after_any_storm_a_steady_load_gets_the_right_size_and_keeps_it() {
         let mut world = World::new(seed);
         let right: u32 = world.random.random_range(1..15);
         let steady = f64::from(right) - world.random.random_range(0.3..0.7);
-        let (mut load, mut silent) = (steady, 0.0);
+        let mut load = steady;
+        let mut silent = 0.0;
         for now in (0..END).step_by(STEP as usize) {
             if now >= STORM_ENDS {
                 (load, silent) = (steady, 0.05);

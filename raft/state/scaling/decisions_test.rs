@@ -28,7 +28,8 @@ fn near(value: f64) -> Vec<ScalingRule> {
 }
 
 fn add_two_above(threshold: f64) -> Vec<ScalingRule> {
-    let (op, change) = (Operator::Greater, ScalingChange::Add(2));
+    let op = Operator::Greater;
+    let change = ScalingChange::Add(2);
     vec![ScalingRule::Step { measure: measure(Aggregate::Sum), op, threshold, hold: secs(0), change }]
 }
 

@@ -38,7 +38,8 @@ impl State {
             return Gate::Open;
         };
         let kind_of = |step: &RunStep| self.plan(&step.plan).map(|action| &action.kind);
-        let (first, own) = (first_part(run, index).and_then(kind_of), kind_of(&run.steps[index as usize]));
+        let first = first_part(run, index).and_then(kind_of);
+        let own = kind_of(&run.steps[index as usize]);
         let since = self.due_since(run, index);
         let gate = match (first, own) {
             (_, Some(ActionKind::DeployNode(deploy))) if deploy.part == DeployPart::EnterService => {

@@ -176,7 +176,8 @@ impl State {
         reason: String,
         dry_run: bool,
     ) {
-        let (at, from) = (self.globals.clock.wall, row.desired);
+        let at = self.globals.clock.wall;
+        let from = row.desired;
         self.decide_on(cluster, row, ScalingDecision { at, from, to, reason, inputs: Vec::new(), dry_run });
     }
 
@@ -380,7 +381,9 @@ impl State {
             return Ok(Reply::Done);
         }
         *last = Some(at);
-        let (mut min, mut max, mut desired) = (*min, *max, *desired);
+        let mut min = *min;
+        let mut max = *max;
+        let mut desired = *desired;
         if self.scales_carefully() {
             // Times that have passed come newest first, so that none of the older ones holds even for a moment.
             for (other, _) in policy.rules.iter().zip(&row.scheduled).filter(|(_, last)| **last > Some(at)) {
@@ -422,7 +425,8 @@ impl State {
         let policy = |object: Option<&Arc<Object>>| {
             object.and_then(|object| object.spec.get::<ScalingPolicy>().cloned())
         };
-        let (before, after) = (policy(before), policy(after));
+        let before = policy(before);
+        let after = policy(after);
         self.forget_measured(before.as_ref(), after.as_ref());
         if let Some(before) = &before
             && after.as_ref().is_none_or(|after| after.cluster != before.cluster)

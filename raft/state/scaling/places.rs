@@ -306,7 +306,8 @@ impl State {
             ((!self.fails(node, machine), place), order, age)
         };
         let first = machines.min_by(|one, other| {
-            let ((one_stays, one_order, one_age), (stays, order, age)) = (key(one), key(other));
+            let (one_stays, one_order, one_age) = key(one);
+            let (stays, order, age) = key(other);
             one_stays
                 .cmp(&stays)
                 .then(one_order.total_cmp(&order))

@@ -48,7 +48,9 @@ impl State {
     /// Notes which machines are among the results of `unhealthy`, and for how long. New ones may fail while they warm up.
     pub(super) fn judge_health(&mut self, cluster: &Name, results: &Values) {
         let Some((_, policy)) = self.policy_of(cluster) else { return };
-        let (now, warm_up, after) = (self.globals.clock.wall, policy.warm_up, policy.unhealthy_for());
+        let now = self.globals.clock.wall;
+        let warm_up = policy.warm_up;
+        let after = policy.unhealthy_for();
         let machines =
             self.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::InService);
         let machines: Vec<_> =
@@ -94,8 +96,8 @@ impl State {
 
     /// The last readings of a cluster, unless they are too old to act on.
     pub fn fresh_readings(&self, cluster: &Name) -> Option<&PolicyReadings> {
-        let (readings, interval) =
-            (self.scaling.readings.get(cluster)?, self.policy_of(cluster)?.1.interval());
+        let readings = self.scaling.readings.get(cluster)?;
+        let interval = self.policy_of(cluster)?.1.interval();
         hold::is_fresh(readings.at, self.globals.clock.wall, interval).then_some(readings)
     }
 

@@ -787,7 +787,8 @@ fn a_node_that_people_add_pushes_out_no_machine() {
 
 #[test]
 fn the_bounds_of_a_schedule_stay_if_other_rules_change() {
-    let (cron, time_zone) = ("0 7 * * *".to_string(), "UTC".to_string());
+    let cron = "0 7 * * *".to_string();
+    let time_zone = "UTC".to_string();
     let schedule = ScalingRule::Schedule { cron, time_zone, min: Some(4), max: None, desired: None };
     let mut driver = serving(1, |policy| policy.rules.push(schedule.clone()));
     let at = driver.state.clock().wall;
@@ -796,7 +797,8 @@ fn the_bounds_of_a_schedule_stay_if_other_rules_change() {
     driver.put("web", policy(|policy| policy.rules.push(schedule)));
     let row = driver.state.scaling(&name("web")).unwrap();
     assert_eq!((row.min, row.scheduled[1]), (Some(4), Some(at)));
-    let (cron, time_zone) = ("0 7 * * *".to_string(), "UTC".to_string());
+    let cron = "0 7 * * *".to_string();
+    let time_zone = "UTC".to_string();
     let raised = ScalingRule::Schedule { cron, time_zone, min: Some(5), max: None, desired: None };
     driver.put("web", policy(|policy| policy.rules.push(raised)));
     assert_eq!(driver.state.scaling(&name("web")).unwrap().min, Some(5));

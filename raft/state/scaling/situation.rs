@@ -55,7 +55,8 @@ impl State {
         schedules.iter().for_each(|rule| scale::set_bounds(policy, &mut row, *rule));
         let situation = self.situation_with(policy, &row, Some(readings));
         let verdict = scale::decide_with(&situation, &scale::observe(&situation, &[]), level::FEATURE_LEVEL);
-        let (inputs, decision) = (verdict.inputs(&situation), verdict.decision(&situation));
+        let inputs = verdict.inputs(&situation);
+        let decision = verdict.decision(&situation);
         (verdict, inputs, decision)
     }
 
@@ -168,7 +169,8 @@ impl State {
         source: Source<'_>,
         desired: u32,
     ) -> Option<f64> {
-        let (measure, is_careful) = (rule.measure()?, self.scales_carefully());
+        let measure = rule.measure()?;
+        let is_careful = self.scales_carefully();
         if let Source::Expression(_, None) = source {
             return None;
         }

@@ -97,7 +97,8 @@ impl State {
             if without.contains(node) || machine.stage == MachineStage::Leaving {
                 continue;
             }
-            let (stays, serves) = (machine.replace.is_none(), machine.stage == MachineStage::InService);
+            let stays = machine.replace.is_none();
+            let serves = machine.stage == MachineStage::InService;
             let is_on_demand = stays && choice.is_some_and(|choice| !choice.spot);
             census.on_demand += u32::from(is_on_demand);
             census.on_demand_serving += u32::from(is_on_demand && serves);

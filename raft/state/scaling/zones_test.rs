@@ -65,7 +65,8 @@ impl World {
         });
         driver.put("add", Spec::Action(Arc::new(deploy)));
         let remove = command(|action| {
-            let (choose, part) = (Choose::Oldest, RemovePart::LeaveService);
+            let choose = Choose::Oldest;
+            let part = RemovePart::LeaveService;
             action.kind =
                 ActionKind::RemoveNode(RemoveNodeAction { choose, steps: Vec::new(), part, source: None });
             action.timeout = secs(60);
@@ -452,7 +453,8 @@ fn a_removal_that_ends_before_its_steps_is_repeated_with_them() {
     let mut world = World::new(&["a1"], |_| ());
     let removal = |steps: &[&str]| {
         let steps = steps.iter().map(|step| name(step).into()).collect();
-        let (choose, part) = (Choose::Oldest, RemovePart::LeaveService);
+        let choose = Choose::Oldest;
+        let part = RemovePart::LeaveService;
         let kind = ActionKind::RemoveNode(RemoveNodeAction { choose, steps, part, source: None });
         Spec::Action(Arc::new(command(|action| action.kind = kind)))
     };

@@ -90,7 +90,8 @@ impl<K: Ord + Clone, V> Changed<K, V> {
     fn note(&mut self, key: &K, row: Option<&Row<V>>) -> Marks {
         let mut marks = row.map_or(0, |row| row.marks);
         for changes in self.0.iter_mut() {
-            let (listed, viewed) = (changes.listed_mark(), changes.viewed_mark());
+            let listed = changes.listed_mark();
+            let viewed = changes.viewed_mark();
             if let Some(row) = row
                 && marks & viewed != 0
             {

@@ -90,7 +90,9 @@ fn unique(mut rows: Vec<RowChange>) -> Vec<RowChange> {
 
 impl State {
     fn begin_view(&mut self, purpose: Purpose) -> View {
-        let (mut deletions, mut samples, mut part) = (Vec::new(), 0, Part::default());
+        let mut deletions = Vec::new();
+        let mut samples = 0;
+        let mut part = Part::default();
         match purpose {
             Purpose::Checkpoint => deletions = self.series.begin_drain(),
             Purpose::Digest => samples = self.series.begin_hashes(),

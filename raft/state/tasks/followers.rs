@@ -92,7 +92,8 @@ mod tests {
             driver.open_with(1, 2, Capabilities { work, tasks_max: 2, version: String::new() });
             driver.use_level();
             driver.fleet(&["web01", "web02", "web03"]);
-            let (fabfile, tasks) = (Value::Inline("import fabric".to_string()), vec!["deploy".to_string()]);
+            let fabfile = Value::Inline("import fabric".to_string());
+            let tasks = vec!["deploy".to_string()];
             let fabric = FabricAction { fabfile, tasks, files: Vec::new(), network: false, fab: None };
             let run = driver.run_on_web(command(|action| action.kind = ActionKind::Fabric(fabric)));
             assert_eq!(driver.task_states(), [Assigned, Assigned, Queued], "the peer has room for two");

@@ -280,7 +280,8 @@ impl State {
         task.state = state;
         task.finished = Some(now);
         task.executor = None;
-        let (run, step) = (task.run, task.step);
+        let run = task.run;
+        let step = task.step;
         if state == TaskState::Lost {
             let node = task.node.as_ref().map_or_else(String::new, |node| format!(" on `{node}`"));
             let message = format!("task {id}{node} is lost: what it did is not known");

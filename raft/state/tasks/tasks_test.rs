@@ -414,7 +414,8 @@ fn output_of_single_bytes_is_bounded_by_its_chunks() {
     let mut driver = with_nodes(1, &["web01"]);
     driver.run_on_web(command(|_| ()));
     driver.begin(1);
-    let (report, reports) = (4096u64, 25);
+    let report = 4096u64;
+    let reports = 25;
     for _ in 0..reports {
         let chunk = OutputChunk { attempt: 1, stream: Stream::Stdout, bytes: (*b"x").into() };
         driver.report(1, Progress::Output { chunks: vec![chunk; report as usize], missed_bytes: 0 });
@@ -430,7 +431,8 @@ fn output_of_single_bytes_is_bounded_by_its_chunks() {
 fn of_all_tasks_together_the_newest_output_is_kept() {
     let nodes: Vec<String> = (0..48).map(|number| format!("web{number:02}")).collect();
     let mut driver = with_nodes(2, &nodes.iter().map(String::as_str).collect::<Vec<_>>());
-    let (each, bound) = (512 << 10, 16 << 20);
+    let each = 512 << 10;
+    let bound = 16 << 20;
     driver.run_on_web(command(|_| ()));
     for task in 1..=48 {
         driver.begin(task);

@@ -577,7 +577,8 @@ pub fn user(role: Role) -> Spec {
 
 pub fn window(scope: WindowScope, from: i64, to: i64) -> Spec {
     let at = |secs: i64| Timestamp((BEGIN + secs) * 1000);
-    let (from, to) = (at(from), at(to));
+    let from = at(from);
+    let to = at(to);
     Spec::MaintenanceWindow(MaintenanceWindow {
         scope,
         from,

@@ -44,7 +44,8 @@ impl Driver {
         });
         let absent = known.filter(|id| present.iter().all(|(other, _)| other != id)).collect();
         let meta = &self.state.object(Kind::Trigger, &trigger).unwrap().meta;
-        let (version, at) = ((meta.uid, meta.version), self.state.clock().wall);
+        let version = (meta.uid, meta.version);
+        let at = self.state.clock().wall;
         Evaluation { rule: (Kind::Trigger, trigger), version, at, health: RuleHealth::Ok, present, absent }
     }
 

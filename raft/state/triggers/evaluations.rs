@@ -114,7 +114,8 @@ impl State {
         );
         let Some(mut watch) = self.triggers.watching.watches.remove(name) else { return };
         let around = Around::new(self);
-        let (mut found, mut ended) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut ended = Vec::new();
         for (id, is_present) in rows {
             let Some(alert) = self.triggers.results.get(&(name.clone(), id)) else { continue };
             let subject = Subject::Result { id, node: alert.node.clone() };

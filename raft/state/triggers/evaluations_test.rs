@@ -159,7 +159,8 @@ fn a_window_that_recurs_is_open_at_the_times_that_the_leader_has_planned() {
     let recurrence = Some(Recurrence { times: Times::Every(secs(100)), length: secs(10) });
     driver.put("night", Spec::MaintenanceWindow(MaintenanceWindow { recurrence, ..window }));
     let meta = &driver.state.object(Kind::MaintenanceWindow, &name("night")).unwrap().meta;
-    let (version, at) = ((meta.uid, meta.version), |secs: i64| Timestamp((BEGIN + secs) * 1000));
+    let version = (meta.uid, meta.version);
+    let at = |secs: i64| Timestamp((BEGIN + secs) * 1000);
     driver.apply(Command::PlanWindow { window: name("night"), version, from: at(10), to: at(20) }).unwrap();
     driver.evaluate("disk", &[VAR]);
     driver.until(12);

@@ -142,7 +142,8 @@ impl Environment for Around<'_> {
     }
 
     fn is_read(&self, counter: &Name, node: &Name) -> bool {
-        let (counter, node) = (self.state.counter(counter), self.state.node(node));
+        let counter = self.state.counter(counter);
+        let node = self.state.node(node);
         counter.zip(node).is_some_and(|(counter, node)| counter.is_read_on(node))
     }
 
@@ -237,7 +238,8 @@ impl State {
         before: Option<&Arc<Object>>,
         after: Option<&Arc<Object>>,
     ) {
-        let (before, after) = (before.map(|object| &object.spec), after.map(|object| &object.spec));
+        let before = before.map(|object| &object.spec);
+        let after = after.map(|object| &object.spec);
         match key.0 {
             Kind::Trigger => {
                 let [before, after] =
@@ -293,7 +295,8 @@ impl State {
     /// Whether what was tracked for one version of a trigger is still valid for the other. A new threshold or expression then
     /// decides about the alerts with the next sample or evaluation.
     fn watches_the_same(&self, one: &Trigger, other: &Trigger) -> bool {
-        let (is_held_alike, is_per_alike) = (one.hold == other.hold, one.per == other.per);
+        let is_held_alike = one.hold == other.hold;
+        let is_per_alike = one.per == other.per;
         let (Some(one), Some(other)) = (one.conditions(), other.conditions()) else {
             return one.expression().is_some() && other.expression().is_some() && is_per_alike;
         };

@@ -176,7 +176,8 @@ fn failing_receivers(state: &State) -> Vec<Trouble> {
 
 fn lost_peers(state: &State) -> Vec<Trouble> {
     let lost = state.peers().filter(|(id, _)| state.session(*id).is_none() && !state.is_drained(*id));
-    let (working, all) = (state.sessions().count(), state.peers().count());
+    let working = state.sessions().count();
+    let all = state.peers().count();
     let trouble = |name: &String| Trouble {
         labels: vec![("peer", name.clone())],
         summary: format!(

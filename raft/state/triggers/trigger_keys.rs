@@ -137,7 +137,8 @@ impl RowKey for (Name, Option<Name>) {
 
     fn read(bytes: &[u8]) -> Option<Self> {
         let zero = bytes.iter().position(|byte| *byte == 0)?;
-        let (name, node) = (&bytes[..zero], &bytes[zero + 1..]);
+        let name = &bytes[..zero];
+        let node = &bytes[zero + 1..];
         let node = if node.is_empty() { None } else { Some(Name::read(node)?) };
         Some((Name::read(name)?, node))
     }
@@ -242,7 +243,8 @@ mod tests {
         for (subject, expected) in keys {
             assert_eq!(bytes(&(web(), subject)), expected);
         }
-        let (one, two) = (Timestamp(1), Timestamp(2));
+        let one = Timestamp(1);
+        let two = Timestamp(2);
         let watched = Watched { from: one, clock: two, open: true, not_before: Timestamp(3), waits: false };
         assert_eq!(rscaler_codec::encode_plain(&watched), [2, 4, 1, 6, 0]);
         let tracked = |phase| rscaler_codec::encode_plain(&SubjectState { phase, seen: Some(two) });

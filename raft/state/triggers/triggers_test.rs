@@ -565,7 +565,8 @@ proptest! {
             driver.pass(2_000);
             driver
         };
-        let (one, other) = (run(&[60]), run(&cuts));
+        let one = run(&[60]);
+        let other = run(&cuts);
         prop_assert_eq!(about_triggers(&one), about_triggers(&other));
         prop_assert_eq!(one.state.runs_before(None).count(), other.state.runs_before(None).count());
     }

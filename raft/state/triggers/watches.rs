@@ -524,7 +524,8 @@ mod tests {
         let (made, rows) = rscaler_util::work::count_rows(|| driver.try_put("large", sum));
         made.unwrap();
         assert!(rows < ROWS_MAX as u64 * 20, "{rows}");
-        let (mut entries, mut at) = (0, 0);
+        let mut entries = 0;
+        let mut at = 0;
         while driver.state.has_work_left() {
             (entries, at) = (entries + 1, at + 1);
             driver.restart();

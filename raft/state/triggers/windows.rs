@@ -29,7 +29,8 @@ pub(crate) struct WindowTarget<'a> {
 
 impl<'a> WindowTarget<'a> {
     pub(crate) fn of_alert(trigger: &'a Name, alert: &'a Alert) -> WindowTarget<'a> {
-        let (cluster, node) = (alert.cluster.as_ref(), alert.node.as_ref());
+        let cluster = alert.cluster.as_ref();
+        let node = alert.node.as_ref();
         WindowTarget { trigger: Some(trigger), cluster, node, alert: Some(alert) }
     }
 }
@@ -37,7 +38,8 @@ impl<'a> WindowTarget<'a> {
 impl<'a> OpenWindows<'a> {
     pub(crate) fn new(state: &'a State) -> OpenWindows<'a> {
         let now = state.globals.clock.wall;
-        let (mut open, mut change) = (Vec::new(), Timestamp(i64::MAX));
+        let mut open = Vec::new();
+        let mut change = Timestamp(i64::MAX);
         for (name, object) in state.objects_of(Kind::MaintenanceWindow) {
             let Some((from, to)) = state.opening_of(name, object).filter(|(_, to)| now < *to) else {
                 continue;
@@ -138,7 +140,8 @@ impl State {
     /// What a window may apply to in the run of a trigger that has fired.
     pub(crate) fn window_target<'a>(&'a self, run: &'a Run) -> Option<WindowTarget<'a>> {
         let Cause::Trigger { trigger, .. } = &run.cause else { return None };
-        let (cluster, node) = (run.scope.cluster.as_ref(), run.scope.node.as_ref());
+        let cluster = run.scope.cluster.as_ref();
+        let node = run.scope.node.as_ref();
         Some(WindowTarget { trigger: Some(trigger), cluster, node, alert: self.alert_of_run(run.id) })
     }
 

@@ -152,7 +152,8 @@ fn a_restart_changes_nothing_whatever_windows_labels_and_samples_come() {
         });
         driver.put("hot", spec);
         for _ in 0..400 {
-            let (host, now) = (["web01", "web02"][below(2)], driver.state.clock().wall.0 / 1000 - BEGIN);
+            let host = ["web01", "web02"][below(2)];
+            let now = driver.state.clock().wall.0 / 1000 - BEGIN;
             match below(10) {
                 0 => {
                     let zone = LabelSelector(vec![("zone".to_string(), LabelCondition::Present)]);
@@ -170,7 +171,8 @@ fn a_restart_changes_nothing_whatever_windows_labels_and_samples_come() {
                 }
                 1 => {
                     let labels = [("zone".to_string(), "b".to_string())].into_iter().take(below(2)).collect();
-                    let (spec, description) = (node("web"), String::new());
+                    let spec = node("web");
+                    let description = String::new();
                     let change =
                         Change::Put { name: name(host), spec, labels, description, expect: Expect::Any };
                     driver.configure(vec![change]).unwrap();

@@ -73,7 +73,8 @@ async fn import(
     }
     let known: Vec<Value> = client.list(Kind::Node, None, ITEMS_MAX).await?;
     let mut documents = new_nodes(&instances, &known, cluster.as_str(), &ssh_profile);
-    let (new, old) = (documents.len(), instances.len() - documents.len());
+    let new = documents.len();
+    let old = instances.len() - documents.len();
     if new > 0 {
         let clusters: Vec<Value> = client.list(Kind::Cluster, None, ITEMS_MAX).await?;
         if !clusters.iter().any(|known| known["name"] == cluster.as_str()) {
@@ -102,7 +103,8 @@ pub(super) async fn given_or_only(
     if let Some(given) = given {
         return Ok(given.to_string());
     }
-    let (found, kind) = (client.list::<Value>(kind, None, 2).await?, kind.as_str());
+    let found = client.list::<Value>(kind, None, 2).await?;
+    let kind = kind.as_str();
     match &found[..] {
         [only] => Ok(field(only, "name")),
         [] => Err(Failure::Failed(format!("there is no {kind}: create one first"))),

@@ -251,7 +251,8 @@ fn draw(sizes: &[TestedSize], of: fn(&TestedSize) -> u32) -> String {
 fn show_forecast(forecast: &[Forecast]) -> Done {
     // Of equal hours, the first one is named.
     if let Some(most) = forecast.iter().rev().max_by_key(|hour| hour.nodes) {
-        let (at, needed) = (moment(&most.at), nodes(most.nodes));
+        let at = moment(&most.at);
+        let needed = nodes(most.nodes);
         output::say(&format!(
             "Judging by earlier weeks, the cluster will need up to {needed} in the next 24 hours, at {at}."
         ))?;

@@ -54,7 +54,8 @@ pub(crate) async fn run(client: &Client, format: Format, command: CountersComman
 
 /// A counter that fails or is refused does not keep the others from being tried.
 async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &TryCounter) -> Done {
-    let (mut trials, mut refused) = (Vec::new(), 0);
+    let mut trials = Vec::new();
+    let mut refused = 0;
     for (position, document) in sources.documents().into_iter().enumerate() {
         if let Some(why) = why_not(&document) {
             eprintln!("skipped {} {}: {why}", field(&document, "kind"), field(&document, "name"));

@@ -206,8 +206,8 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
             output::say(&format!("{name}: {}", summary(&status, &trigger).join("\n  ")))?;
             let filter = RunFilter { messages_of: Some(name.clone()), ..RunFilter::default() };
             for run in client.runs(&filter, 5).await? {
-                let (to, title) =
-                    (cell(&run.steps.first().map(|step| &step.action)), cell(&run.cause.reason));
+                let to = cell(&run.steps.first().map(|step| &step.action));
+                let title = cell(&run.cause.reason);
                 // While it is being tried again, only its task knows what went wrong.
                 let task = client
                     .tasks(&TaskFilter::of_run(run.id), 1)

@@ -293,7 +293,8 @@ pub(crate) fn condition(trigger: &Value) -> String {
     let one = |condition: &Value| {
         let instance = condition["instance"].as_str().map(|name| format!("{{{}}}", printable(name)));
         let threshold = condition["threshold"].as_f64().unwrap_or_default();
-        let (counter, op) = (field(condition, "counter"), field(condition, "op"));
+        let counter = field(condition, "counter");
+        let op = field(condition, "op");
         format!("{counter}{} {op} {threshold}", instance.unwrap_or_default())
     };
     let all: Vec<String> = trigger["when"].as_array().into_iter().flatten().map(one).collect();

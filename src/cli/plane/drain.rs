@@ -63,7 +63,8 @@ pub(crate) async fn wait(client: &Client, id: u64, limit: Duration) -> Result<bo
             // Somebody else has removed the peer.
             return Ok(true);
         };
-        let (name, left) = (cell(&peer.name), Left::of(peer));
+        let name = cell(&peer.name);
+        let left = Left::of(peer);
         if left.is_nothing() {
             let how = if peer.alive { "has nothing to do any more" } else { "is not alive" };
             eprintln!("{name} {how}");

@@ -39,8 +39,10 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
     let places = Arc::new(Semaphore::new(FOLLOWED_MAX));
     // The first error. The output of the other tasks is printed nevertheless.
     let mut read = Ok(());
-    let (mut pauses, mut questions) = (pauses(), Questions::new(client));
-    let (mut held, mut shown_step) = (None, None);
+    let mut pauses = pauses();
+    let mut questions = Questions::new(client);
+    let mut held = None;
+    let mut shown_step = None;
     loop {
         let run = client.run(id).await?;
         if std::mem::replace(&mut held, why_held(&run)) != held {
@@ -64,7 +66,8 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
             let begun = !matches!(task.state, TaskState::Queued | TaskState::Assigned);
             if begun && followed.insert(task.id) {
                 let prefix = task.node.as_ref().filter(|_| names_nodes).map(ToString::to_string);
-                let (client, places) = (client.clone(), Arc::clone(&places));
+                let client = client.clone();
+                let places = Arc::clone(&places);
                 readers.spawn(async move {
                     let _place = places.acquire_owned().await;
                     follow_task(&client, task.id, prefix.as_deref()).await
@@ -113,7 +116,8 @@ pub(crate) fn why_held(run: &Run) -> Option<String> {
 
 /// Waits until a run ends, and returns it.
 pub(crate) async fn end(client: &Client, id: u64) -> Result<Run, Failure> {
-    let (mut pauses, mut questions) = (pauses(), Questions::new(client));
+    let mut pauses = pauses();
+    let mut questions = Questions::new(client);
     loop {
         let run = client.run(id).await?;
         if run.state != RunState::Running {

@@ -81,7 +81,9 @@ impl Questions {
             |other: &Task| other.id != task.id && other.step == task.step && other.finished.is_none();
         let has_others = tasks.iter().any(is_other) && !self.common.lock().is_decided(task, question);
         let common = has_others.then(|| Arc::clone(&self.common));
-        let (client, task, question) = (self.client.clone(), task.clone(), question.clone());
+        let client = self.client.clone();
+        let task = task.clone();
+        let question = question.clone();
         self.asking = Some(tokio::spawn(async move {
             tokio::time::sleep(OUTPUT_DELAY).await;
             print_failure(ask_for_all(&client, &task, &question, common.as_deref()).await);
@@ -119,7 +121,9 @@ async fn ask_for_all(
     question: &Question,
     common: Option<&Mutex<CommonAnswers>>,
 ) -> Done {
-    let (text, is_secret, has_others) = (shown(task, question), question.secret, common.is_some());
+    let text = shown(task, question);
+    let is_secret = question.secret;
+    let has_others = common.is_some();
     let (send, typed) = tokio::sync::oneshot::channel();
     // Not on a thread of the runtime, which would wait for the person before the program can end.
     std::thread::spawn(move || {

@@ -256,7 +256,8 @@ pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done 
     if args.dry_run {
         return dry_run(client, format, &args).await;
     }
-    let (names_nodes, detach) = (args.single_node().is_none(), args.detach);
+    let names_nodes = args.single_node().is_none();
+    let detach = args.detach;
     let started = args.start(client).await?;
     if detach { detached(format, started) } else { attend(client, format, started.run, names_nodes).await }
 }
@@ -376,7 +377,9 @@ async fn verdict(client: &Client, run: &Run) -> Done {
         let code = task.exit_code.and_then(|code| u8::try_from(code).ok()).filter(|code| *code != 0);
         worst = worst.max(code.unwrap_or(1));
         let why = task.reason.as_deref().unwrap_or_default();
-        let (subject, state, why) = (follow::subject(task), cell(&task.state), printable(why));
+        let subject = follow::subject(task);
+        let state = cell(&task.state);
+        let why = printable(why);
         match task.node {
             Some(_) => eprintln!("{subject}: {state} {why}"),
             None => eprintln!("{subject} {state}: {why}"),

@@ -69,7 +69,8 @@ impl Jvm {
         job: &Job,
         runtimes: &Runtimes,
     ) -> ReadResult {
-        let (began, mut jvms) = (Instant::now(), reader.targets.jvms(node));
+        let began = Instant::now();
+        let mut jvms = reader.targets.jvms(node);
         jvms.retain(|jvm| self.counter.reads(jvm));
         runtimes.0.lock().retain(|jvm, _| jvms.contains(jvm));
         let read = jvms.iter().map(|jvm| async move {

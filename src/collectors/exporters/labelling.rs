@@ -101,7 +101,8 @@ pub(super) fn needs_relabelling(counter: &ScrapeCounter) -> bool {
 pub(super) fn relabel(counter: &ScrapeCounter, target: &Labels, mut exposed: Exposed) -> Exposed {
     let is_of_place = |name: &str| name == "node" || name == "cluster";
     let taken: &[&str] = if counter.options().honor_labels { &["node", "cluster"] } else { &TARGET_LABELS };
-    let (mut seen, mut repeated) = (HashSet::new(), None);
+    let mut seen = HashSet::new();
+    let mut repeated = None;
     for (position, (labels, value, at)) in
         std::mem::take(&mut exposed.scraped.samples).into_iter().enumerate()
     {

@@ -32,7 +32,8 @@ pub(crate) struct Linux {
 impl Linux {
     /// `is_early` says that the counter was made by a release that could not leave out containers.
     pub(crate) fn new(counter: &LinuxCounter, is_early: bool) -> Linux {
-        let (given, filter) = (counter.options().clone(), counter.filter.clone());
+        let given = counter.options().clone();
+        let filter = counter.filter.clone();
         let unwanted = COSTLY.iter().filter(|(_, metrics)| !metrics.iter().any(|it| filter.accepts(it)));
         let plan = Plan::new(Options {
             collect: counter.collect.clone(),
@@ -49,14 +50,16 @@ impl Linux {
 
     /// `None` if the peer is shutting down.
     pub(crate) async fn read(&self, visit: &Visit<'_>, job: &Job, earlier: &Earlier) -> Option<ReadResult> {
-        let (began, mut secrets) = (Instant::now(), visit.secrets());
+        let began = Instant::now();
+        let mut secrets = visit.secrets();
         let read = match visit.run_script(job, &self.script, rscaler_linux::OUTPUT_BYTES_MAX + 1).await {
             Ok(output) if output.end == CheckEnd::TimedOut => Err(Failure::new(
                 FailureKind::TimedOut,
                 format!("reading the node took longer than {:?}", job.timeout),
             )),
             Ok(output) => {
-                let (plan, is_large) = (Arc::clone(&self.plan), output.stdout.len() > LARGE_BYTES);
+                let plan = Arc::clone(&self.plan);
+                let is_large = output.stdout.len() > LARGE_BYTES;
                 let parse = move || plan.parse(&output.stdout);
                 match if is_large { tokio::task::spawn_blocking(parse).await.ok()? } else { parse() } {
                     Ok(mut reading) => {
@@ -82,7 +85,8 @@ impl Linux {
 
 /// The newest value that the counter has stored with these labels.
 fn last_stored(visit: &Visit<'_>, job: &Job, labels: &Labels) -> Option<f64> {
-    let (counter, node) = (job.counter.as_str(), visit.node.as_str());
+    let counter = job.counter.as_str();
+    let node = visit.node.as_str();
     let measured = Keys::new(&job.counter, node).measured(labels, 0.0, None)?;
     let key = measured.key(counter, node);
     visit.reader.handle.read(|state| Some(state.series().latest(state.series().id(key)?)?.1))

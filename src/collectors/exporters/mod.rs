@@ -91,7 +91,8 @@ fn result(
         Ok(exposed) => exposed,
         Err(failure) => return ReadResult { report, ..ReadResult::failed(failure).cleaned(secrets) },
     };
-    let (mut kept, mut too_long) = (Vec::with_capacity(scraped.samples.len()), 0);
+    let mut kept = Vec::with_capacity(scraped.samples.len());
+    let mut too_long = 0;
     for (labels, value, at) in &scraped.samples {
         let one = if has_targets {
             keys.of_own_target(labels, *value, *at)
@@ -112,7 +113,8 @@ fn result(
 /// Forwards a reading at `place`, and prepares what is kept for the log: finds its series, ends those that it lacks, and has new
 /// metrics described.
 pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
-    let (handle, is_labelled) = (&reader.handle, job.definition.is_labelled());
+    let handle = &reader.handle;
+    let is_labelled = job.definition.is_labelled();
     if is_labelled {
         forward(reader, place, job, tick, read);
     }

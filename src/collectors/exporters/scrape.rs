@@ -89,14 +89,16 @@ impl<'a> Reading<'a> {
             ("node", node),
             ("cluster", cluster.as_str()),
         ];
-        let (target, secrets) = (Labels::new(target), Secrets::default());
+        let target = Labels::new(target);
+        let secrets = Secrets::default();
         Reading { handle, job, counter, url, target, began: Instant::now(), secrets, header_secrets: None }
     }
 
     async fn finish(mut self, read: Result<Exposed, Failure>) -> ReadResult {
         let read = match read.map(|exposed| masked(exposed, &mut self.header_secrets)) {
             Ok(exposed) if needs_relabelling(self.counter) => {
-                let (counter, target) = (Arc::clone(self.counter), self.target.clone());
+                let counter = Arc::clone(self.counter);
+                let target = self.target.clone();
                 tokio::task::spawn_blocking(move || relabel(&counter, &target, exposed))
                     .await
                     .map_err(misconfigured)
@@ -148,7 +150,9 @@ impl<'a> Reading<'a> {
             let Probed { samples, trouble } = self.probe(dial).await?;
             return Ok(Exposed::filtered(samples, trouble.map(|it| self.told(it)), &self.counter.filter));
         }
-        let (target, counter, limit) = (self.request()?, Arc::clone(self.counter), self.job.timeout);
+        let target = self.request()?;
+        let counter = Arc::clone(self.counter);
+        let limit = self.job.timeout;
         // Beyond the quota, the series that fit are stored. Far beyond it, they are not worth reading.
         let series_max = self.handle.read(|state| state.series().per_node_max()).max(SERIES_PER_NODE) * 2;
         let scraped = target.scrape(dial, Arc::new(move |metric| counter.filter.accepts(metric)), series_max);

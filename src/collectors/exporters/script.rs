@@ -15,7 +15,8 @@ use crate::ssh::{Visit, ended_in_time, quote, shown};
 
 /// `None` if the peer is shutting down.
 pub(crate) async fn read(visit: &Visit<'_>, job: &Job, check: &Check, tick: Timestamp) -> Option<ReadResult> {
-    let (began, mut secrets) = (Instant::now(), visit.secrets());
+    let began = Instant::now();
+    let mut secrets = visit.secrets();
     let (output, read) = match visit.run(job, check).await {
         Ok(output) => (Some(shown(&output, tick, &mut secrets)), parse(job, output, &mut secrets).await),
         Err(failure) => (None, Err(failure?)),

@@ -92,7 +92,8 @@ fn read(regex: &Regex, text: &str, captures: &Captures<'_>, readings: &mut Readi
 /// `123`. If the pattern matches the separator too, it is meant as one. So are two groups that share a row of digits.
 fn is_cut(text: &str, captures: &Captures<'_>, capture: Match<'_>) -> bool {
     let whole = captures.get_match();
-    let (before, after) = (&text.as_bytes()[..capture.start()], &text.as_bytes()[capture.end()..]);
+    let before = &text.as_bytes()[..capture.start()];
+    let after = &text.as_bytes()[capture.end()..];
     let lacks_start = match before {
         [.., b'0'..=b'9', b'.' | b','] | [b'-'] => true,
         // A hyphen after a word is no sign: `sda-1`.

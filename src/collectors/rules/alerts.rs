@@ -55,7 +55,8 @@ pub(super) fn compare(
     let refreshes = is_first || results.len() <= FEW_MAX || begins_minute;
     let advance =
         |phase, is_present| advance_result(phase, is_present, at, trigger.hold, expression.keep_firing);
-    let (mut news, mut active) = (News::default(), Vec::new());
+    let mut news = News::default();
+    let mut active = Vec::new();
     for (series, place) in results.iter().zip(places(handle, &expression.clusters, results)) {
         let Some(place) = place else { continue };
         let id = id_of(series, &place);

@@ -94,13 +94,15 @@ impl Member {
 
     /// Blocks for at most the rule's timeout.
     fn evaluate(&self, handle: &Handle, tick: Timestamp) -> Result<Outcome, String> {
-        let (stored, rule) = (self.stored().ok_or("it is no rule")?, self.rule.as_ref()?);
+        let stored = self.stored().ok_or("it is no rule")?;
+        let rule = self.rule.as_ref()?;
         let querier =
             Querier::new(handle.clone(), Instant::now() + stored.timeout, Arc::default(), |_, _| true);
         let querier = querier.within_any(stored.clusters);
         let (external_labels, url) = handle
             .read(|state| (state.settings().external_labels.clone(), state.settings().public_url.clone()));
-        let (options, external_url) = (&querier.options(), url.as_deref().unwrap_or_default());
+        let options = &querier.options();
+        let external_url = url.as_deref().unwrap_or_default();
         let context = Context {
             storage: &querier,
             options,
@@ -134,7 +136,8 @@ impl Member {
 impl Evaluator {
     /// Evaluates the rules of a group for the time `tick`. A rule sees what those before it have recorded.
     pub(super) async fn evaluate(&self, members: &[Arc<Member>], tick: Timestamp) {
-        let (mut waiting, mut unwritten) = (Vec::new(), BTreeSet::new());
+        let mut waiting = Vec::new();
+        let mut unwritten = BTreeSet::new();
         for member in members {
             if member.reads(&unwritten) {
                 join_all(
@@ -167,7 +170,8 @@ impl Evaluator {
         let turn = timeout(WAIT_MAX, self.turns.acquire(cluster)).await.ok().flatten();
         let turn =
             turn.ok_or("it has waited a minute for other rules: give the slow ones a longer `interval`")?;
-        let (handle, member) = (self.handle.clone(), Arc::clone(member));
+        let handle = self.handle.clone();
+        let member = Arc::clone(member);
         let evaluated = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             member.evaluate(&handle, tick)
@@ -225,7 +229,8 @@ impl Evaluator {
             absent: Vec::new(),
         };
         for part in split(blank, present, absent) {
-            let (actor, command) = (Actor::Peer(self.handle.local()), Command::Evaluated(vec![part]));
+            let actor = Actor::Peer(self.handle.local());
+            let command = Command::Evaluated(vec![part]);
             if let Err(error) = self.handle.submit_within(SUBMIT_TIMEOUT, None, actor, command).await {
                 return debug!(%error, rule = %member.name, "an evaluation could not be committed");
             }
@@ -235,7 +240,9 @@ impl Evaluator {
 
 /// The parts that fit into a command each. Alerts begin before others end, so that a node that has both does not recover in between.
 fn split(blank: Evaluation, present: Vec<(u64, Arc<Alert>)>, absent: Vec<u64>) -> Vec<Evaluation> {
-    let (mut parts, mut part, mut bytes) = (Vec::new(), blank.clone(), 0);
+    let mut parts = Vec::new();
+    let mut part = blank.clone();
+    let mut bytes = 0;
     for (id, alert) in present
         .into_iter()
         .map(|(id, alert)| (id, Some(alert)))

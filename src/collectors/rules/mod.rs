@@ -56,7 +56,8 @@ impl Rules {
     }
 
     pub(super) async fn run(mut self, stop: CancellationToken) {
-        let (mut clock, mut plan_at) = (Clock::new(self.evaluator.handle.clone()), Instant::now());
+        let mut clock = Clock::new(self.evaluator.handle.clone());
+        let mut plan_at = Instant::now();
         loop {
             if clock.was_set().is_some() {
                 self.own.values_mut().for_each(|scheduled| scheduled.due_ms = None);
@@ -125,7 +126,8 @@ impl Rules {
                 self.evaluator.metrics.checks_overrun.inc();
                 continue;
             }
-            let (evaluator, members) = (Arc::clone(&self.evaluator), Arc::clone(&scheduled.members));
+            let evaluator = Arc::clone(&self.evaluator);
+            let members = Arc::clone(&scheduled.members);
             let evaluation = async move { evaluator.evaluate(&members, Timestamp(tick)).await };
             scheduled.last = Some(self.evaluations.spawn(evaluation));
         }

@@ -31,7 +31,8 @@ pub(super) fn rows(
     at: Timestamp,
     values: &[(Labels, f64)],
 ) -> Result<Rows, String> {
-    let (mut rows, mut present) = (Rows::with_capacity(values.len()), Vec::new());
+    let mut rows = Rows::with_capacity(values.len());
+    let mut present = Vec::new();
     for some in values.chunks(AT_ONCE) {
         handle.read(|state| {
             for (labels, value) in some {
@@ -106,7 +107,8 @@ fn key(
     let kept = labels.iter().filter(|(name, _)| *name != NAME && !is_implied(name));
     let (mut of_target, mut others): (Vec<_>, Vec<_>) =
         kept.partition(|(name, _)| TARGET_LABELS.contains(name));
-    let (mut target, mut set) = (String::new(), String::new());
+    let mut target = String::new();
+    let mut set = String::new();
     write_target(&mut of_target, &mut target);
     write_set(labels.name(), &mut others, &mut set);
     if target.len() > TARGET_BYTES_MAX || set.len() > SET_BYTES_MAX {

@@ -275,7 +275,8 @@ fn check_name(name: &str) -> Result<(), Error> {
 async fn keep_moving(models: Models, tick: Duration) {
     let mut ticks = tokio::time::interval(tick);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-    let (begun, mut done) = (ticks.tick().await, 0);
+    let begun = ticks.tick().await;
+    let mut done = 0;
     let mut failing = false;
     loop {
         ticks.tick().await;

@@ -41,7 +41,8 @@ async fn missed_seconds_are_made_up_for() {
     let before = wait_for("the simulation", seconds, |now| *now != first).await;
     // This blocks the runtime for 100 ticks.
     std::thread::sleep(std::time::Duration::from_secs(1));
-    let (mut last, mut longest_step) = (before, 0);
+    let mut last = before;
+    let mut longest_step = 0;
     while last < before + 90 {
         let now = wait_for("the next second", seconds, |now| *now != last).await;
         (last, longest_step) = (now, longest_step.max(now - last));
@@ -66,7 +67,8 @@ async fn names_that_are_no_names_are_refused() {
 async fn a_host_is_known_again_after_a_restart() {
     let World { dir, key, fleet } = World::start(&["web01"]).await;
     fleet.set_load("web01", 0.65).unwrap();
-    let (before, addr) = (fleet.hosts()[0].host_key.clone(), fleet.hosts()[0].addr);
+    let before = fleet.hosts()[0].host_key.clone();
+    let addr = fleet.hosts()[0].addr;
     fleet.stop().await;
     let fleet = start_fleet(&dir, &["web01"], key.public_key()).await;
     assert_eq!(fleet.hosts()[0].host_key.key_data(), before.key_data());
@@ -80,7 +82,8 @@ async fn a_host_is_known_again_after_a_restart() {
 #[tokio::test]
 async fn the_load_moves_to_what_is_set_and_shed_load_lowers_it() {
     let world = World::start(&["web01", "web02"]).await;
-    let (web01, web02) = (&world.fleet.hosts()[0], &world.fleet.hosts()[1]);
+    let web01 = &world.fleet.hosts()[0];
+    let web02 = &world.fleet.hosts()[1];
     set_load(world.dir.path(), "web01", 0.9).unwrap();
     wait_for("a load above 3.3", || load1(web01), |load| *load > 3.3).await;
     assert!(load1(web02) < 1.2, "the other host stays as it is");
@@ -233,7 +236,8 @@ async fn the_programs_need_no_other_program() {
 #[tokio::test]
 async fn stopping_ends_connections_and_processes_and_frees_the_port() {
     let world = World::start(&["web01", "web02"]).await;
-    let (client, idle) = (world.client().await, world.client().await);
+    let client = world.client().await;
+    let idle = world.client().await;
     let mut shell = Dialogue::start(&client, "trap '' HUP; sleep 300 & echo $!; echo $$; wait").await;
     let pids = [shell.pid().await, shell.pid().await];
     let addr = world.host().addr;

@@ -60,8 +60,11 @@ fn stat(figures: &Figures, booted: i64) -> String {
     let core = [user, 0, system, (figures.idle_total * 100.0) as u64, 0, 0, softirq, 0, 0, 0];
     let all = numbers(core.map(|ticks| ticks * u64::from(CORES)));
     let cores: String = (0..CORES).map(|cpu| format!("cpu{cpu} {}\n", numbers(core))).collect();
-    let (requests, running) = (figures.requests_total as u64, figures.running());
-    let (interrupts, switches, forks) = (requests * 9, requests * 20, 1_000 + figures.seconds);
+    let requests = figures.requests_total as u64;
+    let running = figures.running();
+    let interrupts = requests * 9;
+    let switches = requests * 20;
+    let forks = 1_000 + figures.seconds;
     format!(
         "cpu  {all}\n{cores}intr {interrupts}\nctxt {switches}\nbtime {booted}\nprocesses {forks}\n\
          procs_running {running}\nprocs_blocked 0\n"
@@ -74,7 +77,8 @@ fn pressure(share: &str, seconds: f64) -> String {
 
 /// Every tenth request reads a file, and every fourth one writes to the log.
 fn diskstats(requests: f64) -> String {
-    let (reads, writes) = ((requests / 10.0) as u64, (requests / 4.0) as u64);
+    let reads = (requests / 10.0) as u64;
+    let writes = (requests / 4.0) as u64;
     let ms = reads + writes * 2;
     let columns = [reads, 0, reads * 64, reads, writes, 0, writes * 8, writes * 2, 0, ms, ms];
     format!("254 0 vda {}\n", numbers(columns))
@@ -84,7 +88,8 @@ fn network(requests: f64) -> String {
     let each = |bytes: f64, packets: f64| {
         numbers([(requests * bytes) as u64, (requests * packets) as u64, 0, 0, 0, 0, 0, 0])
     };
-    let (received, sent) = (each(900.0, 6.0), each(14_000.0, 12.0));
+    let received = each(900.0, 6.0);
+    let sent = each(14_000.0, 12.0);
     format!("Inter-|   Receive |  Transmit\n face |bytes packets|bytes packets\n  eth0: {received} {sent}\n")
 }
 

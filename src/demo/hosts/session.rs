@@ -71,7 +71,8 @@ impl Session {
         };
         let mut group = Group { leader, is_ended: false };
         let mut outputs = Outputs { stdout, stderr };
-        let (gone, overdrawn) = (self.gone.clone(), self.overdrawn.clone());
+        let gone = self.gone.clone();
+        let overdrawn = self.overdrawn.clone();
         tokio::select! {
             biased;
             () = gone.cancelled() => self.hang_up(leader, outputs).await,
@@ -118,7 +119,8 @@ impl Session {
         signal_group(leader, Signal::HUP);
         // A stopped process would not react.
         signal_group(leader, Signal::CONT);
-        let (mut no_stdout, mut no_stderr) = (tokio::io::sink(), tokio::io::sink());
+        let mut no_stdout = tokio::io::sink();
+        let mut no_stderr = tokio::io::sink();
         let cleaned_up = async {
             let _ = tokio::join!(
                 tokio::io::copy(&mut outputs.stdout, &mut no_stdout),
@@ -168,8 +170,10 @@ struct Outputs {
 
 /// Copies both streams to the client until both are closed. They share one writer because they share the client's window.
 async fn pump(outputs: &mut Outputs, channel: &ChannelWriteHalf<Msg>) {
-    let (mut out, mut err) = (BytesMut::new(), BytesMut::new());
-    let (mut out_open, mut err_open) = (true, true);
+    let mut out = BytesMut::new();
+    let mut err = BytesMut::new();
+    let mut out_open = true;
+    let mut err_open = true;
     while out_open || err_open {
         tokio::select! {
             open = read(&mut outputs.stdout, &mut out), if out_open => out_open = open,

@@ -100,7 +100,8 @@ async fn a_process_that_does_not_read_stalls_nobody_else() {
 #[tokio::test]
 async fn a_client_that_does_not_read_stops_only_its_own_connection() {
     let world = World::start(&["web01"]).await;
-    let (client, other) = (world.client().await, world.client().await);
+    let client = world.client().await;
+    let other = world.client().await;
     let mut unread = Dialogue::start(&client, "echo $$; exec cat /dev/zero").await;
     let pid = unread.pid().await;
     assert_eq!(exec(&other, "echo here").await.text(), "here\n");
@@ -125,7 +126,8 @@ async fn closing_the_channel_ends_the_process_group() {
     let world = World::start(&["web01"]).await;
     let client = world.client().await;
     let mut stubborn = Dialogue::start(&client, "trap '' HUP TERM; sleep 300 & echo $!; echo $$; wait").await;
-    let (child, shell) = (stubborn.pid().await, stubborn.pid().await);
+    let child = stubborn.pid().await;
+    let shell = stubborn.pid().await;
     assert!(is_alive(child) && is_alive(shell));
     stubborn.channel.close().await.unwrap();
     wait_for_end_of(child).await;
@@ -210,7 +212,8 @@ async fn a_second_channel_ends_a_kept_shell_with_all_it_runs() {
     let client = world.client().await;
     let mut shell = Dialogue::start(&client, "exec sh").await;
     shell.say("echo $$; sh -c 'echo $$; sleep 300'").await;
-    let (group, check) = (shell.pid().await, shell.pid().await);
+    let group = shell.pid().await;
+    let check = shell.pid().await;
     let killed = exec(&client, &format!("kill -s KILL -- -{group}")).await;
     assert_eq!((killed.code, &killed.stderr[..]), (Some(0), &b""[..]));
     assert_eq!(drain(shell.channel.split().0).await.signal.as_deref(), Some("KILL"));
@@ -276,7 +279,8 @@ async fn setsid_and_timeout_work_where_they_are_installed() {
 
     let mut shell = Dialogue::start(&client, "exec sh").await;
     shell.say("setsid sh -c 'echo $$; sleep 300 & echo $!; wait' </dev/null &").await;
-    let (group, job) = (shell.pid().await, shell.pid().await);
+    let group = shell.pid().await;
+    let job = shell.pid().await;
     assert_eq!(exec(&client, &format!("kill -s KILL -- -{group}")).await.code, Some(0));
     wait_for_end_of(group).await;
     wait_for_end_of(job).await;

@@ -40,8 +40,8 @@ async fn a_check_is_red_for_what_would_make_a_deployment_fail() {
     let good = full_profile(&cloud).await;
     let described =
         cloud.call("ec2", &[("Action", "DescribeSubnets"), ("SubnetId.1", &good.subnets[0])]).await;
-    let (vpc, zone) =
-        (values(&described, "vpcId").remove(0), values(&described, "availabilityZone").remove(0));
+    let vpc = values(&described, "vpcId").remove(0);
+    let zone = values(&described, "availabilityZone").remove(0);
 
     // A parameter as the image, and targets of type `ip`, are in order once a load balancer uses the group.
     let mut changed = good.clone();

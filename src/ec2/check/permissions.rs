@@ -25,7 +25,9 @@ impl Ec2 {
         let name = Name::new("rscaler-check").expect("letters and a dash are a name");
         let mut findings = Vec::new();
         for (number, choice) in choices(&self.profile).into_iter().enumerate() {
-            let (node, cluster, token) = (name.clone(), name.clone(), format!("check+{number}"));
+            let node = name.clone();
+            let cluster = name.clone();
+            let token = format!("check+{number}");
             let order = Order { node, cluster, token, choice, is_repeated: false };
             let mut found = match self.request(&order, template) {
                 Err(why) => finding(LAUNCH, Err(why)),

@@ -92,7 +92,8 @@ impl Job<'_> {
     /// The nodes that the task may reach besides its `own`.
     fn others(&self, handle: &Handle, own: &[Name]) -> Vec<Name> {
         handle.read(|state| {
-            let (own, reach) = (BTreeSet::from_iter(own), Reach::of(state, &self.work.task));
+            let own = BTreeSet::from_iter(own);
+            let reach = Reach::of(state, &self.work.task);
             // A machine that is still being made, or is being removed, is no more a part of its cluster here than for a step.
             let is_other =
                 |name: &&Name| !own.contains(name) && state.is_in_service(name) && reach.allows(state, name);
@@ -128,7 +129,8 @@ impl Job<'_> {
 }
 
 fn node(state: &State, targets: &Targets, name: &Name, is_target: bool) -> Option<serde_json::Value> {
-    let (node, object) = (state.node(name)?, state.object(Kind::Node, name)?);
+    let node = state.node(name)?;
+    let object = state.object(Kind::Node, name)?;
     let profile = node.ssh_profile.as_ref().and_then(|profile| state.ssh_profile(profile));
     Some(json!({
         "name": name,

@@ -61,7 +61,8 @@ impl Installer<'_> {
     }
 
     async fn required(&self) -> Result<Option<PathBuf>, String> {
-        let (directory, playbook) = (self.files.directory(), &self.files.script);
+        let directory = self.files.directory();
+        let playbook = &self.files.script;
         let has_file = |base: &Path| {
             PLACES.iter().any(|place| NAMES.iter().any(|name| base.join(place).join(name).is_file()))
         };

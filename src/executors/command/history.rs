@@ -108,7 +108,8 @@ impl History {
 /// started settles nothing.
 fn last_settled(attempts: &[Attempt]) -> Option<u32> {
     // Nothing is known about attempts that are no longer in the history.
-    let (mut settled, mut is_open) = (None, attempts.first().is_some_and(|first| first.attempt > 1));
+    let mut settled = None;
+    let mut is_open = attempts.first().is_some_and(|first| first.attempt > 1);
     for one in attempts {
         is_open = one.exit_code.is_none() && (is_open || !one.ran_nothing());
         if !is_open {
@@ -240,7 +241,8 @@ mod tests {
     fn a_marker_in_the_way_is_waited_for_adopted_or_passed() {
         let lost = [(1, TaskState::Lost, true)];
         let timed_out = [(1, TaskState::TimedOut, true)];
-        let (retry, fail) = (OnExecutorLoss::Retry, OnExecutorLoss::Fail);
+        let retry = OnExecutorLoss::Retry;
+        let fail = OnExecutorLoss::Fail;
         type Row<'a> = (&'a str, &'a [(u32, TaskState, bool)], OnExecutorLoss, Probe, Next);
         let table: [Row<'_>; 10] = [
             ("runs", &lost, retry, Probe::Running { epoch: 16, group: None }, Next::Wait),

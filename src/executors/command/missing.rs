@@ -27,7 +27,8 @@ enum Use {
 impl Missing {
     /// The results that have a value, and the others.
     pub(super) fn split(results: BTreeMap<String, StepResult>) -> (BTreeMap<String, String>, Missing) {
-        let (mut values, mut missing) = (BTreeMap::new(), Vec::new());
+        let mut values = BTreeMap::new();
+        let mut missing = Vec::new();
         for (name, result) in results {
             match result {
                 Ok(value) => _ = values.insert(name, value),

@@ -59,7 +59,8 @@ impl Job<'_> {
         let mut followers = JoinSet::new();
         followers.spawn(pipes.forward(work.output.clone(), over.clone()));
         followers.spawn({
-            let (ended, over) = (running.ended(), over.clone());
+            let ended = running.ended();
+            let over = over.clone();
             async move {
                 ended.await;
                 over.cancel();

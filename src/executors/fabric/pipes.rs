@@ -130,7 +130,8 @@ mod tests {
         let pipes = Pipes::new(directory.path(), "job").unwrap();
         let paths = pipes.paths().map(Path::to_path_buf);
         let print = |(number, text): &(usize, &str)| std::fs::write(&paths[number - 1], text).unwrap();
-        let (output, over) = (OutputSink::new(), CancellationToken::new());
+        let output = OutputSink::new();
+        let over = CancellationToken::new();
         let reader = tokio::spawn(pipes.forward(output.clone(), over.clone()));
         print(&earlier);
         output.ready(Duration::ZERO).await;

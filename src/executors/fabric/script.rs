@@ -107,7 +107,8 @@ impl Script {
         let kind = list(python, &files.files(), &files.script).await?["fabric"].as_u64().unwrap_or_default();
         let runner = RUNNER.prepare(python, |_| ()).await?;
         let packages = if kind == 1 { &FABRIC_1 } else { &FABRIC_3 };
-        let (python, output) = (python.clone(), output.clone());
+        let python = python.clone();
+        let output = output.clone();
         // This goes on if the task ends, so that the next one finds the packages.
         let preparing = async move { python.runtime_with(packages, |text| output.note(text)).await };
         let runtime = tokio::spawn(preparing).await.map_err(|error| error.to_string())??;

@@ -37,7 +37,8 @@ impl Step {
     /// # Errors
     /// The task is for all nodes of its step, and there are none any more.
     pub(super) fn of(state: &State, work: &Work) -> Result<Step, String> {
-        let (task, spread) = (&work.task, &work.action.spread);
+        let task = &work.task;
+        let spread = &work.action.spread;
         let Some(mut run) = state.run(task.run).map(|run| &**run) else { return Ok(Step::default()) };
         let Some(mut step) = run.steps.get(task.step as usize) else { return Ok(Step::default()) };
         let is_for_all = task.node.is_none() && !state.is_test(task);

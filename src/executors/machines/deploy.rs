@@ -123,7 +123,8 @@ impl MachineExecutor {
     }
 
     async fn log_in(&self, job: &Job, instance: &str, work: &Work) -> Result<Connection, String> {
-        let (mut failures, mut seen_alive) = (0, Instant::now());
+        let mut failures = 0;
+        let mut seen_alive = Instant::now();
         loop {
             let endpoint = self.targets.endpoint(&job.node).map_err(|error| error.to_string())?;
             let why = match self.pool.dedicated(&endpoint).await {

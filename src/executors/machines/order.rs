@@ -120,7 +120,8 @@ impl MachineExecutor {
                 Some((MachineChoice { spot: profile.spot, ..choice }, round))
             };
             let (choice, round) = stored.or_else(derived).unwrap_or_default();
-            let (node, cluster) = (job.node.clone(), job.machine.cluster.clone());
+            let node = job.node.clone();
+            let cluster = job.machine.cluster.clone();
             Some((Order { node, cluster, token, choice, is_repeated: true }, round))
         }))
     }
@@ -135,7 +136,8 @@ async fn launch(
     order: Order,
     may_move: bool,
 ) -> Result<Result<Launched, Missed>, String> {
-    let (is_repeated, unclear) = (AtomicBool::new(order.is_repeated), AtomicU32::new(0));
+    let is_repeated = AtomicBool::new(order.is_repeated);
+    let unclear = AtomicU32::new(0);
     let send = || async {
         let order = Order { is_repeated: is_repeated.swap(true, Ordering::Relaxed), ..order.clone() };
         match job.provider.launch(&order).await {
@@ -164,7 +166,8 @@ fn choice_of_token(
     run: u64,
 ) -> (MachineChoice, u32) {
     let (_, tried) = split(token);
-    let (types, subnets) = (all_types.len().max(1), all_subnets.len().max(1));
+    let types = all_types.len().max(1);
+    let subnets = all_subnets.len().max(1);
     let pair = tried % (types * subnets);
     let start = usize::try_from(run % subnets as u64).unwrap_or_default();
     let choice = MachineChoice {
@@ -192,7 +195,8 @@ mod tests {
 
     #[test]
     fn a_token_of_an_earlier_release_means_what_it_meant_there() {
-        let (types, subnets) = (["small", "large"].map(String::from), ["a", "b"].map(String::from));
+        let types = ["small", "large"].map(String::from);
+        let subnets = ["a", "b"].map(String::from);
         let mut token = "web-7".to_string();
         for (expected, round) in
             [("small in b", 0), ("large in b", 0), ("small in a", 0), ("large in a", 0), ("small in b", 1)]

@@ -96,7 +96,8 @@ impl Job {
     where
         F: Future<Output = Result<T, ProviderError>>,
     {
-        let (mut failures, mut last) = (0, "no answer".to_string());
+        let mut failures = 0;
+        let mut last = "no answer".to_string();
         loop {
             match timeout_at(until(work), request()).await {
                 Ok(Ok(answer)) => {

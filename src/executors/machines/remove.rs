@@ -187,7 +187,8 @@ async fn instance_of(job: &Job, work: &Work) -> Result<Option<String>, String> {
         return Ok(Some(instance.clone()));
     }
     let Some(token) = &job.machine.token else { return Ok(None) };
-    let (begun, mut looks) = (Instant::now(), Looks::default());
+    let begun = Instant::now();
+    let mut looks = Looks::default();
     loop {
         if let Some(found) = job.ask(work, "look for the machine", || job.provider.find(token)).await? {
             return Ok(Some(found.instance));

@@ -39,8 +39,10 @@ impl MessageExecutor {
         work: &Work,
     ) -> Result<String, Refusal> {
         let mail = compose(action, self.message(work)?, work).await?;
-        let (host, from) = (&action.host, mailbox(&action.from)?.email);
-        let (all, earlier) = (mail.envelope().to(), work.task.stage.as_deref());
+        let host = &action.host;
+        let from = mailbox(&action.from)?.email;
+        let all = mail.envelope().to();
+        let earlier = work.task.stage.as_deref();
         let Left { later: to, mut never } = Left::of(all, earlier);
         let Delivery { answer, refused } =
             self.server(action, work)?.send(&from, &to, &mail.formatted()).await?;

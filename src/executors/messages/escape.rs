@@ -31,7 +31,8 @@ pub(super) fn text(preset: Option<Preset>, text: &str) -> String {
     let is_like_slack = matches!(preset, Preset::Slack | Preset::Mattermost);
     let has_markdown_links = matches!(preset, Preset::Mattermost | Preset::Teams);
     let mut escaped = String::with_capacity(text.len());
-    let (mut before, mut characters) = (' ', text.chars().peekable());
+    let mut before = ' ';
+    let mut characters = text.chars().peekable();
     while let Some(character) = characters.next() {
         let next = characters.peek().copied().unwrap_or(' ');
         match character {

@@ -166,7 +166,8 @@ impl Message {
     /// What the setting `heartbeat` sends.
     pub(super) fn heartbeat(state: &State) -> Message {
         let at = state.clock().wall;
-        let (working, all) = (state.sessions().count(), state.peers().count());
+        let working = state.sessions().count();
+        let all = state.peers().count();
         Message {
             id: format!("heartbeat-{}", at.0),
             incident: "heartbeat".to_string(),
@@ -255,7 +256,8 @@ impl Message {
             Some(_) => self.labels.clone(),
             None => state.announcement_of(notification).map(|told| told.labels.clone()).unwrap_or_default(),
         };
-        let (since, is_sent_again) = (notification.incident.into(), state.tracks_deliveries());
+        let since = notification.incident.into();
+        let is_sent_again = state.tracks_deliveries();
         let is_of_expression =
             *kind == Kind::Trigger && state.trigger(name).is_some_and(|it| it.expression().is_some());
         self.alert = AlertFacts { since, labels, is_sent_again, is_of_expression, ..AlertFacts::default() };
@@ -345,7 +347,8 @@ impl Message {
 
     /// The first alerts are those of the details.
     fn lines_about(&self, position: usize) -> Vec<String> {
-        let (detail, alert) = (self.details.get(position), self.alerts.get(position));
+        let detail = self.details.get(position);
+        let alert = self.alerts.get(position);
         let (at, host, text) = match (detail, alert) {
             (Some(detail), _) => (detail.at, &detail.host, detail.text.clone()),
             (None, Some(alert)) => (alert.since, &alert.host, alerts::cut(&alert.summary)),

@@ -28,8 +28,9 @@ pub(super) fn post(action: &WebhookAction, message: &Message, token: Option<&str
             at("", json!({"text": format!("*{}*\n{}{link}", escaped(title), escaped(text))}))
         }
         Some(Preset::Mattermost) => {
-            let (title, text, url) =
-                (escaped(title), text.replace('`', "'"), url.as_deref().unwrap_or_default());
+            let title = escaped(title);
+            let text = text.replace('`', "'");
+            let url = url.as_deref().unwrap_or_default();
             at("", json!({"text": format!("**{title}**\n```\n{text}\n```\n{url}")}))
         }
         Some(Preset::Teams) => at("", teams(message)),
@@ -50,7 +51,8 @@ pub(super) fn post(action: &WebhookAction, message: &Message, token: Option<&str
             at(&path, json!({"source": "rscaler", "note": title}))
         }
         Some(Preset::Opsgenie) => {
-            let (title, description) = (cut(title, 130), escaped(&whole(message)));
+            let title = cut(title, 130);
+            let description = escaped(&whole(message));
             let mut body = json!({"message": title, "alias": alert, "description": description, "entity": source, "source": "rscaler"});
             if let Some(severity) = message.severity {
                 body["priority"] = json!(match severity {

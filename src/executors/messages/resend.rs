@@ -52,7 +52,8 @@ async fn beat(handle: &Handle) {
             sleep(Duration::from_secs(2)).await;
             continue;
         };
-        let (began, output) = (Instant::now(), OutputSink::new());
+        let began = Instant::now();
+        let output = OutputSink::new();
         let sent = timeout(BATCH_TIME_MAX, send_heartbeat(handle, &action, &output)).await;
         let failure = sent.unwrap_or(Err("the receiver has not answered in time".to_string())).err();
         let pause = if failure.is_some() { PERIOD } else { HEARTBEAT_PERIOD };
@@ -63,7 +64,8 @@ async fn beat(handle: &Handle) {
 
 async fn send_heartbeat(handle: &Handle, action: &Action, output: &OutputSink) -> Result<(), String> {
     let ActionKind::Webhook(webhook) = &action.kind else { return Ok(()) };
-    let (receiver, message) = (Receiver::new(handle, webhook, output)?, handle.read(Message::heartbeat));
+    let receiver = Receiver::new(handle, webhook, output)?;
+    let message = handle.read(Message::heartbeat);
     let Post { path, body } = presets::post(webhook, &message, receiver.token.as_deref());
     let body = match &webhook.body {
         Some(template) => fill_in_apart(template, Syntax::Json, &message).await?,

@@ -98,7 +98,8 @@ pub(super) async fn fetch(
         return Ok(None);
     }
     let subject = subject.chars().filter(|c| !c.is_control()).take(SUBJECT_CHARS_MAX).collect();
-    let (repository, reference) = (git.repository.clone(), git.reference.clone());
+    let repository = git.repository.clone();
+    let reference = git.reference.clone();
     let commit = Commit { repository, reference, hash: hash.to_string(), subject };
     Ok(Some(Checkout { directory, commit }))
 }
@@ -166,7 +167,8 @@ impl Checkout {
         let outside: Vec<_> = rscaler_archive::links_to_outside(&entries).into_iter().cloned().collect();
         for link in &outside {
             if let EntryKind::Link(target) = &link.kind {
-                let (path, target) = (link.path.display(), target.display());
+                let path = link.path.display();
+                let target = target.display();
                 output.note(&format!(
                     "{path} is left out: it links to {target}, which is outside of the repository"
                 ));

@@ -98,7 +98,8 @@ impl ProjectExecutor {
             .read(|state| (state.current_version(project).is_some(), state.is_synced_by(run, project)));
         let turn = self.turn(project);
         // The turn is kept until the run has its version, so that its other tasks don't fetch again.
-        let (mut stale, mut held) = (None, None);
+        let mut stale = None;
+        let mut held = None;
         let chosen = self.handle.read(|state| state.job_of(run)?.choices.reference.clone());
         match git {
             Some(git) if chosen.is_some() => {
@@ -176,7 +177,8 @@ impl ProjectExecutor {
         checkout: Checkout,
         work: &Work,
     ) -> Result<NewVersion, String> {
-        let (commit, output) = (checkout.commit.clone(), work.output.clone());
+        let commit = checkout.commit.clone();
+        let output = work.output.clone();
         let packed = tokio::task::spawn_blocking(move || checkout.pack(&output)).await;
         let (contents, (files, bytes)) =
             packed.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;

@@ -56,7 +56,8 @@ impl Workspace {
         if !wanted.has_packages() {
             return Ok(runtime);
         }
-        let (packages, constraints) = (wanted.packages.join("\n"), wanted.constraints.join("\n"));
+        let packages = wanted.packages.join("\n");
+        let constraints = wanted.constraints.join("\n");
         let of_project = wanted.has_paths.then_some((version.content, start));
         let key = format!("{:?}", (INSTALL, &runtime.interpreter, &packages, &constraints, of_project))
             .into_bytes();

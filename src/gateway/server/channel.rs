@@ -124,7 +124,8 @@ impl Incoming {
             }
             kind::CHANNEL_EOF => self.state.send_modify(|state| state.has_ended = true),
             kind::CHANNEL_REQUEST => {
-                let (name, wants_answer) = (fields.text()?, fields.flag()?);
+                let name = fields.text()?;
+                let wants_answer = fields.flag()?;
                 if name == "eow@openssh.com" {
                     self.state.send_modify(|state| state.ignores_output = true);
                     return Ok(None);
@@ -186,7 +187,8 @@ fn request(name: &str, want_reply: bool, mut fields: Fields<'_>) -> Result<Optio
 
 /// A list of pairs: the mode in a byte, its value in four. It ends with a zero byte.
 fn terminal_modes(list: &[u8]) -> Result<Vec<(Pty, u32)>, Error> {
-    let (mut fields, mut modes) = (Fields(list), Vec::new());
+    let mut fields = Fields(list);
+    let mut modes = Vec::new();
     while !fields.0.is_empty() {
         match fields.byte()? {
             0 => break,

@@ -154,7 +154,8 @@ pub(super) struct Caller {
 
 /// Both ends of a connection, after the key exchange. At most `room` bytes are on their way in each direction.
 pub(super) fn connect(room: usize, places: &Arc<Semaphore>) -> (Client, Caller) {
-    let ((to_server, input), (output, from_server)) = (duplex(room), duplex(room));
+    let (to_server, input) = duplex(room);
+    let (output, from_server) = duplex(room);
     let mut caller =
         Caller { reader: Reader::new(from_server, &[]), writer: Writer::new(to_server), session: None };
     let accept = Client::accept(input, output, &[], host_key(), vec![Arc::clone(places)]);
@@ -178,7 +179,8 @@ impl Caller {
         self.writer.send(&Message::new(kind::KEX_ECDH_INIT).bytes(&our_share)).await.unwrap();
         let reply = self.reader.next().await.unwrap();
         let mut fields = Fields(&reply[1..]);
-        let (public, their_share) = (fields.bytes().unwrap(), fields.bytes().unwrap());
+        let public = fields.bytes().unwrap();
+        let their_share = fields.bytes().unwrap();
         let their_key = UnparsedPublicKey::new(&X25519, their_share);
         let secret = agree_ephemeral(private, &their_key, positive_number).unwrap();
         let agreed = Message(Vec::new()).bytes(CALLER_HELLO).bytes(HELLO).bytes(&ours.0).bytes(&theirs);

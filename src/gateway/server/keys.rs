@@ -116,7 +116,8 @@ fn choose(theirs: &[u8]) -> Result<(&'static Algorithm, &'static Algorithm), Err
     next(EXCHANGES)?;
     next(HOST_KEYS)?;
     let names = CIPHERS.map(|(name, _)| name).join(",");
-    let (to_server, to_client) = (next(&names)?, next(&names)?);
+    let to_server = next(&names)?;
+    let to_client = next(&names)?;
     let find = |name| CIPHERS.iter().find(|(ours, _)| *ours == name).map(|(_, cipher)| *cipher);
     find(to_server).zip(find(to_client)).ok_or(Error::Malformed)
 }

@@ -109,7 +109,8 @@ impl Client {
         host_key: Arc<HostKey>,
         places: Vec<Arc<Semaphore>>,
     ) -> Result<Client, Error> {
-        let (mut reader, mut writer) = (Reader::new(input, read), Writer::new(output));
+        let mut reader = Reader::new(input, read);
+        let mut writer = Writer::new(output);
         writer.line(HELLO).await?;
         let client_hello = reader.line(HELLO_MAX).await?;
         let mut client = Client {
@@ -206,13 +207,16 @@ impl Client {
 
     async fn open(&mut self, mut fields: Fields<'_>) -> Result<Option<Opening>, Error> {
         let kind = fields.text()?;
-        let (theirs, window, data_max) = (fields.number()?, fields.number()?, fields.number()?);
+        let theirs = fields.number()?;
+        let window = fields.number()?;
+        let data_max = fields.number()?;
         let places = self.places.iter().map(|places| Arc::clone(places).try_acquire_owned());
         let place = places.collect::<Result<Vec<_>, _>>();
         let (target, place) = match (kind, place) {
             ("session", Ok(place)) => (Target::Session, place),
             ("direct-tcpip", Ok(place)) => {
-                let (host, port) = (fields.text()?.to_owned(), fields.number()?);
+                let host = fields.text()?.to_owned();
+                let port = fields.number()?;
                 (Target::Tcp { host, port: u16::try_from(port).map_err(|_| Error::Malformed)? }, place)
             }
             (_, Ok(_)) => {

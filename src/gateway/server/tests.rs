@@ -162,9 +162,12 @@ proptest! {
         connection.send(open(ECHO, window, data_max));
         let confirmation = connection.receive().unwrap();
         let mut fields = Fields(&confirmation[5..]);
-        let (number, mut may_send) = (fields.number().unwrap(), fields.number().unwrap() as usize);
+        let number = fields.number().unwrap();
+        let mut may_send = fields.number().unwrap() as usize;
 
-        let (mut sent, mut granted, mut back) = (0, window as usize, Vec::<u8>::new());
+        let mut sent = 0;
+        let mut granted = window as usize;
+        let mut back = Vec::<u8>::new();
         // These are enough for all data, whatever the steps before them did.
         let last = std::iter::repeat_n((DATA_MAX, WINDOW, false), 2 * (WINDOW / DATA_MAX) as usize + 2);
         for (piece, more, renews_keys) in steps.into_iter().chain(last) {

@@ -16,7 +16,8 @@ pub(crate) fn is_pattern(mbean: &str) -> bool {
 
 /// The part of the name that the pattern leaves open. The same as `Reads.instance` in Java.
 pub(super) fn instance(pattern: &str, name: &str) -> String {
-    let (name, fixed) = (ObjectName::parse(name), ObjectName::parse(pattern));
+    let name = ObjectName::parse(name);
+    let fixed = ObjectName::parse(pattern);
     let mut open: Vec<(&str, String)> = Vec::new();
     if is_pattern(fixed.domain) {
         open.push(("domain", name.domain.to_string()));

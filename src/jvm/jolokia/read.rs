@@ -34,7 +34,9 @@ impl Jolokia {
     /// Returns an answer for each group. A group is read as a whole, so it should have one attribute.
     pub(crate) async fn read(&self, groups: &[Group], limit: Duration) -> Vec<GroupAnswer> {
         let began = Instant::now();
-        let (mut trusted, mut suspected, mut answers) = (Vec::new(), Vec::new(), Answers::new());
+        let mut trusted = Vec::new();
+        let mut suspected = Vec::new();
+        let mut answers = Answers::new();
         {
             let mut suspects = self.suspects.lock();
             if suspects.len() > SUSPECTS_MAX {
@@ -164,7 +166,8 @@ impl Jolokia {
     ) -> Result<Answers, Fault> {
         let requests: Vec<Value> = some.iter().map(|at| request(&groups[*at])).collect();
         let mut answers = self.post_until(&requests, deadline).await?;
-        let (mut places, mut requests) = (Vec::new(), Vec::new());
+        let mut places = Vec::new();
+        let mut requests = Vec::new();
         for (position, (at, answer)) in some.iter().zip(&answers).enumerate() {
             for (pointer, request) in exact_requests(&groups[*at], answer) {
                 places.push((position, pointer));

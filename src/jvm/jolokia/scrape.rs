@@ -26,7 +26,8 @@ pub(super) struct Gathered {
 impl Jolokia {
     /// The selections of a request either all name their attributes, or none does.
     pub(crate) async fn scrape(&self, request: &Request, limit: Duration) -> Result<Answer, Fault> {
-        let (deadline, mut gathered) = (Instant::now() + limit, Gathered::default());
+        let deadline = Instant::now() + limit;
+        let mut gathered = Gathered::default();
         if request.selections.iter().any(|selection| selection.attributes.is_empty()) {
             self.read_whole(request, deadline, &mut gathered).await?;
         } else {
@@ -149,7 +150,9 @@ impl Gathered {
             return self
                 .note("the MBeans have more values than are read: narrow `includeObjectNames`".into());
         }
-        let (row, path, name) = (Vec::new(), path.clone(), name.to_string());
+        let row = Vec::new();
+        let path = path.clone();
+        let name = name.to_string();
         mbean.values.push(rscaler_mbeans::Value { row, path, name, text, kind });
     }
 }

@@ -98,7 +98,8 @@ fn value_of(text: &str) -> Value {
 
 impl Part<'_> {
     fn request(&self) -> Value {
-        let (mbean, attributes) = (self.mbean, &self.attributes);
+        let mbean = self.mbean;
+        let attributes = &self.attributes;
         match self.form {
             Form::Open => json!({"type": "read", "mbean": mbean, "attribute": attributes}),
             Form::Undeclared => {
@@ -142,7 +143,8 @@ impl Jolokia {
         let patterns = request.excluded.iter().chain(request.selections.iter().map(|it| &it.pattern));
         let searches: Vec<_> = patterns.map(|pattern| json!({"type": "search", "mbean": pattern})).collect();
         let found = self.post_until(&searches, deadline).await?;
-        let (mut seen, mut names) = (BTreeSet::new(), Vec::new());
+        let mut seen = BTreeSet::new();
+        let mut names = Vec::new();
         for (position, answer) in found.iter().enumerate() {
             let matching = content(answer)?.as_array().into_iter().flatten().filter_map(Value::as_str);
             let new = matching
@@ -200,7 +202,8 @@ impl Jolokia {
     }
 
     fn parts<'a>(&self, names: &[(usize, &'a str)]) -> Vec<Part<'a>> {
-        let (known, mut parts) = (self.described.lock(), Vec::new());
+        let known = self.described.lock();
+        let mut parts = Vec::new();
         for &(selection, mbean) in names {
             for form in [Form::Open, Form::Undeclared, Form::Atomic] {
                 let all = known.by_name.get(mbean).into_iter().flat_map(|all| all.iter());

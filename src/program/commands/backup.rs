@@ -126,7 +126,8 @@ async fn to_file(client: &Client, args: &BackupArgs) -> Done {
     let mut partial = args.file.clone().into_os_string();
     partial.push(format!(".{}.partial", std::process::id()));
     let partial = PathBuf::from(partial);
-    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
     let mut out = OpenOptions::new()
         .write(true)
         .create_new(true)

@@ -265,7 +265,8 @@ impl Layers {
     }
 
     fn timers(&mut self) -> Timers {
-        let (ms, usual) = (Duration::from_millis, Timers::default());
+        let ms = Duration::from_millis;
+        let usual = Timers::default();
         let given = self.within("heartbeat", ms(10), ms(100));
         let heartbeat = given.unwrap_or(usual.heartbeat);
         // A vote needs time for a sync of the disk, and sessions would not outlast a longer election.

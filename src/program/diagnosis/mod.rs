@@ -109,7 +109,8 @@ pub(crate) fn check_expiry(what: &str, certificate: &Certificate) -> Finding {
         Ok(ends) => ends,
         Err(error) => return Finding::failed("certificates", format!("{what}: {error}"), renew),
     };
-    let (left, day) = (ends.duration_since(jiff::Timestamp::now()), ends.strftime("%Y-%m-%d"));
+    let left = ends.duration_since(jiff::Timestamp::now());
+    let day = ends.strftime("%Y-%m-%d");
     if left.is_negative() {
         Finding::failed("certificates", format!("{what} expired on {day}"), renew)
     } else if left.as_hours() / 24 < EXPIRY_DAYS_NEAR {

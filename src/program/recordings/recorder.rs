@@ -47,7 +47,9 @@ impl Watcher for VisitRecorder {
         let run = self.terminals.open(origin.clone(), node, command.clone()).await?;
         let over = CancellationToken::new();
         tokio::spawn({
-            let (cancel, ended, over) = (run.cancel.clone(), self.ended.clone(), over.clone());
+            let cancel = run.cancel.clone();
+            let ended = self.ended.clone();
+            let over = over.clone();
             async move {
                 tokio::select! {
                     () = cancel.cancelled() => ended.cancel(),

@@ -195,7 +195,8 @@ impl Api for Serving {
         let context =
             context::Context::forwarding(handle.clone(), hooks, bound.limits, Some(forwarder.clone()));
         context.metrics().register(|registry| registry.register_collector(Box::new(forwarder)));
-        let (shown, counted) = (context.metrics().clone(), Arc::clone(&metrics.metrics));
+        let shown = context.metrics().clone();
+        let counted = Arc::clone(&metrics.metrics);
         let storing =
             rscaler_collectors::store_own_metrics(handle.clone(), counted, move || shown.render(&handle));
         context.metrics().register(|registry| registry.register_collector(Box::new(metrics)));

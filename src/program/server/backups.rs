@@ -17,7 +17,8 @@ const PIECES_AHEAD: usize = 2;
 
 /// What carries out the backup plans on this peer.
 pub(super) fn maker(peer: &Peer, handle: Handle, data_dir: &Path) -> Maker {
-    let (backups, dir) = (StreamedBackups(peer.backups()), data_dir.to_path_buf());
+    let backups = StreamedBackups(peer.backups());
+    let dir = data_dir.to_path_buf();
     Maker {
         handle,
         source: Box::new(move || {

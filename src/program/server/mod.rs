@@ -210,7 +210,8 @@ impl Running {
             (Arc::clone(&targets), pool.clone()),
             demo,
         ));
-        let (forwarder, values) = (Forwarder::new(handle.clone()), handle.clone());
+        let forwarder = Forwarder::new(handle.clone());
+        let values = handle.clone();
         let open =
             move |value: &_| rscaler_inventory::text(&values, value, |_| ()).map_err(|why| why.to_string());
         let forwarding = forwarder.clone().run(Arc::new(open), stops.forwarding.clone());
@@ -261,7 +262,9 @@ impl Running {
         let leading = leadership::run(handle.clone(), rscaler_handle::wall_clock, stops.leadership.clone());
         services.start_apart("leadership", leading.boxed());
 
-        let (watcher, watched, stopping) = (Arc::clone(&observer), lease.clone(), stops.drain.clone());
+        let watcher = Arc::clone(&observer);
+        let watched = lease.clone();
+        let stopping = stops.drain.clone();
         services.start_apart("steadiness", async move { watcher.watch(watched, stopping).await }.boxed());
         services.start_plain("verdicts", async move { observer.judge_regularly().await }.boxed());
 

@@ -16,7 +16,8 @@ pub(super) fn after(
     stop: &CancellationToken,
     work: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, ()> {
-    let (handle, stop) = (handle.clone(), stop.clone());
+    let handle = handle.clone();
+    let stop = stop.clone();
     let resumed = async move {
         // A peer that joins has no state at first, so it does not know yet.
         while handle.read(|state| state.peers().next().is_none() || state.is_plane_paused()) {

@@ -102,7 +102,8 @@ impl Inner {
     async fn mbeans(&self, question: JvmQuestion) -> Result<Mbeans, Fault> {
         let invalid = |text: String| Fault::new(FaultKind::Invalid, text);
         let name = |text: &str| Name::new(text).map_err(|error| invalid(error.to_string()));
-        let (node, jvm) = (name(&question.node)?, name(&question.jvm)?);
+        let node = name(&question.node)?;
+        let jvm = name(&question.jvm)?;
         let address = self.jvm_targets.address(&node, &jvm).map_err(|error| invalid(error.to_string()))?;
         let list = MbeanList {
             pattern: question.pattern,

@@ -26,7 +26,8 @@ async fn start() -> Running {
         capabilities,
         api_url: "http://127.0.0.1:1".to_string(),
     };
-    let (drain, stop) = (CancellationToken::new(), CancellationToken::new());
+    let drain = CancellationToken::new();
+    let stop = CancellationToken::new();
     let session = Session::new(handle.clone(), options, keeper, rscaler_handle::wall_clock);
     let task = tokio::spawn(session.run(drain.clone(), stop.clone()));
     Running { handle, lease, drain, stop, task }

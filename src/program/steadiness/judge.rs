@@ -190,7 +190,8 @@ fn disturbances(peers: &Peers, now: i64) -> Vec<Disturbance> {
 
 /// The number of separate times in which some peer had no lease or lost its session.
 fn outages(all: &[Disturbance]) -> usize {
-    let (mut count, mut end) = (0, i64::MIN);
+    let mut count = 0;
+    let mut end = i64::MIN;
     for one in all.iter().filter(|one| one.kind != Kind::Election) {
         count += usize::from(one.from - SLACK_MS > end);
         end = end.max(one.to);

@@ -90,7 +90,8 @@ impl Observer {
         }
         self.gather_records(&mut gathered.peers).await;
         self.read_sessions(&mut gathered);
-        let (now, wall) = (now_ms(), wall_clock().0);
+        let now = now_ms();
+        let wall = wall_clock().0;
         gathered.at = Some(now);
         let verdict = judge::judge(&gathered.peers, now);
         let last = verdict.last.map(|last| Time(Timestamp(wall - (now - last))));
@@ -142,7 +143,8 @@ impl Observer {
     }
 
     fn read_sessions(&self, gathered: &mut Gathered) {
-        let (now, started) = (now_ms(), self.record.lock().since);
+        let now = now_ms();
+        let started = self.record.lock().since;
         let has_leader = self.handle.leadership().borrow().leader.is_some();
         let mut lost = Vec::new();
         self.handle.read(|state| {

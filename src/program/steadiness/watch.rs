@@ -68,7 +68,8 @@ impl Observer {
 
     fn measure(&self, meter: &mut Meter, now: i64) -> Vec<Incident> {
         let from = std::mem::replace(&mut meter.since, now);
-        let (waits, late) = (meter.kernel.waits(), std::mem::take(&mut meter.late));
+        let waits = meter.kernel.waits();
+        let late = std::mem::take(&mut meter.late);
         let sync = self.syncs.as_ref().map_or(0, |syncs| millis(syncs.take_longest()));
         let lost = late.max(waits.cpu);
         // A sync also seems slow if the process does not run meanwhile. It may end only in the next measurement.

@@ -61,7 +61,8 @@ impl Cause {
     fn message(self, names: &[String], ms: i64) -> String {
         let who = listed(names);
         // Waits are measured once a second.
-        let (time, percent) = (duration(ms), (ms / 10).min(100));
+        let time = duration(ms);
+        let percent = (ms / 10).min(100);
         match self {
             Cause::Paused => format!("{who} did not run for up to {time}"),
             Cause::Cpu => format!("{who} waited for a CPU up to {percent} % of the time"),

@@ -80,7 +80,8 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let (module, before) = (event.metadata().target(), self.before);
+        let module = event.metadata().target();
+        let before = self.before;
         let Some(target) = target_of(module) else { return self.format.format_event(context, writer, event) };
         let mut line = String::new();
         self.format.format_event(context, Writer::new(&mut line), event)?;

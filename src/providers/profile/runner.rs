@@ -64,7 +64,8 @@ impl Runner {
         (name, profile): (&Name, &MachineProfile),
         call: Call<'_>,
     ) -> Result<Vec<u8>, Failure> {
-        let (field, mut secrets) = (call.field, Secrets::default());
+        let field = call.field;
+        let mut secrets = Secrets::default();
         let unknown = |why: String| Failure {
             code: None,
             why: format!("`{field}` of machine-profile `{name}`: {why}"),
@@ -108,7 +109,8 @@ impl Runner {
                 Some(Sudo { password: self.targets.sudo_password(node).map_err(|error| error.to_string())? });
         }
         request.patient_bytes = request.output_bytes_max;
-        let (fence, timeout) = (request.fence.clone(), request.timeout);
+        let fence = request.fence.clone();
+        let timeout = request.timeout;
         let connection = self.pool.connection(node.as_str(), &endpoint, rscaler_ssh::Urgency::Now).await;
         let connection = connection.map_err(|error| format!("host `{node}`: {error}"))?;
         let running = match (connection.exec(request).await, fence) {

@@ -94,7 +94,8 @@ impl Drive {
     ) {
         // Write and read at the same time. If both flow-control windows were full, each side would wait for the other.
         let writer = session.writer();
-        let (line, stdin) = (script::payload(&self.request), std::mem::take(&mut self.request.stdin));
+        let line = script::payload(&self.request);
+        let stdin = std::mem::take(&mut self.request.stdin);
         let feeding = tokio::spawn(async move {
             // This fails if the command does not read all its input, or the connection is gone. The reading side
             // finds out which.

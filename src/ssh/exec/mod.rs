@@ -229,7 +229,8 @@ impl Running {
     /// # Errors
     /// Like [`Running::wait`].
     pub async fn collect(mut self, max: usize) -> Result<(Finished, Vec<u8>, Vec<u8>), Error> {
-        let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+        let mut stdout = Vec::new();
+        let mut stderr = Vec::new();
         while let Some(output) = self.next().await {
             let (stream, data) = match &output {
                 OutputPiece::Stdout(data) => (&mut stdout, data),

@@ -157,7 +157,8 @@ async fn nothing_is_lost_on_dropbear_which_closes_new_sessions_when_others_end()
     assert_eq!(check(connection, "echo $$").await, check(connection, "echo $$").await, "the shell is kept");
     join_all((0..6).map(|worker| async move {
         for round in 0..15 {
-            let (script, printed) = (format!("echo {worker} {round}"), format!("{worker} {round}\n"));
+            let script = format!("echo {worker} {round}");
+            let printed = format!("{worker} {round}\n");
             let running = connection.exec(fenced(&script, &token("dropbear"), 1, None)).await.unwrap();
             let (finished, stdout, _) = running.collect(100).await.unwrap();
             assert_eq!((finished.outcome, stdout), (CommandEnd::Exited(0), printed.clone().into_bytes()));

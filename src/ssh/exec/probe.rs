@@ -84,7 +84,9 @@ pub(super) fn read(text: &str) -> Option<Probe> {
         }
         let mut words = line.split(' ');
         let epoch: u64 = words.next()?.parse().ok()?;
-        let (state, code, alive) = (words.next()?, words.next()?, words.next()?);
+        let state = words.next()?;
+        let code = words.next()?;
+        let alive = words.next()?;
         let this = match state {
             "refused" | "aborted" => continue,
             "finished" => {

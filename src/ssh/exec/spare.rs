@@ -42,7 +42,8 @@ pub(super) fn prepare(inner: &Arc<Inner>) {
 }
 
 async fn open(inner: &Arc<Inner>) {
-    let (spare, places) = (&inner.spare, inner.dialer.options.commands_per_connection.max(1));
+    let spare = &inner.spare;
+    let places = inner.dialer.options.commands_per_connection.max(1);
     let begun = spare.begun.load(Ordering::SeqCst);
     if !inner.is_usable() || inner.commands.available_permits() < places || spare.waiting.lock().is_some() {
         return;

@@ -123,7 +123,8 @@ impl<'a> Dialogue<'a> {
 
     /// Brings the node to the point where it waits for the script.
     async fn run(&mut self, session: &mut Session, terminal: Terminal) -> Result<Ready, Error> {
-        let (nonce, ask) = (quote::nonce(), quote::nonce());
+        let nonce = quote::nonce();
+        let ask = quote::nonce();
         let sweep = match &self.request.fence {
             Some(_) if !self.inner.swept.swap(true, Ordering::SeqCst) => Sweep::Yes,
             _ => Sweep::No,

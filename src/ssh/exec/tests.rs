@@ -235,7 +235,8 @@ async fn output_that_is_not_taken_is_cut_and_the_connection_goes_on() {
         after += u32::from(gate.exists());
     }
 
-    let (mut kept, mut gaps) = (0, 0);
+    let mut kept = 0;
+    let mut gaps = 0;
     while kept + gaps < 50_000_005 {
         match timeout(Duration::from_secs(20), running.next()).await.unwrap().unwrap() {
             OutputPiece::Stdout(data) | OutputPiece::Stderr(data) => kept += data.len() as u64,
@@ -284,7 +285,8 @@ async fn time_limit_ends_the_whole_group_even_if_it_ignores_term() {
 async fn every_command_has_a_group_of_its_own_which_ends_without_the_shell_around_it() {
     for node in nodes().await {
         for name in ["first", "second"] {
-            let (token, mark) = (token(name), odd_seconds());
+            let token = token(name);
+            let mark = odd_seconds();
             let script = format!("sleep {mark} & sleep {mark}");
             let running = node.connection.exec(fenced(&script, &token, 1, None)).await.unwrap();
             eventually("it runs", Duration::from_secs(5), || sleepers(&mark).len() == 2).await;
@@ -406,7 +408,8 @@ async fn attempts_are_fenced() {
     for node in nodes().await {
         let token = token("fence");
         let run = |script: &'static str, epoch, known| {
-            let (connection, token) = (node.connection.clone(), token.clone());
+            let connection = node.connection.clone();
+            let token = token.clone();
             async move {
                 match connection.exec(fenced(script, &token, epoch, known)).await {
                     Ok(running) => Ok(running.wait().await.unwrap().outcome),
@@ -487,7 +490,8 @@ async fn of_attempts_at_the_same_time_at_most_one_runs() {
 #[ignore = "needs sshd, dash"]
 async fn killed_wrapper_leaves_an_unknown_outcome() {
     let mut node = Node::start("/bin/dash").await;
-    let (token, mark) = (token("unknown"), odd_seconds());
+    let token = token("unknown");
+    let mark = odd_seconds();
     let script = format!("echo on; sleep {mark}");
     let mut running = node.connection.exec(fenced(&script, &token, 1, None)).await.unwrap();
     assert_eq!(running.next().await, Some(OutputPiece::Stdout("on\n".into())));
@@ -822,7 +826,8 @@ mod sudo {
         assert_eq!(running.next().await, Some(OutputPiece::Stdout("0\n".into())));
         node.sshd.freeze();
         running.cancel();
-        let (result, is_open) = (running.wait().await, node.connection.is_open());
+        let result = running.wait().await;
+        let is_open = node.connection.is_open();
         for pid in sleepers(&mark) {
             send_signal(pid, "KILL");
         }

@@ -89,7 +89,8 @@ pub(crate) fn check_host(
         return invalid("has critical options, and none are defined for hosts");
     }
     // Without principals a certificate is valid for all hosts.
-    let (names, host) = (certificate.valid_principals(), endpoint.host.trim_end_matches('.'));
+    let names = certificate.valid_principals();
+    let host = endpoint.host.trim_end_matches('.');
     let is_host = |name: &String| WildMatch::new_case_insensitive(name.trim_end_matches('.')).matches(host);
     if !names.is_empty() && !names.iter().any(is_host) {
         return invalid(&format!("is for {}, not for {host}", principals(certificate)));

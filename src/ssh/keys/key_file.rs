@@ -92,7 +92,8 @@ impl<'a> Pem<'a> {
             (label.ends_with("PRIVATE KEY") && !label.contains('-')).then_some(label)
         });
         let label = label.ok_or_else(|| what_else(text))?;
-        let (mut dek_info, mut base64) = (None, String::new());
+        let mut dek_info = None;
+        let mut base64 = String::new();
         for line in lines.take_while(|line| !line.starts_with("-----END ")) {
             match line.split_once(':') {
                 Some(("DEK-Info", value)) => dek_info = Some(value.trim()),

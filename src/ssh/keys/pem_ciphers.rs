@@ -84,13 +84,16 @@ pub(crate) fn decrypt_traditional(
 /// Decrypts an `EncryptedPrivateKeyInfo` (RFC 5958).
 pub(crate) fn decrypt_pkcs8(der: &[u8], passphrase: &str) -> Result<Vec<u8>, DecryptError> {
     let mut info = Der(der).element()?;
-    let (mut scheme, data) = (info.element()?, info.element()?);
+    let mut scheme = info.element()?;
+    let data = info.element()?;
     if scheme.element()?.0 != PBES2 {
         return Err(DecryptError::Unsupported);
     }
     let mut parameters = scheme.element()?;
-    let (mut derivation, mut encryption) = (parameters.element()?, parameters.element()?);
-    let (derivation_oid, cipher_oid) = (derivation.element()?.0, encryption.element()?.0);
+    let mut derivation = parameters.element()?;
+    let mut encryption = parameters.element()?;
+    let derivation_oid = derivation.element()?.0;
+    let cipher_oid = encryption.element()?.0;
     let cipher = CIPHERS.iter().find(|cipher| cipher.oid == cipher_oid).ok_or(DecryptError::Unsupported)?;
     match derivation_oid {
         PBKDF2 => cipher.open(

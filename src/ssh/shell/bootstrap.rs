@@ -76,7 +76,8 @@ printf '\036%s:%s:%s:%s\n' {nonce} $_m $$ "$_t"
 pub(super) fn check(script: &str, nonce: &str) -> String {
     let script = &*line_endings::to_unix(script);
     if let Some(wrapper) = interpreter::wrap_check(script) {
-        let (script, wrapper) = (quote::word(script), quote::word(&wrapper));
+        let script = quote::word(script);
+        let wrapper = quote::word(&wrapper);
         return format!("_i={script}\n_s={wrapper}\n_r\n_i=\n_e {nonce}\n");
     }
     let script = if is_plain_command(script) { Cow::from(format!("exec {script}")) } else { script.into() };

@@ -128,8 +128,10 @@ enum Match {
 #[cfg(any(test, feature = "fuzz"))]
 pub fn fuzz_shell(data: &[u8]) {
     let Some((&piece, data)) = data.split_first() else { return };
-    let (nonce, kept_max) = ("0123", 64);
-    let (mut frame, mut whole) = (Frame::new(nonce, kept_max), Frame::new(nonce, kept_max));
+    let nonce = "0123";
+    let kept_max = 64;
+    let mut frame = Frame::new(nonce, kept_max);
+    let mut whole = Frame::new(nonce, kept_max);
     for piece in data.chunks(usize::from(piece).max(1)) {
         frame.push(piece);
         assert!(

@@ -132,7 +132,8 @@ impl Kept {
     /// Lets the shell wait for its next check. Output is still read, because unread output would stall the session.
     /// Any output means that another process writes to the shell's output, so the shell can't be used again.
     pub(super) fn park(mut self) -> Parked {
-        let (connection, identity) = (Arc::clone(&self.connection), self.identity);
+        let connection = Arc::clone(&self.connection);
+        let identity = self.identity;
         let session = Arc::new(Mutex::new(self.session.take()));
         Arc::new(Listener {
             connection,
@@ -264,7 +265,8 @@ impl Drop for Kept {
         // Drop the session first: remaining output is then read while the shell is being killed.
         drop(session);
         let Ok(runtime) = Handle::try_current() else { return };
-        let (connection, identity) = (self.connection.clone(), self.identity);
+        let connection = self.connection.clone();
+        let identity = self.identity;
         connection.orphans.add_shell(identity);
         if connection.is_ended() {
             return;

@@ -218,7 +218,8 @@ mod tests {
             let script = format!("{name}{rest}");
             prop_assume!(is_plain_command(&script));
             for shell in ["dash", "bash"] {
-                let (plain, exec) = (through(shell, &script), through(shell, &format!("exec {script}")));
+                let plain = through(shell, &script);
+                let exec = through(shell, &format!("exec {script}"));
                 // If a program or a file is missing, the message contains the shell's name and a line number. Only
                 // that may differ.
                 if plain.status.code() == Some(127) || rest.contains("/no/where") {

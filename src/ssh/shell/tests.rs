@@ -362,7 +362,8 @@ async fn killing_the_shell_costs_only_the_one_check() {
 #[ignore = "needs sshd"]
 async fn slow_checks_do_not_hold_up_fast_ones() {
     for node in nodes().await {
-        let (begun, hold) = (node.sshd.dir().join("begun"), node.sshd.dir().join("hold"));
+        let begun = node.sshd.dir().join("begun");
+        let hold = node.sshd.dir().join("hold");
         let slow = format!(
             "echo >>{}; sleep 0.6; while [ -e {} ]; do sleep 0.1; done",
             begun.display(),
@@ -374,7 +375,8 @@ async fn slow_checks_do_not_hold_up_fast_ones() {
         fs::write(&hold, "").unwrap();
         let mut slows = Vec::new();
         for _ in 0..6 {
-            let (connection, slow) = (node.connection.clone(), slow.clone());
+            let connection = node.connection.clone();
+            let slow = slow.clone();
             slows.push(tokio::spawn(async move {
                 connection.run_check(&slow, Duration::from_secs(60), CheckLimits::default()).await
             }));
@@ -496,7 +498,8 @@ async fn impossible_scripts_are_refused_before_anything_is_sent() {
 async fn output_after_the_end_costs_the_shell_but_not_the_connection() {
     for node in nodes().await {
         let shell = node.shell().await;
-        let (mark, gate) = (odd_seconds(), node.sshd.dir().join("gate"));
+        let mark = odd_seconds();
+        let gate = node.sshd.dir().join("gate");
         // This process has left the process group and closed the descriptor that would reveal it, but it keeps the output open.
         let script = format!(
             "setsid sh -c 'while [ ! -e {gate} ]; do sleep 0.05; done; exec yes {mark}' 9>&- & sleep 0.3; echo 5",
@@ -530,7 +533,8 @@ async fn check_that_hung_when_the_connection_broke_is_killed_on_the_next() {
     for node in nodes().await {
         let mark = odd_seconds();
         let script = format!("trap '' PIPE HUP TERM; sleep {mark}; sleep {mark}");
-        let (connection, kill) = (node.connection.clone(), script.clone());
+        let connection = node.connection.clone();
+        let kill = script.clone();
         let check = tokio::spawn(async move {
             connection.run_check(&kill, Duration::from_secs(60), CheckLimits::default()).await
         });

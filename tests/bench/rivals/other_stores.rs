@@ -84,7 +84,9 @@ impl Product {
 
     pub(crate) async fn run(self, load: &Load, begin: i64, hours: i64) -> Run {
         let server = self.start().await;
-        let (dir, addr, pids) = (&server.dir, &server.addr, [server.pid()]);
+        let dir = &server.dir;
+        let addr = &server.addr;
+        let pids = [server.pid()];
         for piece in &load.old {
             piece.send(addr, "", "/api/v1/write").await;
         }
@@ -104,7 +106,8 @@ impl Product {
         let before = Usage::of(&pids);
         for query in 0..QUERIES {
             for counter in ["c00", "c10"] {
-                let (from, to) = (begin / 1000 + query, (begin + hours * HOUR_MS) / 1000 + query);
+                let from = begin / 1000 + query;
+                let to = (begin + hours * HOUR_MS) / 1000 + query;
                 let path = format!(
                     "/api/v1/query_range?query=avg(avg_over_time({counter}[1m]))&start={from}&end={to}&step=60"
                 );

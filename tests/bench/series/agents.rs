@@ -25,14 +25,17 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     }
     let rival = Product::VictoriaMetrics;
     let compares = asked.compare && Product::installed(ROW, table).contains(&rival);
-    let (cloud, mut theirs, mut ours) = (Cloud::start().await, Vec::new(), Vec::new());
+    let cloud = Cloud::start().await;
+    let mut theirs = Vec::new();
+    let mut ours = Vec::new();
     for _ in 0..asked.runs {
         if compares {
             let server = rival.start().await;
             let to = Receiver { addr: server.addr.clone(), token: String::new(), path: "/api/v1/write" };
             theirs.push(run(fleet().unwrap(), &to, &server.api, &[server.pid()]).await);
         }
-        let (plane, fleet) = (Plane::start(3).await, fleet().unwrap());
+        let plane = Plane::start(3).await;
+        let fleet = fleet().unwrap();
         fleet.define(&plane).await;
         watch(&plane, &cloud.url);
         ours.push(

@@ -43,7 +43,8 @@ impl Receiver {
 impl Fleet {
     /// As many hosts as have `series` together. They have been scraped `rounds` times until now.
     pub(super) fn new(series: usize, rounds: i64) -> Result<Fleet, &'static str> {
-        let (metrics, mut random) = (Dashboard::read()?.metrics(), Random(1));
+        let metrics = Dashboard::read()?.metrics();
+        let mut random = Random(1);
         let begin = jiff::Timestamp::now().as_millisecond() - rounds * SCRAPE_MS;
         let mut fleet = Fleet { shards: Default::default(), hosts: 0, begin };
         while fleet.series() < series {
@@ -71,12 +72,15 @@ impl Fleet {
     /// Sends the samples of some rounds, those of a series together. One round is what an agent sends. The requests are spread
     /// evenly over `time`, and are late if they are not taken that fast. Returns how long each took, in ms.
     pub(super) async fn send(&mut self, to: &Receiver, rounds: Range<i64>, time: Duration) -> Vec<f64> {
-        let (began, begin) = (Instant::now(), self.begin);
+        let began = Instant::now();
+        let begin = self.begin;
         let scrapes = rounds.map(|round| begin + round * SCRAPE_MS);
         let send = async |shard: &mut Vec<Series>| {
             let mut http = Http1::connect(&to.addr, &to.token).await.unwrap();
             let requests = shard.chunks_mut(SAMPLES_A_REQUEST / scrapes.clone().count());
-            let (pause, mut plain, mut took) = (time / requests.len() as u32, Vec::new(), Vec::new());
+            let pause = time / requests.len() as u32;
+            let mut plain = Vec::new();
+            let mut took = Vec::new();
             for (number, some) in (1..).zip(requests) {
                 plain.clear();
                 some.iter_mut().for_each(|series| series.write(scrapes.clone(), &mut plain));

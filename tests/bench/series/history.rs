@@ -36,7 +36,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         &[Usage::of(&plane.pids()).anonymous_mb],
         "MB",
     );
-    let (full, series) = (bytes_after_start(&mut plane).await, fleet.series() as f64);
+    let full = bytes_after_start(&mut plane).await;
+    let series = fleet.series() as f64;
     table.at_most(ROW, "memory of a series", &[(full - empty) / series], "B", 1800.0);
     table.note(ROW, "blocks of a series", &[metric(&plane, 0, "series_blocks").await / series], "");
     for name in ["series_head_bytes", "series_index_bytes", "storage_catalog_bytes"] {

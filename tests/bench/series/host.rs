@@ -20,7 +20,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         "--web.listen-address={{addr}} --web.disable-exporter-metrics --collector.disable-defaults{collectors}"
     );
     let exporter = Server::start("prometheus-node-exporter", &arguments, "/metrics").await;
-    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
     for _ in 0..asked.runs {
         let before = ms_of_children();
         for _ in 0..READINGS {

@@ -35,8 +35,10 @@ pub(super) struct Race {
 
 impl Race {
     pub(super) async fn start(asked: &Asked, count: usize, table: &mut Table) -> Race {
-        let (hosts, mut tasks) = (light_hosts::start(count).await, JoinSet::new());
-        let ((expose, exposed), output) = (watch::channel(Arc::default()), hosts.linux_output.clone());
+        let hosts = light_hosts::start(count).await;
+        let mut tasks = JoinSet::new();
+        let (expose, exposed) = watch::channel(Arc::default());
+        let output = hosts.linux_output.clone();
         tasks.spawn(read_this_machine(output, expose));
         let listener = light_hosts::listen();
         let port = listener.local_addr().unwrap().port();
@@ -59,12 +61,15 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let count = asked.hosts[0];
     let Race { plane, rival, hosts, _tasks } = Race::start(asked, count, table).await;
     let compares = rival.is_some();
-    let (pids, their_pids) = (plane.pids(), Vec::from_iter(rival.as_ref().map(Server::pid)));
-    let (missed_before, term_before) = (missed(&plane).await, term(&plane).await);
+    let pids = plane.pids();
+    let their_pids = Vec::from_iter(rival.as_ref().map(Server::pid));
+    let missed_before = missed(&plane).await;
+    let term_before = term(&plane).await;
     let read = async || {
         [(Usage::of(&pids), stored(&plane).await), (Usage::of(&their_pids), appended(rival.as_ref()).await)]
     };
-    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
     for _ in 0..asked.runs {
         let before = read().await;
         tokio::time::sleep(Duration::from_secs(asked.minutes * 60) / asked.runs as u32).await;
@@ -109,7 +114,8 @@ async fn read_this_machine(output: watch::Sender<String>, expose: watch::Sender<
 async fn export(listener: TcpListener, exposed: watch::Receiver<Arc<str>>) {
     let mut connections = JoinSet::new();
     while let Ok((socket, _)) = listener.accept().await {
-        let (mut lines, exposed) = (BufReader::new(socket).lines(), exposed.clone());
+        let mut lines = BufReader::new(socket).lines();
+        let exposed = exposed.clone();
         connections.spawn(async move {
             while let Some(line) = lines.next_line().await? {
                 if line.is_empty() {

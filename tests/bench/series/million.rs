@@ -27,20 +27,26 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         Ok(fleet) => fleet,
         Err(why) => return table.skipped(ROW, "the first seal", why),
     };
-    let (cloud, mut plane) = (Cloud::start().await, Plane::start(3).await);
+    let cloud = Cloud::start().await;
+    let mut plane = Plane::start(3).await;
     fleet.define(&plane).await;
     watch(&plane, &cloud.url);
-    let (pids, to, first_term) = (plane.pids(), Receiver::leader_of(&plane).await, term(&plane).await);
+    let pids = plane.pids();
+    let to = Receiver::leader_of(&plane).await;
+    let first_term = term(&plane).await;
     fleet.send(&to, 0..1, ROUND).await;
     fleet.backfill(&to, 1..FIRST_SEAL, BACKFILLED_AT_ONCE).await;
 
     let paced = FIRST_SEAL..ROUNDS.min(FIRST_SEAL + asked.minutes as i64 * 4);
-    let (before, term_before) = (Usage::of(&pids), term(&plane).await);
-    let (began, mut took) = (Instant::now(), Vec::new());
+    let before = Usage::of(&pids);
+    let term_before = term(&plane).await;
+    let began = Instant::now();
+    let mut took = Vec::new();
     for round in paced.clone() {
         took.extend(fleet.send(&to, round..round + 1, ROUND).await);
     }
-    let (used, samples) = (Usage::of(&pids).since(before), (fleet.series() * paced.clone().count()) as f64);
+    let used = Usage::of(&pids).since(before);
+    let samples = (fleet.series() * paced.clone().count()) as f64;
     took.sort_by(f64::total_cmp);
     table.at_least(ROW, "at pace: samples", &[samples / began.elapsed().as_secs_f64()], "/s", 70_000.0);
     table.at_most(ROW, "at pace: elections", &[(term(&plane).await - term_before) as f64], "", 0.0);

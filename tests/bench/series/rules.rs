@@ -35,7 +35,8 @@ const EXPRESSIONS: [&str; 10] = [
 pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let count = asked.exporters;
     let Race { plane, rival, hosts, _tasks } = Race::start(asked, count, table).await;
-    let (pids, their_pids) = (plane.pids(), Vec::from_iter(rival.as_ref().map(Server::pid)));
+    let pids = plane.pids();
+    let their_pids = Vec::from_iter(rival.as_ref().map(Server::pid));
     // Whole intervals, so that each rule is evaluated equally often.
     let period = Duration::from_secs((asked.minutes * 4 / (asked.runs as u64 + 1)).max(1) * 15);
     // The percent of a core that both take, and the entries that the log gets each minute.
@@ -101,7 +102,9 @@ fn add_rules(plane: &Plane, rival: Option<&Server>) {
 }
 
 async fn storm(plane: &Plane, hosts: usize, table: &mut Table) {
-    let (api, count, before) = (Api::of_peer(plane, 0), hosts * ALERTS_A_HOST, term(plane).await);
+    let api = Api::of_peer(plane, 0);
+    let count = hosts * ALERTS_A_HOST;
+    let before = term(plane).await;
     let each = (0..ALERTS_A_HOST).map(|number| format!(r#"label_replace(up, "disk", "{number}", "", "")"#));
     let trigger = |expr: String| {
         json!({"kind": "trigger", "name": "storm", "expr": expr, "notify": ["tell"], "group_wait": "5s",

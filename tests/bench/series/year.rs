@@ -28,7 +28,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let plane = Plane::start(1).await;
     plane.apply("{kind: counter, name: agents, type: remote-write}");
     plane.cli_ok(&["settings", "set", "keep_raw=400d", "keep_five_minutes=400d"]);
-    let (api, end) = (Api::of_peer(&plane, 0), jiff::Timestamp::now().as_second() / 60 * 60 - 60);
+    let api = Api::of_peer(&plane, 0);
+    let end = jiff::Timestamp::now().as_second() / 60 * 60 - 60;
     let mut all = Series::of_host(0, CORES, &dashboard.metrics());
     for days_ago in (1..=366).rev() {
         let interval = if days_ago <= 2 { SCRAPE_MS } else { LOOKBACK_MS };
@@ -60,9 +61,11 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         }
         points
     };
-    let (of_day, of_year) = (pass(1).await, pass(365).await);
+    let of_day = pass(1).await;
+    let of_year = pass(365).await;
     assert!(of_year * 100 >= of_day * 95, "the year has {of_year} points, and the day {of_day}");
-    let (mut day, mut year) = (Vec::new(), Vec::new());
+    let mut day = Vec::new();
+    let mut year = Vec::new();
     for _ in 0..asked.runs {
         day.push(cpu_ms_of(plane.pids()[0], async || _ = pass(1).await).await);
         year.push(cpu_ms_of(plane.pids()[0], async || _ = pass(365).await).await);
@@ -73,7 +76,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     table.at_most(ROW, "a year to a day", &ratios, "×", 2.0);
 
     // Queries no longer read the expired blocks, but it takes some minutes to delete them.
-    let (series, blocks) = (all.len() as f64, std::cell::Cell::new(0.0));
+    let series = all.len() as f64;
+    let blocks = std::cell::Cell::new(0.0);
     until("the expired blocks to be deleted", Duration::from_secs(3600), || async {
         tokio::time::sleep(Duration::from_secs(30)).await;
         checkpoint(&plane).await;

@@ -9,7 +9,8 @@ use serde_json::json;
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
-    let (mut host, plane) = (Host::start(), Plane::start(1).await);
+    let mut host = Host::start();
+    let plane = Plane::start(1).await;
     let key = plane.path("key");
     std::fs::write(&key, host.private_key()).unwrap();
     let address = format!("{}@{}:{}", host.user(), host.address(), host.port());
@@ -56,7 +57,8 @@ async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn commands_that_run_together_keep_their_own_keys() {
-    let (hosts, plane) = ([(); 3].map(|()| Host::start()), Plane::start(1).await);
+    let hosts = [(); 3].map(|()| Host::start());
+    let plane = Plane::start(1).await;
     let commands = hosts.each_ref().map(|host| {
         let key = plane.path(&format!("key-{}-{}", host.address(), host.port()));
         std::fs::write(&key, host.add_client_key(KeyKind::Ed25519, "")).unwrap();

@@ -40,7 +40,8 @@ async fn an_export_has_all_objects_and_harms_no_secret() {
     plane.post("login", login).await.unwrap();
 
     let output = plane.cli(&["get", "all", "-o", "yaml"]);
-    let (export, notes) = (text(&output.stdout), text(&output.stderr));
+    let export = text(&output.stdout);
+    let notes = text(&output.stderr);
     for typed in ["version: '1.10'", "- '007'", "- '0x10'", "N: '1e3'", "interval: 5m", "name: web02"] {
         assert!(export.contains(typed), "{typed}: {export}");
     }

@@ -38,7 +38,8 @@ async fn the_cli_says_what_is_wrong_and_exits_as_documented() {
     let plane = Plane::start(1).await;
     let file = plane.path("bad.yaml");
     std::fs::write(&file, "kind: node\nname: web01\ncluster: nope\nhostname: h\n").unwrap();
-    let (bad, no_file) = (file.to_str().unwrap(), plane.path("none.yaml"));
+    let bad = file.to_str().unwrap();
+    let no_file = plane.path("none.yaml");
     std::fs::write(&no_file, "# nothing\n").unwrap();
     let in_file = format!("{bad}:3: node web01: cluster: ");
     for (arguments, code, said) in [

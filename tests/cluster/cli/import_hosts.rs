@@ -86,8 +86,10 @@ impl Imported {
     /// `user@hostname:port` of a node, and of the jump hosts that lead to it.
     #[track_caller]
     fn route(&self, name: &str) -> String {
-        let (node, profile) = (self.get("node", name), self.profile_of(name));
-        let (user, hostname) = (profile["user"].as_str().unwrap(), node["hostname"].as_str().unwrap());
+        let node = self.get("node", name);
+        let profile = self.profile_of(name);
+        let user = profile["user"].as_str().unwrap();
+        let hostname = node["hostname"].as_str().unwrap();
         let via = profile["jump"].as_str().map(|jump| format!(" via {}", self.route(jump)));
         format!("{user}@{hostname}:{}{}", node["port"].as_u64().unwrap_or(22), via.unwrap_or_default())
     }
@@ -117,11 +119,14 @@ impl Imported {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
 async fn imported_hosts_can_be_applied_and_run_commands() {
-    let (bastion, web) = (Host::start(), Host::start());
+    let bastion = Host::start();
+    let web = Host::start();
     let plane = Plane::start(1).await;
     let home = Home::new();
-    let (user, address) = (web.user(), web.address());
-    let (port, jump) = (web.port(), format!("{}:{}", bastion.address(), bastion.port()));
+    let user = web.user();
+    let address = web.address();
+    let port = web.port();
+    let jump = format!("{}:{}", bastion.address(), bastion.port());
     home.write("my keys/ops", web.private_key());
     home.write(".ssh/config", format!("Host by-ssh\n HostName {address}\n Port {port}\n ProxyJump {jump}\nHost *\n IdentityFile \"~/my keys/ops\"\n"));
     home.write("inventory", format!("[web]\nby-ansible ansible_host={address} ansible_port={port} ansible_private_key_file='my keys/ops' version=1.10 id=007 live=yes\n"));

@@ -18,7 +18,8 @@ async fn next(lines: &mut Lines<BufReader<ChildStdout>>) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs mail-server"]
 async fn each_recipient_gets_each_mail_once_and_as_soon_as_the_server_takes_it() {
-    let (dir, plane) = (tempfile::tempdir().unwrap(), Plane::start(1).await);
+    let dir = tempfile::tempdir().unwrap();
+    let plane = Plane::start(1).await;
     let emptied = dir.path().join("emptied");
     let mut command = Command::new("/usr/bin/python3");
     command.args(["-c", include_str!("mail_server.py")]).arg(&emptied);

@@ -107,7 +107,8 @@ fn refusal(plane: &Plane, action: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs mail-server"]
 async fn an_outage_of_a_hundred_hosts_is_one_message_to_each_receiver_and_its_end_another() {
-    let (receivers, plane) = (Receivers::start(), Plane::start(1).await);
+    let receivers = Receivers::start();
+    let plane = Plane::start(1).await;
     let mut documents = vec![
         secret("password", "mail-password"),
         secret("key", SIGNING_KEY),
@@ -142,7 +143,8 @@ async fn an_outage_of_a_hundred_hosts_is_one_message_to_each_receiver_and_its_en
         (&mail["subject"], &mail["to"]),
         (&json!("[prod] hot fires on 100 hosts"), &json!(["ops@example.com"]))
     );
-    let (text, html) = (mail["text"].as_str().unwrap(), mail["html"].as_str().unwrap());
+    let text = mail["text"].as_str().unwrap();
+    let html = mail["html"].as_str().unwrap();
     assert!(text.contains("web98, web99") && text.contains("web00: load is 7.5, > 4"), "{text}");
     assert!(
         text.contains("https://rscaler.example.com/triggers/hot") && html.contains("height: 60px"),
@@ -180,7 +182,8 @@ async fn an_outage_of_a_hundred_hosts_is_one_message_to_each_receiver_and_its_en
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs mail-server"]
 async fn a_message_is_tried_again_with_the_same_id_and_a_failure_says_why_without_secrets() {
-    let (receivers, plane) = (Receivers::start(), Plane::start(1).await);
+    let receivers = Receivers::start();
+    let plane = Plane::start(1).await;
     let retry = json!({"attempts": 3, "backoff": "0s", "on": ["failed", "timed-out"]});
     let documents = json!([
         secret("wrong", "not-the-password"),
@@ -231,7 +234,8 @@ async fn a_message_is_tried_again_with_the_same_id_and_a_failure_says_why_withou
 #[ignore = "slow, needs mail-server"]
 async fn no_message_is_lost_or_overtaken_while_leaders_are_killed() {
     const CHANGES: usize = 10;
-    let (receivers, mut plane) = (Receivers::start(), Plane::start(3).await);
+    let receivers = Receivers::start();
+    let mut plane = Plane::start(3).await;
     let documents =
         vec![webhook("slow", &json!({"url": receivers.url("/slow")})), receivers.mail("mail", "none")];
     watch(&plane, 1, &json!({"notify": ["slow", "mail"], "group_wait": "0s", "flapping": 0}), documents)

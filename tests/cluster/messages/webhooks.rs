@@ -22,7 +22,8 @@ struct Services {
 
 impl Services {
     async fn start() -> Services {
-        let (dir, alertmanager) = (tempfile::tempdir().unwrap(), free_address());
+        let dir = tempfile::tempdir().unwrap();
+        let alertmanager = free_address();
         let mut command = Command::new("/usr/bin/python3");
         command.args(["-c", include_str!("webhooks.py")]).arg(dir.path()).arg(&alertmanager);
         let mut process =
@@ -119,7 +120,8 @@ async fn has_delivered(plane: &Plane, count: usize) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs alertmanager, mail-server"]
 async fn an_alert_outlasts_a_restart_of_alertmanager_and_a_peer_and_ends_whatever_the_clocks_say() {
-    let (services, mut plane) = (Services::start().await, Plane::start(3).await);
+    let services = Services::start().await;
+    let mut plane = Plane::start(3).await;
     let mut alertmanager = services.start_alertmanager();
     services.has_alerts(&[]).await;
     let action = json!({"kind": "action", "name": "am", "type": "webhook", "preset": "alertmanager", "url": services.url});
@@ -155,7 +157,8 @@ async fn an_alert_outlasts_a_restart_of_alertmanager_and_a_peer_and_ends_whateve
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs alertmanager, mail-server"]
 async fn alertmanager_has_one_alert_for_each_series_and_a_heartbeat_comes() {
-    let (services, plane) = (Services::start().await, Plane::start(1).await);
+    let services = Services::start().await;
+    let plane = Plane::start(1).await;
     let _alertmanager = services.start_alertmanager();
     services.has_alerts(&[]).await;
     let documents = vec![
@@ -180,7 +183,8 @@ async fn alertmanager_has_one_alert_for_each_series_and_a_heartbeat_comes() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs alertmanager, mail-server"]
 async fn services_get_what_their_documents_ask_for_and_a_refusal_shows_in_the_status() {
-    let (services, plane) = (Services::start().await, Plane::start(1).await);
+    let services = Services::start().await;
+    let plane = Plane::start(1).await;
     let webhook = |name: &str, mut more: Value| {
         let all = json!({"kind": "action", "name": name, "type": "webhook", "url": format!("{}/{name}", services.url)});
         for (field, value) in all.as_object().unwrap() {
@@ -189,7 +193,8 @@ async fn services_get_what_their_documents_ask_for_and_a_refusal_shows_in_the_st
         more
     };
     // Two refusals would use up these attempts.
-    let (retry, key) = (json!({"attempts": 2, "backoff": "0s"}), json!({"secret": "key"}));
+    let retry = json!({"attempts": 2, "backoff": "0s"});
+    let key = json!({"secret": "key"});
     let documents = vec![
         json!({"kind": "secret", "name": "key", "value": "the-key"}),
         json!({"kind": "secret", "name": "slack", "value": format!("{}/slack", services.url)}),

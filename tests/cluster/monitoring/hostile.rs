@@ -140,7 +140,8 @@ async fn a_script_costs_its_own_sample_whatever_it_does() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_host_that_stops_in_the_middle_of_a_check_delays_only_itself() {
-    let (sick, well) = (Host::start(), Host::start());
+    let sick = Host::start();
+    let well = Host::start();
     let plane = Plane::start(1).await;
     let user = sick.user();
     plane.apply(

@@ -70,7 +70,8 @@ async fn tried(plane: &Plane, path: &str, document: Value) -> (String, String) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_node_behind_a_bastion_is_watched_and_commanded_through_it() {
-    let (mut bastion, inner) = (Host::start(), Host::start());
+    let mut bastion = Host::start();
+    let inner = Host::start();
     let plane = Plane::start(1).await;
     let user = inner.user();
     plane.apply(
@@ -237,7 +238,8 @@ async fn an_encrypted_key_opens_with_its_passphrase_and_says_so_where_it_does_no
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn host_keys_are_pinned_strict_or_accepted_once_and_a_changed_one_is_refused_and_reported() {
-    let (mut host, stranger) = (Host::start(), Host::start());
+    let mut host = Host::start();
+    let stranger = Host::start();
     let plane = Plane::start(1).await;
     let user = host.user();
     let pinned = |host: &Host| format!("host_key: {{pinned: \"{}\"}}", host.host_key(KeyKind::Ed25519));
@@ -353,7 +355,8 @@ async fn certificates_and_old_algorithms_work_for_hosts_and_their_bastion() {
     );
     let start =
         || Host::start_as(Setup { config: vec![config.clone()], host_keys: Vec::new(), ..Setup::default() });
-    let (bastion, inner) = (start(), start());
+    let bastion = start();
+    let inner = start();
     let user = inner.user();
     let certificate = |validity: &str| {
         secret(

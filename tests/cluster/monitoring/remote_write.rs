@@ -18,7 +18,8 @@ async fn prometheus_fills_the_push_counters_that_have_the_names_of_its_metrics()
          {kind: counter, name: up, type: push, clusters: [web]}\n---\n\
          {kind: counter, name: go_gc_duration_seconds, type: push, clusters: [web]}",
     );
-    let (address, file) = (free_address(), plane.path("prometheus.yaml"));
+    let address = free_address();
+    let file = plane.path("prometheus.yaml");
     let config = json!({
         "scrape_configs": [{"job_name": "self", "scrape_interval": "1s", "static_configs": [{"targets": [address]}]}],
         "remote_write": [{

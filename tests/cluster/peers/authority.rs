@@ -164,7 +164,9 @@ async fn one_file_serves_whichever_peer_answers_and_whichever_is_replaced() {
     let [mut p1, mut p2, mut p3, mut restored] =
         ["p1", "p2", "p3", "p4"].map(|name| Peer::new(dir.path(), name));
     p1.start(&["--bootstrap"]).await;
-    let (admin, trusted, chain) = (p1.read("admin.token"), p1.copy("ca.crt"), p1.copy("api.crt"));
+    let admin = p1.read("admin.token");
+    let trusted = p1.copy("ca.crt");
+    let chain = p1.copy("api.crt");
     // The first token is deleted together with the first peer.
     let made = p1.cli(&admin, &trusted, &["token", "create", "own", "--role", "admin", "-o", "json"]);
     let token = serde_json::from_str::<Value>(&made).unwrap()["token"].as_str().unwrap().to_string();
@@ -218,7 +220,8 @@ async fn an_upgraded_peer_keeps_its_clients_until_its_old_certificate_is_deleted
     std::fs::copy(peer.file("ca.crt"), &of_another_peer).unwrap();
 
     peer.restart_as_upgraded().await;
-    let (old, own) = (peer.copy("api.crt"), peer.copy("ca.crt"));
+    let old = peer.copy("api.crt");
+    let own = peer.copy("ca.crt");
     assert_eq!(peer.accepted_by(&token, &old), EVERY_CLIENT);
     assert_eq!(peer.accepted_by(&token, &own), EVERY_CLIENT);
     assert_eq!(peer.accepted_by(&token, &of_another_peer), ["rscaler"]);

@@ -78,7 +78,8 @@ async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto"]
 async fn backups_go_to_a_bucket_and_a_failure_is_told() {
-    let (plane, moto) = (Plane::start(1).await, Moto::start());
+    let plane = Plane::start(1).await;
+    let moto = Moto::start();
     // So that the backup has more than one part.
     let mut noise = vec![0; 450_000];
     for number in 0..20 {
@@ -114,7 +115,8 @@ async fn backups_go_to_a_bucket_and_a_failure_is_told() {
     let keys = values(std::str::from_utf8(&moto.s3("GET", "/safe?list-type=2").await).unwrap(), "Key");
     assert_eq!(keys[1..], [key, "rscaler/s3-notes"]);
 
-    let (file, keyring) = (plane.path("fetched"), plane.peers[0].data.join("keyring"));
+    let file = plane.path("fetched");
+    let keyring = plane.peers[0].data.join("keyring");
     std::fs::write(&file, moto.s3("GET", &format!("/safe/{key}")).await).unwrap();
     plane.cli_ok(&["backup", "--verify", file.to_str().unwrap(), "--keyring", keyring.to_str().unwrap()]);
 }
@@ -145,7 +147,8 @@ async fn doctor_tells_when_the_saved_keyring_no_longer_opens_backups() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs moto"]
 async fn a_bucket_that_never_answers_holds_up_no_other_plan() {
-    let (plane, silent) = (Plane::start(1).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let plane = Plane::start(1).await;
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let document = json!({
         "kind": "backup-plan", "name": "silent", "every": "1d", "bucket": "safe",
         "endpoint_url": format!("http://{}", silent.local_addr().unwrap()),

@@ -91,7 +91,8 @@ async fn a_peer_with_a_full_disk_loses_nothing_and_comes_back() {
     plane.ready(full).await;
     let id = plane.id(full).await.to_string();
     plane.cli_ok(&["peers", "transfer-leader", &id]);
-    let (through_full, through_other) = (Writer::start(&plane, full), Writer::start_as(&plane, 0, "v"));
+    let through_full = Writer::start(&plane, full);
+    let through_other = Writer::start_as(&plane, 0, "v");
     through_other.goes_on(5).await;
     assert_eq!(plane.leader().await, full);
 

@@ -165,7 +165,8 @@ fn without_a_peer_this_machine_is_examined() {
     fs::write(path("api.pem"), certificate.self_signed(&key).unwrap().pem() + &key.serialize_pem()).unwrap();
     fs::create_dir_all(path("java/lib/server")).unwrap();
     fs::write(path("java/lib/server/libjvm.so"), "no library").unwrap();
-    let (pem, java) = (path("api.pem"), path("java"));
+    let pem = path("api.pem");
+    let java = path("java");
     let settings = format!(
         "api_cert: {0}\napi_key: {0}\njava_home: {1}\npython: /bin/false\n",
         pem.display(),

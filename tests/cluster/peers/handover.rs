@@ -107,7 +107,8 @@ async fn a_peer_is_drained_before_it_is_removed() {
     let (mut plane, hosts) = start(&[]).await;
     plane.use_own_token().await;
     let goes = plane.leader().await;
-    let (id, asked) = (plane.id(goes).await, (goes + 1) % 3);
+    let id = plane.id(goes).await;
+    let asked = (goes + 1) % 3;
     let task = run_there(&plane, "wait", id).await;
 
     let mut command = plane.cli_command(&["peers", "remove", &id.to_string(), "--yes", "--within", "2m"]);
@@ -154,10 +155,11 @@ async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
     // Even so short a time must be enough to end a Fabric script and report that.
     let (mut plane, hosts) = start(&[("RSCALER_SERVER_GRACE", "6s")]).await;
     let stops = plane.leader().await;
-    let (id, asked) = (plane.id(stops).await, (stops + 1) % 3);
+    let id = plane.id(stops).await;
+    let asked = (stops + 1) % 3;
     let command = run_there(&plane, "wait", id).await;
-    let (once, again) =
-        (run_until_there(&plane, "once", id).await, run_until_there(&plane, "again", id).await);
+    let once = run_until_there(&plane, "once", id).await;
+    let again = run_until_there(&plane, "again", id).await;
 
     assert_eq!(plane.peers[stops].stop(), Some(0), "{}", plane.peers[stops].log());
     let log = plane.peers[stops].whole_log();

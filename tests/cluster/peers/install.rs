@@ -146,7 +146,8 @@ impl Drop for Machine {
 #[test]
 #[ignore = "slow"]
 fn one_command_starts_the_first_peer_and_one_more_joins_it() {
-    let (first, second) = (Machine::new(), Machine::new());
+    let first = Machine::new();
+    let second = Machine::new();
     let before = first.settings();
     let made: Value = serde_json::from_str(&first.ok("init --name p1 -o json", "")).unwrap();
     assert!(made["url"].as_str().unwrap().starts_with(&format!("https://{NOT_LOOPBACK}:")), "{made}");
@@ -202,7 +203,8 @@ async fn a_machine_that_has_lost_its_data_creates_no_second_control_plane_unaske
 fn the_set_up_needs_neither_the_address_for_clients_nor_their_authority() {
     let certificate = rcgen::generate_simple_self_signed(["rscaler.example".to_string()]).unwrap();
     for has_certificate in [false, true] {
-        let (machine, closed) = (Machine::new(), format!("https://{}", free_address()));
+        let machine = Machine::new();
+        let closed = format!("https://{}", free_address());
         machine.add_settings(&format!("api_url: {closed}\n"));
         if has_certificate {
             let pem = machine.path("api.pem");
@@ -233,7 +235,8 @@ async fn an_interrupted_join_leaves_no_token_behind() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_peer_that_waits_for_others_outlasts_an_interrupted_init() {
-    let (first, second) = (Machine::new(), Machine::new());
+    let first = Machine::new();
+    let second = Machine::new();
     first.ok("init --name p1", "");
     second.ok(&format!("join {} --name p2", first.peer_address()), &first.ok("peers token", ""));
     until("two voters", STARTING, || async {

@@ -36,7 +36,8 @@ async fn keys_are_replaced_while_no_request_fails() {
     let stop = Arc::new(AtomicBool::new(false));
     let asking: Vec<_> = (0..3)
         .map(|place| {
-            let (plane, stop) = (Arc::clone(&plane), Arc::clone(&stop));
+            let plane = Arc::clone(&plane);
+            let stop = Arc::clone(&stop);
             tokio::spawn(async move {
                 let mut asked = 0;
                 while !stop.load(Ordering::Relaxed) {
@@ -91,7 +92,8 @@ async fn keys_are_replaced_whoever_dies_meanwhile() {
         all_have_keys(&plane).await;
     }
     // If a peer is removed while the keys are being replaced, they are replaced again.
-    let (fourth, before) = (plane.join().await, keys_changed(&plane).await);
+    let fourth = plane.join().await;
+    let before = keys_changed(&plane).await;
     plane.voters(4).await;
     plane.post("peers/rotate-keys", json!({})).await.unwrap();
     let removed = plane.id(fourth).await.to_string();

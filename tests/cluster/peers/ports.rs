@@ -62,7 +62,8 @@ async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
     let writer = Writer::start(&plane, leader);
     writer.goes_on(20).await;
     let pid = plane.peers[leader].pid().unwrap();
-    let (before, address) = (memory(pid), plane.peers[leader].peer_addr.clone());
+    let before = memory(pid);
+    let address = plane.peers[leader].peer_addr.clone();
 
     let count = many_connections();
     let began = Instant::now();
@@ -169,7 +170,8 @@ async fn tasks_that_print_all_at_once_are_bounded_and_leave_room_for_others() {
     until("the runs to end", STARTING * 3, || {
         number += 1;
         most = most.max(memory(pid));
-        let (plane, runs) = (&plane, &runs);
+        let plane = &plane;
+        let runs = &runs;
         async move {
             // Other clients are served in the meantime.
             let began = Instant::now();

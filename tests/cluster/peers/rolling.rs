@@ -82,7 +82,8 @@ fn pushes(load: Load) -> JoinHandle<Vec<i64>> {
         let mut next = jiff::Timestamp::now().as_millisecond() - 3_600_000;
         while load.goes_on() {
             let v = times.len() as f64;
-            let (counter, node) = ("pushed".to_string(), "web01".to_string());
+            let counter = "pushed".to_string();
+            let node = "web01".to_string();
             let sample = Sample { counter, node, jvm: None, instance: None, t: Some(next), v };
             let pushed = load.client.push_samples(&Pushed { samples: vec![sample] }).await;
             let pushed = pushed.unwrap_or_else(|error| panic!("pushing {v}: {error:?}"));
@@ -113,7 +114,9 @@ fn runs(load: Load) -> JoinHandle<Vec<u64>> {
 fn watches(load: Load) -> JoinHandle<(BTreeSet<String>, bool)> {
     tokio::spawn(async move {
         let mut changes = load.client.watch(&["cluster"], Some(0));
-        let (mut seen, mut reset, mut last) = (BTreeSet::new(), false, 0);
+        let mut seen = BTreeSet::new();
+        let mut reset = false;
+        let mut last = 0;
         while load.goes_on() {
             // No change is fine: the writers may have stopped.
             let Ok(next) = tokio::time::timeout(Duration::from_secs(1), changes.next()).await else {
@@ -155,11 +158,13 @@ async fn a_rolling_restart_under_load_fails_no_request_and_loses_and_doubles_not
         "kind: cluster\nname: web\n---\nkind: node\nname: web01\ncluster: web\nhostname: 127.0.0.1\nport: 1\n---\n\
          kind: counter\nname: pushed\ntype: push\ninterval: 1s\nclusters: [web]\n",
     );
-    let (stop, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+    let stop = Arc::new(AtomicBool::new(false));
+    let done = Arc::new(AtomicUsize::new(0));
     let load = |first: usize| Load { client: client(&plane, first), stop: stop.clone(), done: done.clone() };
     let creating = [creates(load(0), "a"), creates(load(1), "b"), creates(load(2), "c")];
     let counting = [(counts(load(0), "count-0"), "count-0"), (counts(load(1), "count-1"), "count-1")];
-    let (pushing, running) = (pushes(load(1)), runs(load(2)));
+    let pushing = pushes(load(1));
+    let running = runs(load(2));
     let watching = [watches(load(0)), watches(load(1)), watches(load(2))];
 
     for round in 0..2 {
@@ -187,7 +192,8 @@ async fn a_rolling_restart_under_load_fails_no_request_and_loses_and_doubles_not
     for (counting, name) in counting {
         versions.insert(name, counting.await.unwrap());
     }
-    let (times, started) = (pushing.await.unwrap(), running.await.unwrap());
+    let times = pushing.await.unwrap();
+    let started = running.await.unwrap();
     println!(
         "{} clusters, {versions:?} versions, {} samples, {} runs",
         created.len(),

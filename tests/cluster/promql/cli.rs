@@ -69,7 +69,8 @@ async fn an_expression_is_shown_as_a_table_a_list_or_csv() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn counters_are_tried_without_being_saved() {
-    let (host, plane) = (Host::start(), Plane::start(1).await);
+    let host = Host::start();
+    let plane = Plane::start(1).await;
     let mut yaml = "{kind: cluster, name: web}\n".to_string() + &secret("key", &host.private_key());
     yaml += &(profile("ops", &host.user(), "key: {secret: key}") + &node("web01", &host, "ops"));
     plane.apply(

@@ -57,7 +57,8 @@ fn promtool(plane: &Plane, arguments: &[&str]) -> String {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs prometheus"]
 async fn scripts_processes_and_ports_of_a_host_have_series_with_labels() {
-    let (hosts, plane) = ([Host::start()], Plane::start(1).await);
+    let hosts = [Host::start()];
+    let plane = Plane::start(1).await;
     let counters = r#"---
 {kind: counter, name: linux, type: linux, interval: 1s, clusters: [web], processes: [sshd, no-such-one]}
 ---
@@ -179,8 +180,10 @@ fn exporter(plane: &Plane, address: &str) -> tokio::process::Child {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs prometheus"]
 async fn an_exporter_is_scraped_from_the_peer_and_through_ssh_and_is_probed() {
-    let (hosts, address) = ([Host::start_at("127.0.0.1".to_string())], free_address());
-    let (plane, port) = (Plane::start(1).await, address.rsplit_once(':').unwrap().1);
+    let hosts = [Host::start_at("127.0.0.1".to_string())];
+    let address = free_address();
+    let plane = Plane::start(1).await;
+    let port = address.rsplit_once(':').unwrap().1;
     let own = |text: &str| {
         std::fs::write(plane.path("own.new"), text).unwrap();
         std::fs::rename(plane.path("own.new"), plane.path("own.prom")).unwrap();
@@ -192,8 +195,8 @@ async fn an_exporter_is_scraped_from_the_peer_and_through_ssh_and_is_probed() {
             "---\n{{kind: counter, name: {name}, type: scrape, interval: 1s, clusters: [web], url: '{url}', {more}}}\n"
         )
     };
-    let (url, login) =
-        (format!("http://{address}/metrics"), "username: ops, password: {secret: password}, drop: [go_.*]");
+    let url = format!("http://{address}/metrics");
+    let login = "username: ops, password: {secret: password}, drop: [go_.*]";
     plane.apply(
         &[
             nodes(&hosts),

@@ -66,7 +66,8 @@ impl Both {
 
     /// Asks each query over the whole hour, at its end, and just after one of the incidents in turn.
     async fn compare_queries(&mut self, queries: &[String]) -> Compared {
-        let (start, end) = (self.start, self.start + SCRAPES * STEP);
+        let start = self.start;
+        let end = self.start + SCRAPES * STEP;
         let incidents = [RESET, NAN, GAP.start + 2, GAP.end, DOWN.start].map(|it| start + (it + 1) * STEP);
         let mut compared = Compared::default();
         for (query, incident) in queries.iter().zip(incidents.into_iter().cycle()) {
@@ -86,7 +87,8 @@ impl Both {
     /// Notes a difference between the two answers, and returns that of Prometheus.
     async fn compare(&mut self, query: &str, ask: impl AsyncFn(&Api) -> Result<String, String>) -> Points {
         let (ours, theirs) = tokio::join!(ask(&self.ours), ask(&self.theirs.api));
-        let ((our_type, ours), (their_type, theirs)) = (points(query, ours), points(query, theirs));
+        let (our_type, ours) = points(query, ours);
+        let (their_type, theirs) = points(query, theirs);
         assert_eq!(our_type, their_type, "{query}");
         self.differences.extend(difference(&ours, &theirs).map(|it| format!("{query} as {our_type}: {it}")));
         theirs
@@ -94,7 +96,8 @@ impl Both {
 
     /// Asks for the values of a variable in both ways that Grafana knows, and returns them.
     async fn compare_variable(&self, selector: &str, label: &str) -> Vec<String> {
-        let (start, end) = (self.start.to_string(), (self.start + SCRAPES * STEP).to_string());
+        let start = self.start.to_string();
+        let end = (self.start + SCRAPES * STEP).to_string();
         let parameters = [("match[]", selector.to_string()), ("start", start), ("end", end)];
         let lists = async |api: &Api| {
             let answers = [

@@ -51,7 +51,8 @@ async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
     else {
         return println!("skipped: VictoriaMetrics or Prometheus is not installed");
     };
-    let (mut hosts, plane) = ([Host::start()], Plane::start(1).await);
+    let mut hosts = [Host::start()];
+    let plane = Plane::start(1).await;
     let own = Api::of_peer(&plane, 0);
     plane.apply(
         &(nodes(&hosts) + COUNTERS + &store("victoria", &victoria) + &store("prometheus", &prometheus)),
@@ -94,7 +95,8 @@ async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
         api.until_found(&format!("timestamp(up) > {}", stopped + 5)).await;
     }
     victoria.restart().await;
-    let (query, at) = ("count_over_time(node_load15[5m])", stopped + 4);
+    let query = "count_over_time(node_load15[5m])";
+    let at = stopped + 4;
     let all = results(&prometheus.api, query, at).await[0]["value"][1].take();
     until("the samples of the outage", LIMIT, || async {
         let found = results(&victoria.api, query, at).await;

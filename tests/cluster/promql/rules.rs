@@ -87,7 +87,8 @@ async fn push(plane: &Plane, disks: &[(&str, &str, i32, i32)]) {
 #[ignore = "slow"]
 async fn imported_rules_record_fire_for_each_series_and_recover() {
     let plane = start().await;
-    let (file, api) = (plane.path("rules.yml"), Api::of_peer(&plane, 0));
+    let file = plane.path("rules.yml");
+    let api = Api::of_peer(&plane, 0);
     std::fs::write(&file, RULES).unwrap();
     let (report, _) = import(&plane, &file, "web");
     assert!(report.contains("have no series now (size, usde, used)"), "{report}");
@@ -140,7 +141,8 @@ async fn imported_rules_record_fire_for_each_series_and_recover() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn each_alert_is_repaired_once_and_one_at_a_time_whichever_peer_dies() {
-    let (host, mut plane) = (Host::start(), Plane::start(3).await);
+    let host = Host::start();
+    let mut plane = Plane::start(3).await;
     let log = host.dir().join("repairs");
     let script = format!(
         r#"echo "$RSCALER_LABEL_instance $RSCALER_VALUE" >> {0}; sleep 0.3; echo done >> {0}"#,

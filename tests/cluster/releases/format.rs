@@ -77,7 +77,8 @@ async fn make() {
     plane.peers[0].kill();
     let data = &plane.peers[0].data;
     std::fs::create_dir_all(archive().parent().unwrap()).unwrap();
-    let (from, to) = (data.parent().unwrap(), archive());
+    let from = data.parent().unwrap();
+    let to = archive();
     tar(&["-C", from.to_str().unwrap(), "--exclude", "lock", "-czf", to.to_str().unwrap(), "p1"]);
     let size = std::fs::metadata(&to).unwrap().len();
     assert!(size < 200 << 10, "{size} bytes");

@@ -327,7 +327,8 @@ async fn a_peer_of_the_first_release_keeps_its_data_while_it_waits_for_others_an
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn the_first_backup_needs_its_own_keyring_and_all_its_bytes() {
-    let (release, other) = (Release::named("a0cde41"), Release::named("5917102").unpack());
+    let release = Release::named("a0cde41");
+    let other = Release::named("5917102").unpack();
     let plane = release.unpack();
     let whole = std::fs::read(release.fixtures.join("data.backup")).unwrap();
     for (bytes, keys, wanted) in [

@@ -10,7 +10,8 @@ use rscaler_test_support::plane::Plane;
 async fn a_check_names_the_peer_that_has_no_credentials() {
     let cloud = Cloud::start().await;
     let dir = tempfile::tempdir().unwrap();
-    let (config, keys) = (dir.path().join("config"), dir.path().join("keys.json"));
+    let config = dir.path().join("config");
+    let keys = dir.path().join("keys.json");
     std::fs::write(&keys, r#"{"Version": 1, "AccessKeyId": "from-process", "SecretAccessKey": "test"}"#)
         .unwrap();
     std::fs::write(&config, format!("[default]\ncredential_process = cat {}\n", keys.display())).unwrap();

@@ -19,7 +19,8 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Lets the host answer at the addresses of all instances, until the result is dropped. That also breaks all connections.
 async fn boot(host: &Host) -> JoinSet<()> {
-    let (port, ip) = (host.port(), host.address().parse::<IpAddr>().unwrap());
+    let port = host.port();
+    let ip = host.address().parse::<IpAddr>().unwrap();
     let mut listeners = JoinSet::new();
     for address in (8..=9).flat_map(|subnet| (4..20).map(move |last| format!("127.0.{subnet}.{last}"))) {
         let bind =
@@ -146,7 +147,8 @@ async fn machines_are_spread_over_zones_say_what_they_wait_for_and_are_drained_t
     eprintln!("an instance with termination protection stays in its target group");
     let now = scaling(&plane).await;
     let kept = machines(&now).find(|it| it["details"].as_str().unwrap().contains("eu-west-1b")).unwrap();
-    let (node, instance) = (kept["node"].as_str().unwrap(), kept["instance"].as_str().unwrap());
+    let node = kept["node"].as_str().unwrap();
+    let instance = kept["instance"].as_str().unwrap();
     let protect = [
         ("Action", "ModifyInstanceAttribute"),
         ("InstanceId", instance),

@@ -117,8 +117,8 @@ clusters: [web]
             ("TargetGroupArn", &self.balancer),
         ];
         let balanced = self.cloud.call("elasticloadbalancing", &health).await;
-        let (mut running, mut balanced) =
-            (self.cloud.instances("rscaler:cluster", "web").await, values(&balanced, "Id"));
+        let mut running = self.cloud.instances("rscaler:cluster", "web").await;
+        let mut balanced = values(&balanced, "Id");
         running.sort();
         balanced.sort();
         (running, balanced)
@@ -329,7 +329,8 @@ async fn each_decision_leads_to_one_instance_if_peers_die_between_stages_and_the
     world.settled(1).await;
 
     eprintln!("the leader dies while EC2 throttles, lacks capacity, loses answers and forgets what it made");
-    let (full, hidden) = (["t3.small"].into(), Duration::from_secs(2));
+    let full = ["t3.small"].into();
+    let hidden = Duration::from_secs(2);
     world.cloud.set(Faults { throttled: 3, unanswered: 3, full, hidden, ..Faults::default() });
     world.plane.cli_ok(&["scale", "web", "3"]);
     let leader = world.plane.leader().await;

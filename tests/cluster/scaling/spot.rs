@@ -18,7 +18,8 @@ const FIRST: &str = "127.0.8.4";
 #[ignore = "slow, needs moto, venv, puppet, clients"]
 async fn a_spot_instance_is_drained_and_replaced_when_its_notice_comes() {
     let cloud = Cloud::start().await;
-    let (subnet, group) = (cloud.loopback_subnet().await, cloud.group_of_addresses().await);
+    let subnet = cloud.loopback_subnet().await;
+    let group = cloud.group_of_addresses().await;
     let host = Host::start_as(Setup { address: Some(FIRST.to_string()), ..Setup::default() });
     let plane = Plane::start(1).await;
     let port = format!("port: {}\nkey: {{secret: key}}", host.port());

@@ -28,7 +28,8 @@ pub(crate) fn ssh_options(plane: &Plane, host: &Host) -> Vec<String> {
     let key = plane.path("key-of-alone");
     fs::write(&key, host.private_key()).unwrap();
     fs::set_permissions(&key, fs::Permissions::from_mode(0o600)).unwrap();
-    let (key, user) = (format!("IdentityFile={}", key.display()), format!("User={}", host.user()));
+    let key = format!("IdentityFile={}", key.display());
+    let user = format!("User={}", host.user());
     let options = [&key, &user, "StrictHostKeyChecking=no", "UserKnownHostsFile=/dev/null", "LogLevel=error"];
     options.into_iter().flat_map(|option| ["-o", option]).map(String::from).collect()
 }
@@ -38,8 +39,8 @@ pub(crate) fn take_arrived(host: &Host) -> BTreeMap<String, String> {
     let directory = host.dir().join("arrived");
     let Ok(entries) = fs::read_dir(&directory) else { return BTreeMap::new() };
     let files = entries.map(Result::unwrap).map(|entry| {
-        let (mode, text) =
-            (entry.metadata().unwrap().permissions().mode(), fs::read_to_string(entry.path()).unwrap());
+        let mode = entry.metadata().unwrap().permissions().mode();
+        let text = fs::read_to_string(entry.path()).unwrap();
         (entry.file_name().into_string().unwrap(), format!("{mode:o}\n{text}"))
     });
     let files = files.collect();

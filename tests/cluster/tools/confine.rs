@@ -49,7 +49,9 @@ fn a_confined_program_reaches_what_it_was_given_and_no_more() {
         open_to_all(&dir.path().join(name).join("file"), 0o666);
     }
     let path = |name: &str| dir.path().join(name).display().to_string();
-    let (given, own, others) = (path("given"), path("own"), path("others"));
+    let given = path("given");
+    let own = path("own");
+    let others = path("others");
     let options = ["--read", &given, "--write", &own];
     let works = |script: &str| confined(&options, script).status.success();
     assert!(works(&format!("cat {given}/file {own}/file /etc/hostname && echo new >{own}/new && ls /usr")));

@@ -84,7 +84,8 @@ async fn a_killed_peer_leaves_no_tool_and_no_files_behind() {
     let mut plane = Plane::start_with(1, &[("TMPDIR", own.path().to_str().unwrap())]).await;
     plane.apply(&nodes(&hosts));
 
-    let (of_fabric, of_ansible) = (odd_seconds(), odd_seconds());
+    let of_fabric = odd_seconds();
+    let of_ansible = odd_seconds();
     let fabfile = format!(
         "
 from fabric.api import local, run

@@ -238,7 +238,8 @@ async fn a_fabfile_that_attacks_its_gateway_harms_no_other_task() {
     let attack = plane.post("nodes/web00/run", json!({"action": "attack"})).await.unwrap()["run"].clone();
     let task = asking(&plane, &attack).await;
     assert_eq!(task["question"]["text"], "Enough?", "{task}");
-    let (during, began) = (memory(), Instant::now());
+    let during = memory();
+    let began = Instant::now();
     let greeted = run(&plane, "greet", &[]).await;
     assert_eq!(greeted.0["state"], "succeeded", "{greeted:?}");
     println!("memory: {before} MiB, then {during} MiB; another task took {:?}", began.elapsed());

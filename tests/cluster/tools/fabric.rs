@@ -190,7 +190,8 @@ async fn the_sudo_password_of_a_host_goes_to_no_other_and_ends_cancelled_command
     }
 
     plane.apply(&(profile("root", "root", "key: {secret: key}") + &node("web02", &second, "root")));
-    let (service, command) = (odd_seconds(), odd_seconds());
+    let service = odd_seconds();
+    let command = odd_seconds();
     let script = STUBBORN.replace("SERVICE", &service).replace("COMMAND", &command);
     for (name, tasks) in [("serve", json!(["serve"])), ("stay", json!(["serve", "stay"]))] {
         let action =
@@ -240,7 +241,8 @@ def look():
     };
     // A run that follows at once may come before the process is free.
     let again = until("a run in the process of the one before", TIMEOUT, || async {
-        let (first, second) = (look().await, look().await);
+        let first = look().await;
+        let second = look().await;
         assert!(second.ends_with(" False 1"), "{second}");
         if first == second { Ok(second) } else { Err((first, second)) }
     })
@@ -329,8 +331,8 @@ def give_up():
     abort("the war is missing")
 "#;
     let data = plane.peers[0].data.clone();
-    let (pid, api) =
-        (plane.peers[0].pid().unwrap(), plane.peers[0].api.rsplit_once(':').unwrap().1.to_string());
+    let pid = plane.peers[0].pid().unwrap();
+    let api = plane.peers[0].api.rsplit_once(':').unwrap().1.to_string();
     let script =
         script.replace("DATA", data.to_str().unwrap()).replace("PID", &pid.to_string()).replace("API", &api);
     // They stand for other services that the peer's machine can reach.

@@ -44,7 +44,8 @@ impl Fleet {
     /// Empties the directory `arrived` of each host.
     fn take_arrived(&self) -> Arrived {
         self.hosts.each_ref().map(|host| {
-            let (directory, mut files) = (host.dir().join("arrived"), BTreeMap::new());
+            let directory = host.dir().join("arrived");
+            let mut files = BTreeMap::new();
             let mut waiting = vec![directory.clone()];
             while let Some(path) = waiting.pop() {
                 if path.is_dir() {
@@ -184,7 +185,8 @@ def hop(host):
 #[ignore = "slow, needs venv, clients, sudo"]
 async fn a_script_reaches_no_host_that_is_unknown_ambiguous_or_beyond_the_rights_of_who_started_it() {
     let fleet = Fleet::start().await;
-    let (plane, [_, second, _]) = (&fleet.plane, fleet.addresses());
+    let plane = &fleet.plane;
+    let [_, second, _] = fleet.addresses();
     plane.apply(&node("twin", &fleet.hosts[1], "ops").replace("cluster: web", "cluster: db"));
     let token = plane.cli_json(&["token", "create", "web", "--grant", "operator:web"]);
     let run = |tasks: &[&str]| {

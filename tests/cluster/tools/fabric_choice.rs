@@ -91,7 +91,8 @@ def deploy():
 #[ignore = "slow, needs venv, clients, sudo"]
 async fn no_host_has_succeeded_if_the_one_fab_for_all_has_failed() {
     let fleet = Fleet::start().await;
-    let (plane, shop) = (&fleet.plane, fleet.plane.path("shop"));
+    let plane = &fleet.plane;
+    let shop = fleet.plane.path("shop");
     let files = [
         ("fabfile.py", FAILING),
         ("pyproject.toml", "[project]\ndependencies = ['requests']\n"),

@@ -26,7 +26,8 @@ async fn ssh_scp_and_rsync_work_through_a_gateway() {
             jump: None,
         })
     };
-    let (web01, silent) = (endpoint(host.port()), endpoint(1));
+    let web01 = endpoint(host.port());
+    let silent = endpoint(1);
     let directory = tempfile::tempdir().unwrap();
     let gateway = Gateway::open(Options {
         directory: directory.path().into(),

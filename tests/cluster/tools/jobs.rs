@@ -112,7 +112,8 @@ async fn a_schedule_cleans_up_without_a_result_and_warns_if_one_replaces_a_defau
 #[ignore = "slow, needs venv, clients, sudo"]
 async fn a_start_chooses_the_ref_the_tags_and_check_mode_for_itself_alone() {
     let fleet = Logged::start().await;
-    let (plane, shop) = (&fleet.plane, fleet.plane.path("repository"));
+    let plane = &fleet.plane;
+    let shop = fleet.plane.path("repository");
     for version in ["v1", "v2"] {
         let say = |word: &str| json!({"raw": format!("{SAY} {version}-{word}-"), "tags": [word]});
         let typed = json!({"assert": {"that": "n * 2 == 8 and not debug and ports[0] + 1 == 81"}});
@@ -161,7 +162,8 @@ async fn a_start_chooses_the_ref_the_tags_and_check_mode_for_itself_alone() {
 #[ignore = "slow, needs venv, clients, sudo"]
 async fn a_script_that_chooses_its_hosts_needs_no_target_and_a_job_refuses_another() {
     let fleet = Logged::start().await;
-    let (plane, say) = (&fleet.plane, format!("{SAY} on"));
+    let plane = &fleet.plane;
+    let say = format!("{SAY} on");
     let one = format!(
         "from fabric.api import env, run\ndef staging(): env.hosts.append('web02')\ndef deploy(): run('{say}', shell=False)"
     );
@@ -235,7 +237,8 @@ async fn output_up_to_the_limit_arrives_whole() {
 #[ignore = "slow, needs venv, clients, sudo"]
 async fn an_action_logs_in_with_its_own_profile_and_never_as_root_if_it_asks_for_less() {
     let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL") else { return };
-    let (plane, user) = (Plane::start(1).await, user.name);
+    let plane = Plane::start(1).await;
+    let user = user.name;
     plane.apply(&(nodes(std::slice::from_ref(&host)) + &profile("app", &user, "key: {secret: key}")));
     let site = json!([{"hosts": "all", "gather_facts": false, "remote_user": user, "tasks": [{"raw": "echo as $(id -un)."}]}]);
     let fabfile = "from fabric import task\n@task\ndef who(c): c.run('echo as $(id -un).')";

@@ -95,7 +95,8 @@ def greedy():
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, puppet, clients, sudo"]
 async fn a_pushed_directory_runs_as_a_checkout_with_its_requirements() {
-    let (hosts, wheels) = ([Host::start()], tempfile::tempdir().unwrap());
+    let hosts = [Host::start()];
+    let wheels = tempfile::tempdir().unwrap();
     let version = wheel(wheels.path());
     let links =
         format!("{} {}", wheels.path().display(), std::env::var("PIP_FIND_LINKS").unwrap_or_default());
@@ -170,7 +171,8 @@ pub(crate) async fn serve(root: PathBuf, token: &'static str) -> String {
     let login = format!("Authorization: Basic {}\r\n", BASE64_STANDARD.encode(format!("deploy:{token}")));
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
-            let (mut client, mut head) = (BufReader::new(client), String::new());
+            let mut client = BufReader::new(client);
+            let mut head = String::new();
             while !head.ends_with("\r\n\r\n")
                 && client.read_line(&mut head).await.is_ok_and(|count| count > 0)
             {}

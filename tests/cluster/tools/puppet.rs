@@ -98,7 +98,8 @@ async fn apply_a_site(plane: &Plane, hosts: &[Host; 2]) {
     .await;
     hosts.iter().for_each(|host| host.write("go", ""));
     for task in all_ended(plane, &run).await {
-        let (output, results) = (output(&task), results(plane, &task));
+        let output = output(&task);
+        let results = results(plane, &task);
         assert_eq!(task["state"], "succeeded", "{output}");
         let mut diffs = results.iter().filter_map(|result| result["diff"].as_str());
         assert!(diffs.any(|diff| diff.contains("-spare\n+web")), "{results:?}");

@@ -61,7 +61,8 @@ fn apply_alone(plane: &Plane, host: &Host, control: &Path) {
     let production = environments.join("production");
     succeed(Command::new("cp").arg("-r").arg(control).arg(&production));
     fs::rename(plane.path("modules"), production.join("modules")).unwrap();
-    let (own, environments) = (plane.path("puppet"), environments.display());
+    let own = plane.path("puppet");
+    let environments = environments.display();
     let directories =
         ["conf", "code", "var", "run", "log", "public"].map(|name| format!("--{name}dir {}", own.display()));
     let apply = format!(
@@ -81,7 +82,8 @@ async fn a_control_repository_does_what_it_does_alone() {
     let control = checkout(&plane, "puppet/control");
     succeed(Command::new("sh").args(["-ec", PUBLISH]).current_dir(plane.path("")));
     // What was installed for another run of this test must not count.
-    let (server, unique) = (serve(plane.path("")), format!("forge-{}", rand::random::<u64>()));
+    let server = serve(plane.path(""));
+    let unique = format!("forge-{}", rand::random::<u64>());
     std::os::unix::fs::symlink("public", plane.path(&unique)).unwrap();
     let puppetfile = format!(
         "forge '{server}/{unique}'\n\nmod 'acme/forged', '1.2.0' # exactly\nmod 'cloned',\n  :git => \"{server}/public/cloned.git\",\n  tag: 'v1'\n"

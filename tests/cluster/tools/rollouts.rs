@@ -30,7 +30,8 @@ impl Logged {
         // A project turns on the newest feature level at once.
         plane.apply(&format!("{}---\n{{kind: project, name: shop}}", nodes(&hosts)));
         for (number, host) in hosts.iter().enumerate() {
-            let (dir, log) = (host.dir().display(), log.display());
+            let dir = host.dir().display();
+            let log = log.display();
             host.write("say", &format!("echo \"$1\"{number} >>{log}"));
             host.write(
                 "work",
@@ -206,8 +207,8 @@ fn project(path: &str, tasks: &[&str]) -> Value {
 async fn a_fab_for_each_host_follows_each_field_and_keeps_the_care_of_fab_alone() {
     let fleet = Logged::start().await;
     fleet.push(&[("one.py", FABRIC_1), ("three.py", FABRIC_3)]);
-    let (of_project, inline) =
-        (project("one.py", &["in_turn"]), json!({"type": "fabric", "fabfile": FABRIC_1, "tasks": ["work"]}));
+    let of_project = project("one.py", &["in_turn"]);
+    let inline = json!({"type": "fabric", "fabfile": FABRIC_1, "tasks": ["work"]});
     let mut each = project("three.py", &["work"]);
     each["fab"] = "each".into();
     for action in [&of_project, &inline, &each] {

@@ -300,7 +300,8 @@ impl Log for SimLog {
     fn read(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<(LogPosition, Record)>> {
         let state = self.state();
         self.disk.look(|content| {
-            let (mut entries, mut bytes) = (Vec::new(), 0);
+            let mut entries = Vec::new();
+            let mut bytes = 0;
             let from = from.max(state.first_index());
             let mut next = from;
             for (position, record) in content.entries.range(from..to.max(from)).map(|(_, entry)| entry) {

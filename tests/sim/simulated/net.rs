@@ -317,7 +317,8 @@ impl Inner {
             }
             Parcel::Frame(frame) => {
                 let number = frame.kind.map_or_else(|number| number, |kind| kind as u16);
-                let (client, server) = (connection.client, connection.server);
+                let client = connection.client;
+                let server = connection.server;
                 trace::event(&format!("frame {client} {server} {} {number}", to.is_client), &frame.body);
                 let host = if to.is_client { client } else { server };
                 match self.ends.get(&to) {

@@ -342,7 +342,8 @@ struct SimDatabase {
 
 impl Database for SimDatabase {
     fn tree(&self, name: &str) -> Result<Arc<dyn Tree>, Error> {
-        let (medium, dir) = (Arc::clone(&self.medium), self.dir.clone());
+        let medium = Arc::clone(&self.medium);
+        let dir = self.dir.clone();
         Ok(Arc::new(SimTree { medium, process: self.process, dir, name: name.to_string() }))
     }
 

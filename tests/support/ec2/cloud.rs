@@ -160,7 +160,8 @@ impl Cloud {
         action: &'static str,
         is_carried_out: bool,
     ) -> (oneshot::Receiver<()>, oneshot::Sender<()>) {
-        let ((arrived, has_arrived), (lets_go, go_on)) = (oneshot::channel(), oneshot::channel());
+        let (arrived, has_arrived) = oneshot::channel();
+        let (lets_go, go_on) = oneshot::channel();
         self.api.state().stop = Some(Stop { action, is_carried_out, arrived, go_on });
         (has_arrived, lets_go)
     }

@@ -108,7 +108,8 @@ impl Moto {
 
 /// The texts of all elements with this name.
 pub fn values(xml: &str, element: &str) -> Vec<String> {
-    let (open, close) = (format!("<{element}>"), format!("</{element}>"));
+    let open = format!("<{element}>");
+    let close = format!("</{element}>");
     let texts = xml.split(&open).skip(1).filter_map(|after| after.split_once(&close));
     texts.map(|(text, _)| text.to_string()).collect()
 }

@@ -45,7 +45,9 @@ pub(super) fn without(xml: &str, ids: &[String]) -> String {
     let closed = xml.match_indices("</item>").map(|(at, tag)| (at + tag.len(), false));
     let mut tags: Vec<(usize, bool)> = opened.chain(closed).collect();
     tags.sort_unstable();
-    let (mut kept, mut from, mut depth) = (String::new(), 0, 0);
+    let mut kept = String::new();
+    let mut from = 0;
+    let mut depth = 0;
     for (at, opens) in tags {
         if !opens {
             depth -= 1;

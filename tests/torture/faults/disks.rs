@@ -147,7 +147,8 @@ pub(super) async fn damaged_state(plane: &mut Plane, place: usize, rng: &mut Std
 }
 
 fn files(dir: &Path) -> Vec<PathBuf> {
-    let (mut found, mut open) = (Vec::new(), vec![dir.to_path_buf()]);
+    let mut found = Vec::new();
+    let mut open = vec![dir.to_path_buf()];
     while let Some(dir) = open.pop() {
         for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
             match entry.metadata() {

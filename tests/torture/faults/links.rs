@@ -76,7 +76,8 @@ pub(super) async fn bad(plane: &mut Plane, rng: &mut StdRng, time: Duration) -> 
     for _ in 0..3 {
         let delay = Duration::from_millis(rng.random_range(0..15));
         let jitter = Duration::from_millis(rng.random_range(0..30));
-        let (lost, doubled) = (rng.random_range(0.0..0.05), rng.random_range(0.0..0.02));
+        let lost = rng.random_range(0.0..0.05);
+        let doubled = rng.random_range(0.0..0.02);
         switch.set(delay, jitter, lost, doubled)?;
         sleep(time / 3).await;
     }

@@ -63,7 +63,8 @@ impl Firings {
         apply(plane, documents).await;
         let first_ms = (wall_ms() / STEP_MS + 1) * STEP_MS;
         let per_step = count.div_ceil(steps.max(1)).max(1);
-        let (pushed, broken) = (Arc::default(), Arc::default());
+        let pushed = Arc::default();
+        let broken = Arc::default();
         let client = Client::new(&plane.front, 0);
         let pushing =
             push(client, Arc::clone(&pushed), Arc::clone(&broken), stop.clone(), count, per_step, first_ms);
@@ -145,7 +146,8 @@ impl Firings {
     /// Each acknowledged sample must exist once, with the right value.
     async fn judge_samples(&self, plane: &Plane, place: usize, pushed: i64, judged: &mut Judged) {
         let name = &plane.peers[place].name;
-        let (from, to) = (self.first_ms, self.first_ms + (pushed + 1) * STEP_MS);
+        let from = self.first_ms;
+        let to = self.first_ms + (pushed + 1) * STEP_MS;
         let path = format!("nodes/n0/counters/pushed/samples?from={from}&to={to}");
         let answer = plane.ask(place, Method::GET, &path, None).await;
         let Answer::Done(answer) = answer else {
@@ -228,7 +230,8 @@ async fn push(
 
 /// All items of a list, from all its pages.
 pub(crate) async fn pages(plane: &Plane, path: &str) -> Vec<Value> {
-    let (mut items, mut cursor) = (Vec::new(), String::new());
+    let mut items = Vec::new();
+    let mut cursor = String::new();
     loop {
         let Some(page) = plane.ask_any(Method::GET, &format!("{path}{cursor}"), None).await else {
             return items;

@@ -46,7 +46,9 @@ impl Registers {
         let shared = Arc::new(Shared::default());
         *shared.current.lock() = std::array::from_fn(|place| place);
         let clients = (0..count).map(|number| {
-            let (client, shared, stop) = (Client::new(front, number), Arc::clone(&shared), stop.clone());
+            let client = Client::new(front, number);
+            let shared = Arc::clone(&shared);
+            let stop = stop.clone();
             let rng = StdRng::seed_from_u64(seed ^ (number as u64) << 32);
             tokio::spawn(run(client, shared, stop, rng))
         });

@@ -36,7 +36,9 @@ impl Sets {
     pub(crate) fn start(front: &Arc<Front>, count: usize, seed: u64, stop: &Stop) -> Sets {
         let said = Arc::new(Mutex::new(Said::default()));
         let clients = (0..count).map(|number| {
-            let (client, said, stop) = (Client::new(front, number), Arc::clone(&said), stop.clone());
+            let client = Client::new(front, number);
+            let said = Arc::clone(&said);
+            let stop = stop.clone();
             tokio::spawn(run(client, said, stop, number, StdRng::seed_from_u64(seed ^ 77 ^ number as u64)))
         });
         Sets { clients: clients.collect(), said }

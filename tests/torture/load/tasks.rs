@@ -83,7 +83,9 @@ impl Tasks {
         let asked = Arc::new(Mutex::new(Vec::new()));
         let nodes = fleet.hosts.len();
         let clients = (0..count).map(|number| {
-            let (client, asked, stop) = (Client::new(front, number), Arc::clone(&asked), stop.clone());
+            let client = Client::new(front, number);
+            let asked = Arc::clone(&asked);
+            let stop = stop.clone();
             let rng = StdRng::seed_from_u64(setup.seed ^ 991 ^ number as u64);
             tokio::spawn(run(client, asked, stop, number, nodes, timeout, rng))
         });
@@ -142,7 +144,8 @@ impl Asked {
 
 /// Checks one task. `marks` contains the starts and ends that its scripts have recorded, in order.
 fn judge(asked: &Asked, task: Option<&Value>, marks: &str, is_strict: bool) -> Option<String> {
-    let (begun, ended) = (marks.matches('B').count(), marks.matches('E').count());
+    let begun = marks.matches('B').count();
+    let ended = marks.matches('E').count();
     if asked.never && begun > 0 {
         return Some("it was said not to have happened, and did".to_string());
     }

@@ -110,7 +110,8 @@ async fn put(mut request: Request) -> Answer {
 async fn store(request: &Request, put: FilePut) -> Result<Stored, Problem> {
     let is_named = request.request_id(0)?.is_some();
     if !is_named && put.file.content.len() <= SMALL_BYTES_MAX {
-        let (origin, ctx) = (request.origin()?, &request.ctx);
+        let origin = request.origin()?;
+        let ctx = &request.ctx;
         return Ok(ctx.puts().put(ctx.handle(), origin, put).await?);
     }
     match request.submit(0, Command::PutFiles(vec![put])).await? {

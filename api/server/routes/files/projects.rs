@@ -134,7 +134,8 @@ fn list(pieces: &Pieces) -> io::Result<Vec<ProjectFile>> {
             _ => return Ok(()),
         };
         let tool = project_scripts::tool_of(&entry.path, content)?.map(String::from);
-        let (path, mode) = (entry.path.display().to_string(), format!("{:03o}", entry.mode));
+        let path = entry.path.display().to_string();
+        let mode = format!("{:03o}", entry.mode);
         files.push(ProjectFile { path, bytes, mode, link, tool });
         Ok(())
     })?;
@@ -245,7 +246,8 @@ async fn push(mut request: Request) -> Answer {
         Problem::field("/pieces", format!("this is not an archive of a project: {error}"))
     })?;
     if known.is_none() {
-        let (name, spec) = (project.clone(), Spec::Project(Box::default()));
+        let name = project.clone();
+        let spec = Spec::Project(Box::default());
         let put = Change::Put {
             name,
             spec,

@@ -45,7 +45,8 @@ async fn puts(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let stream_permit = reserve(&request)?;
     let origin = request.origin()?;
-    let (headers, address) = (request.headers.clone(), request.address);
+    let headers = request.headers.clone();
+    let address = request.address;
     let Some(body) = request.body.take() else { return Err(Problem::malformed("there is no body")) };
     let session = Session {
         ctx: request.ctx.clone(),
@@ -197,7 +198,8 @@ fn take_put(read: &mut BytesMut) -> Result<Option<FilePut>, Problem> {
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn fuzz_puts(data: &[u8]) {
     let take_all = |piece: usize| {
-        let (mut read, mut puts) = (BytesMut::new(), Vec::new());
+        let mut read = BytesMut::new();
+        let mut puts = Vec::new();
         for chunk in data.chunks(piece) {
             read.extend_from_slice(chunk);
             loop {

@@ -12,7 +12,8 @@ use rscaler_types::{Ec2Check, Ec2Checked, Ec2Finding, Subject};
 /// Asks the peers, and merges their findings.
 pub(crate) async fn on_each_peer(request: &Request, profile: &Name) -> Result<Ec2Check, Problem> {
     let needs = Needs::from([Capabilities::EC2.to_string()]);
-    let (mut able, mut absent) = (Vec::new(), Vec::new());
+    let mut able = Vec::new();
+    let mut absent = Vec::new();
     request.ctx.handle().read(|state| {
         for (id, peer) in state.peers() {
             match state.session(id).filter(|session| !session.draining) {
@@ -46,7 +47,8 @@ pub(crate) async fn on_each_peer(request: &Request, profile: &Name) -> Result<Ec
 /// The findings of all peers, each one once. Those that not all peers have begin with the names of the peers that do.
 fn merge(answers: Vec<(String, Ec2Checked)>) -> Vec<Ec2Finding> {
     let mut merged: Vec<(Ec2Finding, Vec<&str>)> = Vec::new();
-    let (mut answered, mut failed) = (Vec::new(), Vec::new());
+    let mut answered = Vec::new();
+    let mut failed = Vec::new();
     for (peer, answer) in &answers {
         let findings = match answer {
             Ok(findings) => findings,

@@ -91,7 +91,8 @@ async fn set_host_keys(mut request: Request) -> Answer {
 /// The type and the key, without the comment.
 fn public_key(text: &str) -> Option<String> {
     let mut words = text.split_whitespace();
-    let (kind, key) = (words.next()?, words.next()?);
+    let kind = words.next()?;
+    let key = words.next()?;
     let kind_fits = kind.starts_with("ssh-") || kind.starts_with("ecdsa-") || kind.starts_with("sk-");
     let key_fits = key.len() > 16 && key.bytes().all(|b| b.is_ascii_alphanumeric() || b"+/=".contains(&b));
     (kind_fits && key_fits).then(|| format!("{kind} {key}"))
@@ -161,8 +162,10 @@ pub(crate) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Optio
 /// while the node is down.
 fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) -> Option<Timestamp> {
     const LOOKED_AT_MAX: usize = 256;
-    let (place, counter) = (Arc::clone(node.as_arc()), Arc::clone(counter.as_arc()));
-    let (store, first) = (state.series(), Target { place, counter, text: Arc::default() });
+    let place = Arc::clone(node.as_arc());
+    let counter = Arc::clone(counter.as_arc());
+    let store = state.series();
+    let first = Target { place, counter, text: Arc::default() };
     let targets =
         store.targets_from(&first).take_while(|it| it.place == first.place && it.counter == first.counter);
     let up = |target: &Target| {
@@ -229,7 +232,8 @@ async fn search(request: Request) -> Answer {
     let mut from = after;
     loop {
         from = request.ctx.handle().read(|state| {
-            let (mut looked_at, mut last) = (0, None::<&(Name, Name)>);
+            let mut looked_at = 0;
+            let mut last = None::<&(Name, Name)>;
             let checks: Box<dyn Iterator<Item = _>> = if failing {
                 Box::new(state.troubled_checks_after(only.as_ref(), from.as_ref()))
             } else {

@@ -144,8 +144,8 @@ async fn check(mut request: Request) -> Answer {
         on_failure: OnFailure::Stop,
         with: Arguments::new(),
     }];
-    let (start, caller) =
-        (StartRun { scope: Scope { cluster: Some(cluster), node: None }, steps }, request.caller()?);
+    let start = StartRun { scope: Scope { cluster: Some(cluster), node: None }, steps };
+    let caller = request.caller()?;
     request.ctx.handle().read(|state| caller.may_start(state, &start))?;
     act::started(&request, &request.submit(0, Command::StartRun(start)).await?).await
 }

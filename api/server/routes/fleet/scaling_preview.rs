@@ -20,16 +20,21 @@ pub(super) async fn preview(mut request: Request) -> Answer {
         read(fields).map_err(|error| Problem::field(format!("/policy{}", error.pointer), error.detail))?;
     let policy: &ScalingPolicy =
         spec.get().ok_or_else(|| Problem::internal(&"a policy is of another kind"))?;
-    let (cluster, caller, handle) = (policy.cluster.clone(), request.caller()?, request.ctx.handle().clone());
+    let cluster = policy.cluster.clone();
+    let caller = request.caller()?;
+    let handle = request.ctx.handle().clone();
     handle.read(|state| {
         caller.need_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
         state.object(Kind::Cluster, &cluster).map(drop).ok_or_else(|| missing(Kind::Cluster, &cluster))
     })?;
-    let (turn, deadline) = (request.ctx.queries().acquire(&caller.actor).await?, Instant::now() + TIMEOUT);
+    let turn = request.ctx.queries().acquire(&caller.actor).await?;
+    let deadline = Instant::now() + TIMEOUT;
     let queriers = policy.expressions().map(|_| querier_for(&request, deadline));
     let (mut queriers, _cancel): (Vec<_>, Vec<_>) =
         queriers.collect::<Result<Vec<_>, _>>()?.into_iter().unzip();
-    let (reader, measured, now) = (handle.clone(), policy.clone(), request.ctx.now());
+    let reader = handle.clone();
+    let measured = policy.clone();
+    let now = request.ctx.now();
     let readings = blocking::spawn(move || {
         let _turn = turn;
         rscaler_querier::policy::read(&reader, &measured, now, || queriers.remove(0))

@@ -84,7 +84,8 @@ impl History {
         policy: &ScalingPolicy,
         from: Timestamp,
     ) -> Result<History, Problem> {
-        let (caller, cluster) = (request.caller()?, &policy.cluster);
+        let caller = request.caller()?;
+        let cluster = &policy.cluster;
         let decisions =
             state.scaling(cluster).into_iter().flat_map(|row| &row.decisions).filter(|one| !one.dry_run);
         let former =
@@ -213,10 +214,12 @@ impl Reader<'_> {
         aggregate: Aggregate,
     ) -> Result<Values, Problem> {
         let (querier, _cancel) = querier_for(self.request, self.deadline)?;
-        let (querier, text, turn) =
-            (querier.within(&history.policy.cluster), text.to_string(), Arc::clone(self.turn));
+        let querier = querier.within(&history.policy.cluster);
+        let text = text.to_string();
+        let turn = Arc::clone(self.turn);
         let step = history.rules[rule].interval.as_millis() as i64;
-        let (from, to) = (self.from + (-self.from).rem_euclid(step), self.to - 1);
+        let from = self.from + (-self.from).rem_euclid(step);
+        let to = self.to - 1;
         let answer = blocking::spawn(move || {
             let _turn = turn;
             rscaler_promql::Query::parse(&text)?.range(&querier, from.min(to), to, step, &querier.options())
@@ -320,7 +323,8 @@ fn simulate(name: Name, history: &History, to: Timestamp) -> Option<ScalingTest>
         }
         let readings = history.rules.iter().map(|track| track.at(at, history.raw_since)).collect();
         let past = Past { at: Timestamp(at), nodes: history.nodes_at(at), readings, due };
-        let (nodes, real_nodes) = (simulation.step(&past), past.nodes);
+        let nodes = simulation.step(&past);
+        let real_nodes = past.nodes;
         match sizes.last_mut().filter(|_| (at - first) % each != 0) {
             Some(size) => {
                 (size.nodes, size.real_nodes) = (size.nodes.max(nodes), size.real_nodes.max(real_nodes))

@@ -34,7 +34,8 @@ async fn change(mut request: Request) -> Answer {
     if new_password == password {
         return Err(Problem::field("/new_password", "this is the same as the present password"));
     }
-    let (ctx, caller) = (&request.ctx, request.caller()?);
+    let ctx = &request.ctx;
+    let caller = request.caller()?;
     // The password may have just been changed at another peer.
     ctx.handle().linearize().await?;
     let objects = ctx.handle().read(|state| {

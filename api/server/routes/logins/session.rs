@@ -112,7 +112,8 @@ async fn show(request: Request) -> Answer {
 
 fn described(ctx: &Context, caller: &Caller, cookie: Option<&str>) -> Answer {
     let Identity { actor, role, grants, expires } = login::identity(caller);
-    let (csrf, ticket) = (cookie.map(auth::csrf_token), cookie.and_then(|_| ticket(ctx, caller)));
+    let csrf = cookie.map(auth::csrf_token);
+    let ticket = cookie.and_then(|_| ticket(ctx, caller));
     let mut response =
         reply::ok(&Session { actor, role, grants, expires, peer: ctx.handle().local().0, csrf, ticket })?;
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
@@ -148,7 +149,8 @@ pub(crate) fn same_rights(state: &State, name: &Name) -> Option<Basis> {
     let object = state.object(Kind::Token, name)?;
     let Spec::Token(token) = &object.spec else { return None };
     let (labels, whose) = basis_labels(object, name, token);
-    let (actor, federated) = (caller::caller(state, name)?.actor, token.federated.clone());
+    let actor = caller::caller(state, name)?.actor;
+    let federated = token.federated.clone();
     Some(Basis { actor, federated, labels, description: format!("a session of {whose}") })
 }
 

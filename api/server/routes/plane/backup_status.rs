@@ -16,7 +16,8 @@ const ADD_PLAN: &str =
     "add a plan: `echo '{kind: backup-plan, name: daily, every: 1d}' | rscaler apply -f -`";
 
 pub(super) fn of(state: &State) -> BackupStatus {
-    let (last, now) = (state.last_backup(), state.clock().wall);
+    let last = state.last_backup();
+    let now = state.clock().wall;
     let mut status = BackupStatus::default();
     status.last = last.map(Into::into);
     status.paused = state.is_plane_paused();
@@ -40,7 +41,8 @@ pub(super) fn of(state: &State) -> BackupStatus {
 }
 
 fn of_plan(state: &State, name: &Name, plan: &BackupPlan) -> (BackupPlanState, Option<Finding>) {
-    let (progress, now) = (state.backup_progress(name), state.clock().wall);
+    let progress = state.backup_progress(name);
+    let now = state.clock().wall;
     let due = match &progress.last {
         Some(last) => Calendar::new(&plan.times).ok().and_then(|calendar| calendar.after(last.at).next()),
         None => state.object(rscaler_model::Kind::BackupPlan, name).map(|object| object.meta.updated),

@@ -196,7 +196,8 @@ async fn list(request: Request) -> Answer {
         (!only_audit || event.link.is_some()) && filter.passes(state, event)
     })
     .await?;
-    let (mut items, mut bytes) = (Vec::new(), 0);
+    let mut items = Vec::new();
+    let mut bytes = 0;
     for event in &found {
         if items.len() == limit || bytes > PAGE_BYTES_MAX {
             break;
@@ -215,7 +216,8 @@ async fn export(request: Request) -> Answer {
     let after = query.value::<u64>("after")?.unwrap_or(0);
     let filter = Filter::read(&mut query, request.ctx.now().0)?;
     query.finish()?;
-    let (stream_permit, handle) = (reserve(&request)?, request.ctx.handle().clone());
+    let stream_permit = reserve(&request)?;
+    let handle = request.ctx.handle().clone();
     let last = handle.read(|state| state.last_link().number);
     if after > last {
         return Err(Problem::conflict(format!(

@@ -144,7 +144,8 @@ async fn follow(request: Request) -> Answer {
     let cursor = last.unwrap_or_else(|| ring.newest());
     let stream_permit = reserve(&request)?;
     let newest = ring.subscribe();
-    let (ctx, caller) = (request.ctx.clone(), request.caller()?.clone());
+    let ctx = request.ctx.clone();
+    let caller = request.caller()?.clone();
     let watcher = Watcher { ctx, caller, ring, newest, wanted, output_of, cursor, sent: 0, greeted: false };
     let events = stream::unfold(watcher, |mut watcher| async move {
         let bytes = watcher.next().await?;

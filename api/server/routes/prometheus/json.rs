@@ -129,7 +129,8 @@ fn time(ms: i64, out: &mut String) {
     if ms < 0 {
         out.push('-');
     }
-    let (seconds, rest) = (ms.unsigned_abs() / 1000, ms.unsigned_abs() % 1000);
+    let seconds = ms.unsigned_abs() / 1000;
+    let rest = ms.unsigned_abs() % 1000;
     *out += itoa::Buffer::new().format(seconds);
     if rest > 0 {
         let _ = write!(out, ".{rest:03}");

@@ -88,7 +88,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         }),
     ];
     let both = |(path, summary, parameters, handler): (&str, &str, Parameters<'_>, Handler)| {
-        let (path, access) = (format!("/prometheus/api/v1/{path}"), Access::VIEWER.somewhere());
+        let path = format!("/prometheus/api/v1/{path}");
+        let access = Access::VIEWER.somewhere();
         let post = Endpoint::post(&path, access, summary, handler).describe(
             "Like GET, but the parameters may be in the body, as `application/x-www-form-urlencoded`.",
         );
@@ -113,7 +114,8 @@ async fn instant(mut request: Request) -> Answer {
 async fn range(mut request: Request) -> Answer {
     let form = Form::of(&mut request).await?;
     let needed = |key, value: Option<i64>| value.ok_or_else(|| form::invalid(key, "it is needed"));
-    let (start, end) = (needed("start", form.time("start")?)?, needed("end", form.time("end")?)?);
+    let start = needed("start", form.time("start")?)?;
+    let end = needed("end", form.time("end")?)?;
     let step = needed("step", form.duration("step")?)?;
     if end < start {
         return Err(form::invalid("end", "the end must not be before the start"));
@@ -132,7 +134,8 @@ async fn evaluate(
     + Send
     + 'static,
 ) -> Answer {
-    let (lookback_ms, limit) = (form.duration("lookback_delta")?, form.limit()?);
+    let lookback_ms = form.duration("lookback_delta")?;
+    let limit = form.limit()?;
     with_querier(request, form, move |querier, form| {
         let query = Query::parse(form.text("query").unwrap_or_default()).map_err(problem)?;
         let mut options = querier.options();
@@ -180,7 +183,8 @@ async fn label_texts(mut request: Request, label: Option<String>) -> Answer {
 
 async fn metadata(mut request: Request) -> Answer {
     let form = Form::of(&mut request).await?;
-    let (handle, caller) = (request.ctx.handle().clone(), request.caller()?.clone());
+    let handle = request.ctx.handle().clone();
+    let caller = request.caller()?.clone();
     let sees_all = caller.has(VIEW);
     with_querier(&request, form, move |querier, form| {
         let mut names = BTreeSet::new();
@@ -209,10 +213,8 @@ async fn metadata(mut request: Request) -> Answer {
         let mut found = BTreeMap::<&str, Vec<_>>::new();
         for it in all.iter().filter(|it| asked.is_none_or(|asked| asked == it.metric) && is_seen(&it.metric))
         {
-            let (described, known) = (
-                json!({"type": it.kind, "help": it.help, "unit": it.unit}),
-                found.entry(&it.metric).or_default(),
-            );
+            let described = json!({"type": it.kind, "help": it.help, "unit": it.unit});
+            let known = found.entry(&it.metric).or_default();
             if !known.contains(&described) {
                 known.push(described);
             }
@@ -269,7 +271,8 @@ async fn with_querier(
 
 /// The series that the caller may see.
 pub(crate) fn querier_for(request: &Request, deadline: Instant) -> Result<(Querier, CancelOnDrop), Problem> {
-    let (caller, cancel) = (request.caller()?.clone(), CancelOnDrop(Arc::default()));
+    let caller = request.caller()?.clone();
+    let cancel = CancelOnDrop(Arc::default());
     let sees_all = caller.has(VIEW);
     let querier =
         Querier::new(request.ctx.handle().clone(), deadline, Arc::clone(&cancel.0), move |state, owner| {

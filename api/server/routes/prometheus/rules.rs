@@ -37,7 +37,8 @@ pub(super) async fn rules(mut request: Request) -> Answer {
     let is_asked = |key, name: &str| form.all(key).next().is_none() || form.all(key).any(|it| it == name);
     let selectors: Result<Vec<_>, _> = form.all("match[]").map(rscaler_promql::parse_selector).collect();
     let selectors = selectors.map_err(|error| form::invalid("match[]", error.to_string()))?;
-    let (caller, handle) = (request.caller()?, request.ctx.handle());
+    let caller = request.caller()?;
+    let handle = request.ctx.handle();
     let objects: Vec<_> = handle.read(|state| {
         let all = kinds
             .iter()

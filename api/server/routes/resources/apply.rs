@@ -234,14 +234,16 @@ fn refuse_outdated(request: &Request, plan: &Plan) -> Result<(), Problem> {
     let mut said = Vec::new();
     let mut errors = Vec::new();
     for (position, read_at) in &plan.outdated {
-        let (changed, (before, after)) = (&preview.changed[*position], &preview.objects[*position]);
+        let changed = &preview.changed[*position];
+        let (before, after) = &preview.objects[*position];
         if changed.effect != Effect::Updated {
             continue;
         }
         let Changed { kind, name, .. } = changed;
         said.push(format!("{kind} `{name}` was changed after version {read_at}, which the document carries"));
         for difference in difference(name, before.as_ref(), after.as_ref())? {
-            let (now, wanted) = (brief(difference.before.as_ref()), brief(difference.after.as_ref()));
+            let now = brief(difference.before.as_ref());
+            let wanted = brief(difference.after.as_ref());
             let detail = format!("{now} now, {wanted} in the document");
             errors.push(FieldError::new(format!("/{position}{}", difference.pointer), detail));
         }

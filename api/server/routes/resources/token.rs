@@ -29,7 +29,8 @@ pub(super) fn prepare(
     let expires = token.expires.map(|expiry| match expiry {
         Expiry::At(time) => time.0,
         Expiry::After(span) => {
-            let (end, stored) = (begin + span.0, present.and_then(|(token, _)| token.expires));
+            let end = begin + span.0;
+            let stored = present.and_then(|(token, _)| token.expires);
             stored.filter(|stored| stored.0.abs_diff(end.0) <= CREATION_MS_MAX).unwrap_or(end)
         }
     });

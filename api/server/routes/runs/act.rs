@@ -234,7 +234,8 @@ async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Ta
         }
     };
     let steps = vec![StartStep { what, target, on_failure: OnFailure::Stop, with }];
-    let (start, caller) = (StartRun { scope, steps }, request.caller()?);
+    let start = StartRun { scope, steps };
+    let caller = request.caller()?;
     request.ctx.handle().read(|state| caller.may_start(state, &start))?;
     let reply = request.submit(0, Command::StartRun(start)).await?;
     started(request, &reply).await

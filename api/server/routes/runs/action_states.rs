@@ -30,7 +30,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 }
 
 async fn list(request: Request) -> Answer {
-    let (query, caller, handle) = (request.query()?, request.caller()?, request.ctx.handle());
+    let query = request.query()?;
+    let caller = request.caller()?;
+    let handle = request.ctx.handle();
     let mut tallies: BTreeMap<Name, Tally> = handle.read(|state| {
         state.objects_of(Kind::Action).map(|(name, _)| (name.clone(), Tally::default())).collect()
     });

@@ -12,7 +12,8 @@ pub(crate) fn prepare(
     parameters: &[Parameter],
     given: Arguments,
 ) -> Result<rscaler_model::Arguments, Problem> {
-    let (mut prepared, mut errors) = (rscaler_model::Arguments::new(), Vec::new());
+    let mut prepared = rscaler_model::Arguments::new();
+    let mut errors = Vec::new();
     for (name, argument) in given {
         let named: Vec<&Parameter> = parameters.iter().filter(|parameter| parameter.name == name).collect();
         let checked = match &argument {

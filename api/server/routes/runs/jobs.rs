@@ -143,7 +143,8 @@ async fn list(request: Request) -> Answer {
 fn planned_step(preview: StepPreview) -> PlannedStep {
     /// The most hosts that a plan names for a step.
     const NODES_SHOWN_MAX: usize = 1000;
-    let (step, problem) = (preview.step, preview.nodes.clone().err());
+    let step = preview.step;
+    let problem = preview.nodes.clone().err();
     let nodes = preview.nodes.unwrap_or_default();
     PlannedStep {
         summary: preview.action.summary(),

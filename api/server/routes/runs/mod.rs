@@ -382,7 +382,8 @@ struct FoundTask {
 
 impl FoundTask {
     fn new(state: &State, task: &Arc<rscaler_model::Task>) -> FoundTask {
-        let (run, action) = (state.run(task.run).cloned(), state.action_of(task.id));
+        let run = state.run(task.run).cloned();
+        let action = state.action_of(task.id);
         FoundTask { task: Arc::clone(task), run, action, why_queued: state.why_queued(task.id) }
     }
 

@@ -232,12 +232,14 @@ async fn of_scaling(request: Request) -> Answer {
 }
 
 async fn of_node(request: Request) -> Answer {
-    let (node, counter) = (request.name(0, Kind::Node)?, request.name(1, Kind::Counter)?);
+    let node = request.name(0, Kind::Node)?;
+    let counter = request.name(1, Kind::Counter)?;
     samples(&request, &counter, None, |state, _| namesakes(&request, state, &node)).await
 }
 
 async fn of_jvm(request: Request) -> Answer {
-    let (node, jvm) = (request.name(0, Kind::Node)?, request.name(1, "jvm")?);
+    let node = request.name(0, Kind::Node)?;
+    let jvm = request.name(1, "jvm")?;
     let counter = request.name(2, Kind::Counter)?;
     samples(&request, &counter, Some(jvm.to_string()), |state, _| namesakes(&request, state, &node)).await
 }

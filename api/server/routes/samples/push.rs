@@ -206,7 +206,8 @@ struct Places<'s, 'a> {
 
 impl<'s, 'a> Places<'s, 'a> {
     fn judge(&mut self, sample: &'a PushedSample<'_>) -> Result<(), Refused> {
-        let (counter, owner @ (kind, name)) = (&*sample.counter, sample.owner());
+        let counter = &*sample.counter;
+        let owner @ (kind, name) = sample.owner();
         let definition = self.counter(counter)?;
         if sample.node.is_empty() == sample.cluster.is_none() {
             return Err(("node", "name either a `node` or a `cluster`".to_string()));

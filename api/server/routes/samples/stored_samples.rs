@@ -72,7 +72,8 @@ async fn former_nodes(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
     let After(name, number) = cursor(&mut query)?.unwrap_or_else(|| After(Name::first(), 0));
-    let (cluster, node) = (query.value::<Name>("cluster")?, query.value::<Name>("node")?);
+    let cluster = query.value::<Name>("cluster")?;
+    let node = query.value::<Name>("node")?;
     query.finish()?;
     let caller = request.caller()?;
     let items: Vec<FormerNode> = request.ctx.handle().read(|state| {
@@ -115,7 +116,8 @@ async fn delete(request: Request) -> Answer {
     }
     let caller = request.caller()?;
     let (places, first_new) = request.referred(|state| places(state, caller, &asked)).await?;
-    let (mut series, mut deleted) = (Vec::new(), SamplesDeleted::default());
+    let mut series = Vec::new();
+    let mut deleted = SamplesDeleted::default();
     for some in places.chunks(NODES_AT_ONCE) {
         request.ctx.handle().read(|state| {
             for place in some {

@@ -60,7 +60,8 @@ pub(super) async fn write(
     mut rows: Vec<Row>,
     sender: Sender,
 ) -> Result<Written, Problem> {
-    let (now, latest) = (request.ctx.now_exactly().0, request.ctx.now_at_latest().0);
+    let now = request.ctx.now_exactly().0;
+    let latest = request.ctx.now_at_latest().0;
     let handle = request.ctx.handle();
     let is_backlog = sender == Sender::Agent
         && rows.iter().any(|row| row.at < now - BACKLOG_MS)
@@ -74,7 +75,8 @@ pub(super) async fn write(
         // Otherwise a later command, or a later sample of a series, could come too late.
         rows.sort_by_key(|row| row.at);
     }
-    let (mut rows, writer) = (rows.as_slice(), Writer { keys, sender, is_backlog, now, latest });
+    let mut rows = rows.as_slice();
+    let writer = Writer { keys, sender, is_backlog, now, latest };
     let mut written = Written { total: NOTHING, repeated: 0, commands: 0 };
     while !rows.is_empty() {
         let Prepared { batch, sent, ends, left_out, late } =
@@ -99,7 +101,8 @@ pub(super) async fn write(
             let usual = if sender == Sender::Json { NOT_KEPT } else { "samples were stored before" };
             not_kept = Some(lost.or(late).unwrap_or_else(|| usual.to_string()));
         }
-        let (accepted, no_new_series) = (accepted.saturating_sub(ends), full.map(|full| full.to_string()));
+        let accepted = accepted.saturating_sub(ends);
+        let no_new_series = full.map(|full| full.to_string());
         add(&mut written.total, SamplesPushed { accepted, dropped, not_kept, no_new_series, ..NOTHING });
     }
     Ok(written)
@@ -139,19 +142,24 @@ struct Prepared {
 impl Writer<'_> {
     /// Takes as many rows as fit into one command.
     fn prepare(&self, state: &State, rows: &mut &[Row]) -> Prepared {
-        let (store, capacity) = (state.series(), rows.len().min(SampleBatch::ROWS_MAX));
+        let store = state.series();
+        let capacity = rows.len().min(SampleBatch::ROWS_MAX);
         let source = if self.is_backlog { SampleSource::Backlog } else { SampleSource::Push };
         let keep_ms = i64::try_from(state.settings().keep_raw.as_millis()).unwrap_or(i64::MAX);
-        let (oldest, kept_since) = (self.now.saturating_sub(keep_ms), store.kept_since());
+        let oldest = self.now.saturating_sub(keep_ms);
+        let kept_since = store.kept_since();
         let batch = SampleBatch { source, keys: Vec::new(), rows: Vec::with_capacity(capacity) };
         let mut out =
             Prepared { batch, sent: Vec::with_capacity(capacity), ends: 0, left_out: NOTHING, late: None };
-        let (mut finder, mut looked_up) = (Finder { store, target: None }, 0);
-        let (mut new, mut key_bytes) = (HashMap::<KeyRef<'_>, u32, RandomState>::default(), 0);
+        let mut finder = Finder { store, target: None };
+        let mut looked_up = 0;
+        let mut new = HashMap::<KeyRef<'_>, u32, RandomState>::default();
+        let mut key_bytes = 0;
         for _ in 0..capacity {
             let Some(row) = rows.split_off_first() else { break };
             let key = self.keys[row.series];
-            let (id, is_end) = (finder.id(key), row.value.is_nan() && key.target().is_none());
+            let id = finder.id(key);
+            let is_end = row.value.is_nan() && key.target().is_none();
             if is_end
                 && (id.is_none()
                     || !store.marks_ends()
@@ -188,8 +196,9 @@ impl Writer<'_> {
         let hint = |hint| if self.sender == Sender::Json { hint } else { "" };
         if row.at > self.latest.saturating_add(ahead_max) {
             left_out.too_far_ahead.get_or_insert_with(|| {
-                let (name, seconds, most) =
-                    (self.name(row), row.at.saturating_sub(self.latest) / 1000, ahead_max / 1000);
+                let name = self.name(row);
+                let seconds = row.at.saturating_sub(self.latest) / 1000;
+                let most = ahead_max / 1000;
                 let remedy =
                     format!("set the clock of the machine that measures{}", hint(", or leave `t` out"));
                 format!(

@@ -79,7 +79,8 @@ impl ComputedPast {
             if self.query.scope == QueryScope::Cluster { querier.within(&self.cluster) } else { querier };
         let Evaluated { step_ms: step, series: found, .. } =
             evaluate_past(&querier, &self.query.query, self.counter.interval, self.begin, self.to)?;
-        let (mut all, mut count) = (Vec::new(), 0);
+        let mut all = Vec::new();
+        let mut count = 0;
         for (labels, samples) in found {
             let points = points(&samples, step, self.to.0, self.query.default);
             count += points.len();

@@ -38,7 +38,8 @@ pub(super) async fn test(
     let (querier, _cancel) = prometheus::querier_for(request, Instant::now() + prometheus::TIMEOUT_MAX)?;
     let handle = request.ctx.handle().clone();
     let tested = blocking::spawn(move || {
-        let (querier, _turn) = (querier.within_any(&expression.clusters), turn);
+        let querier = querier.within_any(&expression.clusters);
+        let _turn = turn;
         let past = evaluate_past(&querier, &expression.rule.expr, expression.interval, from - hold, to)?;
         let mut all = Vec::new();
         for (position, (_, samples)) in past.series.iter().enumerate() {
@@ -71,7 +72,8 @@ pub(super) async fn test(
             }
         };
         let firings = all.into_iter().map(show).collect();
-        let (from, to) = (from.into(), to.into());
+        let from = from.into();
+        let to = to.into();
         Ok::<_, Problem>(TriggerTest {
             trigger: name,
             from,
@@ -93,7 +95,8 @@ fn firings(
     step_ms: i64,
     to_ms: i64,
 ) -> Vec<Firing> {
-    let (mut all, mut phase) = (Vec::<Firing>::new(), Phase::Ok);
+    let mut all = Vec::<Firing>::new();
+    let mut phase = Phase::Ok;
     let mut results = samples.times.iter().zip(&samples.values).peekable();
     let mut next = results.peek().map(|(at, _)| **at);
     while let Some(at) = next.filter(|at| *at <= to_ms) {

@@ -117,7 +117,9 @@ async fn states(request: Request) -> Answer {
         Some((name, found))
     });
     let found = found.filter(|(_, found)| wanted.is_none_or(|wanted| found.report.standing() == wanted));
-    let (mut items, mut limit, mut nodes) = (Vec::new(), limit, 0);
+    let mut items = Vec::new();
+    let mut limit = limit;
+    let mut nodes = 0;
     for (name, found) in found {
         nodes += found.report.more_nodes.len();
         items.push(show(name, found));

@@ -46,8 +46,8 @@ pub(crate) async fn test(mut request: Request) -> Answer {
             return expression_past::test(&request, name, trigger.hold, expression.clone(), since).await;
         }
     };
-    let (caller, cluster) =
-        (request.caller()?, ResourceRef::Object(Kind::Cluster, conditions.cluster.clone()));
+    let caller = request.caller()?;
+    let cluster = ResourceRef::Object(Kind::Cluster, conditions.cluster.clone());
     request.ctx.handle().read(|state| caller.need_for(state, VIEW, &cluster))?;
     let to = request.ctx.now();
     let from = to - since;
@@ -184,7 +184,8 @@ impl Past {
             };
             let room = SAMPLES_MAX.saturating_sub(all.iter().map(|(.., kept)| kept.len()).sum());
             let (querier, _cancel) = prometheus::querier_for(request, deadline)?;
-            let (handle, place) = (request.ctx.handle().clone(), Arc::clone(place));
+            let handle = request.ctx.handle().clone();
+            let place = Arc::clone(place);
             let series = blocking::spawn(move || (past.series(&handle, querier, room), place).0);
             all.extend(series.await.map_err(|error| Problem::internal(&error))??);
         }

@@ -43,7 +43,8 @@ impl Tested {
         if body.counters.len() > COUNTERS_MAX {
             return Err(Problem::field("/counters", "at most 16"));
         }
-        let (mut computed, mut changes) = (BTreeMap::new(), Vec::new());
+        let mut computed = BTreeMap::new();
+        let mut changes = Vec::new();
         for (position, document) in body.counters.iter().enumerate() {
             let at = format!("/counters/{position}");
             let Draft { name, labels, description, spec } = draft::<rscaler_types::Counter>(document, &at)?;

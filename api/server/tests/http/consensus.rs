@@ -65,7 +65,9 @@ impl Engine for Follower {
                 *next
             };
             outcome = Ok(self.leader.apply(&[(index, proposal.clone())]).remove(0));
-            let (local, lag, proposal) = (Arc::clone(&self.local), self.lag, proposal.clone());
+            let local = Arc::clone(&self.local);
+            let lag = self.lag;
+            let proposal = proposal.clone();
             tokio::spawn(async move {
                 tokio::time::sleep(lag).await;
                 local.apply(&[(index, proposal)]);
@@ -108,7 +110,8 @@ async fn follower_that_tries(tries: u32, lag: Duration) -> (Fixture, Arc<Mutex<O
 }
 
 fn leader_and_follower(tries: u32, lag: Duration) -> (Handle, Handle, Arc<Mutex<Option<EngineError>>>) {
-    let (leader, local) = (SharedState::new(State::new(), 0), SharedState::new(State::new(), 0));
+    let leader = SharedState::new(State::new(), 0);
+    let local = SharedState::new(State::new(), 0);
     let trouble = Arc::new(Mutex::new(None));
     let engine = Follower {
         leader: Arc::clone(&leader),

@@ -15,7 +15,8 @@ async fn each_route_stores_the_clean_twin() {
     let clean = r#"{kind: action, name: a, type: command, script: "echo 🚀", sudo: true, args: ["1.10"], timeout: 90s}"#;
     let typed = r#"{"kind": "action", "name": "a", "type": "command", "script": "echo \ud83d\ude80", "sudo": "yes",
         "args": 1.10, "timeout": "1m 30s", "description": null}"#;
-    let (json, yaml) = ("application/json", "application/yaml");
+    let json = "application/json";
+    let yaml = "application/yaml";
     for (method, path, media, body) in [
         (Method::POST, "actions", json, typed.to_string()),
         (Method::PUT, "actions/a", json, format!("\u{feff}{typed}")),

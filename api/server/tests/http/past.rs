@@ -74,7 +74,8 @@ async fn samples_are_read_with_the_rights_for_the_cluster_in_which_they_were_mea
     let of_a = viewer("of-a", json!({"clusters": ["a"]})).await;
     let of_b = viewer("of-b", json!({"clusters": ["b"]})).await;
     let of_zone = viewer("of-zone", json!({"labels": "zone=x"})).await;
-    let (later, rates) = (format!("from={}", begin + 15_000), format!("step=10s&agg=rate&from={begin}"));
+    let later = format!("from={}", begin + 15_000);
+    let rates = format!("step=10s&agg=rate&from={begin}");
     for (token, of, query, expected) in [
         (VIEWER, "clusters/a", "", "one@a 10 20; two@a 1 2"),
         (VIEWER, "clusters/a", "step=10s&across=sum", "all 11 22"),

@@ -32,7 +32,8 @@ async fn a_join_token_is_one_of_this_control_plane() {
             fixture.request(Method::POST, "/api/v1/peers/join-tokens", ADMIN).header("idempotency-key", "j");
         Answer::read(request.json(&json!({"role": "learner", "ttl": "5m"})).send().await.unwrap()).await
     };
-    let (first, second) = (ask().await, ask().await);
+    let first = ask().await;
+    let second = ask().await;
     assert_eq!((first.status, &first.json()["token"]), (201, &second.json()["token"]));
     assert_ne!(first.json()["token"], json!(issued.token));
 }

@@ -62,8 +62,10 @@ async fn ask(fixture: &Fixture, token: &str, path: &str, form: &[(&str, &str)]) 
     let post = fixture
         .request(Method::POST, &path, token)
         .header("content-type", "application/x-www-form-urlencoded");
-    let (got, posted) = (get.send().await.unwrap(), post.body(body).send().await.unwrap());
-    let (got, posted) = (Answer::read(got).await, Answer::read(posted).await);
+    let got = get.send().await.unwrap();
+    let posted = post.body(body).send().await.unwrap();
+    let got = Answer::read(got).await;
+    let posted = Answer::read(posted).await;
     assert_eq!((got.status, got.text()), (posted.status, posted.text()));
     got
 }

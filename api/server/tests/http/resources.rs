@@ -269,7 +269,8 @@ async fn the_same_request_under_one_key_is_done_once() {
             Answer::read(request.json(&json!({"name": name, "role": "viewer"})).send().await.unwrap()).await
         }
     };
-    let (first, second) = (create("k1", "ci").await, create("k1", "ci").await);
+    let first = create("k1", "ci").await;
+    let second = create("k1", "ci").await;
     assert_eq!((first.status, second.status), (201, 201), "{}", second.text());
     assert_eq!(first.json(), second.json());
     // Another request with the same key is not a repetition: it is refused instead of answered with the first result.
@@ -289,7 +290,8 @@ async fn the_same_request_under_one_key_is_done_once() {
             let request = fixture.request(method.clone(), path, ADMIN).header("idempotency-key", "k3");
             Answer::read(request.json(&body).send().await.unwrap()).await
         };
-        let (first, second) = (send().await, send().await);
+        let first = send().await;
+        let second = send().await;
         assert!(first.text().contains("rsc_"), "{}", first.text());
         assert_eq!((first.status, first.json()), (second.status, second.json()));
     }

@@ -59,7 +59,8 @@ async fn a_command_runs_on_every_node_of_a_cluster() {
     let run = client.run(started.run).await.unwrap();
     assert_eq!((run.state, run.cause.actor.as_deref()), (RunState::Running, Some("token/operator")));
     assert_eq!(run.cause.address.as_deref(), Some("127.0.0.1"));
-    let (step, details) = (&run.steps[0], run.steps[0].details.as_ref().unwrap());
+    let step = &run.steps[0];
+    let details = run.steps[0].details.as_ref().unwrap();
     let ActionKind::Command(command) = &details.of else { panic!("{details:?}") };
     assert_eq!((step.summary.as_str(), Some(&command.script)), ("sudo uptime …", request.command.as_ref()));
     assert_eq!((&command.stdin, step.stdin_bytes, details.rest.parallelism), (&None, Some(4), 1));
@@ -359,7 +360,8 @@ async fn a_watcher_of_one_task_is_not_told_of_the_output_of_others() {
     let fixture = start().await;
     fixture.seed().await;
     let client = fixture.client(OPERATOR);
-    let (watched, other) = (started(&fixture, &client).await, started(&fixture, &client).await);
+    let watched = started(&fixture, &client).await;
+    let other = started(&fixture, &client).await;
     let change = |task: u64| format!(r#"{{"kind":"output","id":{task}}}"#);
     for (query, has_other) in [
         (format!("output_of={watched}"), false),

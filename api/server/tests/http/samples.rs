@@ -294,7 +294,8 @@ async fn remote_write_of(
 async fn remote_write_reaches_only_the_nodes_of_the_caller() {
     let fixture = start().await;
     fixture.seed().await;
-    let (hosts, times) = (["web01", "10.0.0.11:9100", "10.0.0.12:9100"], [now(&fixture)]);
+    let hosts = ["web01", "10.0.0.11:9100", "10.0.0.12:9100"];
+    let times = [now(&fixture)];
     let token = fixture
         .token("agent", serde_json::json!({"grants": [{"role": "operator", "labels": "old=yes"}]}))
         .await;

@@ -39,7 +39,8 @@ async fn with_endless_backup() -> Fixture {
 
 /// The rest of a response, and whether the transfer was aborted.
 async fn rest(response: Response) -> (String, bool) {
-    let (mut text, mut body) = (Vec::new(), response.bytes_stream());
+    let mut text = Vec::new();
+    let mut body = response.bytes_stream();
     let read = async {
         loop {
             match body.next().await {

@@ -157,7 +157,8 @@ pub(crate) struct Answer {
 
 impl Answer {
     pub(crate) async fn read(response: Response) -> Answer {
-        let (status, headers) = (response.status().as_u16(), response.headers().clone());
+        let status = response.status().as_u16();
+        let headers = response.headers().clone();
         Answer { status, headers, body: response.bytes().await.unwrap().to_vec() }
     }
 

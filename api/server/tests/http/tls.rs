@@ -15,7 +15,8 @@ async fn secure(fixture: &Fixture, certificate: &Certificate) -> (std::net::Sock
     let context = Context::new(fixture.handle.clone(), hooks(), Limits::default());
     let tls = server_config(certificate).unwrap();
     let server = Server::bind("127.0.0.1:0".parse().unwrap(), Some(tls), context).await.unwrap();
-    let (address, shutdown) = (server.address().unwrap(), CancellationToken::new());
+    let address = server.address().unwrap();
+    let shutdown = CancellationToken::new();
     tokio::spawn(server.run(shutdown.clone()));
     (address, shutdown)
 }

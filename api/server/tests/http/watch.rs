@@ -81,7 +81,8 @@ async fn what_changes_at_once_is_told_in_pieces() {
         .unwrap();
     assert_eq!(applied.status(), 200);
     let mut stream = fixture.client(VIEWER).watch(&["cluster"], Some(seen));
-    let (mut names, mut last) = (BTreeSet::new(), seen);
+    let mut names = BTreeSet::new();
+    let mut last = seen;
     while last < fixture.handle.applied() {
         let WatchEvent::Changes(changes) = next(&mut stream).await else { panic!("no reset") };
         assert!(changes.changes.len() <= 1024, "{} in one event", changes.changes.len());

@@ -75,7 +75,8 @@ pub(super) fn check(action: &ActionKind) -> Result<(), FieldError> {
 
 impl From<&ProjectAction> for ActionKind {
     fn from(action: &ProjectAction) -> Self {
-        let (project, path) = (Some(action.project.clone()), Some(action.path.clone()));
+        let project = Some(action.project.clone());
+        let path = Some(action.path.clone());
         let directory = Some(action.directory.clone()).filter(|directory| !directory.is_empty());
         let requirements = action
             .requirements

@@ -33,8 +33,8 @@ fn an_action_reads_back_as_it_was() {
 
 #[test]
 fn a_field_that_would_not_hold_is_refused_with_what_would() {
-    let (playbook, one_fab) =
-        ("type: ansible, playbook: x", "type: fabric, fabfile: x, tasks: [a], fab: one");
+    let playbook = "type: ansible, playbook: x";
+    let one_fab = "type: fabric, fabfile: x, tasks: [a], fab: one";
     for (action, more, pointer, advice) in [
         (playbook, "batch: 1", "/batch", "`serial`"),
         (playbook, "canary: 1", "/canary", "`serial`"),

@@ -173,7 +173,8 @@ impl From<LinuxCounter> for rscaler_model::LinuxCounter {
 
 impl From<&rscaler_model::LinuxCounter> for LinuxCounter {
     fn from(counter: &rscaler_model::LinuxCounter) -> Self {
-        let (collect, (keep, drop)) = (counter.collect.clone(), patterns(&counter.filter));
+        let collect = counter.collect.clone();
+        let (keep, drop) = patterns(&counter.filter);
         let LinuxOptions {
             units,
             processes,
@@ -237,8 +238,11 @@ impl From<ScrapeCounter> for rscaler_model::ScrapeCounter {
         let filter = MetricFilter::new(counter.keep, counter.drop).with_relabelling(relabelling);
         let [password, token, ca] =
             [counter.password, counter.token, counter.ca].map(|text| text.map(Into::into));
-        let (url, via, probe) = (counter.url, counter.via.into(), counter.probe);
-        let (username, insecure) = (counter.username, counter.insecure);
+        let url = counter.url;
+        let via = counter.via.into();
+        let probe = counter.probe;
+        let username = counter.username;
+        let insecure = counter.insecure;
         rscaler_model::ScrapeCounter { url, via, probe, filter, username, password, token, ca, insecure }
             .with_options(options)
     }
@@ -246,7 +250,8 @@ impl From<ScrapeCounter> for rscaler_model::ScrapeCounter {
 
 impl From<&rscaler_model::ScrapeCounter> for ScrapeCounter {
     fn from(counter: &rscaler_model::ScrapeCounter) -> Self {
-        let (options, (keep, drop)) = (counter.options(), patterns(&counter.filter));
+        let options = counter.options();
+        let (keep, drop) = patterns(&counter.filter);
         ScrapeCounter {
             url: counter.url.clone(),
             via: counter.via.into(),

@@ -364,7 +364,8 @@ impl TryFrom<Counter> for rscaler_model::Counter {
 /// The regular expressions that can't be compiled.
 fn wrong_patterns(counter: &rscaler_model::Counter) -> Vec<FieldError> {
     let Some(filter) = counter.filter() else { return Vec::new() };
-    let (mut of_lists, mut of_rules) = (filter.mistakes(), filter.relabelling().mistakes());
+    let mut of_lists = filter.mistakes();
+    let mut of_rules = filter.relabelling().mistakes();
     match &counter.source {
         rscaler_model::CounterSource::Linux(linux) => of_lists.append(&mut linux.options().mistakes()),
         rscaler_model::CounterSource::Jvm(jvm) if jvm.is_within_limits() => {

@@ -114,7 +114,8 @@ impl Document for ScalingPolicy {
 
 impl ScalingPolicy {
     fn checked(self) -> Result<rscaler_model::ScalingPolicy, Vec<FieldError>> {
-        let (mut rules, mut errors) = (Vec::new(), Vec::new());
+        let mut rules = Vec::new();
+        let mut errors = Vec::new();
         for (position, rule) in self.rules.into_iter().enumerate() {
             match rule.convert() {
                 Ok(rule) => rules.push(rule),

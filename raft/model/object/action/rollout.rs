@@ -25,7 +25,8 @@ impl Action {
     /// The spread with which a `fab` for each node is as careful as one for all: the nodes take turns, and the first failure
     /// ends the step, unless the action says otherwise. `None` if its own will do.
     pub fn careful_spread(&self) -> Option<Spread> {
-        let (fab, mut spread) = (self.kind.fab(), self.spread.clone());
+        let fab = self.kind.fab();
+        let mut spread = self.spread.clone();
         if !self.kind.is_fabric() || fab == Some(Fab::One) {
             return None;
         }
@@ -109,7 +110,8 @@ mod tests {
         let kinds = action_kinds();
         let script =
             kinds.iter().find_map(|it| if let ActionKind::Fabric(it) = it { Some(it.clone()) } else { None });
-        let (script, project) = (script.expect("an example"), kinds.iter().find_map(ActionKind::in_project));
+        let script = script.expect("an example");
+        let project = kinds.iter().find_map(ActionKind::in_project);
         let script = crate::FabricAction { fab, ..script };
         let kind = match project.filter(|_| is_project) {
             Some(it) => {

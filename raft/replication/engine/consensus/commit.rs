@@ -106,7 +106,8 @@ async fn write(
         raft.client_write_many(taken, WriteOption::default()).await
     };
     let mut written = written.unwrap_or_else(|error| stream::once(async { Err(error) }).boxed()).fuse();
-    let (mut answers, mut own) = (answers.into_iter(), Vec::new());
+    let mut answers = answers.into_iter();
+    let mut own = Vec::new();
     for refused in refused {
         let result = match refused {
             Some(refused) => refused,

@@ -72,7 +72,8 @@ mod tests {
 
     /// Each letter takes a millisecond: `e` has entries, `n` is a notice, `.` is nothing, and `f` a forwarded write. Returns what is sent.
     async fn sent(story: &str) -> String {
-        let (forwarded, began) = (Forwarded::default(), Instant::now());
+        let forwarded = Forwarded::default();
+        let began = Instant::now();
         let requests = stream::iter((0..).zip(story.bytes())).filter_map(async |(ms, letter)| {
             tokio::time::sleep_until(began + Duration::from_millis(ms)).await;
             if letter == b'f' {

@@ -126,7 +126,9 @@ mod tests {
     fn things_are_due_by_size_or_by_time() {
         let config = UpkeepConfig::default();
         let since = |entries, bytes| Since { entries, bytes, ..Since::default() };
-        let (second, half, ten) = (Duration::from_secs(1), Duration::from_secs(30), Duration::from_secs(600));
+        let second = Duration::from_secs(1);
+        let half = Duration::from_secs(30);
+        let ten = Duration::from_secs(600);
         for (name, since, elapsed, checkpoint, snapshot) in [
             ("nothing was applied", since(0, 0), ten, false, false),
             ("little, just now", since(5, 500), second, false, false),

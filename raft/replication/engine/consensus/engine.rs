@@ -114,7 +114,8 @@ impl RaftEngine {
 
     /// Whether no other peer can have any data: there is none, or each says that it has applied nothing yet.
     pub(crate) fn is_alone(&self) -> bool {
-        let (mut others, statuses) = (self.member_ids(), self.statuses());
+        let mut others = self.member_ids();
+        let statuses = self.statuses();
         let is_empty = |peer| statuses.get(peer).is_some_and(|it| it.is_alive() && it.pong.applied == 0);
         others.remove(&self.local) && others.iter().all(is_empty)
     }

@@ -157,7 +157,8 @@ impl RaftEngine {
             for (id, node) in membership.nodes().filter(|(id, _)| **id != self.local.0) {
                 let peer = PeerId(*id);
                 let link = self.links.get(peer, &node.addr, Lane::Control);
-                let (this, silent) = (Arc::clone(&self), Arc::clone(&silent));
+                let this = Arc::clone(&self);
+                let silent = Arc::clone(&silent);
                 self.spawn(async move {
                     let deadline = Instant::now() + PING_INTERVAL * 2;
                     match link.call(GROUP, &Ping {}, deadline).await {

@@ -176,7 +176,8 @@ impl Snapshots {
         let begun = Instant::now();
         info!(id, from = ?link, bytes = manifest.file_bytes(), blocks = manifest.blocks, "receiving a snapshot");
         let incoming = self.store.receive(manifest).await?;
-        let (mut bytes, mut damaged) = (0u64, 0);
+        let mut bytes = 0u64;
+        let mut damaged = 0;
         loop {
             let wanted = incoming.wanted(PARTS_LISTED_MAX).await?;
             if wanted.is_empty() {

@@ -56,7 +56,8 @@ impl Upkeep {
         Fut: Future<Output = ()>,
     {
         let begun = Instant::now();
-        let (mut checkpointed, mut snapshot_asked) = (begun, begun);
+        let mut checkpointed = begun;
+        let mut snapshot_asked = begun;
         loop {
             tokio::select! {
                 biased;
@@ -108,7 +109,8 @@ impl Upkeep {
     /// # Errors
     /// Every error is fatal and reported.
     pub async fn seal(&self) -> Result<bool, Error> {
-        let (replica, blocks) = (Arc::clone(&self.core.replica), self.core.store.blocks().clone());
+        let replica = Arc::clone(&self.core.replica);
+        let blocks = self.core.store.blocks().clone();
         let sealing = Arc::clone(&self.core.sealing).lock_owned().await;
         let work = self.core.store.blocking(move || {
             let _sealing = sealing;
@@ -142,7 +144,8 @@ fn seal_some(replica: &SharedState, blocks: &Blocks) -> Result<bool, Error> {
     if jobs.is_empty() {
         return Ok(false);
     }
-    let (mut done, mut put) = (Vec::new(), Vec::new());
+    let mut done = Vec::new();
+    let mut put = Vec::new();
     for job in jobs {
         match job.run(blocks) {
             Ok(made) => {

@@ -66,7 +66,8 @@ impl AcknowledgedAt {
 
     /// Returns a reason to refuse the peer if its log ends at `last`, but it had acknowledged more than that.
     pub fn why_forgotten(&self, peer: PeerId, last: Option<LogPosition>) -> Option<String> {
-        let (last, acknowledged) = (last?, self.0.as_ref()?.get(&peer)?);
+        let last = last?;
+        let acknowledged = self.0.as_ref()?.get(&peer)?;
         (last < *acknowledged)
             .then(|| format!("peer {peer} has acknowledged {acknowledged}, and its log now ends with {last}"))
     }

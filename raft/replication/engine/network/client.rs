@@ -142,7 +142,8 @@ impl Dialer {
 
     /// Connects with another implementation of [`Wire`], for simulations.
     pub fn over(wire: Arc<dyn Wire>, runtime: Handle, stop: CancellationToken) -> Arc<Dialer> {
-        let (removed, forgot) = (watch::channel(BTreeSet::new()).1, watch::channel(None).1);
+        let removed = watch::channel(BTreeSet::new()).1;
+        let forgot = watch::channel(None).1;
         Arc::new(Dialer { wire, runtime, stop, removed, forgot })
     }
 
@@ -317,8 +318,10 @@ impl Link {
         }
         // A weak reference, so that a link that is no longer used is dropped with its connection.
         let link = Arc::downgrade(&self.shared);
-        let (dialer, target, lane, addr) =
-            (Arc::clone(&self.shared.dialer), self.shared.target, self.shared.lane, self.addr());
+        let dialer = Arc::clone(&self.shared.dialer);
+        let target = self.shared.target;
+        let lane = self.shared.lane;
+        let addr = self.addr();
         self.shared.dialer.runtime.spawn(async move {
             let dialled = tokio::select! {
                 biased;
@@ -431,7 +434,8 @@ impl TlsWire {
                 return Err(describe("refused", &error));
             }
         }
-        let (tls, is_verified) = (Arc::clone(&self.tls), noted.judges());
+        let tls = Arc::clone(&self.tls);
+        let is_verified = noted.judges();
         let refused = async move { tls.known().refused(&certificate, is_verified).await }.boxed();
         Ok(Connected { stream: Box::new(stream), refused })
     }

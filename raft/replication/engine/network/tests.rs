@@ -81,7 +81,9 @@ impl Fleet {
     async fn listen(&self, peer: u64, limits: Limits) -> Listening {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let addr = listener.local_addr().unwrap();
-        let (tls, service, stop) = (self.tls(peer), Arc::new(Echo::default()), CancellationToken::new());
+        let tls = self.tls(peer);
+        let service = Arc::new(Echo::default());
+        let stop = CancellationToken::new();
         let server = Server::new(listener, Arc::clone(&tls), 1, limits, service.clone(), stop.clone());
         tokio::spawn(server.run());
         Listening { addr, tls, service, stop }
@@ -184,7 +186,8 @@ fn bounds() -> Bounds {
 #[tokio::test]
 async fn requests_share_a_connection_and_get_their_own_answers() {
     let fleet = Fleet::new();
-    let (one, dialer) = (fleet.listen(1, Limits::default()).await, fleet.dialer(2));
+    let one = fleet.listen(1, Limits::default()).await;
+    let dialer = fleet.dialer(2);
     let link = one.link(&dialer, 1);
     let calls = (0..200).map(|_| link.call(GROUP, &Ping {}, soon()));
     let mut pongs: Vec<u64> =
@@ -196,7 +199,8 @@ async fn requests_share_a_connection_and_get_their_own_answers() {
 #[tokio::test]
 async fn appends_keep_their_order() {
     let fleet = Fleet::new();
-    let (one, dialer) = (fleet.listen(1, Limits::default()).await, fleet.dialer(2));
+    let one = fleet.listen(1, Limits::default()).await;
+    let dialer = fleet.dialer(2);
     let link = one.link(&dialer, 1);
     let mut pending = Vec::new();
     for _ in 0..100 {
@@ -242,7 +246,8 @@ async fn who_is_no_peer_can_only_ask_to_join() {
 
 #[tokio::test]
 async fn a_peer_of_another_control_plane_gets_nothing() {
-    let (fleet, other) = (Fleet::new(), Fleet::new());
+    let fleet = Fleet::new();
+    let other = Fleet::new();
     let one = fleet.listen(1, Limits::default()).await;
     let link = one.link(&other.dialer(2), 1);
     let error = link.call(GROUP, &Ping {}, soon()).await.unwrap_err();
@@ -252,7 +257,8 @@ async fn a_peer_of_another_control_plane_gets_nothing() {
 #[tokio::test]
 async fn who_answers_must_be_whom_was_dialled() {
     let fleet = Fleet::new();
-    let (one, dialer) = (fleet.listen(1, Limits::default()).await, fleet.dialer(2));
+    let one = fleet.listen(1, Limits::default()).await;
+    let dialer = fleet.dialer(2);
     let error = one.link(&dialer, 3).call(GROUP, &Ping {}, soon()).await.unwrap_err();
     assert!(matches!(&error, CallError::Unreachable(reason) if reason.contains("secure")), "{error}");
 }
@@ -260,7 +266,8 @@ async fn who_answers_must_be_whom_was_dialled() {
 #[tokio::test]
 async fn a_refused_peer_is_cut_off_and_told_so() {
     let fleet = Fleet::new();
-    let (one, dialer) = (fleet.listen(1, Limits::default()).await, fleet.dialer(2));
+    let one = fleet.listen(1, Limits::default()).await;
+    let dialer = fleet.dialer(2);
     let link = one.link(&dialer, 1);
     link.call(GROUP, &Ping {}, soon()).await.unwrap();
     let removed = dialer.removed();
@@ -514,7 +521,8 @@ async fn a_peer_that_gives_no_sign_of_life_is_given_up() {
 #[tokio::test]
 async fn a_slow_answer_does_not_end_a_connection_that_lives() {
     let fleet = Fleet::new();
-    let (one, dialer) = (fleet.listen(1, Limits::default()).await, fleet.dialer(2));
+    let one = fleet.listen(1, Limits::default()).await;
+    let dialer = fleet.dialer(2);
     let link = one.link(&dialer, 1);
     // Longer than a silent connection would be kept.
     let deadline = Instant::now() + Duration::from_millis(2500);

@@ -112,7 +112,8 @@ impl Rows {
             }
         };
         let puts = tree.get(PUTS_KEY)?.map_or(Ok(0), |value| read_puts(&value))?;
-        let (db, next_generation) = (Arc::clone(db), record.generation.number + 1);
+        let db = Arc::clone(db);
+        let next_generation = record.generation.number + 1;
         let mut rows =
             Rows { db, tree, layers, record, measured: None, puts, next_generation, stale: Vec::new() };
         let mut from = FIRST_GENERATION;
@@ -152,7 +153,8 @@ impl Rows {
         let in_order = |RowChange { key, value }| ((layers::order(&key).0, key), value);
         let changes: BTreeMap<_, _> = changes.into_iter().map(in_order).collect();
         let mut generation = self.record.generation.clone();
-        let (mut batch, mut layer) = (Batch::default(), self.layers.begin(&generation.layers));
+        let mut batch = Batch::default();
+        let mut layer = self.layers.begin(&generation.layers);
         for ((_, key), make) in changes {
             moved();
             let value = make.map(|make| make());
@@ -242,8 +244,10 @@ impl Rows {
     }
 
     fn in_sled(&self, generation: &Generation) -> impl Iterator<Item = Result<Row, Error>> + use<> {
-        let (mut entries, mut joiner) = (self.range(generation.number), Joiner::default());
-        let (mut found, written) = (0, generation.parts);
+        let mut entries = self.range(generation.number);
+        let mut joiner = Joiner::default();
+        let mut found = 0;
+        let written = generation.parts;
         let mut row = move || {
             for entry in &mut entries {
                 let (key, value) = entry?;
@@ -302,8 +306,8 @@ impl Rows {
     ) -> Result<(), Error> {
         let mut record = self.record.clone();
         let layers = &mut record.generation.layers;
-        let (total, are_many) =
-            (layers.iter().map(|layer| layer.bytes).sum::<u64>(), layers.len() > LAYERS_MAX);
+        let total = layers.iter().map(|layer| layer.bytes).sum::<u64>();
+        let are_many = layers.len() > LAYERS_MAX;
         // Finding the garbage means reading everything. A busy peer does that only when the layers are twice as large as their rows were.
         let live_before =
             self.measured.as_ref().map(|(_, live)| *live).or(layers.first().map(|first| first.bytes));
@@ -358,7 +362,8 @@ impl Rows {
 
     /// Copies what is in sled to a new database, durably.
     pub(super) fn copy_to(&self, db: &Arc<dyn Database>, moved: impl Fn()) -> Result<(), Error> {
-        let (mut copy, number) = (Rows::open(db, self.layers.clone())?, self.record.generation.number);
+        let mut copy = Rows::open(db, self.layers.clone())?;
+        let number = self.record.generation.number;
         let mut writer = copy.writer(number, &[]);
         self.in_sled(&self.record.generation)
             .inspect(|_| moved())
@@ -451,7 +456,8 @@ pub(super) fn golden(applied: &Applied) -> Vec<rscaler_codec::golden::Entry> {
     };
     let read = |bytes: &[u8]| Record::decode(bytes).map_err(|error| error.to_string());
     let part = Part { key: b"Ok", part: 1, parts: 2, bytes: b"value" };
-    let (key, value) = (part.stored_key(2), part.stored_value());
+    let key = part.stored_key(2);
+    let value = part.stored_value();
     let len = key.len();
     vec![
         rscaler_codec::golden::raw("checkpoint", without_layers(&record), move |bytes| {

@@ -83,7 +83,8 @@ proptest! {
 #[test]
 fn layers_are_merged_for_their_garbage_and_not_for_growing() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut rows, long) = (open(dir.path()), "7".repeat(1000));
+    let mut rows = open(dir.path());
+    let long = "7".repeat(1000);
     let mut files_after = |index, key: &str, value: Option<&str>| {
         rows.write(vec![change(key.as_bytes(), value.map(Vec::from))], applied(index), 0, || {}).unwrap();
         rows.merge_layers_if_due(Garbage::Little, 100, || {}).unwrap();
@@ -126,7 +127,8 @@ fn a_generation_that_was_not_switched_to_does_not_count_and_goes() {
         new.iter().for_each(|row| next.add(row.clone()).unwrap());
         next.finish().unwrap()
     };
-    let (old, new) = ([row("a", "old"), row("h1", "old")], [row("b", "new"), row("h2", "new")]);
+    let old = [row("a", "old"), row("h1", "old")];
+    let new = [row("b", "new"), row("h2", "new")];
     let mut rows = open(dir.path());
     write(&mut rows, 4, &old);
     generation(&mut rows, &[row("a", "lost"), row("c", "lost"), row("h3", "lost")]);
@@ -154,7 +156,8 @@ fn a_generation_that_was_not_switched_to_does_not_count_and_goes() {
 #[test]
 fn measurements_that_an_older_version_has_left_in_sled_are_moved() {
     let dir = tempfile::tempdir().unwrap();
-    let (old, rows) = ([row("Cnode", "check"), row("a", "object"), row("h1", "head")], open(dir.path()));
+    let old = [row("Cnode", "check"), row("a", "object"), row("h1", "head")];
+    let rows = open(dir.path());
     let mut writer = rows.writer(1, &[]);
     old.iter().for_each(|row| writer.add_to_sled(row.clone()).unwrap());
     let record =

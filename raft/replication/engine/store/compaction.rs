@@ -103,7 +103,8 @@ impl Compacted {
         garbage: Garbage,
         find_live: impl FnOnce() -> Result<u64, Error>,
     ) -> Result<bool, Error> {
-        let (size, spare) = (self.db.size_on_disk()?, self.garbage_bytes);
+        let size = self.db.size_on_disk()?;
+        let spare = self.garbage_bytes;
         let free = self.volume.free_bytes(&self.dir)?;
         let percent = self.copy_percent;
         let judge = |live: u64| judge(garbage, size, live, live * percent / 100, free, spare);

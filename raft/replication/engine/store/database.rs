@@ -96,9 +96,11 @@ pub(crate) struct Slot {
 
 impl Database {
     pub(super) fn start(worker: Worker, fatal: Fatal) -> Result<Database, Error> {
-        let (catalog, pins) = (Arc::clone(worker.blocks.catalog()), Arc::clone(&worker.pins));
+        let catalog = Arc::clone(worker.blocks.catalog());
+        let pins = Arc::clone(&worker.pins);
         let cached = Arc::clone(&worker.cached);
-        let (pulse, jobs) = (Arc::clone(&worker.pulse), worker.volume.jobs());
+        let pulse = Arc::clone(&worker.pulse);
+        let jobs = worker.volume.jobs();
         let (here, on_thread) = match jobs {
             Jobs::Threads => (None, Some(worker)),
             Jobs::Here(lag) => (Some(Here { worker: Mutex::new(worker), lag }), None),
@@ -260,7 +262,8 @@ impl Shared {
         if let Some(here) = &self.here
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
-            let (shared, lag) = (Arc::clone(self), (here.lag)());
+            let shared = Arc::clone(self);
+            let lag = (here.lag)();
             runtime.spawn(async move {
                 tokio::time::sleep(lag).await;
                 shared.run_queued();
@@ -424,7 +427,8 @@ impl Worker {
     /// # Errors
     /// [`Error`]. A database may then be closed, and the peer must stop.
     pub(super) fn compact_if_due(&mut self, garbage: Garbage) -> Result<(), Error> {
-        let (rows, pulse) = (&mut self.rows, &self.pulse);
+        let rows = &mut self.rows;
+        let pulse = &self.pulse;
         if self.of_rows.is_due(garbage, || rows.live_bytes(|| pulse.beat()))? {
             rows.copy_to(&self.of_rows.begin_copy()?, || pulse.beat())?;
             self.of_rows.replace(|empty| rows.swap_database(empty))?;

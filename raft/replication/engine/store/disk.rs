@@ -192,7 +192,8 @@ impl Store {
     /// Every error is fatal and reported, because later checkpoints would not contain these changes.
     pub async fn checkpoint(&self, take: impl FnOnce() -> Changes) -> Result<(), Error> {
         let slot = self.database.reserve().await?;
-        let (taken, checkpointed) = (Taken::new(take(), self.fatal()), Arc::clone(&self.checkpointed));
+        let taken = Taken::new(take(), self.fatal());
+        let checkpointed = Arc::clone(&self.checkpointed);
         let written = slot.start(move |worker| {
             let changes = taken.into_changes()?;
             let is_busy = changes.log_bytes >= BUSY_BYTES;
@@ -223,7 +224,8 @@ impl Store {
     /// [`Error::Closed`]. Later errors are returned by [`PendingSnapshot::wait`].
     pub async fn begin_snapshot(&self, take: impl FnOnce() -> Changes) -> Result<PendingSnapshot, Error> {
         let slot = self.database.reserve().await?;
-        let (taken, checkpointed) = (Taken::new(take(), self.fatal()), Arc::clone(&self.checkpointed));
+        let taken = Taken::new(take(), self.fatal());
+        let checkpointed = Arc::clone(&self.checkpointed);
         let snapshots = Arc::clone(&self.snapshots);
         let built = slot.start(move |worker| {
             write_checkpoint(worker, taken.into_changes()?, &checkpointed)?;

@@ -144,7 +144,8 @@ async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_checkpoint_is_there_after_a_crash() {
     let dir = tempfile::tempdir().unwrap();
-    let (live, dead) = (dir.path().join("live"), dir.path().join("dead"));
+    let live = dir.path().join("live");
+    let dead = dir.path().join("dead");
     let store = ready(&live);
     let checkpointed = store.checkpointed();
     fill(&store, 10, 40, 5).await;
@@ -170,7 +171,8 @@ async fn a_checkpoint_is_there_after_a_crash() {
 async fn damage_anywhere_in_the_files_never_gives_another_state() {
     let file = "state/db";
     let dir = tempfile::tempdir().unwrap();
-    let (whole, bad) = (dir.path().join("whole"), dir.path().join("bad"));
+    let whole = dir.path().join("whole");
+    let bad = dir.path().join("bad");
     let store = ready(&whole);
     fill(&store, 10, 400, 5).await;
     drop(store);
@@ -470,7 +472,10 @@ async fn a_crash_at_any_step_of_an_installation_leaves_one_state() {
         let live = live.clone();
         move || copy_dir(&live, &target)
     };
-    let (first, second, third, fourth) = (image(0), image(1), image(2), image(3));
+    let first = image(0);
+    let second = image(1);
+    let third = image(2);
+    let fourth = image(3);
     let snapshots = Arc::clone(store.snapshots());
     store
         .database()
@@ -598,7 +603,8 @@ async fn no_more_garbage_gathers_than_what_lives() {
         store.checkpoint(|| Changes { log_bytes, ..changes(round, rows) }).await.unwrap();
         size()
     };
-    let (mut busy, mut quiet) = (0, 0);
+    let mut busy = 0;
+    let mut quiet = 0;
     for round in 0..12 {
         busy = busy.max(write(round, 16 << 20).await);
     }
@@ -647,7 +653,8 @@ proptest! {
                     break;
                 }
             }
-            let (taken, given) = (content(&taker).await, content(&giver).await);
+            let taken = content(&taker).await;
+            let given = content(&giver).await;
             assert_eq!((&taken.0, &taken.2), (&given.0, &given.2));
             for n in blocks.keys() {
                 assert_eq!(taker.blocks().get(&key(*n)).unwrap(), giver.blocks().get(&key(*n)).unwrap());

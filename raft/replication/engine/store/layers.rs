@@ -189,7 +189,8 @@ struct Reader {
 
 impl Reader {
     fn new(layer: Layer, read_at: impl Fn(&mut [u8], u64) -> io::Result<()> + Send + 'static) -> Reader {
-        let (read_at, hasher) = (Box::new(read_at), crc32fast::Hasher::new());
+        let read_at = Box::new(read_at);
+        let hasher = crc32fast::Hasher::new();
         Reader { layer, read_at, read: 0, hasher, buffer: Vec::new(), taken: 0 }
     }
 

@@ -74,7 +74,9 @@ pub(super) fn check_size(key: &[u8], value: &[u8]) -> Result<(), Error> {
         return Err(Error::Refused("a row's key is too long".to_string()));
     }
     if value.len() > rscaler_codec::BYTES_MAX {
-        let (key, bytes, most) = (key.escape_ascii(), value.len(), rscaler_codec::BYTES_MAX);
+        let key = key.escape_ascii();
+        let bytes = value.len();
+        let most = rscaler_codec::BYTES_MAX;
         return Err(Error::Refused(format!("the row {key} has {bytes} bytes; at most {most} can be stored")));
     }
     Ok(())

@@ -34,7 +34,8 @@ mod tests {
 
     #[test]
     fn a_pause_of_the_process_counts_as_one_interval() {
-        let (mut watchdog, began) = (Watchdog::new(Duration::from_secs(5)), Instant::now());
+        let mut watchdog = Watchdog::new(Duration::from_secs(5));
+        let began = Instant::now();
         let at = |seconds| began + Duration::from_secs(seconds);
         let looks =
             [(Some(0), 1), (Some(0), 3), (Some(0), 600), (Some(0), 605), (Some(606), 610), (None, 615)];

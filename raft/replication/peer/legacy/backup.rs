@@ -29,7 +29,8 @@ pub(in crate::peer) async fn receive(
     keyring: &Keyring,
     source: Box<dyn Read + Send>,
 ) -> Result<State, Error> {
-    let (blocks, first) = (store.blocks().clone(), first_key(keyring)?);
+    let blocks = store.blocks().clone();
+    let first = first_key(keyring)?;
     let (converted, applied) = blocking(move || {
         let (rows, applied) = read(source, &blocks)?;
         // A restore removes the peers of the backup, so they need no keys.
@@ -48,7 +49,9 @@ fn read(source: impl Read, blocks: &Blocks) -> Result<(Vec<Row>, Applied), Error
     let (mut reader, _, manifest) = Reader::begin_with_schema(source, SCHEMA)?;
     let manifest: Manifest =
         rscaler_codec::decode(FormatKind::Snapshot, SCHEMA, &manifest).map_err(backup::Error::from)?;
-    let (mut rows, mut joiner, mut infos) = (Vec::new(), Joiner::default(), BTreeMap::new());
+    let mut rows = Vec::new();
+    let mut joiner = Joiner::default();
+    let mut infos = BTreeMap::new();
     for (position, section) in manifest.offsets() {
         let bytes = match reader.next_part()? {
             Some(Piece::Section { offset, bytes })

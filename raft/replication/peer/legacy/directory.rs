@@ -78,7 +78,8 @@ impl Original {
             recover_dir(&System, &dir)?;
             System.database(&dir, CACHE_BYTES)?.tree(tree)
         };
-        let (rows, blocks) = (tree("state", "rows")?, tree("blocks", "blocks")?);
+        let rows = tree("state", "rows")?;
+        let blocks = tree("blocks", "blocks")?;
         let (generation, parts, applied): (u32, u64, Applied) = match rows.get(RECORD_KEY)? {
             Some(record) => {
                 rscaler_codec::decode(FormatKind::Checkpoint, SCHEMA, &record).map_err(damaged)?
@@ -103,7 +104,9 @@ impl Original {
 
     /// The rows of the checkpoint.
     pub(super) fn rows(&self) -> Result<Vec<Row>, Error> {
-        let (mut rows, mut joiner, mut parts) = (Vec::new(), Joiner::default(), 0);
+        let mut rows = Vec::new();
+        let mut joiner = Joiner::default();
+        let mut parts = 0;
         let next = self.generation.saturating_add(1).to_be_bytes();
         for entry in self.rows.range(&self.generation.to_be_bytes(), Some(&next)) {
             let (key, value) = entry?;
@@ -118,7 +121,8 @@ impl Original {
     /// Returns whether all of them were intact.
     pub(super) fn copy_blocks(&self, to: &Blocks) -> Result<bool, Error> {
         let applied = self.applied.position.unwrap_or_default().index;
-        let (mut copy, mut is_whole) = (BlockCopy::new(to), true);
+        let mut copy = BlockCopy::new(to);
+        let mut is_whole = true;
         for entry in self.blocks.range(b"m", Some(b"n")) {
             let (_, value) = entry?;
             let described =
@@ -155,7 +159,8 @@ impl Original {
         mut apply: impl FnMut(u64, Proposal) -> Result<(), Error>,
     ) -> Result<MembershipRecord, Error> {
         let mut membership = self.applied.membership.membership.clone();
-        let (mut next, end) = (self.applied.next_index(), self.wal.state().next_index());
+        let mut next = self.applied.next_index();
+        let end = self.wal.state().next_index();
         while next < end {
             let records = self.wal.read(next, end, BATCH_BYTES);
             let records = records.map_err(|error| store::Error::io("reading the log", error))?;

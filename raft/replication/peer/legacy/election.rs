@@ -160,7 +160,8 @@ impl Election<'_> {
         let listener = self.setup.listener.try_clone().and_then(tokio::net::TcpListener::from_std);
         let listener =
             listener.map_err(|source| Error::Listen { addr: self.setup.config.listen.clone(), source })?;
-        let (boot, stop) = (u128::from_le_bytes(secrets::random()?), CancellationToken::new());
+        let boot = u128::from_le_bytes(secrets::random()?);
+        let stop = CancellationToken::new();
         let own = Arc::new(OwnBallot(Mutex::new(self.saved_ballot()?)));
         let server = Server::new(
             listener,
@@ -195,7 +196,8 @@ impl Election<'_> {
             let deadline = Instant::now() + ASK_TIMEOUT;
             let answers =
                 join_all(links.iter().map(|(_, link)| link.call(GROUP, &AskBallot {}, deadline))).await;
-            let (mut ballots, mut silent) = (Vec::new(), Vec::new());
+            let mut ballots = Vec::new();
+            let mut silent = Vec::new();
             for ((peer, link), answer) in links.iter().zip(answers) {
                 let why = match answer {
                     Ok(ballot) => {
@@ -349,7 +351,8 @@ mod tests {
             ends in prop::collection::vec(0..4u64, 1..=5),
             turns in prop::collection::vec((0..5usize, any::<u8>()), 0..40),
         ) {
-            let (mut all, mut winners) = (ballots(&ends), BTreeSet::new());
+            let mut all = ballots(&ends);
+            let mut winners = BTreeSet::new();
             // In the end all hear each other.
             let calm = (0..ends.len() * 4).map(|turn| (turn, u8::MAX));
             for (own, heard) in turns.into_iter().chain(calm) {

@@ -148,8 +148,9 @@ impl Staged {
             return Err(Error::left_over(staged.path()));
         };
 
-        let (dir, blocks, keyring) =
-            (data.path().to_path_buf(), store.blocks().clone(), keys.keyring().clone());
+        let dir = data.path().to_path_buf();
+        let blocks = store.blocks().clone();
+        let keyring = keys.keyring().clone();
         let own_keys = keys.clone();
         let (original, converted, is_whole) = blocking(move || {
             let original = Original::open(&dir)?;
@@ -160,7 +161,8 @@ impl Staged {
         .await?;
 
         let mut replay = converted.store(&store, original.applied()).await?;
-        let (peer, own_keys) = (identity.peer, keys.clone());
+        let peer = identity.peer;
+        let own_keys = keys.clone();
         let (state, membership, rank) = blocking(move || {
             let membership = original.read_log(|index, proposal| replay.apply(index, proposal, &own_keys))?;
             let checkpoint = original.applied().position.unwrap_or_default().index;

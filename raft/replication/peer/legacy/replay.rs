@@ -123,7 +123,8 @@ impl Replay {
         command: old::Command,
         keys: &Keys,
     ) -> Result<Outcome, Error> {
-        let (clock, nothing) = (self.state.clock(), Ok(Ok(Reply::Done)));
+        let clock = self.state.clock();
+        let nothing = Ok(Ok(Reply::Done));
         let command = match command {
             old::Command::Tick { term, first, delta_ms, wall } => {
                 Command::Tick { term, first, delta_ms, wall }
@@ -307,7 +308,8 @@ impl Replay {
 
     /// Assigns nodes to peers as the first release did: first those that need Java, then the others.
     fn assign_nodes(&mut self) {
-        let (state, assignments) = (&self.state, &mut self.ledger.assignments);
+        let state = &self.state;
+        let assignments = &mut self.ledger.assignments;
         let able = |work: &str| {
             let sessions = state.sessions().filter(|(_, session)| {
                 let can = |work| session.capabilities.takes(work);
@@ -315,7 +317,8 @@ impl Replay {
             });
             Group { nodes: BTreeMap::new(), peers: sessions.map(|(peer, _)| peer).collect() }
         };
-        let (mut java, mut others) = (able(Capabilities::JMX), able(Capabilities::SSH));
+        let mut java = able(Capabilities::JMX);
+        let mut others = able(Capabilities::SSH);
         let needs_java =
             |jvm: &Name| state.jvm_profile(jvm).is_some_and(|it| !it.transport.needs().is_empty());
         for (name, object) in state.objects_of(Kind::Node) {

@@ -69,7 +69,8 @@ pub(super) fn convert(
     keyring: &Keyring,
     key_of: impl Fn(PeerId) -> Result<Fingerprint, Error>,
 ) -> Result<Converted, Error> {
-    let (mut rows, mut tables) = (Vec::new(), Tables(BTreeMap::new()));
+    let mut rows = Vec::new();
+    let mut tables = Tables(BTreeMap::new());
     let mut ledger = Ledger::default();
     for (key, value) in all {
         let (table, rest) = key.split_first().ok_or_else(|| damaged("a key is empty"))?;
@@ -159,7 +160,8 @@ fn host_keys(all: Vec<(Vec<u8>, Vec<String>)>, objects: &[Row]) -> Result<Vec<Ro
 
 /// The rows of runs and their plans.
 fn runs(all: Vec<(Vec<u8>, old::Run)>) -> Vec<Row> {
-    let (mut rows, mut plans) = (Vec::new(), BTreeMap::new());
+    let mut rows = Vec::new();
+    let mut plans = BTreeMap::new();
     for (key, run) in all {
         let old::Run {
             id,
@@ -293,7 +295,8 @@ impl Converted {
     pub(super) async fn store(self, store: &Store, applied: &Applied) -> Result<Replay, Error> {
         let mut left = self.rows.into_iter().peekable();
         while left.peek().is_some() {
-            let (mut rows, mut bytes) = (Vec::new(), 0);
+            let mut rows = Vec::new();
+            let mut bytes = 0;
             while let Some((key, value)) = left.next_if(|_| bytes < BATCH_BYTES) {
                 bytes += key.len() + value.len();
                 rows.push(RowChange { key, value: Some(Box::new(move || value)) });

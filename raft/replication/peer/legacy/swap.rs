@@ -40,7 +40,8 @@ fn is_due(dir: &Path) -> Result<bool, Error> {
 
 /// Replaces the original files, if the directory has its new identity and that has not been done.
 pub(super) fn finish(dir: &Path) -> Result<(), Error> {
-    let (staging, done) = (staging_dir(dir), dir.join("conversion.done"));
+    let staging = staging_dir(dir);
+    let done = dir.join("conversion.done");
     if is_due(dir)? {
         for name in DIRS {
             let to = dir.join(name);
@@ -77,7 +78,8 @@ fn replace_content(from: &Path, to: &Path) -> io::Result<()> {
     if from.is_dir() {
         for entry in fs::read_dir(from)? {
             let entry = entry?;
-            let (from, to) = (entry.path(), to.join(entry.file_name()));
+            let from = entry.path();
+            let to = to.join(entry.file_name());
             if from.is_dir() {
                 replace_content(&from, &to)?;
             } else {
@@ -141,12 +143,14 @@ mod tests {
 
     #[test]
     fn a_swap_is_finished_wherever_it_was_interrupted() {
-        let (kept, staged) = (files("", &KEPT, "kept"), files("conversion/", &NEW, "new"));
+        let kept = files("", &KEPT, "kept");
+        let staged = files("conversion/", &NEW, "new");
         let staged = all([staged, files("conversion/", &["identity"], "kept")]);
         let wanted = all([kept.clone(), files("", &NEW, "new")]);
         for deleted in 0..OLD.len() {
             for copied in 0..=NEW.len() {
-                let (left, partly) = (files("", &OLD[deleted..], "old"), files("", &NEW[..copied], "n"));
+                let left = files("", &OLD[deleted..], "old");
+                let partly = files("", &NEW[..copied], "n");
                 assert_eq!(finished(&all([kept.clone(), staged.clone(), left, partly])), wanted);
             }
         }

@@ -79,7 +79,8 @@ fn of_state(seeds: &mut Vec<Seed>) {
     seeds.push(("apply", "lived".to_string(), joined(entries)));
 
     let rows = driver.state.drain().rows;
-    let (mut all, mut samples) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut samples = Vec::new();
     for change in rows {
         let Some(value) = change.value.map(|make| make()) else { continue };
         // The targets add the envelope of rows of samples themselves: version and checksum.

@@ -51,7 +51,9 @@ async fn the_next_write_takes_an_unhurried_proposal_along_even_if_its_caller_sto
     .await;
     let handle = handle(&fleet, fleet.leader().await);
     let name = Name::new("first").unwrap();
-    let (spec, labels, description) = (Spec::Cluster(Cluster::default()), Default::default(), String::new());
+    let spec = Spec::Cluster(Cluster::default());
+    let labels = Default::default();
+    let description = String::new();
     let create = Command::Configure(vec![Change::Put {
         name: name.clone(),
         spec,
@@ -123,7 +125,9 @@ async fn the_log_before_a_snapshot_is_kept_only_while_a_peer_lacks_it() {
     for _ in 0..12 {
         // There is no such file, so the state stays small.
         let spec = Spec::File(File { content: vec![7; 1 << 20].into() });
-        let (name, labels, description) = (Name::new("large").unwrap(), Default::default(), String::new());
+        let name = Name::new("large").unwrap();
+        let labels = Default::default();
+        let description = String::new();
         let change = Change::Put { name, spec, labels, description, expect: Expect::Present };
         propose(fleet.peer(1), Command::Configure(vec![change])).await.unwrap_err();
     }

@@ -212,7 +212,8 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 on_failure: OnFailure::Stop,
                 options: Default::default(),
             };
-            let (key_id, wrapped_key) = (1, filling.into_bytes());
+            let key_id = 1;
+            let wrapped_key = filling.into_bytes();
             let secret = Some(Credential::Sealed(Sealed { key_id, wrapped_key, ciphertext: Vec::new() }));
             let (events, conditions, with) = Default::default();
             Spec::Job(Box::new(Job {
@@ -258,7 +259,8 @@ fn largest(kind: Kind, more: usize) -> Spec {
         }
         Kind::RemoteStore => filled(bytes, |ca| {
             let (counters, keep, tenant, username, password, token) = Default::default();
-            let (url, ca) = ("http://127.0.0.1:1".to_string(), Some(Value::Inline(ca)));
+            let url = "http://127.0.0.1:1".to_string();
+            let ca = Some(Value::Inline(ca));
             Spec::RemoteStore(Arc::new(RemoteStore {
                 url,
                 counters,

@@ -90,7 +90,8 @@ async fn what_was_acknowledged_survives_the_death_of_a_leader() {
     let writers: Vec<_> = (1..=3)
         .filter(|number| *number != leader)
         .map(|number| {
-            let (engine, ended) = (fleet.peer(number).engine(), Arc::clone(&ended));
+            let engine = fleet.peer(number).engine();
+            let ended = Arc::clone(&ended);
             tokio::spawn(async move {
                 let mut acknowledged = Vec::new();
                 while !ended.load(Ordering::Relaxed) {
@@ -388,7 +389,8 @@ async fn a_join_token_expires_and_belongs_to_its_control_plane() {
 async fn peers_are_demoted_promoted_and_removed() {
     let mut fleet = Fleet::start(3, |_| {}).await;
     fleet.peer(1).engine().transfer_leader(PeerId(1), Instant::now() + TIMEOUT).await.unwrap();
-    let (one, three) = (fleet.peer(1), PeerId(3));
+    let one = fleet.peer(1);
+    let three = PeerId(3);
     propose(one, Command::SetPeerRole { peer: three, role: PeerRole::Learner }).await.unwrap();
     fleet.wait_voters(&[1, 2]).await;
     assert_eq!(fleet.members(1).await.get(&3), Some(&false), "it stays, as a learner");
@@ -568,7 +570,8 @@ async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_sta
     let snapshot = backups.snapshot().await.unwrap();
     let pieces: Result<Vec<Vec<u8>>, _> = backups.pieces(&snapshot).unwrap().collect();
     let backup = pieces.unwrap().concat();
-    let (dir, other_disk) = (fleet.dir(8), tempfile::tempdir().unwrap());
+    let dir = fleet.dir(8);
+    let other_disk = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(&dir).unwrap();
     std::os::unix::fs::symlink(other_disk.path(), dir.join("log")).unwrap();
     let other = Keyring::generate().unwrap();

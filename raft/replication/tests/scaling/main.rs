@@ -191,7 +191,8 @@ fn run(seed: u64, autoscaler: &mut dyn Autoscaler) -> Score {
     let mut random = StdRng::seed_from_u64(seed);
     let load = Load::new(&mut random);
     let start_delay = random.random_range(40..240);
-    let (mut serving, mut desired) = (MIN, MIN);
+    let mut serving = MIN;
+    let mut desired = MIN;
     // When nodes that are being made come into service, or fail.
     let mut coming: BinaryHeap<Reverse<(u32, bool)>> = BinaryHeap::new();
     let mut entered: Vec<u32> = Vec::new();

@@ -28,12 +28,15 @@ struct Score {
 
 /// `decide` gets the step, the requests, and the nodes that serve and that are wanted. It returns how many are wanted now.
 fn score(trace: &[f64], mut decide: impl FnMut(usize, f64, u32, u32) -> u32) -> Score {
-    let (mut score, mut serving, mut coming) = (Score::default(), MIN, VecDeque::new());
+    let mut score = Score::default();
+    let mut serving = MIN;
+    let mut coming = VecDeque::new();
     for step in 0..trace.len() * STEPS_PER_MINUTE {
         while coming.pop_front_if(|serves| *serves <= step).is_some() {
             serving += 1;
         }
-        let (requests, there) = (trace[step / STEPS_PER_MINUTE], serving + coming.len() as u32);
+        let requests = trace[step / STEPS_PER_MINUTE];
+        let there = serving + coming.len() as u32;
         if requests > TARGET * f64::from(serving) {
             score.minutes_above += 1.0 / STEPS_PER_MINUTE as f64;
         }
@@ -116,8 +119,10 @@ fn it_is_above_the_target_a_quarter_less_than_the_hpa_for_at_most_a_twentieth_mo
         ));
     }
     for (name, trace) in traces {
-        let (ours, theirs) = (rscaler(&trace), hpa(&trace));
-        let (minutes, hours) = (ours.minutes_above / theirs.minutes_above, ours.hours / theirs.hours);
+        let ours = rscaler(&trace);
+        let theirs = hpa(&trace);
+        let minutes = ours.minutes_above / theirs.minutes_above;
+        let hours = ours.hours / theirs.hours;
         println!(
             "{name}: {minutes:.2} of the HPA's minutes above the target, {hours:.3} of its hours\n  {ours:.0?}\n  {theirs:.0?}"
         );

@@ -35,7 +35,8 @@ pub(super) fn check_trigger(draft: &Draft<'_>, name: &Name, notify: &Notify, err
         check(|action| draft.spec(Kind::Action, action), actions, pointer, errors);
     }
     // Triggers that depend on each other would all be silent.
-    let (mut seen, mut next) = (BTreeSet::new(), Vec::from_iter(&notify.depends_on));
+    let mut seen = BTreeSet::new();
+    let mut next = Vec::from_iter(&notify.depends_on);
     while let Some(other) = next.pop() {
         if other == name {
             return errors.fail("/depends_on", "these triggers depend on this one");
@@ -53,7 +54,8 @@ pub(super) fn check_trigger(draft: &Draft<'_>, name: &Name, notify: &Notify, err
 
 /// Refuses a change after which an action could not send the messages that the settings want from it.
 pub(crate) fn check_default(draft: &Draft<'_>) -> Result<(), Rejection> {
-    let (mut errors, actions) = (ValidationErrors::default(), &draft.state().settings().notify);
+    let mut errors = ValidationErrors::default();
+    let actions = &draft.state().settings().notify;
     for gone in actions.iter().filter(|action| draft.get(Kind::Action, action).is_none()) {
         errors.fail("/notify", format!("they need action `{gone}`"));
     }

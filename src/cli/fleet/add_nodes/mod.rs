@@ -146,7 +146,8 @@ async fn received(kind: SignalKind) {
 /// Creates what the control plane suggests for the cluster.
 async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool) -> Done {
     let is_trigger = |document: &serde_json::Value| document["kind"] == Kind::Trigger.as_str();
-    let (mut documents, mut offered) = (Vec::new(), Vec::new());
+    let mut documents = Vec::new();
+    let mut offered = Vec::new();
     for suggestion in client.suggestions(cluster).await? {
         let is_alert = suggestion.documents.iter().any(is_trigger);
         if suggestion.id == "linux" || suggestion.id == "jvm" && wants_jvms || is_alert && args.triggers {

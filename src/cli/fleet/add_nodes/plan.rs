@@ -98,8 +98,8 @@ impl Plan {
     fn is_at(&self, node: &Value, address: &Address, args: &AddArgs) -> bool {
         let profile =
             |name: Option<&str>| name.and_then(|name| self.profiles.get(name)).unwrap_or(&Value::Null);
-        let (its, given) =
-            (profile(node["ssh_profile"].as_str()), profile(args.ssh_profile.as_ref().map(|it| it.as_str())));
+        let its = profile(node["ssh_profile"].as_str());
+        let given = profile(args.ssh_profile.as_ref().map(|it| it.as_str()));
         let port = |own: Option<u64>, profile: &Value| own.or(profile["port"].as_u64()).unwrap_or(22);
         node["hostname"].as_str().is_some_and(|hostname| hostname.eq_ignore_ascii_case(&address.host))
             && port(node["port"].as_u64(), its) == port(address.port.map(u64::from), given)
@@ -260,7 +260,8 @@ fn read_key(file: &Path) -> Result<String, Failure> {
 
 /// The strict ones of these profiles that have this key. Keys are never shown, but a dry run tells whether one would change.
 async fn with_key(client: &Client, profiles: impl Iterator<Item = &Value>, key: &str) -> BTreeSet<String> {
-    let (mut found, options) = (BTreeSet::new(), ApplyOptions { dry_run: true, ..ApplyOptions::default() });
+    let mut found = BTreeSet::new();
+    let options = ApplyOptions { dry_run: true, ..ApplyOptions::default() };
     for mut profile in profiles.filter(|it| it["host_key"] == "strict").cloned() {
         (profile["kind"], profile["key"]) = (json!(Kind::SshProfile.as_str()), json!(key));
         let changes = client.apply_values(&[profile], &options).await.into_iter().flat_map(|it| it.changes);

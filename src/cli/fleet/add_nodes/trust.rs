@@ -52,7 +52,8 @@ async fn test_all<'a>(
     args: &AddArgs,
     hosts: Vec<(&'a mut Host, Option<String>)>,
 ) -> Vec<(&'a mut Host, OfferedHostKey)> {
-    let (count, mut new) = (hosts.len(), Vec::new());
+    let count = hosts.len();
+    let mut new = Vec::new();
     let tests: Vec<_> = hosts.into_iter().map(|(host, key)| test(client, args, host, key)).collect();
     let mut tested = stream::iter(tests).buffered(AT_ONCE).enumerate();
     while let Some((done, found)) = tested.next().await {

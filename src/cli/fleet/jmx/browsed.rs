@@ -81,7 +81,9 @@ pub(super) fn operations(mbeans: &[Mbean]) -> String {
             let arguments =
                 operation.arguments.iter().map(|one| format!("{} {}", cell(&one.kind), cell(&one.name)));
             let arguments = arguments.collect::<Vec<_>>().join(", ");
-            let (mbean, returns, name) = (cell(&mbean.name), cell(&operation.returns), cell(&operation.name));
+            let mbean = cell(&mbean.name);
+            let returns = cell(&operation.returns);
+            let name = cell(&operation.name);
             let _ = writeln!(out, "{mbean}  {returns} {name}({arguments})");
         }
     }
@@ -98,7 +100,8 @@ pub(super) mod tests {
     /// An MBean with composite data, and with an attribute that can't be read.
     pub(crate) fn mbean() -> Mbean {
         let attribute = |name: &str| json!({"name": name, "type": "T", "description": "", "readable": true, "writable": false});
-        let (mut usage, mut bad) = (attribute("Usage"), attribute("Bad"));
+        let mut usage = attribute("Usage");
+        let mut bad = attribute("Bad");
         usage["value"] = json!({"used": 1, "pools": {"x": {"max": 2}}});
         bad["error"] = json!("it threw");
         let mbean = json!({"name": "a:b=c", "domain": "a", "class": "C", "description": "", "attributes": [usage, bad],

@@ -40,7 +40,8 @@ pub(super) fn run(
     let mut replay = Replay::new(rules, interval_ms);
     replay.external_labels = texts(test, "external_labels")?;
     replay.external_url = text(test, "external_url")?.unwrap_or_default();
-    let (of_alerts, of_expressions) = (timed(test, "alert_rule_test")?, timed(test, "promql_expr_test")?);
+    let of_alerts = timed(test, "alert_rule_test")?;
+    let of_expressions = timed(test, "promql_expr_test")?;
     let last = of_alerts
         .iter()
         .chain(&of_expressions)
@@ -55,7 +56,8 @@ pub(super) fn run(
     let spacing_ms = duration(test, "interval")?.map_or(interval_ms, |it| it.0.as_millis() as i64).max(1);
     // How many values of a series are there at a step. As in promtool, no query sees later ones.
     let arrived = |step: i64| (step * interval_ms / spacing_ms + 1) as usize;
-    let (input, mut results) = (input(test, arrived(last).min(SAMPLES_MAX + 1))?, Vec::new());
+    let input = input(test, arrived(last).min(SAMPLES_MAX + 1))?;
+    let mut results = Vec::new();
     for step in 0..=last {
         let first = if step == 0 { 0 } else { arrived(step - 1) };
         for (labels, values) in &input {
@@ -101,7 +103,8 @@ fn start_ms(test: &Value) -> Result<i64, String> {
 
 /// The first `most` values of each series. Of one that is given twice, the last counts.
 fn input(test: &Value, most: usize) -> Result<BTreeMap<Labels, Vec<Option<f64>>>, String> {
-    let (mut all, mut count) = (BTreeMap::new(), 0);
+    let mut all = BTreeMap::new();
+    let mut count = 0;
     for series in items(test, "input_series")? {
         only_fields(series, &["series", "values"])?;
         let mut values = Vec::new();

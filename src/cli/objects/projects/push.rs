@@ -43,7 +43,8 @@ pub struct PushArgs {
 }
 
 pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Done {
-    let (project, directory) = (args.project.as_str(), &args.directory);
+    let project = args.project.as_str();
+    let directory = &args.directory;
     if !directory.is_dir() {
         return Err(Failure::Usage(format!(
             "{} is not a directory: for one file, use `rscaler files put`",
@@ -134,7 +135,8 @@ async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> Done {
         client.add_project_piece(project, piece).await.map(|()| bytes)
     };
     let mut sending = stream::iter(pieces).map(send_one).buffer_unordered(AT_ONCE);
-    let (mut sent, is_terminal) = (0, io::stderr().is_terminal());
+    let mut sent = 0;
+    let is_terminal = io::stderr().is_terminal();
     while let Some(bytes) = sending.next().await {
         let before = sent;
         sent += bytes.inspect_err(|_| eprint!("{}", if is_terminal && before > 0 { "\n" } else { "" }))?;

@@ -60,7 +60,8 @@ pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (V
     }
     let all = &all[..];
     let has_leader = status::check_leader(all).is_ok();
-    let (mut findings, mut running) = (Vec::new(), Vec::new());
+    let mut findings = Vec::new();
+    let mut running = Vec::new();
     for (peer, (found, readiness)) in all.iter().zip(of_apis) {
         // A peer counts as alive only with a session, and it gets one only from a leader.
         let runs = peer.alive || readiness != Readiness::Silent || peer.as_of.is_some();
@@ -326,7 +327,8 @@ mod tests {
             let time = Time(rscaler_model::Timestamp(second * 1000));
             let diagnosis =
                 Diagnosis { build: String::new(), time, runs_scripts: false, findings: Vec::new() };
-            let (sent, received) = (Timestamp::constant(100, 0), Timestamp::constant(120, 0));
+            let sent = Timestamp::constant(100, 0);
+            let received = Timestamp::constant(120, 0);
             check_clock(&peer(1), Some(&Answer { diagnosis, sent, received }))
         };
         assert_eq!([98, 110, 122].map(|second| checked(second).status), [DiagnosisStatus::Ok; 3]);

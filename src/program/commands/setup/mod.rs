@@ -97,7 +97,8 @@ pub(crate) async fn init(at: &Where, format: Format, args: InitArgs) -> Done {
     let InitArgs { new, own } = args;
     let installation = Installation::open(&own.root).await?;
     let data_dir = installation.data_dir()?;
-    let (is_new, shown) = (!is_taken(&data_dir), data_dir.display());
+    let is_new = !is_taken(&data_dir);
+    let shown = data_dir.display();
     if is_new && !new && installation.path(MARK_FILE).exists() {
         return Err(Failure::Failed(format!(
             "this machine had a peer, but {shown} has no data: {DATA_LOST}"
@@ -217,11 +218,9 @@ impl Installation {
         first_start: &[(&str, String)],
     ) -> Result<Welcome, Failure> {
         let config = parse(text)?;
-        let (mut hangup, mut interrupt, mut terminate) = (
-            signal(SignalKind::hangup())?,
-            signal(SignalKind::interrupt())?,
-            signal(SignalKind::terminate())?,
-        );
+        let mut hangup = signal(SignalKind::hangup())?;
+        let mut interrupt = signal(SignalKind::interrupt())?;
+        let mut terminate = signal(SignalKind::terminate())?;
         self.write(SETTINGS_FILE, text)?;
         let work = async {
             self.start(first_start).await?;
@@ -345,7 +344,8 @@ async fn has_started() -> Result<Done, Failure> {
 
 /// Repeats `look` until it succeeds, and says from time to time why it does not.
 async fn wait_for<T>(what: &str, look: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
-    let (deadline, mut next_report) = (Instant::now() + READY_TIMEOUT, Instant::now() + PROGRESS_INTERVAL);
+    let deadline = Instant::now() + READY_TIMEOUT;
+    let mut next_report = Instant::now() + PROGRESS_INTERVAL;
     loop {
         let why = match look().await {
             Ok(seen) => return Ok(seen),
@@ -366,7 +366,8 @@ async fn wait_for<T>(what: &str, look: impl AsyncFn() -> Result<T, Failure>) -> 
 
 /// Reads a file of the data directory. Its owner must not be able to make root read another file by a link.
 pub(super) fn read_of_peer(data_dir: &Path, name: &str) -> anyhow::Result<String> {
-    let (path, mut text) = (data_dir.join(name), String::new());
+    let path = data_dir.join(name);
+    let mut text = String::new();
     let file = OpenOptions::new().read(true).custom_flags(libc::O_NOFOLLOW).open(&path);
     file.and_then(|mut file| file.read_to_string(&mut text))
         .with_context(|| format!("cannot read {}", path.display()))?;

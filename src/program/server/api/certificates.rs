@@ -51,7 +51,8 @@ pub(super) fn provisional(dir: &Path, names: &Names) -> anyhow::Result<Certifica
 
 /// The certificate to show from now on. Brings the files up to date.
 pub(super) fn install(dir: &Path, names: &Names, keyring: &Keyring) -> anyhow::Result<Certificate> {
-    let (file, trusted) = (dir.join(CERTIFICATE_FILE), dir.join(AUTHORITY_FILE));
+    let file = dir.join(CERTIFICATE_FILE);
+    let trusted = dir.join(AUTHORITY_FILE);
     let stored = stored(dir).unwrap_or_else(|error| {
         warn!(%error, certificate = %file.display(), "the API's own certificate is damaged");
         None
@@ -90,7 +91,8 @@ pub(super) fn install(dir: &Path, names: &Names, keyring: &Keyring) -> anyhow::R
 
 /// The certificate in the data directory, if there is one. An error means that it is damaged.
 fn stored(dir: &Path) -> anyhow::Result<Option<(Certificate, Issuer)>> {
-    let (cert, key) = (dir.join(CERTIFICATE_FILE), dir.join(KEY_FILE));
+    let cert = dir.join(CERTIFICATE_FILE);
+    let key = dir.join(KEY_FILE);
     if !cert.exists() || !key.exists() {
         return Ok(None);
     }
@@ -138,7 +140,8 @@ mod tests {
 
     #[test]
     fn a_certificate_of_its_own_is_kept_and_made_again_where_a_crash_left_it_in_pieces() {
-        let (dir, keyring) = (tempfile::tempdir().unwrap(), Keyring::generate().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let keyring = Keyring::generate().unwrap();
         let make = || install(dir.path(), &names("10.0.0.1"), &keyring).unwrap().certificate_pem;
         let first = make();
         assert_eq!(make(), first);
@@ -156,7 +159,8 @@ mod tests {
 
     #[test]
     fn a_peer_with_another_address_gets_a_certificate_for_it() {
-        let (dir, keyring) = (tempfile::tempdir().unwrap(), Keyring::generate().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let keyring = Keyring::generate().unwrap();
         install(dir.path(), &names("10.0.0.1"), &keyring).unwrap();
         let moved = install(dir.path(), &names("10.0.0.2"), &keyring).unwrap();
         assert!(moved.is_for("10.0.0.2") && !moved.is_for("10.0.0.1"));
@@ -164,7 +168,8 @@ mod tests {
 
     #[test]
     fn a_peer_that_still_starts_shows_the_same_certificate() {
-        let (dir, keyring) = (tempfile::tempdir().unwrap(), Keyring::generate().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let keyring = Keyring::generate().unwrap();
         let old = Certificate::self_signed(&names("10.0.0.1").all).unwrap();
         std::fs::write(dir.path().join(CERTIFICATE_FILE), &old.certificate_pem).unwrap();
         std::fs::write(dir.path().join(KEY_FILE), &old.key_pem).unwrap();
@@ -175,7 +180,8 @@ mod tests {
 
     #[test]
     fn a_certificate_that_somebody_put_there_is_shown_as_it_is() {
-        let (dir, keyring) = (tempfile::tempdir().unwrap(), Keyring::generate().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let keyring = Keyring::generate().unwrap();
         let theirs = rcgen::generate_simple_self_signed(["p1.example.org".to_string()]).unwrap();
         std::fs::write(dir.path().join(CERTIFICATE_FILE), theirs.cert.pem()).unwrap();
         std::fs::write(dir.path().join(KEY_FILE), theirs.signing_key.serialize_pem()).unwrap();

@@ -82,7 +82,8 @@ async fn ansible_environment() -> PathBuf {
         complete.find(|path| path.join("bin/ansible-inventory").exists())
     };
     if find().is_none() {
-        let (hosts, plane) = ([Host::start()], Plane::start(1).await);
+        let hosts = [Host::start()];
+        let plane = Plane::start(1).await;
         plane.apply(&nodes(&hosts));
         let playbook = "- {hosts: all, gather_facts: false, tasks: [{debug: {msg: installed}}]}";
         plane.apply(&format!(
@@ -145,8 +146,8 @@ async fn hosts_groups_and_variables_are_those_of_ansible() {
                 other => Some(other.to_string()),
             };
             let node = host.replace(':', "-");
-            let (address, port) =
-                (text("ansible_host").unwrap_or(host.into()), text("ansible_port").unwrap_or("22".into()));
+            let address = text("ansible_host").unwrap_or(host.into());
+            let port = text("ansible_port").unwrap_or("22".into());
             assert_eq!(
                 imported.route(&node),
                 format!("{}@{address}:{port}", text("ansible_user").unwrap()),

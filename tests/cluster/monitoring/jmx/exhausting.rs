@@ -52,7 +52,8 @@ async fn answers_that_fill_the_childs_memory_cost_only_who_gives_them() {
     // Attributes up to the maximum size are harmless, whatever they contain.
     let node = format!("n{}", ports[0]);
     let failed = |counter: &'static str, says: &'static str| {
-        let (plane, node) = (&plane, &node);
+        let plane = &plane;
+        let node = &node;
         async move {
             until(&format!("{counter}: {says}"), TIMEOUT, || async {
                 let check = check(plane, node, counter).await;

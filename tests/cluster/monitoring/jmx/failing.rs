@@ -13,7 +13,8 @@ const PASSWORD: &str = "word-of-the-guarded-jvm";
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
 async fn a_jvm_that_fails_is_told_apart_and_delays_no_other() {
-    let (good, frozen) = (Jvm::start(), Jvm::start());
+    let good = Jvm::start();
+    let frozen = Jvm::start();
     let door = Door { credentials: Some(("monitor".into(), PASSWORD.into())), ..Door::default() };
     let guarded = Jvm::start_as(&door);
     // Accepts connections but never sends anything.

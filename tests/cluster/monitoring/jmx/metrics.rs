@@ -10,7 +10,8 @@ const COUNTER: &str =
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs java"]
 async fn rmi_and_jolokia_yield_the_exporters_metrics_and_a_dead_jvm_only_loses_its_own() {
-    let (rmi, jolokia) = (Jvm::start_as(&Door::default()), Jvm::jolokia());
+    let rmi = Jvm::start_as(&Door::default());
+    let jolokia = Jvm::jolokia();
     let plane = Plane::start(1).await;
     let rules = r#"
 lowercaseOutputName: true

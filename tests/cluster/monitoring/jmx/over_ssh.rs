@@ -12,7 +12,8 @@ use rscaler_test_support::jvms::{Door, Jvm};
 async fn rmi_goes_over_ssh_whatever_the_jvm_calls_itself() {
     // Both JVMs report the same wrong host name, as on machines whose name resolves to a loopback address.
     let door = Door { hostname: Some("192.0.2.1".to_string()), ..Door::default() };
-    let (one, two) = (Jvm::start_as(&door), Jvm::start_as(&door));
+    let one = Jvm::start_as(&door);
+    let two = Jvm::start_as(&door);
     let host = Host::start();
     let plane = Plane::start(1).await;
     let mut yaml = format!(

@@ -11,7 +11,8 @@ async fn tls_is_spoken_with_those_that_show_a_trusted_certificate() {
     let (store, pem) = key_store(dir.path(), "right");
     let (_, other) = key_store(dir.path(), "other");
     let secured = |registry| Jvm::start_as(&Door { tls: Some((store.clone(), registry)), ..Door::default() });
-    let (agent, both) = (secured(false), secured(true));
+    let agent = secured(false);
+    let both = secured(true);
     let plane = Plane::start(1).await;
     let mut yaml = web("agent", "agent") + &file("right", pem.as_bytes()) + &file("other", other.as_bytes());
     yaml += &secret("open", "changeit");

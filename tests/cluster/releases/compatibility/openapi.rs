@@ -51,7 +51,8 @@ impl<'a> Comparison<'a> {
             return self.report(Flow::Request, place, "gone");
         }
         let rank = |role: &Value| ["viewer", "operator", "admin"].iter().position(|known| role == known);
-        let (before, now) = (&old["x-role"], &new["x-role"]);
+        let before = &old["x-role"];
+        let now = &new["x-role"];
         let is_lower = now.is_null() || rank(now).zip(rank(before)).is_some_and(|(now, before)| now < before);
         if now != before && !is_lower {
             self.report(Flow::Request, place, &format!("now needs the role {now}"));
@@ -288,7 +289,8 @@ mod tests {
     fn planted_breaks_are_found() {
         let today = serde_json::to_value(rscaler_api::openapi::describe()).unwrap();
         assert_eq!(breaks(&today, &today), BTreeSet::new());
-        let (tasks, schemas) = ("/paths/~1api~1v1~1tasks/get", "/components/schemas");
+        let tasks = "/paths/~1api~1v1~1tasks/get";
+        let schemas = "/components/schemas";
         let required = json!([{"in": "query", "name": "shard", "required": true}]);
         for (within, pointer, replacement, found) in [
             (tasks, "", json!(null), "request GET /api/v1/tasks: gone"),

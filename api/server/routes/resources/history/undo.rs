@@ -221,7 +221,8 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
 
 /// Equal fields count too, so that changes can be undone one after the other, the newest first.
 fn is_same(present: &Object, earlier: &Object) -> bool {
-    let (now, then) = (&present.meta, &earlier.meta);
+    let now = &present.meta;
+    let then = &earlier.meta;
     let has_same_fields =
         present.spec == earlier.spec && now.labels == then.labels && now.description == then.description;
     (now.uid, now.version) == (then.uid, then.version) || has_same_fields

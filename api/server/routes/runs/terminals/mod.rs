@@ -73,7 +73,8 @@ async fn terminal(request: Request) -> Answer {
         key.filter(|_| is_known).ok_or_else(|| Problem::malformed("this takes WebSockets of version 13"))?;
     let accept = HeaderValue::from_str(&web::accept(key)).map_err(|error| Problem::internal(&error))?;
     let visitor = visitor(&request, None).await?;
-    let (stream_permit, nodes) = (reserve(&request)?, request.ctx.hooks().nodes.clone());
+    let stream_permit = reserve(&request)?;
+    let nodes = request.ctx.hooks().nodes.clone();
     // Connects only afterwards, because browsers don't tell pages why a WebSocket was refused.
     let mut response = stream_permit.upgrade("websocket", move |stream, end| async move {
         web::serve(stream, nodes.connect(visitor), size, end).await;

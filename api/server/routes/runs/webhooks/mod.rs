@@ -36,7 +36,8 @@ async fn deliver(mut request: Request) -> Answer {
     let body = request.bytes_of_anybody(BODY_BYTES_MAX).await?;
     let job = authenticate(&request, &name, &body).await?;
     let payload = Payload::read(&request.headers, &body)?;
-    let (mut answer, mut refusal) = (WebhookAnswer::default(), None);
+    let mut answer = WebhookAnswer::default();
+    let mut refusal = None;
     for wanted in payload.select(&job) {
         let started = match wanted {
             Ok(Ok(wanted)) => start(&request, &name, wanted).await,

@@ -37,7 +37,8 @@ pub(super) fn knows(secret: &str, headers: &HeaderMap, body: &[u8], now: Timesta
 
 /// Standard Webhooks, as GitLab's signing tokens and our own actions of type `webhook` use them.
 fn has_standard_signature(secret: &str, headers: &HeaderMap, body: &[u8], now: Timestamp) -> Option<bool> {
-    let (id, time) = (header(headers, "webhook-id")?, header(headers, "webhook-timestamp")?);
+    let id = header(headers, "webhook-id")?;
+    let time = header(headers, "webhook-timestamp")?;
     let sent = Timestamp(time.parse::<i64>().ok()?.checked_mul(1000)?);
     if u128::from(now.0.abs_diff(sent.0)) > TOLERANCE.as_millis() {
         return None;

@@ -60,10 +60,12 @@ impl Sent {
 }
 
 pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
-    let (mut metrics, mut origins) = (Numbered::default(), Numbered::default());
-    let (mut series, mut sets) =
-        (Vec::with_capacity(SampleBatch::ROWS_MAX), String::with_capacity(plain.len() / 2));
-    let (mut others, mut malformed) = (Vec::new(), BTreeMap::new());
+    let mut metrics = Numbered::default();
+    let mut origins = Numbered::default();
+    let mut series = Vec::with_capacity(SampleBatch::ROWS_MAX);
+    let mut sets = String::with_capacity(plain.len() / 2);
+    let mut others = Vec::new();
+    let mut malformed = BTreeMap::new();
     let rest = wire::read(plain, |labels, samples, histograms| {
         let from = sets.len();
         let written = split(labels, &Utf8::of(plain, labels), &mut others).and_then(|(metric, origin)| {
@@ -78,7 +80,8 @@ pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
             || labels.iter().find(|(name, _)| *name == NAME.as_bytes()).map_or(&[][..], |(_, metric)| metric);
         let (lost, why) = match written {
             Ok((metric, origin)) => {
-                let (number, origin) = (metrics.number(metric.as_bytes()), origins.number(origin));
+                let number = metrics.number(metric.as_bytes());
+                let origin = origins.number(origin);
                 series.push(Series { metric: number, origin, set: from..sets.len(), samples });
                 if histograms == 0 {
                     return;
@@ -115,7 +118,9 @@ fn split<'a>(
 ) -> Result<(&'a str, Origin<&'a str>), String> {
     // `""` points to no memory, and with AVX-512 comparing it takes a hundred times as long as comparing a short text.
     let absent = &NAME[..0];
-    let (mut metric, mut origin, mut is_sorted) = (absent, [absent; 5], true);
+    let mut metric = absent;
+    let mut origin = [absent; 5];
+    let mut is_sorted = true;
     others.clear();
     for (position, (name, value)) in labels.iter().enumerate() {
         let (Some(name), Some(value)) = (utf8.text(name), utf8.text(value)) else {

@@ -45,7 +45,8 @@ fn labels_name_the_counter_the_node_and_the_instance() {
             )
         };
         let body = field(SERIES_FIELD, &pairs.flat_map(label).collect::<Vec<_>>());
-        let (sent, mut instance) = (decode(&compressed(&body.repeat(2))).unwrap(), String::new());
+        let sent = decode(&compressed(&body.repeat(2))).unwrap();
+        let mut instance = String::new();
         write_instance(&sent, &sent.series[1], &mut Vec::new(), &mut instance);
         let instance = if instance.is_empty() { "-" } else { &instance };
         let hosts: Vec<_> = sent.origins.iter().map(|origin| host(origin).0).collect();
@@ -71,7 +72,8 @@ fn a_small_body_cannot_become_a_large_one() {
 proptest! {
     #[test]
     fn short_fields_are_read_like_any_other(bytes in prop::collection::vec(prop_oneof![0..24_u8, any::<u8>()], 0..32)) {
-        let (mut quick, mut slow) = (bytes.as_slice(), bytes.as_slice());
+        let mut quick = bytes.as_slice();
+        let mut slow = bytes.as_slice();
         prop_assert_eq!((next_field(&mut quick).ok(), quick), (any_next_field(&mut slow).ok(), slow));
     }
 

@@ -52,7 +52,8 @@ fn home(state: &State, caller: &Caller, origin: &Origin<String>) -> Result<Home,
             Ok((name, own))
         });
     }
-    let (mut labels, mut exported) = (vec![("instance", instance), ("job", job)], Vec::new());
+    let mut labels = vec![("instance", instance), ("job", job)];
+    let mut exported = Vec::new();
     match &found {
         Ok((own_node, own_cluster)) => {
             let sent = [("exported_node", node, own_node), ("exported_cluster", cluster, own_cluster)];
@@ -145,7 +146,8 @@ impl Takers {
     pub(super) fn place<'a>(&'a self, sent: &'a Sent, now_ms: i64, tally: &mut Tally) -> Vec<Placed<'a>> {
         let mut placed = Vec::with_capacity(sent.series.len());
         for (position, series) in sent.series.iter().enumerate() {
-            let (metric, count) = (&sent.metrics[series.metric], sent.samples(series).len() as u32);
+            let metric = &sent.metrics[series.metric];
+            let count = sent.samples(series).len() as u32;
             if !self.want(series.metric) {
                 tally.skip(count, || format!("`{metric:.80}`: `keep` or `drop` leaves it out"));
                 continue;
@@ -167,7 +169,8 @@ impl Takers {
 
     /// Gives a series to the first counter that keeps it and covers its cluster.
     fn place_one<'a>(&'a self, sent: &'a Sent, position: usize) -> Result<Placed<'a>, &'static str> {
-        let (series, mut why) = (&sent.series[position], DROPPED);
+        let series = &sent.series[position];
+        let mut why = DROPPED;
         for &taker in &self.keepers[series.metric] {
             let (home, set) = match &self.relabelled[taker] {
                 Some((relabelled, homes)) => match &relabelled.series[position] {
@@ -187,7 +190,8 @@ impl Takers {
                 Ok(home) => {
                     let is_kept =
                         self.routes[taker].as_ref().is_none_or(|route| route.keeps(read_set(set).0));
-                    let (set, samples) = (home.set_of(set)?, sent.samples(series));
+                    let set = home.set_of(set)?;
+                    let samples = sent.samples(series);
                     return Ok(Placed { taker, counter: name, home, set, samples, is_kept });
                 }
             };
@@ -236,7 +240,8 @@ impl Home {
         if self.exported.is_empty() {
             return Ok(set.into());
         }
-        let ((metric, others), mut set) = (read_set(set), String::new());
+        let (metric, others) = read_set(set);
+        let mut set = String::new();
         // Names that are taken get the prefix again, as in Prometheus.
         let free = |name: &str| {
             std::iter::successors(Some(name.to_string()), |name| Some(format!("exported_{name}")))

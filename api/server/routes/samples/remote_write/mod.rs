@@ -91,7 +91,8 @@ async fn receive(mut request: Request) -> Answer {
     let sent = decoded.await.map_err(|error| Problem::internal(&error))??;
     // Snappy makes a body of equal samples a hundred times smaller than they are here.
     request.reserve(sent.bytes())?;
-    let (Tally { total, harmless, unwanted }, caller) = (store(&request, &sent).await?, request.caller()?);
+    let Tally { total, harmless, unwanted } = store(&request, &sent).await?;
+    let caller = request.caller()?;
     let lost = total.dropped - harmless;
     request.ctx.metrics().left_out(lost);
     if let Some(why) =
@@ -112,7 +113,8 @@ fn is_sent_by(request: &Request, program: &str) -> bool {
 }
 
 async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
-    let (caller, now_ms) = (request.caller()?, request.ctx.now().0);
+    let caller = request.caller()?;
+    let now_ms = request.ctx.now().0;
     let mut tally = Tally { total: NOTHING, harmless: 0, unwanted: None };
     let takers = Takers::of(request, caller, sent);
     let pushed = Pushed::of(request, caller, sent, takers.is_some(), &mut tally);
@@ -123,8 +125,8 @@ async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
         }
     }
     let placed = takers.as_ref().map_or_else(Vec::new, |takers| takers.place(sent, now_ms, &mut tally));
-    let (mut keys, mut rows) =
-        (Vec::with_capacity(sent.series.len()), Vec::with_capacity(sent.rest.samples.len()));
+    let mut keys = Vec::with_capacity(sent.series.len());
+    let mut rows = Vec::with_capacity(sent.rest.samples.len());
     pushed.add_rows(sent, &mut keys, &mut rows, &mut tally);
     for place in placed.iter().filter(|place| place.is_kept) {
         rows.extend(place.samples.iter().map(|it| Row { series: keys.len(), at: it.at, value: it.value }));

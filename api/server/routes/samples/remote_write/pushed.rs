@@ -55,7 +55,8 @@ impl Pushed {
         let mut labels = Vec::new();
         for (position, series) in sent.series.iter().enumerate() {
             let Err(why) = pushed.place(sent, position, &mut labels) else { continue };
-            let (metric, host) = (&sent.metrics[series.metric], host(&sent.origins[series.origin]).0);
+            let metric = &sent.metrics[series.metric];
+            let host = host(&sent.origins[series.origin]).0;
             let told = || format!("`{:.80}` of `{host:.80}`: {why}", counter_name(metric));
             // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
             if pushed.want(series.metric)

@@ -27,9 +27,12 @@ impl Relabelled {
     /// `None` if the counter has no rules.
     pub(super) fn of(filter: &MetricFilter, sent: &Sent) -> Option<Relabelled> {
         filter.relabelling().rules().first()?;
-        let (mut origins, mut numbers, mut bytes) = (Vec::new(), HashMap::new(), 0);
+        let mut origins = Vec::new();
+        let mut numbers = HashMap::new();
+        let mut bytes = 0;
         let mut split = |labels: Labels| {
-            let (mut set, origin) = (String::new(), ORIGIN.map(|name| labels.get(name)));
+            let mut set = String::new();
+            let origin = ORIGIN.map(|name| labels.get(name));
             let others = labels.iter().filter(|(name, _)| *name != NAME && !TARGET_LABELS.contains(name));
             write_set(labels.name(), &mut others.collect::<Vec<_>>(), &mut set);
             bytes += labels.packed().len();

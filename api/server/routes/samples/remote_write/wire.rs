@@ -79,7 +79,9 @@ pub(super) fn read<'a>(
     mut plain: &'a [u8],
     mut series: impl FnMut(&[Label<'a>], std::ops::Range<usize>, u32),
 ) -> Result<Rest, Problem> {
-    let (mut rest, mut labels, mut count) = (Rest::default(), Vec::new(), 0);
+    let mut rest = Rest::default();
+    let mut labels = Vec::new();
+    let mut count = 0;
     while let Some((field, mut fields)) = next_field(&mut plain)? {
         if field == METADATA_FIELD
             && rest.metadata.len() < METADATA_MAX
@@ -91,7 +93,8 @@ pub(super) fn read<'a>(
         if field != SERIES_FIELD {
             continue;
         }
-        let (first, mut histograms) = (rest.samples.len(), 0);
+        let first = rest.samples.len();
+        let mut histograms = 0;
         labels.clear();
         while let Some((field, bytes)) = next_field(&mut fields)? {
             match field {
@@ -177,7 +180,8 @@ impl<'a> Utf8<'a> {
     /// `plain` is the request that has the labels.
     pub(super) fn of(plain: &'a [u8], labels: &[Label<'a>]) -> Utf8<'a> {
         let whole = || {
-            let (first, last) = (labels.first()?.0, labels.last()?.1);
+            let first = labels.first()?.0;
+            let last = labels.last()?.1;
             str::from_utf8(plain.get(range_in(plain, first)?.start..range_in(plain, last)?.end)?).ok()
         };
         Utf8(whole().unwrap_or_default())

@@ -36,7 +36,8 @@ async fn a_grant_for_a_job_starts_and_follows_it_and_does_nothing_else() {
     let grants = json!([{"role": "operator", "jobs": ["release"]}]);
     let ci = fixture.token("ci", json!({"grants": grants})).await;
     assert_eq!(fixture.get("/api/v1/tokens/ci").await.json()["grants"], grants);
-    let (none, version) = (|| json!({}), || json!({"with": {"version": "v2"}}));
+    let none = || json!({});
+    let version = || json!({"with": {"version": "v2"}});
     let posing = json!({"command": "true", "labels": "rscaler/job=release"});
     let cases = vec![
         ("POST jobs/release/plan", version(), 200),

@@ -28,7 +28,8 @@ async fn a_user_changes_only_the_password_and_only_this_login_goes_on() {
     let fixture = start().await;
     fixture.apply(USER).await;
     let before = fixture.get("/api/v1/users/ada").await.json();
-    let (own, other) = (log_in(&fixture, OLD).await.unwrap(), log_in(&fixture, OLD).await.unwrap());
+    let own = log_in(&fixture, OLD).await.unwrap();
+    let other = log_in(&fixture, OLD).await.unwrap();
     let further = fixture.send_as(&own, Method::POST, "login/token", Value::Null).await.json();
     for (present, new, pointer) in
         [("a guess", NEW, "/password"), (OLD, "short", "/new_password"), (OLD, OLD, "/new_password")]

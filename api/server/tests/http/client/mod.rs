@@ -101,7 +101,8 @@ async fn what_a_peer_did_before_it_went_is_not_done_again_by_the_next() {
 
 #[tokio::test]
 async fn nobody_to_ask_is_told_with_all_that_were_tried() {
-    let (one, two) = (nobody().await, nobody().await);
+    let one = nobody().await;
+    let two = nobody().await;
     let client =
         Client::builder().endpoint(&one).endpoint(&two).patience(Duration::from_millis(100)).build().unwrap();
     let error = client.whoami().await.unwrap_err();

@@ -342,8 +342,8 @@ async fn a_snapshot_is_asked_for_only_after_the_checkpoint_that_is_due_with_it()
     let config = UpkeepConfig { checkpoint_bytes: 10_000, snapshot_bytes: 10_000, ..UpkeepConfig::default() };
     let mut parts = open_in(dir.path(), Expected::Nothing, config).await;
     apply(&mut parts.machine, vec![file(0, "large", 20_000)]).await;
-    let (checkpointed, (ask, mut asked)) =
-        (parts.machine.store().checkpointed(), tokio::sync::mpsc::unbounded_channel());
+    let checkpointed = parts.machine.store().checkpointed();
+    let (ask, mut asked) = tokio::sync::mpsc::unbounded_channel();
     let (_space, space) = tokio::sync::watch::channel(crate::engine::store::Space::Ok);
     let upkeep =
         Upkeep::new(&parts.machine).run(space, || async { ask.send(*checkpointed.borrow()).unwrap() });

@@ -143,7 +143,8 @@ impl Applier {
         let from = self.core.store.current_snapshot().map_or(0, |snapshot| snapshot.manifest().id());
         let to = self.core.progress.lock().applied.next_index();
         let counted = self.core.store.blocking(move || {
-            let (mut next, mut since) = (from.max(wal.state().first_index()), Since::default());
+            let mut next = from.max(wal.state().first_index());
+            let mut since = Since::default();
             while next < to {
                 let records = wal.read(next, to, COUNT_BYTES_MAX)?;
                 let Some((last, _)) = records.last() else { break };
@@ -222,7 +223,8 @@ pub(crate) fn read_state(
 /// Returns a function that reads the changes since the last digest, for the thread that computes digests. Returns
 /// `None` while the previous changes are still being read. That digest is then skipped, and the next one covers both.
 fn undigested(replica: &Arc<SharedState>) -> Option<ReadUndigested> {
-    let (view, replica) = (replica.with_state_mut(State::view_for_digest)?, Arc::clone(replica));
+    let view = replica.with_state_mut(State::view_for_digest)?;
+    let replica = Arc::clone(replica);
     Some(Box::new(move || replica.read_view(view).map(View::into_undigested)))
 }
 
@@ -244,7 +246,8 @@ fn decode(entry: convert::Entry, responder: Option<ApplyResponder<TypeConfig>>) 
         }
         _ => stored,
     };
-    let (bytes, counted) = (unpacked + ENTRY_BYTES, stored.max(unpacked / 2) + ENTRY_BYTES);
+    let bytes = unpacked + ENTRY_BYTES;
+    let counted = stored.max(unpacked / 2) + ENTRY_BYTES;
     Ok(Decoded { position, bytes, counted, content, responder })
 }
 
@@ -337,8 +340,8 @@ impl Core {
         let log_bytes = std::mem::take(&mut progress.since_checkpoint).bytes;
         self.replica.set_storage_behind(false);
         self.taken.notify_one();
-        let (view, replica) =
-            (self.replica.with_state_mut(State::view_for_checkpoint), Arc::clone(&self.replica));
+        let view = self.replica.with_state_mut(State::view_for_checkpoint);
+        let replica = Arc::clone(&self.replica);
         let drain = Box::new(move || match replica.read_view(view) {
             Some(view) => {
                 let mut drain = view.into_drain();
@@ -402,7 +405,8 @@ impl Core {
 
     #[instrument(name = "install_snapshot", skip_all, fields(id = handle.manifest().id()))]
     async fn install(&self, handle: SnapshotHandle) -> Result<(), Error> {
-        let (_gate, _sealing) = (self.gate.lock().await, self.sealing.lock().await);
+        let _gate = self.gate.lock().await;
+        let _sealing = self.sealing.lock().await;
         let applied = handle.manifest().applied.clone();
         let state = self.store.install(handle, read_state).await?;
         let mut progress = self.progress.lock();

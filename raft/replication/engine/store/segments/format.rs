@@ -46,7 +46,8 @@ type Entry = ([i64; 7], [u8; 4], [u8; 4]);
 
 pub(super) fn numbers(info: &BlockInfo) -> [i64; 7] {
     let [kind, a, b, c, d, e, f, g, h, i, j] = info.key.0;
-    let (series, start) = (u32::from_be_bytes([a, b, c, d]), i64::from_be_bytes([0, 0, e, f, g, h, i, j]));
+    let series = u32::from_be_bytes([a, b, c, d]);
+    let start = i64::from_be_bytes([0, 0, e, f, g, h, i, j]);
     let span = info.end.wrapping_sub(start);
     [kind.into(), series.into(), start, span, info.count.into(), info.sealed_at as i64, info.bytes.into()]
 }
@@ -56,7 +57,8 @@ pub(super) fn info(
     digest: [u8; 4],
     crc: [u8; 4],
 ) -> BlockInfo {
-    let ([a, b, c, d], [_, _, e, f, g, h, i, j]) = ((series as u32).to_be_bytes(), start.to_be_bytes());
+    let [a, b, c, d] = (series as u32).to_be_bytes();
+    let [_, _, e, f, g, h, i, j] = start.to_be_bytes();
     BlockInfo {
         key: BlockKey([kind as u8, a, b, c, d, e, f, g, h, i, j]),
         end: start.wrapping_add(span),

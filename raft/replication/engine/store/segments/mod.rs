@@ -123,7 +123,8 @@ impl Segments {
         let end = u64::from(length).min(segment.file.len().map_err(failed)?);
         let mut blocks = BTreeMap::new();
         while segment.length < length {
-            let (at, mut head) = (segment.length, [0; HEAD_BYTES]);
+            let at = segment.length;
+            let mut head = [0; HEAD_BYTES];
             let index_at = u64::from(at) + HEAD_BYTES as u64;
             if index_at > end {
                 return Err(damaged(at));

@@ -54,7 +54,8 @@ proptest! {
     fn after_a_crash_the_blocks_are_those_of_the_last_sync(steps in prop::collection::vec(step(), 1..60)) {
         let dir = tempfile::tempdir().unwrap();
         let mut segments = open(dir.path()).unwrap();
-        let (mut known, mut durable) = (Content::new(), Content::new());
+        let mut known = Content::new();
+        let mut durable = Content::new();
         for step in steps.into_iter().chain([Step::Crash(0)]) {
             match step {
                 Step::Put(tier, series, bytes) => {

@@ -36,8 +36,8 @@ fn order(key: &BlockKey) -> [i64; 2] {
 /// Appends slots to a page whose last one has the numbers `before`.
 fn put(page: &mut Vec<u8>, mut before: Numbers, slots: impl IntoIterator<Item = Slot>) {
     for Slot { info, segment, offset } in slots {
-        let ([owner, start], [.., span, count, sealed_at, bytes]) =
-            (order(&info.key), format::numbers(&info));
+        let [owner, start] = order(&info.key);
+        let [.., span, count, sealed_at, bytes] = format::numbers(&info);
         let numbers = [owner, start, span, count, sealed_at, bytes, segment.into(), offset.into()];
         deltas::put(page, &before, &numbers);
         page.extend_from_slice([info.digest.to_be_bytes(), info.crc.to_be_bytes()].as_flattened());
@@ -59,7 +59,8 @@ impl<'a> Cursor<'a> {
 
     /// Begins at the first slot whose key is not lower.
     fn at(page: &'a [u8], key: &BlockKey) -> Cursor<'a> {
-        let (mut cursor, wanted) = (Cursor::new(page), order(key));
+        let mut cursor = Cursor::new(page);
+        let wanted = order(key);
         let mut ahead = cursor;
         while ahead.step().is_some() && [ahead.before[0], ahead.before[1]] < wanted {
             cursor = ahead;
@@ -122,9 +123,11 @@ impl Slots {
 
     fn replace(&mut self, key: &BlockKey, new: Option<Slot>) -> Option<Slot> {
         let (lowest, old) = self.page_of(key);
-        let (mut cursor, mut page) = (Cursor::at(old, key), Vec::with_capacity(old.len() + 128));
+        let mut cursor = Cursor::at(old, key);
+        let mut page = Vec::with_capacity(old.len() + 128);
         page.extend_from_slice(&old[..old.len() - cursor.rest.len()]);
-        let (before, mut next) = (cursor.before, cursor.take());
+        let before = cursor.before;
+        let mut next = cursor.take();
         let replaced = next.take_if(|slot| slot.info.key == *key);
         // Of the later slots, only the first has other differences now.
         put(&mut page, before, new.into_iter().chain(next.or_else(|| cursor.take())));
@@ -170,7 +173,9 @@ mod tests {
 
     #[test]
     fn it_behaves_like_a_b_tree_while_it_grows_and_shrinks() {
-        let (mut random, mut slots, mut tree) = (Random(1), Slots::default(), BTreeMap::new());
+        let mut random = Random(1);
+        let mut slots = Slots::default();
+        let mut tree = BTreeMap::new();
         let mut keys: Vec<_> =
             (0..400).map(|_| BlockKey([(); 11].map(|()| [0, 255][random.next() as usize % 2]))).collect();
         keys.push(LOWEST);

@@ -17,7 +17,8 @@ pub(in crate::engine::store) fn build(worker: &Worker, snapshots: &Snapshots) ->
     let applied = worker.rows.applied().clone();
     let path = snapshots.new_path(applied.next_index());
     let mut out = Sections::create(&*worker.volume, &path.with_extension("tmp"))?;
-    let (mut parts, mut listed) = (0, 0);
+    let mut parts = 0;
+    let mut listed = 0;
     for row in worker.rows.iter()? {
         worker.pulse();
         let (key, value) = row?;

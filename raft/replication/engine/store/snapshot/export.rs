@@ -29,7 +29,8 @@ impl SnapshotHandle {
     /// Iterates over all parts: the sections of the file, then the blocks in the order of the sections that list them.
     /// Each step reads from disk. Keeps one section in memory.
     pub fn export(&self) -> impl Iterator<Item = Result<ExportedPart, Error>> + use<> {
-        let (sections, blocks) = (self.clone(), self.clone());
+        let sections = self.clone();
+        let blocks = self.clone();
         let offsets: Vec<(u64, Section)> = self.manifest().offsets().collect();
         let lists: Vec<(u64, Section)> =
             offsets.iter().copied().filter(|(_, section)| section.kind == SectionKind::Blocks).collect();

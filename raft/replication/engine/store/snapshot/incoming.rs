@@ -114,7 +114,8 @@ impl Incoming {
     ) -> Result<Incoming, Error> {
         let manifest = Arc::new(manifest);
         let inner = {
-            let (manifest, database) = (Arc::clone(&manifest), Arc::clone(&database));
+            let manifest = Arc::clone(&manifest);
+            let database = Arc::clone(&database);
             blocking(&Arc::clone(&database), move || Inner::begin(manifest, &dir, &*volume, database, only))
                 .await?
         };

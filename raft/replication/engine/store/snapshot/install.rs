@@ -17,8 +17,10 @@ pub(in crate::engine::store) fn write_generation(
     handle: &SnapshotHandle,
 ) -> Result<Generation, Error> {
     let manifest = handle.manifest();
-    let (mut generation, mut joiner) = (worker.rows.begin_generation(), Joiner::default());
-    let (mut parts, mut listed) = (0, 0);
+    let mut generation = worker.rows.begin_generation();
+    let mut joiner = Joiner::default();
+    let mut parts = 0;
+    let mut listed = 0;
     for (offset, section) in manifest.offsets() {
         worker.pulse();
         let bytes = handle.section(offset, section)?;

@@ -218,8 +218,10 @@ impl Snapshots {
 
 impl Stored {
     fn open(volume: &Arc<dyn Volume>, manifest: Manifest, rows: PathBuf, pin: Pin) -> Result<Stored, Error> {
-        let (file, volume) = (volume.open(&rows, Mode::Read)?, Arc::clone(volume));
-        let (manifest, superseded) = (Arc::new(manifest), AtomicBool::new(false));
+        let file = volume.open(&rows, Mode::Read)?;
+        let volume = Arc::clone(volume);
+        let manifest = Arc::new(manifest);
+        let superseded = AtomicBool::new(false);
         Ok(Stored { manifest, rows, file, volume, superseded, _pin: pin })
     }
 

@@ -241,7 +241,8 @@ mod tests {
 
     #[test]
     fn after_a_power_failure_at_any_sync_a_large_batch_is_there_completely_or_not_at_all() {
-        let (dir, copies) = (tempfile::tempdir().unwrap(), Arc::default());
+        let dir = tempfile::tempdir().unwrap();
+        let copies = Arc::default();
         let db = sled::Config::new().path(dir.path()).flush_every_ms(None).open().unwrap();
         let copying = Copying(Sled { db: db.clone(), dir: dir.path().into() }, Arc::clone(&copies));
         let tree = SledTree::open(&db, "rows", copying).unwrap();

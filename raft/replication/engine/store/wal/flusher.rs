@@ -57,7 +57,8 @@ impl Queue {
 
 impl Turns {
     pub(super) fn new(timeout: Duration, fatal: Fatal) -> Arc<Turns> {
-        let (queue, wake) = (Mutex::default(), Condvar::new());
+        let queue = Mutex::default();
+        let wake = Condvar::new();
         Arc::new(Turns { queue, wake, unflushed_bytes: AtomicU64::new(0), timeout, fatal })
     }
 

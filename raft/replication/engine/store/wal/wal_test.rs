@@ -224,7 +224,8 @@ fn a_torn_tail_is_cut_and_what_stood_before_it_stays() {
 #[test]
 fn sectors_that_a_power_failure_left_empty_are_cut_but_no_damage_before_them() {
     let dir = tempfile::tempdir().unwrap();
-    let (whole, torn) = (dir.path().join("whole"), dir.path().join("torn"));
+    let whole = dir.path().join("whole");
+    let torn = dir.path().join("torn");
     let wal = open(&whole, Expected::Nothing).unwrap();
     append_range(&wal, 1, 0..3);
     vote(&wal, 7);
@@ -300,11 +301,13 @@ fn entries_that_were_replaced_are_not_salvaged_in_place_of_their_damaged_success
 #[test]
 fn a_copy_made_while_writing_holds_all_that_was_acknowledged() {
     let dir = tempfile::tempdir().unwrap();
-    let (live, dead) = (dir.path().join("live"), dir.path().join("dead"));
+    let live = dir.path().join("live");
+    let dead = dir.path().join("dead");
     let wal = Arc::new(open(&live, Expected::Nothing).unwrap());
     let acknowledged = Arc::new(AtomicU64::new(0));
     let writer = {
-        let (wal, acknowledged) = (Arc::clone(&wal), Arc::clone(&acknowledged));
+        let wal = Arc::clone(&wal);
+        let acknowledged = Arc::clone(&acknowledged);
         std::thread::spawn(move || {
             for index in 0..2000 {
                 let acknowledged = Arc::clone(&acknowledged);
@@ -380,7 +383,8 @@ fn a_failure_stops_the_log_and_fails_whoever_waits() {
 #[test]
 fn a_flipped_bit_never_loses_what_was_acknowledged() {
     let dir = tempfile::tempdir().unwrap();
-    let (whole, bad) = (dir.path().join("whole"), dir.path().join("bad"));
+    let whole = dir.path().join("whole");
+    let bad = dir.path().join("bad");
     let wal = open(&whole, Expected::Nothing).unwrap();
     append_range(&wal, 1, 0..12);
     vote(&wal, 7);

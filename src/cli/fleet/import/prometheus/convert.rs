@@ -60,7 +60,8 @@ struct Converter<'a> {
 impl Converter<'_> {
     /// Adds the document of a rule. The error says why it is left out.
     fn add(&mut self, rule: &Rule) -> Result<Notes, String> {
-        let (args, definition) = (self.args, &rule.definition);
+        let args = self.args;
+        let definition = &rule.definition;
         let mut notes: Notes =
             rule.ignored.iter().map(|field| format!("`{field}` of the group is ignored")).collect();
         let kind = if definition.is_alert { Kind::Trigger } else { Kind::Counter };

@@ -115,7 +115,9 @@ fn words(rule: &Rule) -> Vec<String> {
     let chars: Vec<char> = format!(" {} {severity} ", rule.definition.name).chars().collect();
     let mut spaced = String::new();
     for around in chars.windows(3) {
-        let (before, c, after) = (around[0], around[1], around[2]);
+        let before = around[0];
+        let c = around[1];
+        let after = around[2];
         // Words begin at the capitals of `HostDown`, and at the last one of `CPUHigh`.
         if c.is_ascii_uppercase() && (!before.is_ascii_uppercase() || after.is_ascii_lowercase()) {
             spaced.push(' ');

@@ -87,7 +87,8 @@ fn names_label(Rule { definition, .. }: &Rule, label: &str) -> bool {
 }
 
 fn report(rules: &[Rule], jobs: &Jobs) -> Vec<String> {
-    let (mut missing, mut blind) = (BTreeSet::new(), BTreeSet::new());
+    let mut missing = BTreeSet::new();
+    let mut blind = BTreeSet::new();
     // For each job that the rules ask for in vain: how often each other job has the metric.
     let mut others = BTreeMap::<String, BTreeMap<&str, usize>>::new();
     for rule in rules {

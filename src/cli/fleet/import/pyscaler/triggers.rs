@@ -18,7 +18,8 @@ pub(super) fn convert(
     import: &mut Import,
 ) {
     let interval = fixture.reading_interval();
-    let (mut pause, mut by_hand) = (None, None);
+    let mut pause = None;
+    let mut by_hand = None;
     let names = each(&fixture.triggers, |id, trigger| {
         let Some(cluster) = clusters.get(&trigger.cluster) else {
             import.leave_out(Kind::Trigger, &trigger.name, "its cluster is missing");
