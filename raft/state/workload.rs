@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod bounds;
+mod scaling;
 
 use std::sync::Arc;
 
@@ -365,98 +366,6 @@ impl Workload<'_> {
         let Ok(Reply::Run(run)) = started else { panic!("{started:?}") };
         self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
         self.configure("a job is deleted", vec![delete(Kind::Job, "release")]);
-    }
-
-    fn put_policy(&mut self) {
-        let deploy = DeployNodeAction {
-            source: MachineSource::Demo,
-            ssh_profile: name("ops"),
-            jvms: Vec::new(),
-            labels: Default::default(),
-            steps: Vec::new(),
-            part: DeployPart::Launch,
-        };
-        let deploy = command(|action| action.kind = ActionKind::DeployNode(deploy));
-        let counter = name(&self.counter(0));
-        let measure = ScalingMeasure {
-            source: MeasureSource::Counter { counter, instance: None },
-            aggregate: Aggregate::Avg,
-        };
-        let nodes = self.fleet.nodes as u32;
-        let schedule = ScalingRule::Schedule {
-            cron: "0 7 * * *".to_string(),
-            time_zone: "UTC".to_string(),
-            min: Some(1),
-            max: None,
-            desired: None,
-        };
-        let policy = ScalingPolicy {
-            cluster: name("web"),
-            min: 0,
-            max: nodes,
-            deploy: name("add"),
-            remove: None,
-            rules: vec![ScalingRule::Target { measure, value: 1000.0 }, schedule],
-            cooldown_out: secs(60),
-            cooldown_in: secs(60),
-            warm_up: secs(0),
-            replace_unreachable: None,
-            dry_run: false,
-            balancers: Vec::new(),
-            unhealthy: None,
-            unhealthy_for: None,
-            busy: None,
-            interval: None,
-        };
-        let policy = Spec::ScalingPolicy(Box::new(policy));
-        self.configure(
-            "a scaling policy",
-            vec![put("add", Spec::Action(Arc::new(deploy))), put("web", policy)],
-        );
-    }
-
-    /// These commands raise the feature level, so they come after those that are meant for the first one.
-    fn read_policy(&mut self) {
-        self.put_policy();
-        let state = &self.driver.state;
-        let meta = &state.object(Kind::ScalingPolicy, &name("web")).unwrap().meta;
-        let version = (meta.uid, meta.version);
-        let at = state.clock().wall;
-        let (results, unmatched) = Default::default();
-        let readings =
-            rscaler_command::PolicyReadings { cluster: name("web"), version, at, results, unmatched };
-        self.apply("the readings of a policy", Command::ReadPolicy(Box::new(readings))).unwrap();
-        let replace = Command::ReplaceNode(name(&self.node(0)));
-        self.apply("a node of people is not replaced", replace).unwrap_err();
-        self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
-    }
-
-    /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.
-    fn scale(&mut self) {
-        self.put_policy();
-        let nodes = self.fleet.nodes as u32;
-        let cluster = name("web");
-        let wall = self.driver.state.clock().wall;
-        let version = self.driver.state.object(Kind::ScalingPolicy, &cluster).unwrap().meta.version;
-        let at = Timestamp(wall.0 + 1);
-        let schedule = Command::ScheduleScaling { cluster: cluster.clone(), version, rule: 1, at };
-        self.apply("a schedule", schedule).unwrap();
-        let desired = Command::SetDesired { cluster: cluster.clone(), nodes: nodes - 1 };
-        self.apply("another size", desired).unwrap();
-        let renewal = Command::Renew { cluster, change: RenewalChange::Start { batch: 1 } };
-        self.apply("a renewal", renewal).unwrap();
-        let seen = |number| MachineSeen {
-            node: name(&self.node(number)),
-            instance: "i-1".to_string(),
-            state: MachineState::Gone,
-            reason: String::new(),
-        };
-        let seen = (0..MachineSeen::MACHINES_MAX.min(self.fleet.nodes)).map(seen).collect();
-        self.apply("what a provider says", Command::SeeMachines(seen)).unwrap();
-        for _ in 0..10 {
-            self.tick("a tick with a scaling policy", 1000);
-        }
-        self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
     }
 
     fn change_peers(&mut self) {

@@ -60,6 +60,7 @@ mod alarms;
 mod cluster;
 mod members;
 mod places;
+mod plan;
 mod report;
 mod results;
 mod silence;
@@ -72,11 +73,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::plan::Mode;
+pub use self::plan::Plan;
 use super::hold;
 use super::threshold::{self, Measure};
 use rscaler_model::{
-    Aggregate, Alarm, Condition, Evidence, Matching, Name, NoData, Per, Phase, SeriesId, SeriesKey, Subject,
-    SubjectReport, SubjectState, Timestamp, Trigger, Watched, cluster_of_place, key_for,
+    Alarm, Evidence, Name, Per, Phase, SeriesId, SeriesKey, Subject, SubjectReport, SubjectState, Timestamp,
+    Watched, cluster_of_place, key_for,
 };
 
 /// How long a subject without samples is remembered.
@@ -188,103 +191,6 @@ pub enum TriggerEvent {
 pub type AlarmKey = Option<Name>;
 /// The name of [`AlarmKey`] in earlier releases.
 pub type Unit = AlarmKey;
-
-/// What the subjects are: see "What is evaluated" above.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Mode {
-    Single,
-    Places,
-    Cluster,
-    Results,
-}
-
-/// What a watch needs of a trigger, with the intervals of its counters.
-#[derive(Clone, PartialEq, Debug)]
-pub struct Plan {
-    /// `None` if the trigger is only tried out.
-    name: Option<Name>,
-    /// `None` for an expression: each of its results has its own cluster, which the environment knows.
-    cluster: Option<Name>,
-    conditions: Vec<Condition>,
-    matching: Matching,
-    aggregate: Aggregate,
-    no_data: NoData,
-    hold: Duration,
-    per: Per,
-    cooldown: Duration,
-    /// The interval of each condition's counter.
-    intervals: Vec<Duration>,
-    mode: Mode,
-    /// Whether one of its counters may have series of the whole cluster.
-    may_read_cluster: bool,
-    /// The conditions, as bits, for which any sample stands for all nodes: their query has results only for some.
-    answer_for_all: u16,
-}
-
-impl Plan {
-    /// A plan for `trigger`; `interval` gives the interval of a counter.
-    pub fn new(trigger: &Trigger, interval: impl Fn(&Name) -> Duration) -> Plan {
-        let conditions = trigger.conditions();
-        let mode = match conditions {
-            None => Mode::Results,
-            Some(it) if it.aggregate != Aggregate::Each => Mode::Cluster,
-            Some(it) if it.matching == Matching::All && it.when.len() > 1 => Mode::Places,
-            Some(_) => Mode::Single,
-        };
-        Plan {
-            name: None,
-            cluster: conditions.map(|it| it.cluster.clone()),
-            conditions: trigger.when().to_vec(),
-            matching: conditions.map_or(Matching::Any, |it| it.matching),
-            aggregate: conditions.map_or(Aggregate::Each, |it| it.aggregate),
-            no_data: conditions.map_or(NoData::Ignore, |it| it.no_data),
-            hold: trigger.hold,
-            per: trigger.per,
-            cooldown: trigger.cooldown,
-            intervals: trigger.when().iter().map(|condition| interval(&condition.counter)).collect(),
-            mode,
-            may_read_cluster: false,
-            answer_for_all: 0,
-        }
-    }
-
-    /// The same plan for the stored trigger of this name.
-    #[must_use]
-    pub fn named(self, name: &Name) -> Plan {
-        Plan { name: Some(name.clone()), ..self }
-    }
-
-    /// The same plan for a trigger that may read series of the whole cluster, or not.
-    #[must_use]
-    pub fn reading_cluster(self, may_read_cluster: bool) -> Plan {
-        Plan { may_read_cluster, ..self }
-    }
-
-    /// The same plan, in which a sample of one of these counters shows that no data is missing on any node.
-    #[must_use]
-    pub fn answering_for_all(self, is_such: impl Fn(&Name) -> bool) -> Plan {
-        let such = self.conditions.iter().enumerate().filter(|(_, it)| is_such(&it.counter));
-        Plan { answer_for_all: such.fold(0, |bits, (position, _)| bits | 1 << position), ..self }
-    }
-
-    fn answers_for_all(&self, condition: usize) -> bool {
-        self.answer_for_all & 1 << condition != 0
-    }
-
-    fn interval_max(&self) -> Duration {
-        self.intervals.iter().copied().max().unwrap_or_default()
-    }
-
-    /// The conditions that read a series, as bits.
-    fn conditions_on(&self, key: &SeriesKey) -> u16 {
-        let reads = |(position, condition): (usize, &Condition)| {
-            let hit = condition.counter.as_str() == &*key.counter
-                && condition.instance.as_ref().is_none_or(|i| key.instance.as_deref() == Some(i));
-            if hit { 1 << position } else { 0 }
-        };
-        self.conditions.iter().enumerate().map(reads).fold(0, |mask, bit| mask | bit)
-    }
-}
 
 /// A series that is watched.
 struct Member {

@@ -9,8 +9,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::replay::replay;
 use rscaler_model::{
-    Condition, Conditions, Data, Held, NoData, OnFailure, Operator, Per, Standing, Step, Target,
-    TriggerReport, TriggerSource,
+    Aggregate, Condition, Conditions, Data, Held, Matching, NoData, OnFailure, Operator, Per, Standing, Step,
+    Target, Trigger, TriggerReport, TriggerSource,
 };
 
 const INTERVAL: Duration = Duration::from_secs(10);

@@ -1,0 +1,102 @@
+//! What a watch knows of its trigger.
+
+use std::time::Duration;
+
+use rscaler_model::{Aggregate, Condition, Matching, Name, NoData, Per, SeriesKey, Trigger};
+
+/// What the subjects are: see "What is evaluated" in [`super`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Mode {
+    Single,
+    Places,
+    Cluster,
+    Results,
+}
+
+/// What a watch needs of a trigger, with the intervals of its counters.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Plan {
+    /// `None` if the trigger is only tried out.
+    pub(super) name: Option<Name>,
+    /// `None` for an expression: each of its results has its own cluster, which the environment knows.
+    pub(super) cluster: Option<Name>,
+    pub(super) conditions: Vec<Condition>,
+    pub(super) matching: Matching,
+    pub(super) aggregate: Aggregate,
+    pub(super) no_data: NoData,
+    pub(super) hold: Duration,
+    pub(super) per: Per,
+    pub(super) cooldown: Duration,
+    /// The interval of each condition's counter.
+    pub(super) intervals: Vec<Duration>,
+    pub(super) mode: Mode,
+    /// Whether one of its counters may have series of the whole cluster.
+    pub(super) may_read_cluster: bool,
+    /// The conditions, as bits, for which any sample stands for all nodes: their query has results only for some.
+    pub(super) answer_for_all: u16,
+}
+
+impl Plan {
+    /// A plan for `trigger`; `interval` gives the interval of a counter.
+    pub fn new(trigger: &Trigger, interval: impl Fn(&Name) -> Duration) -> Plan {
+        let conditions = trigger.conditions();
+        let mode = match conditions {
+            None => Mode::Results,
+            Some(it) if it.aggregate != Aggregate::Each => Mode::Cluster,
+            Some(it) if it.matching == Matching::All && it.when.len() > 1 => Mode::Places,
+            Some(_) => Mode::Single,
+        };
+        Plan {
+            name: None,
+            cluster: conditions.map(|it| it.cluster.clone()),
+            conditions: trigger.when().to_vec(),
+            matching: conditions.map_or(Matching::Any, |it| it.matching),
+            aggregate: conditions.map_or(Aggregate::Each, |it| it.aggregate),
+            no_data: conditions.map_or(NoData::Ignore, |it| it.no_data),
+            hold: trigger.hold,
+            per: trigger.per,
+            cooldown: trigger.cooldown,
+            intervals: trigger.when().iter().map(|condition| interval(&condition.counter)).collect(),
+            mode,
+            may_read_cluster: false,
+            answer_for_all: 0,
+        }
+    }
+
+    /// The same plan for the stored trigger of this name.
+    #[must_use]
+    pub fn named(self, name: &Name) -> Plan {
+        Plan { name: Some(name.clone()), ..self }
+    }
+
+    /// The same plan for a trigger that may read series of the whole cluster, or not.
+    #[must_use]
+    pub fn reading_cluster(self, may_read_cluster: bool) -> Plan {
+        Plan { may_read_cluster, ..self }
+    }
+
+    /// The same plan, in which a sample of one of these counters shows that no data is missing on any node.
+    #[must_use]
+    pub fn answering_for_all(self, is_such: impl Fn(&Name) -> bool) -> Plan {
+        let such = self.conditions.iter().enumerate().filter(|(_, it)| is_such(&it.counter));
+        Plan { answer_for_all: such.fold(0, |bits, (position, _)| bits | 1 << position), ..self }
+    }
+
+    pub(super) fn answers_for_all(&self, condition: usize) -> bool {
+        self.answer_for_all & 1 << condition != 0
+    }
+
+    pub(super) fn interval_max(&self) -> Duration {
+        self.intervals.iter().copied().max().unwrap_or_default()
+    }
+
+    /// The conditions that read a series, as bits.
+    pub(super) fn conditions_on(&self, key: &SeriesKey) -> u16 {
+        let reads = |(position, condition): (usize, &Condition)| {
+            let hit = condition.counter.as_str() == &*key.counter
+                && condition.instance.as_ref().is_none_or(|i| key.instance.as_deref() == Some(i));
+            if hit { 1 << position } else { 0 }
+        };
+        self.conditions.iter().enumerate().map(reads).fold(0, |mask, bit| mask | bit)
+    }
+}
