@@ -16,6 +16,16 @@ the request in the log of the peer. You can send requests to any peer. Some peer
 the highest `X-Rscaler-Applied` that you have received from any peer, the peer first catches up with it, or answers 503 \
 after one second.";
 
+// `MachineStep` has replaced it. Clients that were generated from the description have a type of this name.
+/// A step on a host that is deployed or removed.
+#[derive(serde::Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+#[expect(dead_code, reason = "only its schema is used")]
+struct NodeStep {
+    /// The action to run on the host.
+    action: String,
+}
+
 /// Generates the OpenAPI description.
 pub fn describe() -> OpenApi {
     let mut paths = Paths::new();
@@ -32,6 +42,7 @@ pub fn describe() -> OpenApi {
         *place = Some(endpoint.operation);
         components.schemas.extend(endpoint.components.iter().flat_map(|build| build()));
     }
+    components.schemas.insert("NodeStep".to_string(), <NodeStep as utoipa::PartialSchema>::schema());
     let bearer = HttpBuilder::new()
         .scheme(HttpAuthScheme::Bearer)
         .description(Some("An API token: of an object of kind `token`, or from `POST /api/v1/login`."))

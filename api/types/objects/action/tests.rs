@@ -36,10 +36,10 @@ fn a_field_that_would_not_hold_is_refused_with_what_would() {
     let playbook = "type: ansible, playbook: x";
     let one_fab = "type: fabric, fabfile: x, tasks: [a], fab: one";
     for (action, more, pointer, advice) in [
-        (playbook, "batch: 1", "/batch", "`serial`"),
-        (playbook, "canary: 1", "/canary", "`serial`"),
-        (playbook, "health: x", "/health", "`serial`"),
-        (playbook, "max_failures: 0%", "/max_failures", "`max_fail_percentage`"),
+        (playbook, "batch: 1, ssh_profile: a", "/batch", "`serial`"),
+        (playbook, "canary: 1, ssh_profile: a", "/canary", "`serial`"),
+        (playbook, "health: x, ssh_profile: a", "/health", "`serial`"),
+        (playbook, "max_failures: 0%, ssh_profile: a", "/max_failures", "`max_fail_percentage`"),
         (playbook, "variables: {list: [a]}", "/variables/list", "`extra_vars`"),
         (playbook, "variables: {a: b}, extra_vars: {a: 1}", "/extra_vars", "keep one"),
         (playbook, "fab: one", "/fab", ""),
