@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use rscaler_types::GrafanaImport;
 
 fn convert(source: &Value) -> Result<GrafanaImport, String> {
-    super::convert(source, &[], None).map(|converted| converted)
+    super::convert(source, &[], None)
 }
 
 /// The converted panel without its place, and all notes.

@@ -127,6 +127,9 @@ impl Grant {
     /// Whether it holds in this place.
     pub fn covers(&self, place: &Place<'_>) -> bool {
         let has = |(key, condition): &(String, LabelCondition)| match condition {
+            LabelCondition::Is(job) if key == crate::old_forms::LabelsAndJobs::JOB => {
+                place.job.is_some_and(|it| it.as_str() == job)
+            }
             LabelCondition::Is(value) => place.labels.contains(&(key, value)),
             _ => false,
         };

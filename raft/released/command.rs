@@ -11,7 +11,7 @@ use rscaler_model::{
 use serde::{Deserialize, Serialize};
 
 use crate::convert::{Released, same_bytes};
-use crate::model::{Action, Settings, Spec};
+use crate::model::{Action, PlaneSettings, Settings, Spec};
 
 pub use rscaler_command::{
     Activity, Changed, CheckBatch, CheckReport, Collected, DueTimes, Effect, Ending, EndingResult, Expect,
@@ -196,7 +196,7 @@ pub enum Command {
     },
     ExecuteSchedule(Name),
     PutSettings {
-        settings: Box<rscaler_model::Settings>,
+        settings: Box<PlaneSettings>,
         version: Option<u64>,
     },
     EndDeletionDelay,

@@ -244,7 +244,7 @@ fn globals() -> Globals {
         expired_at: Elapsed(10),
         expire_next: Some(SeriesId(12)),
         resumed: Timestamp(11),
-        settings: rscaler_model::testing::settings().into(),
+        settings: rscaler_model::testing::settings(),
         settings_version: 3,
         keys: KeyInUse { current: 2, current_digest: Some([1; 32]), wanted: 3, wanted_digest: Some([2; 32]) },
         feature_level: 1,

@@ -41,7 +41,7 @@ impl ImportedGlobals {
             last_link: self.last_link,
             expired_at: self.expired_at,
             resumed: self.resumed,
-            settings: self.settings.into(),
+            settings: self.settings,
             ..Globals::default()
         };
         (vec![prefix::GLOBALS], rscaler_codec::encode_plain(&globals))

@@ -291,6 +291,7 @@ impl State {
         }
         state.series = SeriesStore::load(of_series, blocks, applied)?;
         state.globals_changed = GlobalsChanged::LOADED;
+        state.join_old_forms();
         state.follow_series_rules();
         state.build_indexes();
         Ok(state)
@@ -312,7 +313,6 @@ impl State {
     }
 
     fn build_indexes(&mut self) {
-        self.join_old_forms();
         let objects: Vec<_> =
             self.objects.by_name().iter().map(|(key, row)| (key.clone(), row.clone())).collect();
         for ((_, name), object) in &objects {

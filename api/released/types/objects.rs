@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::document::documents;
-use crate::convert::{from_current, to_current};
+use crate::convert::from_current;
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -188,7 +188,10 @@ impl TryFrom<Trigger> for model::Trigger {
     type Error = Vec<FieldError>;
 
     fn try_from(trigger: Trigger) -> Result<Self, Self::Error> {
-        Ok(Self::back(&to_current::<current::Trigger>(&trigger).try_into()?))
+        // JSON has no infinite threshold, so this can fail.
+        let trigger: current::Trigger =
+            current::read(serde_json::json!(trigger)).map_err(|error| vec![error])?;
+        Ok(Self::back(&trigger.try_into()?))
     }
 }
 

@@ -231,3 +231,17 @@ impl fmt::Debug for Token {
         fmt::Debug::fmt(&to_current::<current::Token>(self), f)
     }
 }
+
+/// Without the token.
+impl fmt::Debug for LoginAnswer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&to_current::<current::LoginAnswer>(self), f)
+    }
+}
+
+/// Without its secrets.
+impl fmt::Debug for Session {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&to_current::<current::Session>(self), f)
+    }
+}

@@ -132,6 +132,15 @@ fn in_words(detail: &str) -> String {
     format!("{found} does not fit here: give {expected}")
 }
 
+/// For a list or a map that a release has accepted as `null`, which is how Go writes an empty one.
+pub(crate) fn null_as_empty<'de, T, D>(deserializer: D) -> Result<T, D::Error>
+where
+    T: serde::Deserialize<'de> + Default,
+    D: serde::Deserializer<'de>,
+{
+    <Option<T> as serde::Deserialize>::deserialize(deserializer).map(Option::unwrap_or_default)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -204,5 +213,16 @@ mod tests {
             assert_eq!(error.pointer, format!("/{field}"));
             assert!(error.detail.starts_with(says), "{field}: {}", error.detail);
         }
+    }
+
+    #[test]
+    fn null_is_an_empty_list_where_a_release_took_it_so() {
+        let policy = serde_json::json!({"cluster": "a", "min": 0, "max": 1, "deploy": "b", "rules": null, "balancers": null});
+        assert!(
+            read::<crate::ScalingPolicy>(policy)
+                .is_ok_and(|it| it.rules.is_empty() && it.balancers.is_empty())
+        );
+        let schedule = serde_json::json!({"every": "1h", "job": "a", "with": null});
+        assert!(read::<crate::Schedule>(schedule).is_ok_and(|it| it.with.is_empty()));
     }
 }

@@ -4,6 +4,7 @@ use utoipa::ToSchema;
 
 use super::job::{convert_call, show_call};
 use crate::cron::{Calendar, Cron, normalize};
+use crate::documents::read::null_as_empty;
 use crate::documents::variants::same_variants;
 use crate::{Argument, Arguments, Document, FieldError, Fields, RunState, Span, Step, Time};
 
@@ -31,7 +32,7 @@ pub struct Schedule {
     #[schema(value_type = Option<String>)]
     pub job: Option<Name>,
     /// Values for the parameters of the job.
-    #[serde(default, skip_serializing_if = "Arguments::is_empty")]
+    #[serde(default, skip_serializing_if = "Arguments::is_empty", deserialize_with = "null_as_empty")]
     #[schema(value_type = std::collections::BTreeMap<String, Argument>)]
     pub with: Arguments,
     /// What happens to scheduled times that passed while the control plane was down for more than a minute.

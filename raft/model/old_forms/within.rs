@@ -135,7 +135,7 @@ impl From<StepsAndJob> for (Vec<Step>, Option<JobCall>) {
 pub(crate) struct LabelsAndJobs(LabelSelector);
 
 impl LabelsAndJobs {
-    const JOB: &str = "rscaler/job";
+    pub(crate) const JOB: &str = "rscaler/job";
 }
 
 impl From<(LabelSelector, Vec<Name>)> for LabelsAndJobs {
@@ -151,8 +151,32 @@ impl From<LabelsAndJobs> for (LabelSelector, Vec<Name>) {
             LabelCondition::Is(job) if key == LabelsAndJobs::JOB => Name::new(job).ok(),
             _ => None,
         };
-        let jobs = labels.0.iter().filter_map(job).collect();
-        labels.0.retain(|condition| job(condition).is_none());
+        // Only those at the end, so that the same bytes are written again.
+        let others =
+            labels.0.iter().rposition(|condition| job(condition).is_none()).map_or(0, |last| last + 1);
+        let jobs = labels.0.split_off(others).iter().filter_map(job).collect();
         (labels, jobs)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_codec::{decode_plain, encode_plain};
+
+    use super::*;
+    use crate::testing::name;
+    use crate::{Grant, Place, Role};
+
+    #[test]
+    fn a_job_that_was_written_before_a_label_keeps_its_bytes_and_its_meaning() {
+        let is = |key: &str, value: &str| (key.to_string(), LabelCondition::Is(value.to_string()));
+        let labels = LabelSelector(vec![is(LabelsAndJobs::JOB, "release"), is("team", "db")]);
+        let bytes = encode_plain(&Grant { labels, ..Role::Operator.into() });
+        let grant: Grant = decode_plain(&bytes).unwrap();
+        assert_eq!(encode_plain(&grant), bytes);
+        let place = Place { labels: vec![("team", "db")], ..Place::default() };
+        assert!(!grant.covers(&place));
+        assert!(grant.covers(&place.of_job(&name("release"))));
     }
 }

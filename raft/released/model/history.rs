@@ -65,7 +65,7 @@ pub enum Revision {
     Object(Option<Arc<Object>>, Option<Arc<Object>>),
     Settings(Arc<(Settings, Settings)>),
     Steps(Vec<StartedStep>),
-    PlaneSettings(Arc<(current::Settings, current::Settings)>),
+    PlaneSettings(Arc<(PlaneSettings, PlaneSettings)>),
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -102,6 +102,15 @@ impl Released for Settings {
             keep_raw, keep_five_minutes, keep_hours, keep_audit, notify, public_url, ..
         } = settings.clone();
         Some(Settings { keep_raw, keep_five_minutes, keep_hours, keep_audit, notify, public_url })
+    }
+}
+
+/// All settings. Release 0.2.0 did not offer their type, but two variants hold it.
+pub(crate) type PlaneSettings = current::Settings;
+
+impl From<Settings> for PlaneSettings {
+    fn from(settings: Settings) -> PlaneSettings {
+        settings.to_current()
     }
 }
 

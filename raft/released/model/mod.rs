@@ -35,6 +35,7 @@ pub use self::action::{
     Action, ActionContent, ActionKind, AnsibleAction, DeployNodeAction, FabricAction, ProjectAction,
     RemoveNodeAction, TerminalAction, Tool,
 };
+pub(crate) use self::history::PlaneSettings;
 pub use self::history::{Event, Link, PlanId, Revision, Run, RunStep, Settings, StartedStep};
 pub use self::object::{MaintenanceWindow, Object, Schedule, Spec, Trigger};
 pub use self::rights::{Grant, Group, Place, Rights, Token, User};

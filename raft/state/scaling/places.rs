@@ -244,8 +244,8 @@ impl State {
             return Err(Rejection::conflict(format!("node `{node}` has the label `protected: \"true\"`")));
         }
         let cluster = &machine.cluster;
-        if let Some((name, _)) = self.policy_of(cluster).filter(|(_, policy)| policy.dry_run)
-            && self.policy_of(cluster).is_some_and(|(_, policy)| !policy.balancers.is_empty())
+        if let Some((name, _)) =
+            self.policy_of(cluster).filter(|(_, policy)| policy.dry_run && !policy.balancers.is_empty())
         {
             return Err(Rejection::conflict(format!(
                 "scaling-policy `{name}` has `dry_run: true`, so its balancers would not learn that `{node}` has left"

@@ -69,6 +69,9 @@ impl Tables {
     /// Returns the machine that was there. Its facts and its application change only through the methods below.
     pub(super) fn set_machine(&mut self, node: &Name, machine: Machine) -> Option<Arc<Machine>> {
         if let Some(row) = self.machines.get_mut(node) {
+            // The caller's copy may be older than a change of these.
+            let machine =
+                Machine { facts: row.machine.facts.clone(), application: row.application, ..machine };
             return Some(std::mem::replace(&mut row.machine, Arc::new(machine)));
         }
         self.machines.insert(node.clone(), machine.into());

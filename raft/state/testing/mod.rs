@@ -217,6 +217,10 @@ impl Driver {
         }
         let loaded = State::load(self.rows.clone(), [], self.index).unwrap();
         assert_eq!(before, loaded.digest(), "what is restored is what was stored");
+        // The digest does not see the fields that these have in other rows.
+        assert!(loaded.machines().eq(self.state.machines()), "machines are restored");
+        assert!(loaded.runs_before(None).eq(self.state.runs_before(None)), "runs are restored");
+        assert_eq!(loaded.settings(), self.state.settings());
         self.other = Some(std::mem::replace(&mut self.state, loaded));
         self.digests[1] = std::mem::take(&mut self.digests[0]);
     }

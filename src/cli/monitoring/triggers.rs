@@ -185,9 +185,9 @@ fn saw(evidence: &[Evidence]) -> String {
 
 /// The state of a trigger, and then a line for its condition, its problem and each of its last firings.
 pub(crate) fn summary(status: &TriggerState, trigger: &Value) -> Vec<String> {
-    let mut lines = vec![state(&status), format!("fires when {}", kind::condition(trigger))];
+    let mut lines = vec![state(status), format!("fires when {}", kind::condition(trigger))];
     lines.extend(status.problem.iter().map(|problem| coloured(&printable(problem), 33)));
-    lines.extend(last_firings(&status));
+    lines.extend(last_firings(status));
     if let Some(one) = &status.acknowledged {
         lines.push(format!("acknowledged by {} at {}: {}", one.by, moment(&one.at), printable(&one.note)));
     }

@@ -195,8 +195,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
                 Ok(peers)
             };
             let list = List::new(COLUMNS, |peer| format!("peer/{}", peer.name));
-            let peers: Vec<Peer> =
-                list.print(format, &options, read).await?.into_iter().map(|it| it).collect();
+            let peers: Vec<Peer> = list.print(format, &options, read).await?;
             if let Some(notice) = upgrade_notice(&peers) {
                 eprintln!("{notice}");
             }

@@ -239,11 +239,11 @@ pub struct ListTasksArgs {
 pub(crate) const RUN_COLUMNS: &[Column<Run>] = &[
     ("run", |run| cell(&run.id)),
     ("state", |run| state(&run.state)),
-    ("steps", |run| run.job.as_ref().map_or_else(|| steps(&run), |job| format!("job {job}"))),
-    ("on", |run| place(&run)),
+    ("steps", |run| run.job.as_ref().map_or_else(|| steps(run), |job| format!("job {job}"))),
+    ("on", |run| place(run)),
     ("started by", |run| cause(&run.cause)),
     ("age", |run| ago(&run.created)),
-    ("reason", |run| follow::why_held(&run).unwrap_or_else(|| cell(&run.reason))),
+    ("reason", |run| follow::why_held(run).unwrap_or_else(|| cell(&run.reason))),
 ];
 
 /// A task in a list.

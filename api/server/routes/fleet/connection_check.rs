@@ -31,7 +31,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "/api/v1/nodes/test-connection",
             Access::ADMIN,
             "Tests the connection to a host that is not saved yet",
-            test_scaling,
+            test_document,
         )
         .describe(&format!("{steps} The document must be valid, as if it were saved."))
         .body::<Resource<Node>>()
@@ -53,7 +53,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     ]
 }
 
-async fn test_scaling(mut request: Request) -> Answer {
+async fn test_document(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let (name, spec) = unsaved(&mut request, Kind::Node).await?;
     let node = spec.get().map(Node::show).ok_or_else(|| missing(Kind::Node, &name))?;

@@ -16,7 +16,7 @@ pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result
     match (revision, name) {
         (Revision::Object(before, after), Some(name)) => difference(name, before.as_ref(), after.as_ref()),
         (Revision::Object(..), None) => Ok(Vec::new()),
-        (Revision::Settings(both), _) => Ok(of_settings(&both.0.clone().into(), &both.1.clone().into())),
+        (Revision::Settings(both), _) => Ok(of_settings(&both.0.clone(), &both.1.clone())),
         (Revision::PlaneSettings(both), _) => Ok(of_settings(&both.0, &both.1)),
         (Revision::Steps(steps), _) => {
             let mut out = Vec::new();

@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 
 pub use self::amount::Amount;
 pub use self::rule::{HostMeasure, ScalingRule};
+use crate::documents::read::null_as_empty;
 use crate::objects::counter::query::expression_error;
 use crate::{Document, FieldError, Fields, Filter, Span, Step};
 
@@ -31,7 +32,7 @@ pub struct ScalingPolicy {
     #[schema(value_type = Option<String>)]
     pub remove: Option<Name>,
     /// When it grows and shrinks: at most 16 rules. Without rules, it only keeps the number of hosts that you ask for.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
     pub rules: Vec<ScalingRule>,
     /// How long the cluster waits after growing before it grows again.
     #[serde(default = "cooldown_out")]
@@ -52,7 +53,7 @@ pub struct ScalingPolicy {
     #[serde(default)]
     pub dry_run: bool,
     /// Steps that get all members of the cluster in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
     pub balancers: Vec<Step>,
     /// PromQL whose results are the hosts that don't work. They are replaced.
     #[schema(example = "probe_success == 0")]
