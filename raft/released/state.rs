@@ -1,10 +1,11 @@
 //! The released items of `rscaler-state`.
 
 use std::any::{Any, TypeId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::DerefMut;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use ref_cast::{RefCastCustom, ref_cast_custom};
 use rscaler_command::{Changed, FieldError, Outcome, Rejection};
 use rscaler_model::{
@@ -65,8 +66,13 @@ impl DerefMut for State {
     }
 }
 
-/// Converted values, by their type and the address of their original, which stays until the state changes.
-type Copies = elsa::sync::FrozenMap<(TypeId, usize), Box<dyn Any + Send + Sync>>;
+/// Converted values. They are only added, so a reference to one stays valid.
+#[derive(Default)]
+struct Copies {
+    values: boxcar::Vec<Box<dyn Any + Send + Sync>>,
+    /// By their type and the address of their original, which stays until the state changes.
+    positions: Mutex<HashMap<(TypeId, usize), usize>>,
+}
 
 impl State {
     #[ref_cast_custom]
@@ -80,10 +86,11 @@ impl State {
         &'a self,
         original: &'a T::Current,
     ) -> Option<&'a Arc<T>> {
-        let copies: &Copies = self.0.memo().get_or_init(|| Box::new(Copies::new())).downcast_ref()?;
+        let copies: &Copies = self.0.memo().get_or_init(|| Box::new(Copies::default())).downcast_ref()?;
         let key = (TypeId::of::<T>(), std::ptr::from_ref(original).addr());
-        let copy = copies.insert_with(key, || Box::new(T::from_current(original).map(Arc::new)));
-        copy.downcast_ref::<Option<Arc<T>>>()?.as_ref()
+        let convert = || copies.values.push(Box::new(T::from_current(original).map(Arc::new)));
+        let position = *copies.positions.lock().entry(key).or_insert_with(convert);
+        copies.values[position].downcast_ref::<Option<Arc<T>>>()?.as_ref()
     }
 
     fn content<T: ObjectContent>(&self, kind: Kind, name: &Name) -> Option<&T> {
