@@ -51,6 +51,8 @@ impl Missing {
             let in_args = request.args.iter().map(|arg| use_in_shell(arg, name));
             match in_args.fold(use_in(&request.script, name), Use::max) {
                 Use::None => continue,
+                // The text of a script can only suggest a guard. A job has `${name:-}` to be sure.
+                Use::Guarded if rules.is_job => return Err(why.clone()),
                 Use::Unguarded if !rules.runs_without_results => return Err(why.clone()),
                 Use::Guarded | Use::Unguarded => warnings.push(rules.warning_of_missing(name, why)),
             }
@@ -72,7 +74,7 @@ fn use_in_shell(script: &str, name: &str) -> Use {
         return Use::None;
     }
     let first = mentions(script, name).find_map(|(before, after)| {
-        if is_test(before, after) || is_assignment(before, after, name) {
+        if is_test(before, after) && !goes_on_anyway(after, name) || is_assignment(before, after, name) {
             Some(Use::Guarded)
         } else {
             is_expansion(before, after).then_some(Use::Unguarded)
@@ -170,6 +172,14 @@ fn is_test(before: &str, after: &str) -> bool {
     }
 }
 
+/// Whether the test is followed by a remedy that neither ends the script nor sets the variable, as in `[ -d "$name" ] || mkdir …`.
+fn goes_on_anyway(after: &str, name: &str) -> bool {
+    let Some((test, remedy)) = after.split_once("||") else { return false };
+    let ends = ["exit", "return", "continue"].iter().any(|word| words(remedy, word).next().is_some());
+    let is_block = remedy.trim_end().ends_with(['{', '\\']) || remedy.contains("then");
+    test.contains(']') && !test.contains("&&") && !ends && !is_block && !remedy.contains(&format!("{name}="))
+}
+
 /// Like [`words`], with only the text of the same line, and without lines that are comments.
 fn mentions<'a>(script: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
     let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
@@ -212,6 +222,7 @@ mod tests {
             r#"test "$dir" || exit"#,
             r#"if test -d "$dir"; then"#,
             r#"[ "$dir" = "" ] && exit"#,
+            r#"[ -n "$dir" ] || dir=tmp"#,
             ": ${dir:=tmp}",
             "dir=${dir:-tmp}",
             "cd /; export dir=tmp",
@@ -240,11 +251,22 @@ mod tests {
             r#"[ "$dir" != keep ] || exit"#,
             r#"test -e /flag && rm -r "$dir""#,
             r#"# [ -n "$dir" ]"#,
+            r#"[ -d "$dir" ] || mkdir -p "$dir""#,
             "dir=/srv/$dir",
             "curl -d dir=tmp localhost",
             r#"cd /srv/$dir; [ -n "$dir" ]"#,
         ] {
             assert_eq!(use_in(&format!("{line}\nrm -rf /srv/$dir"), "dir"), Use::Unguarded, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_job_trusts_no_guard() {
+        let missing = Missing(vec![("dir".to_string(), "step 1 has failed".to_string())]);
+        for is_job in [false, true] {
+            let mut request = Request::new("if [ -n \"$dir\" ]; then date; fi; rm -rf /srv/$dir".to_string());
+            let rules = ResultRules { is_job, runs_without_results: false, defaults: BTreeMap::new() };
+            assert_eq!(missing.check(&mut request, &rules).is_err(), is_job);
         }
     }
 
