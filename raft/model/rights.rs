@@ -127,9 +127,8 @@ impl Grant {
     /// Whether it holds in this place.
     pub fn covers(&self, place: &Place<'_>) -> bool {
         let has = |(key, condition): &(String, LabelCondition)| match condition {
-            LabelCondition::Is(job) if key == crate::old_forms::LabelsAndJobs::JOB => {
-                place.job.is_some_and(|it| it.as_str() == job)
-            }
+            // `jobs` has it, too.
+            LabelCondition::Is(_) if key == crate::old_forms::LabelsAndJobs::JOB => !self.jobs.is_empty(),
             LabelCondition::Is(value) => place.labels.contains(&(key, value)),
             _ => false,
         };

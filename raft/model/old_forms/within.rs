@@ -140,7 +140,11 @@ impl LabelsAndJobs {
 
 impl From<(LabelSelector, Vec<Name>)> for LabelsAndJobs {
     fn from((mut labels, jobs): (LabelSelector, Vec<Name>)) -> Self {
-        labels.0.extend(jobs.iter().map(|job| (Self::JOB.to_string(), LabelCondition::Is(job.to_string()))));
+        let mut added = Vec::from_iter(
+            jobs.iter().map(|job| (Self::JOB.to_string(), LabelCondition::Is(job.to_string()))),
+        );
+        added.retain(|condition| !labels.0.contains(condition));
+        labels.0.append(&mut added);
         LabelsAndJobs(labels)
     }
 }
@@ -151,10 +155,11 @@ impl From<LabelsAndJobs> for (LabelSelector, Vec<Name>) {
             LabelCondition::Is(job) if key == LabelsAndJobs::JOB => Name::new(job).ok(),
             _ => None,
         };
-        // Only those at the end, so that the same bytes are written again.
-        let others =
-            labels.0.iter().rposition(|condition| job(condition).is_none()).map_or(0, |last| last + 1);
-        let jobs = labels.0.split_off(others).iter().filter_map(job).collect();
+        let jobs = labels.0.iter().filter_map(job).collect();
+        // If a person has written one before another label, all stay where they are, so that the same bytes are written again.
+        if labels.0.is_sorted_by_key(|condition| job(condition).is_some()) {
+            labels.0.retain(|condition| job(condition).is_none());
+        }
         (labels, jobs)
     }
 }
@@ -175,6 +180,7 @@ mod tests {
         let bytes = encode_plain(&Grant { labels, ..Role::Operator.into() });
         let grant: Grant = decode_plain(&bytes).unwrap();
         assert_eq!(encode_plain(&grant), bytes);
+        assert_eq!(grant.jobs, [name("release")]);
         let place = Place { labels: vec![("team", "db")], ..Place::default() };
         assert!(!grant.covers(&place));
         assert!(grant.covers(&place.of_job(&name("release"))));
