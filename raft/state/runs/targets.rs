@@ -58,9 +58,9 @@ impl State {
         }
         let mut nodes = self.nodes_at(target, run)?;
         // Playbooks are stored with such fields, because 0.1.0 accepted them.
-        if let Some((field, why)) =
-            action.idle_field().filter(|_| nodes.len() > 1 && self.is_strict_with(run.id))
-        {
+        let is_mixed = self.level_in_log() < rscaler_model::level::FEWER_REFUSALS;
+        let idle = if is_mixed { action.idle_field_of_older_peers() } else { action.idle_field() };
+        if let Some((field, why)) = idle.filter(|_| nodes.len() > 1 && self.is_strict_with(run.id)) {
             return Err(format!("`{field}` of its action would not hold. {why}"));
         }
         self.sort(&mut nodes, &action.spread.order);

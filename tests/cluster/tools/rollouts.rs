@@ -148,7 +148,14 @@ async fn a_playbook_follows_parallelism_and_ignores_no_other_field_silently() {
     let step = "{action: work, target: cluster}";
     fleet.plane.apply(&format!("{{kind: job, name: strict, cluster: web, steps: [{step}]}}"));
     let said = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
-    assert!(fleet.take().is_empty() && said.contains("`batch` of its action would not hold"), "{said}");
+    assert_eq!(fleet.take(), IN_TURN, "{said}");
+    let fields = json!({"max_failures": "50%", "parallelism": 1});
+    fleet.expect_warning(&action, fields, IN_TURN, "`max_fail_percentage`");
+    let said = text(&fleet.plane.cli(&["jobs", "run", "strict"]));
+    assert!(
+        fleet.take().is_empty() && said.contains("`max_failures` of its action would not hold"),
+        "{said}"
+    );
 }
 
 const FABRIC_1: &str = r#"

@@ -212,6 +212,6 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
         assert_eq!(given.is_some(), warning.is_some(), "{document}: {given:?}");
         assert!(given.unwrap_or_default().contains(warning.unwrap_or_default()), "{document}: {given:?}");
     }
-    let newer = format!("{{{playbook}, batch: 1, extra_vars: {{workers: 4}}}}");
+    let newer = format!("{{{playbook}, max_failures: 50%, extra_vars: {{workers: 4}}}}");
     assert_eq!(apply(&fixture, "", &newer).await.status, 422);
 }

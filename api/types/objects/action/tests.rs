@@ -36,7 +36,6 @@ fn a_field_that_would_not_hold_is_refused_with_what_would() {
     let playbook = "type: ansible, playbook: x";
     let one_fab = "type: fabric, fabfile: x, tasks: [a], fab: one";
     for (action, more, pointer, advice) in [
-        (playbook, "batch: 1, ssh_profile: a", "/batch", "`serial`"),
         (playbook, "canary: 1, ssh_profile: a", "/canary", "`serial`"),
         (playbook, "health: x, ssh_profile: a", "/health", "`serial`"),
         (playbook, "max_failures: 0%, ssh_profile: a", "/max_failures", "`max_fail_percentage`"),

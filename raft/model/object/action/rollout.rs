@@ -47,7 +47,16 @@ impl Action {
 
     /// A field that can't hold because one program serves all nodes, with what to do instead.
     pub fn idle_field(&self) -> Option<(&'static str, &'static str)> {
-        let field = self.field_between_nodes()?;
+        self.idle_field_if(self.spread.batch > 0 && !self.kind.is_playbook())
+    }
+
+    /// The same for peers below [`crate::level::FEWER_REFUSALS`], on which `batch` does not hold for a playbook.
+    pub fn idle_field_of_older_peers(&self) -> Option<(&'static str, &'static str)> {
+        self.idle_field_if(self.spread.batch > 0)
+    }
+
+    fn idle_field_if(&self, has_batch: bool) -> Option<(&'static str, &'static str)> {
+        let field = self.field_between_nodes(has_batch)?;
         match field {
             "max_failures" if self.kind.is_playbook() => {
                 Some((field, "Ansible decides when to stop: write `max_fail_percentage` in the play"))
@@ -66,10 +75,9 @@ impl Action {
     /// What becomes of the fields that 0.1.0 accepted for a playbook, and ignored.
     pub fn playbook_warnings(&self) -> Vec<String> {
         let serial = (self.kind.is_playbook() && self.spread.batch > 0).then(|| {
-            "`batch` is the `serial` of each play that has none, so `run_once` tasks run once per batch: write `serial` in the play".to_string()
+            "`batch` is the `serial` of each play that has none, so `run_once` tasks run once per batch, later hosts have no facts yet, and a batch that fails ends the playbook: to choose otherwise, write `serial` in the play, where 0 means all hosts".to_string()
         });
-        let others = Action { spread: Spread { batch: 0, ..self.spread.clone() }, ..self.clone() };
-        let idle = others.idle_field().map(|(field, advice)| format!("`{field}` has no effect. {advice}"));
+        let idle = self.idle_field().map(|(field, advice)| format!("`{field}` has no effect. {advice}"));
         serial.into_iter().chain(idle).collect()
     }
 
@@ -79,16 +87,16 @@ impl Action {
             return Some("only Fabric scripts and playbooks can choose their own hosts".to_string());
         }
         let each = (self.kind.fab() == Some(Fab::Each)).then_some("fab: each");
-        let field = self.field_between_nodes().or(each)?;
+        let field = self.field_between_nodes(self.spread.batch > 0).or(each)?;
         Some(format!("for `{field}`, the hosts must be known before the script begins"))
     }
 
     /// The first field that asks for a decision between one node and the next.
-    fn field_between_nodes(&self) -> Option<&'static str> {
+    fn field_between_nodes(&self, has_batch: bool) -> Option<&'static str> {
         let spread = &self.spread;
         let fields = [
             ("canary", spread.canary > 0),
-            ("batch", spread.batch > 0),
+            ("batch", has_batch),
             ("health", spread.health.is_some()),
             // One `fab` stops at the first failure anyway.
             (

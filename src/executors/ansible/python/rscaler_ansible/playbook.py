@@ -55,11 +55,13 @@ def run(job, control):
     except SystemExit as ended:
         exit_code = int(ended.code or 0)
     if exit_code or not (report.plays_with_hosts or job["is_test"]):
+        if job["batch"]:
+            targets.tell_left_out(nodes, report.hosts, "the playbook has ended before their batch")
         raise Failure(report.explain(), exit_code or 1)
     if job["is_test"]:
         templates.check()
     elif job["has_target"]:
-        targets.tell_left_out(nodes, report.hosts)
+        targets.tell_left_out(nodes, report.hosts, "the playbook has no task for them")
 
 
 def arguments(job):

@@ -38,9 +38,9 @@ def use_batches(size: int) -> None:
     PlaybookExecutor._get_serialized_batches = batches
 
 
-def tell_left_out(nodes: Nodes, reached: Collection[str]) -> None:
+def tell_left_out(nodes: Nodes, reached: Collection[str], reason: str) -> None:
     """The inventory has warned of those that it lacks."""
     idle = {node for node in nodes.of_host.values() if node.is_target} - {nodes.of_host.get(host) for host in reached}
     if idle:
         names = listing(node.name for node in idle)  # type: ignore[no-untyped-call]
-        Display().warning(f"left out, because the playbook has no task for them: {names}")
+        Display().warning(f"left out, because {reason}: {names}")
