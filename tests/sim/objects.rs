@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use rscaler_command::{Change, Command, Expect};
 use rscaler_model::{
-    Action, ActionKind, Aggregate, Cluster, ClusterSelector, CommandAction, Condition, Counter,
+    Action, ActionKind, Aggregate, Cluster, ClusterSelector, CommandAction, Condition, Conditions, Counter,
     CounterSource, Credential, FabricAction, HostKeyPolicy, Matching, Name, NoData, Node, OnExecutorLoss,
-    OnFailure, Operator, Per, Retry, RetryOn, Sealed, Spec, Spread, SshProfile, Step, Target, Trigger, Value,
+    OnFailure, Operator, Per, Retry, RetryOn, Sealed, Spec, Spread, SshProfile, Step, Target, Trigger,
+    TriggerSource, Value,
 };
 
 /// The number of nodes.
@@ -39,6 +40,7 @@ pub(crate) fn command() -> ActionKind {
 /// A Fabric task, which runs on its peer.
 pub(crate) fn fabric() -> ActionKind {
     ActionKind::Fabric(FabricAction {
+        fab: None,
         fabfile: Value::Inline("def deploy(): pass".to_string()),
         tasks: vec!["deploy".to_string()],
         files: Vec::new(),
@@ -50,6 +52,7 @@ pub(crate) fn fabric() -> ActionKind {
 pub(crate) fn action(kind: ActionKind, is_repeatable: bool) -> Action {
     Action {
         kind,
+        ssh_profile: None,
         timeout: Duration::from_secs(120),
         retry: Retry {
             attempts: 1,

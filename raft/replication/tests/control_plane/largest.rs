@@ -36,6 +36,7 @@ fn action(stdin: String, number: usize) -> Action {
     };
     Action {
         kind: ActionKind::Command(command),
+        ssh_profile: None,
         timeout: Duration::from_secs(60),
         retry: Retry { attempts: 1, backoff: Duration::ZERO, on: Vec::new() },
         on_executor_loss: OnExecutorLoss::Fail,
@@ -156,6 +157,11 @@ fn largest(kind: Kind, more: usize) -> Spec {
             warm_up: Duration::ZERO,
             replace_unreachable: None,
             dry_run: false,
+            balancers: Vec::new(),
+            unhealthy: None,
+            unhealthy_for: None,
+            busy: None,
+            interval: None,
         })),
         Kind::Trigger => filled(bytes, |instance| {
             let condition = Condition {
@@ -238,6 +244,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 times: Times::Cron { cron: "0 3 * * *".to_string(), time_zone },
                 cluster: Some(name("web")),
                 steps: vec![step],
+                job: None,
                 missed: Missed::All,
                 overlap: Overlap::Queue,
                 notify: None,
@@ -314,6 +321,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
             to: Timestamp(2),
             reason: "r".repeat(1024 + more),
             only: Some(rscaler_model::WindowPart::Steps),
+            recurrence: None,
         }),
     }
 }

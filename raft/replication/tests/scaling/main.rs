@@ -16,7 +16,9 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use rscaler_decide::scale;
 use rscaler_decide::scale::Situation;
-use rscaler_model::{Aggregate, Name, Scaling, ScalingMeasure, ScalingPolicy, ScalingRule, Timestamp};
+use rscaler_model::{
+    Aggregate, MeasureSource, Name, Scaling, ScalingMeasure, ScalingPolicy, ScalingRule, Timestamp,
+};
 
 use others::{Aws, Nomad};
 
@@ -81,6 +83,11 @@ impl Ours {
             warm_up: Duration::from_secs(WARM_UP.into()),
             replace_unreachable: None,
             dry_run: false,
+            balancers: Vec::new(),
+            unhealthy: None,
+            unhealthy_for: None,
+            busy: None,
+            interval: None,
         };
         Ours {
             policy,
