@@ -1,6 +1,6 @@
 //! Replicates the state: the log, checkpoints and snapshots, the protocol between peers, and consensus.
 //!
-//! Other modules use the [`Engine`] trait. The submodules, from the lowest layer up: `identity` (the data directory and
+//! Other crates use the trait `Engine`. The submodules, from the lowest layer up: `identity` (the data directory and
 //! which peer it belongs to), `network` (frames and connections), `store` (files on disk), `consensus` (openraft on top
 //! of both), `backup`.
 
