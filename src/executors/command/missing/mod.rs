@@ -1,16 +1,13 @@
 //! Keeps a script from running without a result that it uses. In a shell, `rm -rf /srv/$release` would go on with an empty text.
 
+mod shell;
+
 use std::collections::BTreeMap;
 
 use rscaler_ssh::exec::Request;
 use rscaler_state::StepResult;
 
 use crate::variables::ResultRules;
-
-/// The operators of `test` that show a missing value for what it is.
-const TESTS: [&str; 10] = ["-n", "-z", "-d", "-e", "-f", "-s", "-r", "-w", "-x", "-L"];
-/// The words after which a shell expects a command.
-const BEFORE_COMMAND: [&str; 7] = ["export", "local", "readonly", "then", "else", "do", "while"];
 
 /// The results of earlier steps that have no value, each with the reason.
 pub(super) struct Missing(Vec<(String, String)>);
@@ -19,7 +16,7 @@ pub(super) struct Missing(Vec<(String, String)>);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Use {
     None,
-    /// It names the variable, but first tests it or sets it, or has it only in a comment.
+    /// It names the variable, but reads it only where it has tested or set it.
     Guarded,
     Unguarded,
 }
@@ -68,19 +65,12 @@ fn use_in(script: &str, name: &str) -> Use {
     if is_shell { use_in_shell(script, name) } else { use_in_program(script, name) }
 }
 
-/// The first place that tests, sets or reads the variable decides.
 fn use_in_shell(script: &str, name: &str) -> Use {
-    if !expands(script, name) {
-        return Use::None;
+    match expands(script, name) {
+        false => Use::None,
+        true if shell::reads_unguarded(script, name) => Use::Unguarded,
+        true => Use::Guarded,
     }
-    let first = mentions(script, name).find_map(|(before, after)| {
-        if is_test(before, after) && !goes_on_anyway(after, name) || is_assignment(before, after, name) {
-            Some(Use::Guarded)
-        } else {
-            is_expansion(before, after).then_some(Use::Unguarded)
-        }
-    });
-    first.unwrap_or(Use::Guarded)
 }
 
 /// For other languages. A program reads a variable through something with `env` in its name, or through a shell.
@@ -88,16 +78,23 @@ fn use_in_program(script: &str, name: &str) -> Use {
     if words(script, name).next().is_none() {
         return Use::None;
     }
-    let first = mentions(script, name).find_map(|(before, after)| {
-        let is_key = before.ends_with(['\'', '"', '{', '.'])
-            && format!("{before}{after}").to_ascii_lowercase().contains("env");
+    let has_env = |text: &str| text.to_ascii_lowercase().contains("env");
+    let may_have_alias = script.lines().skip(1).any(has_env);
+    let mut is_tested = false;
+    for (before, after) in mentions(script, name) {
+        let bare = before.trim_end_matches(['\'', '"', ' ']);
+        let is_key = before.ends_with(['\'', '"', '{', '.']) && (has_env(before) || has_env(after))
+            || bare.ends_with("ENV{")
+            || may_have_alias && before.ends_with(['\'', '"']) && bare.ends_with("get(");
+        // Without the variable, Python fails at an index.
+        let is_index = bare.ends_with("environ[");
         if is_key && is_optional_lookup(script, before, after) {
-            Some(Use::Guarded)
-        } else {
-            (is_key || is_expansion(before, after)).then_some(Use::Unguarded)
+            is_tested = true;
+        } else if is_key && !(is_tested && is_index) || is_expansion(before, after) {
+            return Use::Unguarded;
         }
-    });
-    first.unwrap_or(Use::Guarded)
+    }
+    Use::Guarded
 }
 
 /// Whether a program looks the variable up with a default or in a condition, or later tests what it has got.
@@ -131,55 +128,6 @@ fn is_expansion(before: &str, after: &str) -> bool {
     before.ends_with('$') || (before.ends_with("${") || before.ends_with("${#")) && !provides
 }
 
-/// Whether the script gives the variable a value of its own: `name=text`, `${name:=text}`, `for name` or `read name`.
-fn is_assignment(before: &str, after: &str, name: &str) -> bool {
-    if before.ends_with("${") {
-        return after.strip_prefix(':').unwrap_or(after).starts_with('=');
-    }
-    let command = before.rsplit([';', '&', '|']).next().unwrap_or_default();
-    let words: Vec<&str> =
-        command.split_whitespace().skip_while(|word| BEFORE_COMMAND.contains(word)).collect();
-    match words[..] {
-        [] => after.starts_with('=') && !expands(after, name),
-        ["for" | "read"] | ["read", "-r"] => true,
-        _ => false,
-    }
-}
-
-/// Whether this place asks if the variable has a value, as `[ -n "$name" ]` and `[ "$name" != "" ]` do.
-fn is_test(before: &str, after: &str) -> bool {
-    let around = match before.strip_suffix("${") {
-        Some(before) => after.split_once('}').map(|(_, after)| (before, after)),
-        None => before.strip_suffix('$').map(|before| (before, after)),
-    };
-    let Some((before, after)) = around else { return false };
-    let quoted = before.strip_suffix('"').zip(after.strip_prefix('"'));
-    let (before, after) = quoted.unwrap_or((before, after));
-    if !before.ends_with(' ') || !(after.is_empty() || after.starts_with([' ', ';'])) {
-        return false;
-    }
-    let earlier: Vec<&str> = before.split_whitespace().filter(|word| *word != "!").collect();
-    let later: Vec<&str> = after.split([' ', ';']).filter(|word| !word.is_empty()).collect();
-    match (&earlier[..], &later[..]) {
-        // Without quotes, `[ -n $name ]` and `[ -d $name ]` are true for a missing value.
-        ([.., "[" | "test", operator], _) => {
-            TESTS.contains(operator) && (quoted.is_some() || *operator == "-z")
-        }
-        ([.., "[[" | "&&" | "||", operator], _) if TESTS.contains(operator) => true,
-        ([.., "[" | "[[" | "test"], [] | ["]" | "]]" | "&&" | "||" | "then", ..]) => true,
-        ([.., "[" | "[[" | "test"], ["=" | "==" | "!=", "\"\"" | "''", ..]) => true,
-        _ => false,
-    }
-}
-
-/// Whether the test is followed by a remedy that neither ends the script nor sets the variable, as in `[ -d "$name" ] || mkdir …`.
-fn goes_on_anyway(after: &str, name: &str) -> bool {
-    let Some((test, remedy)) = after.split_once("||") else { return false };
-    let ends = ["exit", "return", "continue"].iter().any(|word| words(remedy, word).next().is_some());
-    let is_block = remedy.trim_end().ends_with(['{', '\\']) || remedy.contains("then");
-    test.contains(']') && !test.contains("&&") && !ends && !is_block && !remedy.contains(&format!("{name}="))
-}
-
 /// Like [`words`], with only the text of the same line, and without lines that are comments.
 fn mentions<'a>(script: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
     let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
@@ -204,6 +152,9 @@ mod tests {
             ("#!/usr/bin/env bash\ncd \"${release%.*}\"", Use::Unguarded),
             ("#!/usr/bin/python3\nos.environ.get('release')", Use::Unguarded),
             ("#!/usr/bin/perl\nunlink $ENV{release};", Use::Unguarded),
+            ("#!/usr/bin/perl\nunlink $ENV{ release };", Use::Unguarded),
+            ("#!/usr/bin/python3\ne = os.environ\nremove(e.get('release'))", Use::Unguarded),
+            ("#!/usr/bin/python3\nprint(os.getenv('release', ''))\nos.system('rm $release')", Use::Unguarded),
             ("echo the release has failed; echo $release_notes", Use::None),
             ("#!/bin/bash -e\necho release ${release:-none} ${release+set}", Use::None),
         ] {
@@ -216,6 +167,9 @@ mod tests {
         for guard in [
             r#"if [ -n "$dir" ]; then"#,
             r#"[ -z $dir ] && exit"#,
+            "if [ -z \"$dir\" ]; then\n  echo 'none; fi' >&2 # it's gone\n  exit 1\nfi",
+            r#"[ -n "$dir" ] || { echo none; exit 1; }"#,
+            r#"if [ -f /flag ]; then dir=a; else dir="b c"; fi"#,
             r#"[ ! -d "${dir}" ] && exit"#,
             r#"[ -n "${dir:-}" ] || exit"#,
             r#"[[ -e /flag && -n $dir ]] || exit"#,
@@ -255,6 +209,19 @@ mod tests {
             "dir=/srv/$dir",
             "curl -d dir=tmp localhost",
             r#"cd /srv/$dir; [ -n "$dir" ]"#,
+            r#"if [ -n "$dir" ]; then date; fi"#,
+            r#"if [ -n "$dir" ]; then date; else"#,
+            r#"if [ -z "$dir" ]; then"#,
+            r#"[ -n "$dir" ] && date"#,
+            r#"[ -n "$dir" ] && exit"#,
+            r#"[ -n "$dir" ] || { echo none; }"#,
+            r#"[ -n "$dir" ] || (exit 1)"#,
+            "if [ -f /flag ]; then dir=tmp; fi",
+            "[ -f /flag ] && dir=tmp",
+            "case $1 in a) dir=tmp ;; esac",
+            "fail() {\n exit 1\n}",
+            "cat > conf <<EOF\ndir=/opt\nEOF",
+            "dir=/tmp true",
         ] {
             assert_eq!(use_in(&format!("{line}\nrm -rf /srv/$dir"), "dir"), Use::Unguarded, "{line}");
         }
@@ -264,7 +231,7 @@ mod tests {
     fn a_job_trusts_no_guard() {
         let missing = Missing(vec![("dir".to_string(), "step 1 has failed".to_string())]);
         for is_job in [false, true] {
-            let mut request = Request::new("if [ -n \"$dir\" ]; then date; fi; rm -rf /srv/$dir".to_string());
+            let mut request = Request::new("if [ -n \"$dir\" ]; then rm -rf /srv/$dir; fi".to_string());
             let rules = ResultRules { is_job, runs_without_results: false, defaults: BTreeMap::new() };
             assert_eq!(missing.check(&mut request, &rules).is_err(), is_job);
         }
