@@ -13,7 +13,7 @@ pub(crate) struct ExtendedAction {
 
 #[stored(fields = 3)]
 #[derive(PartialEq, Default, Serialize, Deserialize)]
-struct HostOptions {
+pub(super) struct HostOptions {
     ssh_profile: Option<Name>,
     fab: Option<Fab>,
     extra_vars: Option<String>,

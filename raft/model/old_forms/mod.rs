@@ -5,6 +5,8 @@
 
 mod action;
 mod policy;
+#[cfg(test)]
+mod tests;
 mod trigger;
 mod within;
 
