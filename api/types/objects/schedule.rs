@@ -33,7 +33,7 @@ pub struct Schedule {
     pub job: Option<Name>,
     /// Values for the parameters of the job.
     #[serde(default, skip_serializing_if = "Arguments::is_empty", deserialize_with = "null_as_empty")]
-    #[schema(value_type = std::collections::BTreeMap<String, Argument>)]
+    #[schema(value_type = std::collections::BTreeMap<String, Argument>, default = json!({}))]
     pub with: Arguments,
     /// What happens to scheduled times that passed while the control plane was down for more than a minute.
     #[serde(default)]

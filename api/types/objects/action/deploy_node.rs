@@ -36,6 +36,7 @@ pub struct DeployNodeAction {
     /// The actions that set the host up before it gets requests, in order, such as commands, playbooks, Fabric scripts and
     /// Puppet manifests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(default = json!([]))]
     pub steps: Vec<MachineStep>,
 }
 

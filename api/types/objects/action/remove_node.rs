@@ -18,6 +18,7 @@ pub struct RemoveNodeAction {
     /// What runs on the host before it is deleted, such as a command that saves its logs. If a step fails, the host is deleted
     /// nevertheless.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(default = json!([]))]
     pub steps: Vec<MachineStep>,
 }
 

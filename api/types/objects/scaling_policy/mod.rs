@@ -33,6 +33,7 @@ pub struct ScalingPolicy {
     pub remove: Option<Name>,
     /// When it grows and shrinks: at most 16 rules. Without rules, it only keeps the number of hosts that you ask for.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
+    #[schema(default = json!([]))]
     pub rules: Vec<ScalingRule>,
     /// How long the cluster waits after growing before it grows again.
     #[serde(default = "cooldown_out")]
@@ -54,6 +55,7 @@ pub struct ScalingPolicy {
     pub dry_run: bool,
     /// Steps that get all members of the cluster in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
+    #[schema(default = json!([]))]
     pub balancers: Vec<Step>,
     /// PromQL whose results are the hosts that don't work. They are replaced.
     #[schema(example = "probe_success == 0")]
