@@ -12,7 +12,7 @@ const PAGES = [
   ..."/ /hosts /outputs /monitor /triggers /runs /tasks /run /jobs /schedules /sessions /peers /events /admin".split(
     " ",
   ),
-  ..."/dashboards /notifications /actions /scaling".split(" "),
+  ..."/dashboards /alerts /notifications /actions /scaling".split(" "),
   ..."clusters counters secrets maintenance-windows users users/ada settings"
     .split(" ")
     .map((path) => `/admin/${path}`),

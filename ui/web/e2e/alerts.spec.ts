@@ -20,9 +20,10 @@ test.beforeAll(() => new Promise<void>((done) => chat.listen(0, "127.0.0.1", don
 
 test.afterAll(async () => {
   // Other tests expect that nothing fires.
+  await ask("PATCH", "settings", { notify: [], public_url: null }, 0);
   const made =
     "triggers/al-up triggers/al-held actions/al-chat actions/al-wait secrets/al-chat-url " +
-    "actions/al-deaf secrets/al-deaf-url";
+    "actions/al-deaf secrets/al-deaf-url triggers/al-one actions/al-mend actions/al-hook secrets/al-hook-url";
   for (const path of made.split(" ")) {
     await ask("DELETE", path, undefined, 0);
   }
@@ -67,8 +68,10 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   expect(await read("triggers/al-up")).toMatchObject({
     expr: "max by (node) (node_memory_MemTotal_bytes) > 1000",
     clusters: ["web"],
-    notify: ["al-chat"],
   });
+  // The first receiver is the default, so the trigger need not name it.
+  expect((await read("triggers/al-up")).notify ?? null).toBeNull();
+  expect(await read("settings")).toMatchObject({ notify: ["al-chat"], public_url: peer(0) });
   expect((await read("actions/al-chat")).url).toEqual({ secret: "al-chat-url" });
 
   await expect(page.getByRole("table", { name: "Alerts" })).toContainText("firing");
@@ -87,7 +90,7 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   await expect(page.getByRole("heading", { name: "Test against the past" })).toBeVisible();
   await page.keyboard.press("/");
   await page.getByRole("dialog").locator("input").fill("slack");
-  await page.getByRole("dialog").getByText("Notifications").click();
+  await page.getByRole("dialog").getByText("Receivers").click();
   const row = page.getByRole("table", { name: "Receivers" }).getByRole("row").filter({ hasText: "al-chat" });
   await expect(row).toContainText(/\d of \d arrived.*al-up/);
   await accessible(page);
@@ -111,6 +114,52 @@ test("a new trigger offers the CPU of hosts, and warns of a receiver whose test 
   await expect(dialog.getByRole("status")).toContainText("not delivered");
   await dialog.getByRole("button", { name: "Done" }).click();
   await expect(page.getByText("The last message to al-deaf was not delivered.")).toBeVisible();
+});
+
+test("the link of a message tells on a phone why somebody was paged, and what was done", async ({ page }) => {
+  await ask("PATCH", "settings", { public_url: peer(0) }, 0);
+  const documents = [
+    { kind: "secret", name: "al-hook-url", value: hook("right-key") },
+    { kind: "action", name: "al-hook", type: "webhook", preset: "slack", url: { secret: "al-hook-url" } },
+    { kind: "action", name: "al-mend", type: "command", script: "echo freed $((6 * 7)) MB" },
+    {
+      kind: "trigger",
+      name: "al-one",
+      expr: 'node_memory_MemTotal_bytes{node="web01"} > 1',
+      interval: "1s",
+      group_wait: "0s",
+      annotations: { summary: "memory is in use" },
+      notify: ["al-hook"],
+      steps: [{ action: "al-mend", target: "firing-node" }],
+    },
+  ];
+  const applied = await ask("POST", "apply", documents, 0);
+  expect(applied.ok, await applied.text()).toBe(true);
+  const link = () => /\/incidents\/\d+/.exec(messages.find((one) => one.includes("al-one")) ?? "")?.[0];
+  await expect.poll(link).toBeDefined();
+
+  await logIn(page, "otto", 0, link());
+  await page.setViewportSize({ width: 390, height: 844 });
+  const title = page.getByRole("heading", { level: 1 });
+  await expect(title).toHaveText(/^web01: memory is in use, for .+; al-mend ran; still firing\.$/);
+  const timeline = page.getByRole("list", { name: "Timeline" });
+  await expect(timeline.locator("pre")).toHaveText("freed 42 MB");
+  await timeline
+    .getByRole("button", { name: /al-hook/ })
+    .first()
+    .click();
+  await expect(timeline.locator("pre").filter({ hasText: "memory is in use" })).toBeVisible();
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
+  await accessible(page);
+  await shot(page, "incident");
+
+  await page.getByRole("button", { name: "Acknowledge" }).click();
+  await page.getByLabel("Note").fill("looking");
+  await page.keyboard.press("Enter");
+  await expect(timeline).toContainText(/otto.*looking/);
+  await page.getByRole("main").getByRole("link", { name: "Alerts" }).click();
+  const row = page.getByRole("list", { name: "Open incidents" }).getByRole("listitem").filter({ hasText: "al-one" });
+  await expect(row).toContainText("acknowledged by otto");
 });
 
 test("a mute says which steps will not run, and its end which run at once", async ({ page }) => {

@@ -12,7 +12,8 @@ const PAGES: [string, string, string | RegExp][] = [
   ["policies", "/scaling", "Scaling"],
   ["set-up-scaling", "/scaling/+new", "Set up scaling"],
   ["checks", "/outputs", "Last readings"],
-  ["triggers", "/triggers", "Triggers"],
+  ["incidents", "/alerts", "Incidents"],
+  ["triggers", "/triggers", "Rules"],
   ["trigger", "/triggers/busy", "busy"],
   ["runs", "/runs", "Runs"],
   ["tasks", "/tasks", "Tasks"],
@@ -184,7 +185,8 @@ test("a trigger is seen to wait, to fire and to recover, and is tested against t
   const needs = page.getByRole("list", { name: "Needs attention" });
   // The list may also contain a run that the trigger started.
   const fired = needs.getByRole("listitem").filter({ has: page.locator("strong", { hasText: /^busy$/ }) });
-  await expect(fired).toContainText(/firing.*load 9 on web02/);
+  await expect(fired).toContainText(/firing.*web02: load 9 is above 2/);
+  await expect(fired.getByRole("link", { name: "Open: busy" })).toHaveAttribute("href", /^\/incidents\/\d+$/);
   await accessible(page);
   await shot(page, "home-firing");
   // The action of the trigger waits for this file, so the trigger fires until the page has shown it.
@@ -388,7 +390,7 @@ test("keys go places, and the search finds nodes", async ({ page }) => {
   await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
   await page.keyboard.press("g");
   await page.keyboard.press("t");
-  await expect(page.getByRole("heading", { name: "Triggers" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Rules" })).toBeVisible();
   await page.keyboard.press("?");
   await expect(page.getByRole("dialog", { name: "Keys" })).toBeVisible();
   await accessible(page);

@@ -16,7 +16,9 @@ const LINES = MENU.filter((entry): entry is Line => !entry.tabOf);
 /** The pages that share their line of the menu with the present one. */
 export function MenuTabs() {
   const may = useRights();
-  const links = tabsAt(MENU, useLocation().pathname).filter(({ needs }) => !needs || may(...needs));
+  const links = tabsAt(MENU, useLocation().pathname)
+    .filter(({ needs }) => !needs || may(...needs))
+    .map(({ to, text, tab }) => ({ to, text: tab ?? text }));
   return links.length > 1 && <TabLinks label="Related pages" links={links} />;
 }
 

@@ -24,6 +24,8 @@ export interface Line extends Place {
   icon: IconName;
   /** The heading above it; empty for entries without a heading. */
   group: string;
+  /** The text of its own tab, if that is not `text`. */
+  tab?: string;
   tabOf?: never;
 }
 
@@ -31,6 +33,7 @@ export interface Line extends Place {
 interface Tab extends Place {
   /** The path of that line. */
   tabOf: string;
+  tab?: never;
 }
 
 interface Place {

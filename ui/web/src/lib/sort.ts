@@ -16,3 +16,18 @@ export function sorted<T>(rows: readonly T[], keyOf: (row: T) => Key, isDown: bo
     return isDown ? -order : order;
   });
 }
+
+/** The items with equal keys together, in the order of their first items. */
+export function groupsOf<T>(items: readonly T[], keyOf: (item: T) => unknown): [T, ...T[]][] {
+  const groups = new Map<string, [T, ...T[]]>();
+  for (const item of items) {
+    const key = JSON.stringify(keyOf(item));
+    const group = groups.get(key);
+    if (group) {
+      group.push(item);
+    } else {
+      groups.set(key, [item]);
+    }
+  }
+  return [...groups.values()];
+}

@@ -7,6 +7,7 @@ const TONES: Record<string, Tone> = {
   "no-data": "pending",
   firing: "firing",
   recovering: "recovering",
+  recovered: "ok",
   failing: "pending",
   unreachable: "firing",
   "key-not-trusted": "firing",

@@ -6,6 +6,7 @@ import { page as dashboards } from "./dashboards/page";
 import { page as events } from "./events/page";
 import { page as home } from "./home/page";
 import { page as hosts } from "./hosts/page";
+import { page as incidents } from "./incidents/page";
 import { page as jmx } from "./jmx/page";
 import { page as jobs } from "./jobs/page";
 import { page as monitor } from "./monitor/page";
@@ -25,6 +26,7 @@ export const PAGES = [
   home,
   dashboards,
   monitor,
+  incidents,
   triggers,
   notifications,
   control,

@@ -1,13 +1,12 @@
-import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { muteWindows } from "../../api/mutes";
 import { useRights } from "../../api/rights";
 import { countText, valueText } from "../../lib/graphs/value";
+import { incidentPath } from "../../lib/navigation/paths";
 import { type Alert, labelsToMute, ownLabels, pageOf, runbookOf } from "../../lib/triggers/alerts";
 import { MuteAlert } from "../mutes/MuteAlert";
-import { Muted } from "../mutes/Muted";
 import { Badge, When } from "../parts";
 import { type Column, Table } from "../Table";
+import { MutedBy, Unmeasured } from "./Remarks";
 
 /** So many alerts are read for a table. */
 export const ALERTS_SHOWN = 200;
@@ -62,10 +61,9 @@ export function AlertTable({ list: { items, next }, by }: Props) {
 }
 
 function State({ alert: { state, muted_by } }: { alert: Alert }) {
-  const window = useQuery(muteWindows).data?.find(({ name }) => name === muted_by);
   return (
     <>
-      <Badge bare state={state} /> {window ? <Muted by={window} /> : muted_by && <Badge state="muted" />}
+      <Badge bare state={state} /> <MutedBy name={muted_by} />
     </>
   );
 }
@@ -74,7 +72,14 @@ function Summary({ alert }: { alert: Alert }) {
   const runbook = runbookOf(alert);
   return (
     <>
-      <span className="anywhere">{alert.summary}</span>{" "}
+      {typeof alert.incident === "number" ? (
+        <Link className="link anywhere" to={incidentPath(alert.incident)}>
+          {alert.summary}
+        </Link>
+      ) : (
+        <span className="anywhere">{alert.summary}</span>
+      )}{" "}
+      <Unmeasured since={alert.unmeasured_since} />{" "}
       {runbook && (
         <a className="link" href={runbook} target="_blank" rel="noreferrer">
           Runbook

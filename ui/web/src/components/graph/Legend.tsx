@@ -34,12 +34,13 @@ export function Legend({
   const hasStatistics = wanted.length > 0;
   // Neither the entries nor their widths depend on the cursor, so nothing moves under the mouse.
   const rows = useMemo(() => {
-    const named = namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX);
+    const bold = strokes.flatMap(({ isBold }, row) => (isBold ? [row] : []));
+    const named = [...new Set([...bold, ...namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX)])];
     if (legend === "non-zero") {
       return withoutZeros(named, data.values);
     }
     return hasStatistics ? zerosLast(named, data.values) : named;
-  }, [labels, data, hasStatistics, legend]);
+  }, [labels, data, strokes, hasStatistics, legend]);
   const widths = useMemo(
     () => data.values.map((line, row) => roomFor(line, axisOfRow[row]?.unit ?? "", strokes[row]?.decimals ?? decimals)),
     [data, axisOfRow, strokes, decimals],

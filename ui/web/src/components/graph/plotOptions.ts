@@ -190,7 +190,7 @@ function logAxis(axis: Axis, look: PlotLook): uPlot.Axis {
 
 function line(label: string, index: number, { labels, isCount }: PlotLook, latest: () => Drawn): uPlot.Series {
   const { strokes, stack, axisOfRow } = latest();
-  const { colour, dash, isPast, isUnstacked } = strokes[index] ?? { colour: css("--quiet") };
+  const { colour, dash, isPast, isUnstacked, isBold } = strokes[index] ?? { colour: css("--quiet") };
   const draw = strokes[index]?.draw ?? latest().draw;
   const isLayer = stack && !isUnstacked && !isPast;
   return {
@@ -199,7 +199,7 @@ function line(label: string, index: number, { labels, isCount }: PlotLook, lates
     stroke: isLayer ? () => (isFlatLayer(latest().placed, index) ? `${colour}00` : colour) : colour,
     ...(dash ? { dash: dash.map((length) => length * devicePixelRatio) } : {}),
     ...(isLayer ? { fill: `${colour}59` } : {}),
-    width: isLayer || labels.length > 40 ? 1 : 1.4,
+    width: isBold ? 2.6 : isLayer || labels.length > 40 ? 1 : 1.4,
     spanGaps: false,
     ...(isCount ? { paths: uPlot.paths.stepped?.({ align: 1 }) } : {}),
     ...(isCount && index === 0 ? { fill: `${colour}2a` } : {}),

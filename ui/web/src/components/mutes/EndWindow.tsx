@@ -54,6 +54,8 @@ export function EndWindow({ window, scope, text, label }: Props) {
   const end = async () => {
     await send("DELETE", `/api/v1/maintenance-windows/${name}`);
     await client.refetchQueries(muteWindows);
+    // Alerts and incidents name the window that mutes them.
+    void client.invalidateQueries({ queryKey: ["trigger-state", "list"] });
   };
   return (
     <>

@@ -1,13 +1,13 @@
 import { Button, Modal, Radio } from "@mantine/core";
 import { useState } from "react";
-import { muteName, type Scope } from "../../lib/triggers/mute";
+import { mutedText, muteName, type Scope } from "../../lib/triggers/mute";
 import { Icon } from "../Icon";
 import { EndWindow } from "./EndWindow";
 import { MuteForm } from "./MuteForm";
 import { useWindows } from "./useWindows";
 
 /**
- * Mutes a trigger, a host or the hosts with some labels, or ends that mute. It leaves all other windows alone. With `cluster`, it
+ * Mutes a trigger, an incident, a host or the hosts with some labels, or ends that mute. It leaves all other windows alone. With `cluster`, it
  * offers to mute that instead.
  */
 export function Mute({ scope, cluster }: { scope: Scope; cluster?: string | undefined }) {
@@ -29,7 +29,7 @@ export function Mute({ scope, cluster }: { scope: Scope; cluster?: string | unde
           Mute{what}…
         </Button>
       )}
-      <Modal opened={isOpen} onClose={() => setOpen(false)} title={`Mute ${scope.value}`}>
+      <Modal opened={isOpen} onClose={() => setOpen(false)} title={`Mute ${mutedText(scope)}`}>
         <MuteForm
           scopes={[cluster && reach === "cluster" ? { field: "cluster", value: cluster } : scope]}
           onDone={() => setOpen(false)}

@@ -10,7 +10,7 @@ import { listText } from "../../lib/graphs/value";
 import { inputMoment, inputText, momentText, spanText } from "../../lib/time";
 import { heldActions } from "../../lib/triggers/heldSteps";
 import { scopeText, type Window } from "../../lib/triggers/maintenance";
-import { muteWindow, type Scope } from "../../lib/triggers/mute";
+import { mutedText, muteWindow, type Scope } from "../../lib/triggers/mute";
 import { Trouble } from "../parts";
 import { useWindows } from "./useWindows";
 
@@ -50,7 +50,7 @@ export function MuteForm({ scopes, onDone, children }: { scopes: Scope[]; onDone
     onSuccess: () => {
       // Alerts name the window that mutes them.
       void client.invalidateQueries({ queryKey: ["trigger-state", "list"] });
-      say(`Muted ${listText(scopes.map(({ value }) => value))} ${time}.`);
+      say(`Muted ${listText(scopes.map(mutedText))} ${time}.`);
       onDone();
     },
   });

@@ -64,7 +64,8 @@ export function NotifyInput({ value, onChange, error }: Props) {
       <NewReceiver
         opened={isAdding}
         onClose={() => setAdding(false)}
-        onCreated={(name) => onChange([...names, name])}
+        // If it has become the default, the form keeps following the default.
+        onCreated={(name) => (value || !usual?.includes(name)) && onChange([...names, name])}
       />
     </div>
   );

@@ -1,4 +1,4 @@
-import { Button, Modal, Radio, Select, TextInput } from "@mantine/core";
+import { Button, Checkbox, Modal, Radio, Select, TextInput } from "@mantine/core";
 import type { Document } from "../../api/kinds";
 import { useMay } from "../../api/rights";
 import { isHidden, textOf } from "../../lib/receivers/draft";
@@ -93,6 +93,16 @@ function Inputs({ form }: { form: Form }) {
           onChange={(event) => form.setName(event.currentTarget.value)}
         />
       )}
+      {!saved &&
+        form.offers.shown.map(({ key, label, description, isChosen, choose }) => (
+          <Checkbox
+            key={key}
+            label={label}
+            description={description}
+            checked={isChosen}
+            onChange={(event) => choose(event.currentTarget.checked)}
+          />
+        ))}
     </fieldset>
   );
 }

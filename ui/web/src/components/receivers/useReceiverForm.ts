@@ -6,6 +6,7 @@ import { client, object, objects } from "../../api/queries";
 import { type Draft, documentsOf, errorsOf } from "../../lib/receivers/draft";
 import { SERVICES, type Service, serviceOf } from "../../lib/receivers/services";
 import { freeName, nameError } from "../../lib/triggers/names";
+import { useOffers } from "./useOffers";
 import { useTestMessage } from "./useTestMessage";
 
 async function store(draft: Draft): Promise<Document> {
@@ -28,8 +29,15 @@ export function useReceiverForm(given: Document | undefined) {
   const [isChecked, setChecked] = useState(false);
   const taken = useQuery(objects("action")).data?.map((one) => one.name) ?? [];
   const test = useTestMessage();
+  const offers = useOffers();
   const save = useMutation({
-    mutationFn: store,
+    mutationFn: async (draft: Draft) => {
+      const stored = await store(draft);
+      if (!draft.saved) {
+        await offers.accept(stored.name);
+      }
+      return stored;
+    },
     gcTime: 0,
     onSuccess: (stored) => {
       setSaved(stored);
@@ -53,6 +61,7 @@ export function useReceiverForm(given: Document | undefined) {
   const isDirty = !saved || Object.keys(draft.typed).length > 0;
   return {
     draft,
+    offers,
     test,
     isDirty,
     isSaving: save.isPending,

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../api/client";
-import { concernsOf, type Known } from "../triggers/concerns";
+import { ofTroubles } from "../home/ofTroubles";
+import { anIncident, aTrouble } from "../incidents/testing";
 import { silentJvms } from "./silentJvms";
 
 const check = (counter: string, code: string, detail: string, node = "web01") =>
@@ -27,15 +28,14 @@ it("blames the JVM for a timeout only if several counters have it", () => {
   expect(sorted(late("heap"), late("threads"))).toEqual(["tomcat does not answer"]);
 });
 
-it("makes one concern of a dead JVM, unless an alert names it", () => {
-  const lists = "states triggers hosts windows runs asking held peers scalings".split(" ");
-  const checks = ["web01", "web02"].flatMap((node) =>
-    ["heap", "threads"].map((counter) => check(counter, "jvm-unreachable", DEAD, node)),
+it("makes one concern of a dead JVM, which also stands for its incident", () => {
+  const troubles = ["web01", "web02"].flatMap((node) =>
+    ["heap", "threads"].map((name) =>
+      aTrouble({ node, cause: "jvm-unreachable", object: `counter/${name}`, message: `${name} on ${node}: ${DEAD}` }),
+    ),
   );
-  const known = { ...Object.fromEntries(lists.map((name) => [name, []])), checks, units: {} } as unknown as Known;
-  const texts = (more: object) => concernsOf({ ...known, ...more }).map(({ what, cause }) => `${what} ${cause}`);
-  expect(texts({})).toEqual(["tomcat does not answer on web01, web02: connection refused"]);
-  const triggers = [{ name: "down", labels: { suggestion: "jvm-down" } }];
-  const items = [{ trigger: "down", labels: { instance: "web01/tomcat" } }];
-  expect(texts({ triggers, alerts: { items } })).toEqual(["tomcat does not answer on web02: connection refused"]);
+  const incident = anIncident({ trigger: "down", labels: { suggestion: "jvm-down" } });
+  expect(ofTroubles(troubles, [incident])).toMatchObject([
+    { what: "tomcat", cause: "does not answer on web01, web02: connection refused", to: "/incidents/41" },
+  ]);
 });

@@ -3,7 +3,7 @@ import { PALETTE, seriesColour } from "./series";
 
 /** How a line is drawn. */
 export interface Stroke {
-  /** `#rrggbb` */
+  /** `#rrggbb`. A plain line may have `#rrggbbaa`. */
   colour: string;
   /** Lengths of dashes and gaps in px. */
   dash?: number[] | undefined;
@@ -15,6 +15,8 @@ export interface Stroke {
   axis?: AxisWish | undefined;
   /** How many digits of its values follow the decimal point. */
   decimals?: number | null | undefined;
+  /** It is the line that the page is about. The legend names it first. */
+  isBold?: boolean;
   /** It shows an earlier time, for comparison. */
   isPast?: boolean;
 }

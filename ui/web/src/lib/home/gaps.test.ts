@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { aTrouble } from "../incidents/testing";
 import { gapsOf } from "./gaps";
 
 it.each([
@@ -27,20 +28,15 @@ it.each([
   },
 );
 
+const UNHEARD = aTrouble({ check: "receivers", trigger: null, message: "nobody hears of busy" });
+
 it.each([
-  [{}, [], "The trigger host-down notifies nobody."],
-  [{}, ["slack"], undefined],
-  [{}, undefined, undefined],
-  [{ notify: ["slack"] }, [], undefined],
-  [{ notify: [] }, [], undefined],
-  [{ steps: [{ action: "restart" }] }, [], "There is no default receiver, so failed repairs notify nobody."],
-  [{ escalate: { to: ["pager"] } }, [], undefined],
-])("warns of a trigger with %j that would do nothing with the default receivers %j", (more, usual, text) => {
-  const triggers = [
-    { name: "host-down", ...more },
-    { name: "off", enabled: false },
-  ];
-  expect(gapsOf({ nodes: [], stands: [], counters: [], triggers, usual } as never)[0]?.text).toBe(text);
+  [{}, false],
+  [{ steps: [{ action: "restart" }] }, true],
+])("shows that a trigger with %j tells nobody, and whether Home may still be quiet", (more, isMinor) => {
+  const advice = [UNHEARD, { ...UNHEARD, object: "action/chat" }];
+  const fleet = { nodes: [], stands: [], counters: [], triggers: [{ name: "busy", ...more }], advice };
+  expect(gapsOf(fleet as never)).toMatchObject([{ text: "Nobody hears of busy.", isMinor }]);
 });
 
 it("does not let one gap hide the others", () => {
@@ -52,19 +48,12 @@ it("does not let one gap hide the others", () => {
     stands: [{ node: "box1", state: "not-read" }],
     counters: [],
     triggers: [{ name: "busy", cluster: "web" }],
-    usual: [],
+    advice: [UNHEARD],
   } as never);
   expect(gaps.map(({ text }) => text)).toEqual([
     "box1 is not monitored yet.",
     "No trigger watches the cluster db.",
-    "The trigger busy notifies nobody.",
-  ]);
-});
-
-it("says which failures notify nobody, without hiding that all is quiet", () => {
-  const fleet = { nodes: [], stands: [], counters: [], schedules: [{}], policies: [{}], usual: [] };
-  expect(gapsOf(fleet as never)).toMatchObject([
-    { text: "There is no default receiver, so failed schedules and failed scaling notify nobody.", isMinor: true },
+    "Nobody hears of busy.",
   ]);
 });
 

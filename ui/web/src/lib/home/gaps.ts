@@ -2,7 +2,8 @@
 
 import type { Schemas } from "../../api/client";
 import { isReadOn } from "../fleet/fleet";
-import { listText, plural } from "../graphs/value";
+import { listText } from "../graphs/value";
+import type { Trouble } from "../incidents/troubles";
 import { usesDefault } from "../receivers/users";
 import { watchPath } from "../setup/paths";
 import { watchesHost } from "../triggers/clusters";
@@ -13,7 +14,7 @@ export interface Gap {
   /** The next step, for admins. */
   act?: { text: string; to: string };
   /** It hides no trouble from Home, so Home may still say that all is quiet. */
-  isMinor?: true;
+  isMinor?: boolean;
 }
 
 interface Fleet {
@@ -22,18 +23,15 @@ interface Fleet {
   counters: readonly Schemas["Counter"][];
   /** Absent if the person can't see all of them. */
   triggers?: readonly Schemas["Trigger"][] | undefined;
-  schedules?: readonly Schemas["Schedule"][] | undefined;
-  policies?: readonly Schemas["ScalingPolicy"][] | undefined;
-  /** The default receivers, if they are known. */
-  usual?: readonly string[] | undefined;
+  /** The standing advice of the control plane. */
+  advice?: readonly Trouble[];
 }
 
 const CHOOSE_RECEIVER = { text: "Choose a receiver", to: "/notifications" };
 
 /** Hosts of which nothing is read, clusters that no trigger watches, and messages that reach nobody, in this order. */
 export function gapsOf(fleet: Fleet): Gap[] {
-  const silent = fleet.usual?.length === 0 ? (unheardTriggers(fleet) ?? unheardFailures(fleet)) : null;
-  return [unreadHosts(fleet), unwatchedClusters(fleet), silent].filter((gap) => gap !== null);
+  return [unreadHosts(fleet), unwatchedClusters(fleet), ...unheard(fleet)].filter((gap) => gap !== null);
 }
 
 function unreadHosts({ nodes, stands, counters }: Fleet): Gap | null {
@@ -87,21 +85,22 @@ function isEnabled({ enabled }: { enabled?: boolean | undefined }): boolean {
   return enabled !== false;
 }
 
-/** Triggers whose only effect is a message to the default receivers. */
-function unheardTriggers({ triggers = [] }: Fleet): Gap | null {
-  const names = triggers.filter((one) => usesDefault(one) && !one.escalate && !hasSteps(one)).map(({ name }) => name);
-  const who = names.length === 1 ? `The trigger ${names[0]} notifies` : `${plural(names.length, "trigger")} notify`;
-  return names.length === 0 ? null : { text: `${who} nobody.`, act: CHOOSE_RECEIVER };
+/** Whether a gap tells of this advice already. */
+export function isGap(advice: Trouble): boolean {
+  return isUnheard(advice) || (advice.check === "triggers" && advice.message.startsWith("no trigger watches"));
 }
 
-/** Runs that begin by themselves, and whose failures go to the default receivers. */
-function unheardFailures({ triggers = [], schedules = [], policies = [] }: Fleet): Gap | null {
-  const failures = [
-    triggers.some((one) => usesDefault(one) && hasSteps(one)) && "failed repairs",
-    schedules.some(usesDefault) && "failed schedules",
-    policies.length > 0 && "failed scaling",
-  ].filter((text) => text !== false);
-  const verb = failures.join() === "failed scaling" ? "notifies" : "notify";
-  const text = `There is no default receiver, so ${new Intl.ListFormat("en-GB").format(failures)} ${verb} nobody.`;
-  return failures.length === 0 ? null : { text, act: CHOOSE_RECEIVER, isMinor: true };
+/** Advice that is about receivers, but about none of them: some messages reach nobody. */
+function isUnheard({ check, object }: Trouble): boolean {
+  return check === "receivers" && !object;
+}
+
+function unheard({ advice = [], triggers = [] }: Fleet): Gap[] {
+  // A trigger that repairs is of use even if it tells nobody.
+  const isMinor = !triggers.some((one) => usesDefault(one) && !one.escalate && !hasSteps(one));
+  return advice.filter(isUnheard).map(({ message }) => ({
+    text: `${message.charAt(0).toUpperCase()}${message.slice(1)}.`,
+    act: CHOOSE_RECEIVER,
+    isMinor,
+  }));
 }

@@ -1,5 +1,15 @@
 const name = encodeURIComponent;
 
+export const ALERTS = "/alerts";
+
+export function incidentPath(id: number): string {
+  return `/incidents/${id}`;
+}
+
+export function hostPath(node: string): string {
+  return `/hosts/${name(node)}`;
+}
+
 /** The page that shows the MBeans of a JVM. */
 export function mbeansPath({ node, jvm }: { node: string; jvm: string }): string {
   return `/nodes/${name(node)}/jvms/${name(jvm)}`;
@@ -24,7 +34,7 @@ export function scalingPath(cluster: string): string {
 
 /** The page with a terminal on a host. */
 export function terminalPath(node: string): string {
-  return `/hosts/${name(node)}/terminal`;
+  return `${hostPath(node)}/terminal`;
 }
 
 /** The graphs of a JVM. */

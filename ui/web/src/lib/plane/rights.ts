@@ -4,6 +4,7 @@ import type { Role, Schemas } from "../../api/client";
 import type { Document, Kind } from "../../api/kinds";
 import { listText } from "../graphs/value";
 import { ALL_CLUSTERS, clustersOf } from "../triggers/clusters";
+import { fixedLabels } from "../triggers/selector";
 
 export type Grant = Schemas["Grant"];
 export type Right = Role | "terminals" | "secrets";
@@ -100,12 +101,6 @@ function namedPlace(object: Document): Where {
   return cluster || node ? { cluster, node } : "somewhere";
 }
 
-/** Of a selector, only the terms `key=value` limit where it holds. */
-function selectedPlace(selector: string): Place {
-  const terms = selector.split(",").filter((term) => /^[^!]+=/.test(term));
-  return { labels: Object.fromEntries(terms.map((term) => term.split(/==?/))) };
-}
-
 export function placesOfTrigger(trigger: Schemas["Trigger"]): Place[] {
   return clustersOf(trigger).map((cluster) => (cluster === ALL_CLUSTERS ? {} : { cluster }));
 }
@@ -114,9 +109,9 @@ function placeOfWindow(window: Document): Where {
   const { node_labels, alert_labels } = window as Schemas["MaintenanceWindow"];
   // Any other label may be on the alerts of any cluster.
   if (alert_labels) {
-    return { cluster: selectedPlace(alert_labels).labels?.["cluster"] };
+    return { cluster: fixedLabels(alert_labels)["cluster"] };
   }
-  return node_labels ? selectedPlace(node_labels) : namedPlace(window);
+  return node_labels ? { labels: fixedLabels(node_labels) } : namedPlace(window);
 }
 
 /** Where the objects of a kind are. The kinds that are missing here are shared by all clusters. */

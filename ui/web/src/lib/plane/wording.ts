@@ -54,7 +54,7 @@ const BEYOND: Record<string, string> = { ">": "above", ">=": "at least", "<": "b
 const QUOTE_OR_COMPARISON = /`[^`]*`| is (-?[\d.]+)( [^\s,`]+)?, ([<>]=?|[=!]=) (-?[\d.]+)/g;
 
 /** Such as `load 3 is above 2`. The value is rounded, unless that takes it to the threshold or past it. */
-function firingText(message: string): string {
+export function firingText(message: string): string {
   return inPageWords(message)
     .replace(/; it has no steps$/, "")
     .replace(QUOTE_OR_COMPARISON, (quote, value, unit = "", op, threshold) => {

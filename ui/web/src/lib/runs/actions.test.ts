@@ -34,7 +34,7 @@ it("lists everything that names an action", () => {
     "busy: receiver, escalation",
     "shop: adds hosts",
     "grow: step 2",
-    "Notifications: default receiver",
+    "Receivers: default receiver",
   ]);
 });
 

@@ -82,7 +82,7 @@ export function usesOf(
       ]),
     ),
     ...actions.map((one) => used("Action", one.name, actionPath(one.name), inSteps("steps" in one ? one.steps : []))),
-    used("", "Notifications", "/notifications", [
+    used("", "Receivers", "/notifications", [
       inList(defaults, "default receiver"),
       heartbeat === action && "heartbeat",
     ]),

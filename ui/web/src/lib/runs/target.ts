@@ -4,7 +4,8 @@ import type { Schemas } from "../../api/client";
 import { DELETED, type Machine } from "../fleet/scaling";
 import { listText, plural } from "../graphs/value";
 import { needsHost } from "../schedules/form";
-import { fitsLabels, type Labelled } from "../triggers/maintenance";
+import type { Labelled } from "../triggers/maintenance";
+import { fitsLabels } from "../triggers/selector";
 import { SCRIPT_CHOOSES } from "./steps";
 
 /** The limit of the API. */

@@ -2,35 +2,29 @@
 
 import { blockedText, renewalText, type Scaling, wantedAboveMax } from "../fleet/scaling";
 import { plural } from "../graphs/value";
+import type { Concern } from "../home/concern";
 import { scalingPath } from "../navigation/paths";
 import { inPageWords } from "../plane/wording";
-import type { Concern } from "../triggers/concerns";
 
 function concern(kind: string, cluster: string, state: string, cause: string): Concern[] {
   const id = JSON.stringify([kind, cluster]);
   return [{ id, what: cluster, to: scalingPath(cluster), state, cause, since: null, act: "Open" }];
 }
 
-/** A cluster that has too few hosts, or whose policy cannot do its work. */
+/** A cluster that has too few hosts. The warnings of its policy are in the list of troubles. */
 export function ofSize(scaling: Scaling, now: number): Concern[] {
-  const { cluster, desired, actual, coming, max, warnings, failed_run: run } = scaling;
+  const { cluster, desired, actual, coming, max } = scaling;
   if (scaling.dry_run) {
     return [];
   }
   const lacking = (desired ?? 0) - actual;
   const lacks = `lacks ${plural(lacking, "host")}`;
-  if (typeof run === "number" && lacking > 0) {
-    return concern("size", cluster, "failing", `${lacks}: run ${run} could not add one`);
-  }
   const blocked = blockedText(scaling, now);
   if (blocked) {
     return concern("size", cluster, "failing", blocked);
   }
   if (lacking > coming) {
     return concern("size", cluster, "failing", `${lacks}. ${inPageWords(scaling.explanation)}`);
-  }
-  if (warnings?.length) {
-    return concern("size", cluster, "warning", inPageWords(warnings.join(" ")));
   }
   const wanted = wantedAboveMax(scaling);
   return wanted === null

@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
 import { type Alert, runbookOf } from "./alerts";
-import { concernsOf, type Known } from "./concerns";
 import { covering, isActive, opened } from "./maintenance";
 import { selectorOf } from "./mute";
 
@@ -20,33 +19,9 @@ it("links only to runbooks on the web", () => {
 });
 
 it("leaves labels out of a mute that would break its selector", () => {
-  expect(selectorOf({ alertname: "disk", mountpoint: "/var", text: "a,b=c" })).toBe("alertname=disk,mountpoint=/var");
-});
-
-it("tells on Home the summaries, what is muted, built-in alerts and problems", () => {
-  const state = (trigger: string, more: object) => ({ trigger, enabled: true, firings: [], subjects: [], ...more });
-  const items = [
-    alert({ node: "web1" }),
-    alert({ node: "web2", muted_by: "work" }),
-    alert({ trigger: "rscaler.rule-fails", summary: "broken fails", labels: { trigger: "broken" } }),
-  ];
-  const known = {
-    ...{ hosts: [], checks: [], runs: [], asking: [], held: [], peers: [], scalings: [], units: {}, now: 0 },
-    triggers: [{ name: "disk", expr: "a > 1" }],
-    states: [
-      state("disk", { state: "firing" }),
-      state("broken", { problem: "it fails" }),
-      state("typo", { problem: "no such metric" }),
-    ],
-    windows: [{ name: "work", alert_labels: "node=web2" }],
-    alerts: { items, next: null },
-  } as unknown as Known;
-  expect(concernsOf(known).map(({ to, cause, muted }) => [to, cause, muted?.name])).toEqual([
-    ["/triggers/disk", "web1: /var is full", undefined],
-    ["/triggers/broken", "broken fails", undefined],
-    ["/triggers/typo", "no such metric", undefined],
-    ["/triggers/disk", "web2: /var is full", "work"],
-  ]);
+  expect(selectorOf({ alertname: "disk", mountpoint: "/var", text: "a,b=c", home: "~ops" })).toBe(
+    "alertname=disk,mountpoint=/var",
+  );
 });
 
 it("takes a recurring window for open only during an opening", () => {

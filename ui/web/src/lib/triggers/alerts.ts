@@ -5,10 +5,12 @@ import { scalingPath } from "../navigation/paths";
 
 export type Alert = Schemas["Alert"];
 
-const NAMED_MAX = 3;
-
 const PLACES_OF_BUILT_IN: Record<string, string> = {
   "rscaler.receiver-fails": "/notifications",
+  "rscaler.alert-untold": "/notifications",
+  "rscaler.check-fails": "/outputs?failing=true",
+  "rscaler.certificate-ends": "/admin/counters",
+  "rscaler.samples-lost": "/admin/counters",
   "rscaler.backup-old": "/admin/backup-plans",
   "rscaler.rule-fails": "/admin/counters",
 };
@@ -19,12 +21,12 @@ export function isBuiltIn(trigger: string): boolean {
 }
 
 /** The page that shows more of an alert. */
-export function pageOf({ trigger, cluster, labels }: Alert): string {
+export function pageOf({ trigger, cluster, labels }: Pick<Alert, "trigger" | "cluster" | "labels">): string {
   const about = isBuiltIn(trigger) ? labels["trigger"] : trigger;
   if (about) {
     return `/triggers/${encodeURIComponent(about)}`;
   }
-  return trigger === "rscaler.scaling-fails" && cluster
+  return trigger.startsWith("rscaler.scaling-") && cluster
     ? scalingPath(cluster)
     : (PLACES_OF_BUILT_IN[trigger] ?? "/peers");
 }
@@ -42,14 +44,7 @@ export function labelsToMute({ labels, node, cluster }: Alert): Record<string, s
 }
 
 /** The address of its runbook. It may be made of labels, which hosts choose, so only one of the web counts. */
-export function runbookOf({ annotations }: Alert): string | null {
+export function runbookOf({ annotations }: Pick<Alert, "annotations">): string | null {
   const url = annotations["runbook_url"]?.trim() ?? "";
   return /^https?:\/\//i.test(url) ? url : null;
-}
-
-/** `web01: /var is 95 % full; web02: …; and 2 more`. If the list `isCut`, there may be more than these. */
-export function summariesText(alerts: readonly Alert[], isCut: boolean): string {
-  const named = alerts.slice(0, NAMED_MAX).map(({ node, summary }) => (node ? `${node}: ${summary}` : summary));
-  const more = alerts.length - named.length;
-  return [...named, ...(more > 0 ? [`and ${isCut ? "at least " : ""}${more} more`] : [])].join("; ");
 }

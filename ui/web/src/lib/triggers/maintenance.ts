@@ -1,5 +1,6 @@
 import type { Schemas } from "../../api/client";
 import { onlyCluster, watches } from "./clusters";
+import { fitsLabels, namesAlert } from "./selector";
 import { subjectsOf } from "./triggers";
 
 /** A maintenance window. If it recurs, its times are those of its present or next opening. */
@@ -29,17 +30,6 @@ export function scopeText({ cluster, node, trigger, node_labels, alert_labels }:
 /** What a window holds back, in words. */
 export function heldText({ only }: Partial<Window>): string {
   return only ? `only ${only}` : "messages and steps";
-}
-
-/** Whether labels fit a selector such as `role=db,zone!=b,ssd,!spare`. */
-export function fitsLabels(selector: string, labels: Record<string, string>): boolean {
-  return selector.split(",").every((term) => {
-    const [key = "", value] = term.split(/!=|==?/).map((part) => part.trim());
-    if (value === undefined) {
-      return key.startsWith("!") ? !Object.hasOwn(labels, key.slice(1)) : Object.hasOwn(labels, key);
-    }
-    return (labels[key] === value) !== term.includes("!=");
-  });
 }
 
 /** Whether a window mutes all alerts of a host. One that excludes labels of alerts may leave some of them out. */
@@ -85,7 +75,7 @@ export function coveringTrigger(
   const covers = (one: Window) =>
     one.trigger === trigger.name ||
     Boolean(one.cluster && watches(trigger, one.cluster)) ||
-    Boolean(one.alert_labels?.split(",").includes(`alertname=${trigger.labels?.["alertname"] ?? trigger.name}`)) ||
+    namesAlert(one.alert_labels ?? "", trigger.labels?.["alertname"] ?? trigger.name) ||
     hosts.some((host) => coversHost(one, host));
   return windows.filter(covers).sort(byLastEnd);
 }

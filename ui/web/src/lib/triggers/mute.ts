@@ -8,6 +8,8 @@ import type { Labelled, Window } from "./maintenance";
 export interface Scope {
   field: "trigger" | "cluster" | "node" | "node_labels" | "alert_labels";
   value: string;
+  /** The incident whose selector `value` is. */
+  incident?: number;
 }
 
 const NAME = /^[a-z0-9._-]{1,63}$/;
@@ -15,9 +17,17 @@ const NAME = /^[a-z0-9._-]{1,63}$/;
 const EARLY_MS = 60_000;
 
 /** The name that `rscaler mute` gives the window, so that `rscaler unmute` finds it. */
-export function muteName({ field, value }: Scope): string {
+export function muteName({ field, value, incident }: Scope): string {
+  if (incident !== undefined) {
+    return `mute-incident-${incident}`;
+  }
   const plain = `mute-${field.replace(/^(node|alert)_/, "")}-${value}`;
   return NAME.test(plain) ? plain : `mute-${bytesToHex(sha256(plain)).slice(0, 12)}`;
+}
+
+/** What is muted, for a title. */
+export function mutedText({ value, incident }: Scope): string {
+  return incident === undefined ? value : `incident ${incident}`;
 }
 
 export function muteWindow(scope: Scope, now: number, to: number): Window {
@@ -30,13 +40,13 @@ export function selectorIn(typed: string, nodes: readonly Labelled[]): string | 
   const words = typed.split(/\s+/).filter(Boolean);
   const hasAll = ({ labels = {} }: Labelled) =>
     words.every((word) => Object.entries(labels).some(([key, value]) => word === `${key}=${value}`));
-  return words.length > 0 && !typed.includes(",") && nodes.some(hasAll) ? words.join(",") : null;
+  return words.length > 0 && !/,|=~/.test(typed) && nodes.some(hasAll) ? words.join(",") : null;
 }
 
 /** The selector of one alert. Labels that a selector can't express are left out, so it may fit others too. */
 export function selectorOf(labels: Record<string, string>): string {
   return Object.entries(labels)
-    .filter(([, value]) => /^[^,=!][^,\n]*$/.test(value) && value === value.trim())
+    .filter(([, value]) => /^[^,=!~][^,\n]*$/.test(value) && value === value.trim())
     .map((pair) => pair.join("="))
     .join(",");
 }

@@ -57,7 +57,7 @@ export function Actions() {
       {!search && shown.length < all.length && (
         <p className="quiet small prose">
           {plural(all.length - shown.length, "action that sends messages is", "actions that send messages are")} under{" "}
-          <Link to="/notifications">Notifications</Link>.
+          <Link to="/notifications">Receivers</Link>.
         </p>
       )}
     </>

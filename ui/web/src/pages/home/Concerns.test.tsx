@@ -5,17 +5,13 @@ vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", p
 vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
 vi.mock("../../app/prefs", () => ({ useNow: () => 0, usePrefs: () => ({ zone: "utc" }) }));
 vi.mock("./useDismissed", () => ({ useDismissed: () => ({ has: () => false }) }));
-const { alerts } = await import("../../api/alerts");
-const { backups } = await import("../../api/backups");
-const { clusterFailures } = await import("../../api/clusterFailures");
-const { deliveryTroubles } = await import("../../api/deliveries");
+const { troubles } = await import("../../api/troubles");
 const { muteWindows } = await import("../../api/mutes");
-const { heldRuns, nodeStates, objects, peers, running, runsSince, settings, triggerStates } = await import(
-  "../../api/queries"
-);
+const { heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } = await import("../../api/queries");
 const { scaling } = await import("../../api/scaling");
 const { steadiness } = await import("../../api/steadiness");
-const { CONCERN_MS } = await import("../../lib/triggers/concerns");
+const { CONCERN_MS } = await import("../../lib/home/ofRuns");
+const { RECENT_INCIDENTS } = await import("./useConcerns");
 const { Concerns } = await import("./Concerns");
 
 type Answers = NonNullable<Parameters<typeof rendered>[1]>;
@@ -23,7 +19,8 @@ type Answers = NonNullable<Parameters<typeof rendered>[1]>;
 const NO_ITEMS = { items: [], next: null };
 const CALM: Answers = [
   [triggerStates, []],
-  [alerts({}, 300), NO_ITEMS],
+  [RECENT_INCIDENTS, NO_ITEMS],
+  [troubles, []],
   [nodeStates, []],
   [runsSince({ state: "failed" }, -CONCERN_MS), []],
   [running, NO_ITEMS],
@@ -31,16 +28,11 @@ const CALM: Answers = [
   [objects("trigger"), [{ name: "busy" }]],
   [objects("counter"), []],
   [objects("node"), [{ name: "web1", cluster: "web" }]],
-  [objects("schedule"), []],
   [objects("scaling-policy"), [{ cluster: "web" }]],
   [scaling("web"), { cluster: "web", desired: 1, actual: 1, coming: 0, rules: [] }],
   [peers, []],
   [steadiness, {}],
-  [backups, { plans: [] }],
-  [deliveryTroubles, []],
-  [clusterFailures, []],
   [muteWindows, []],
-  [settings, { notify: ["chat"] }],
 ];
 
 const home = (answers: Answers) => rendered(<Concerns clusters={1} nodes={1} />, answers).text;

@@ -3,12 +3,15 @@ import { useState } from "react";
 import { Link } from "react-router";
 import { useMay } from "../../api/rights";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
-import { Muted } from "../../components/mutes/Muted";
+import { AcknowledgeIncident } from "../../components/alerts/AcknowledgeIncident";
+import { MutedBy, Unmeasured } from "../../components/alerts/Remarks";
 import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, When, Words } from "../../components/parts";
 import { listText, plural } from "../../lib/graphs/value";
-import type { Concern } from "../../lib/triggers/concerns";
+import type { Concern } from "../../lib/home/concern";
+import { ALERTS } from "../../lib/navigation/paths";
 import { scopeText } from "../../lib/triggers/maintenance";
+import { Advice } from "./Advice";
 import { useConcerns } from "./useConcerns";
 import { useDismissed } from "./useDismissed";
 import "./Concerns.css";
@@ -17,7 +20,7 @@ const SHOWN_MAX = 12;
 
 /** All that needs attention, one row each, below a sentence that sums it up. */
 export function Concerns({ clusters, nodes }: { clusters: number; nodes: number }) {
-  const { concerns: all, isComplete, gaps, failing, unseen } = useConcerns();
+  const { concerns: all, isComplete, gaps, advice, ended, failing, unseen } = useConcerns();
   const [showsAll, setShowsAll] = useState(false);
   const mayConfigure = useMay("admin");
   const dismissed = useDismissed();
@@ -77,6 +80,15 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
           )}
         </ul>
       )}
+      {ended.length > 0 && (
+        <p>
+          <Link className="link" to={`${ALERTS}?from=-24h`}>
+            {plural(ended.length, "incident")}
+          </Link>{" "}
+          ended in the last 24 hours.
+        </p>
+      )}
+      {nodes > 0 && <Advice advice={advice} />}
       {all.length > concerns.length && (
         <p className="quiet small">
           {all.length - concerns.length} dismissed in this browser.{" "}
@@ -90,7 +102,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
 }
 
 function Row({ concern, onDismiss }: { concern: Concern; onDismiss: () => void }) {
-  const { what, to, state, cause, since, act, muted, acknowledged, past } = concern;
+  const { what, to, state, cause, since, act, muted, acknowledged, unmeasured, incident, past } = concern;
   return (
     <li>
       <Badge state={state} />
@@ -99,7 +111,8 @@ function Row({ concern, onDismiss }: { concern: Concern; onDismiss: () => void }
         <span className="quiet">
           <Words text={cause} />
         </span>{" "}
-        {acknowledged && <AcknowledgedBadge by={acknowledged} />} {muted && <Muted by={muted} />}
+        {acknowledged && <AcknowledgedBadge by={acknowledged} />} <MutedBy name={muted} />{" "}
+        <Unmeasured since={unmeasured} />
       </p>
       <span className="quiet small row wide">
         {past && (
@@ -108,6 +121,7 @@ function Row({ concern, onDismiss }: { concern: Concern; onDismiss: () => void }
           </button>
         )}
         {since && <When at={since} />}
+        {incident && <AcknowledgeIncident incident={incident} />}
       </span>
       <Button component={Link} to={to} aria-label={`${act}: ${what}`}>
         {act}

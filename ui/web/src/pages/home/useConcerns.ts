@@ -1,33 +1,24 @@
 import { useQueries, useQuery } from "@tanstack/react-query";
-import { alerts } from "../../api/alerts";
-import { backups } from "../../api/backups";
-import { clusterFailures } from "../../api/clusterFailures";
-import { deliveryTroubles } from "../../api/deliveries";
+import { incidents } from "../../api/incidents";
 import { muteWindows } from "../../api/mutes";
-import {
-  checks,
-  heldRuns,
-  nodeStates,
-  objects,
-  peers,
-  running,
-  runsSince,
-  settings,
-  triggerStates,
-} from "../../api/queries";
+import { heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
 import { scaling } from "../../api/scaling";
 import { steadiness } from "../../api/steadiness";
+import { troubles } from "../../api/troubles";
 import { useNow } from "../../app/prefs";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
 import { useAsking } from "../../components/runs/useAsking";
 import { unitsOf } from "../../lib/fleet/fleet";
 import { listText } from "../../lib/graphs/value";
-import { type Gap, gapsOf } from "../../lib/home/gaps";
+import { concernsOf } from "../../lib/home/concerns";
+import { type Gap, gapsOf, isGap } from "../../lib/home/gaps";
+import { CONCERN_MS } from "../../lib/home/ofRuns";
+import { isOpen } from "../../lib/incidents/incidents";
+import { isAdvice } from "../../lib/incidents/troubles";
 import { isTerminal } from "../../lib/runs/runs";
-import { CONCERN_MS, concernsOf } from "../../lib/triggers/concerns";
 
-/** Of more alerts than these, Home names only the triggers and the hosts. */
-const ALERTS_MAX = 300;
+/** The open incidents and those of the last day. Of more than these, Home lists only the worst. */
+export const RECENT_INCIDENTS = incidents({ from: "-24h" }, 300);
 
 /** All that needs attention. Until it `isComplete`, neither its count nor its absence means anything. */
 export function useConcerns() {
@@ -36,21 +27,17 @@ export function useConcerns() {
   const read = {
     triggers: useQuery(objects("trigger")),
     "trigger states": useQuery(triggerStates),
-    alerts: useQuery(alerts({}, ALERTS_MAX)),
+    incidents: useQuery(RECENT_INCIDENTS),
+    problems: useQuery(troubles),
     mutes: useQuery(muteWindows),
     hosts: useQuery(objects("node")),
     "host states": useQuery(nodeStates),
     counters: useQuery(objects("counter")),
-    "failing counters": useQuery(clusterFailures),
     "open runs": useQuery(running),
     "waiting runs": useQuery(heldRuns),
-    schedules: useQuery(objects("schedule")),
     "scaling policies": useQuery(objects("scaling-policy")),
     peers: useQuery(peers),
     elections: useQuery(steadiness),
-    backups: useQuery(backups),
-    deliveries: useQuery(deliveryTroubles),
-    settings: useQuery(settings),
   };
   const policies = read["scaling policies"].data;
   // The values that the rules measure change without an event.
@@ -59,7 +46,8 @@ export function useConcerns() {
   });
   const hosts = read["host states"].data;
   const failing = hosts?.filter((host) => host.state === "failing").length ?? 0;
-  const readings = useQuery({ ...checks({ failing: "true" }), enabled: failing > 0 });
+  const recent = read.incidents.data?.items ?? [];
+  const wrong = read.problems.data ?? [];
   const asking = useAsking(read["open runs"].data?.items ?? []);
   const unseen = useUnseenTriggers();
   const nodes = read.hosts.data ?? [];
@@ -67,9 +55,9 @@ export function useConcerns() {
   const concerns = concernsOf({
     states: read["trigger states"].data ?? [],
     triggers: read.triggers.data ?? [],
-    alerts: read.alerts.data,
-    hosts: hosts ?? [],
-    checks: (failing > 0 && readings.data) || [],
+    incidents: recent.filter(isOpen),
+    isCut: Boolean(read.incidents.data?.next) && recent.every(isOpen),
+    troubles: wrong,
     windows: read.mutes.data ?? [],
     nodes,
     runs: ended.runs,
@@ -77,9 +65,6 @@ export function useConcerns() {
     held: read["waiting runs"].data?.items ?? [],
     peers: read.peers.data ?? [],
     steadiness: read.elections.data,
-    backups: read.backups.data,
-    troubles: read.deliveries.data,
-    failures: read["failing counters"].data,
     scalings: scalings.flatMap(({ data }) => data ?? []),
     units: unitsOf(counters ?? []),
     now,
@@ -88,21 +73,23 @@ export function useConcerns() {
     ...Object.entries(read),
     ...ended.queries.map((query) => ["ended runs", query] as const),
     ...scalings.map((query) => ["scaling", query] as const),
-    ...(failing > 0 ? [["last readings", readings] as const] : []),
   ];
   const unread = [...new Set(sources.filter(([, { isError }]) => isError).map(([name]) => name))];
-  const fleet = {
-    nodes,
-    triggers: unseen ? undefined : read.triggers.data,
-    schedules: read.schedules.data,
-    policies,
-    usual: read.settings.data?.notify,
-  };
+  const advice = wrong.filter(isAdvice);
+  const triggers = unseen ? undefined : read.triggers.data;
   const gaps: Gap[] = [
     ...(unread.length > 0 ? [{ text: `This page is incomplete: it cannot read the ${listText(unread)}.` }] : []),
-    ...(hosts && counters ? gapsOf({ ...fleet, stands: hosts, counters }) : []),
+    ...(hosts && counters ? gapsOf({ nodes, stands: hosts, counters, triggers, advice }) : []),
   ];
-  return { concerns, isComplete: sources.every(([, { isPending }]) => !isPending), gaps, failing, unseen };
+  return {
+    concerns,
+    isComplete: sources.every(([, { isPending }]) => !isPending),
+    gaps,
+    advice: advice.filter((one) => !isGap(one)),
+    ended: recent.filter((one) => !isOpen(one)),
+    failing,
+    unseen,
+  };
 }
 
 /** Runs that failed since a time, and those that succeeded after the first of them. There are none until both are read. */

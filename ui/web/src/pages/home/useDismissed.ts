@@ -1,6 +1,6 @@
 import { useLocalStorage } from "@mantine/hooks";
 import { currentSession } from "../../api/session";
-import type { Concern } from "../../lib/triggers/concerns";
+import type { Concern } from "../../lib/home/concern";
 
 /** More than the failed runs that Home reads. */
 const KEPT_MAX = 2000;

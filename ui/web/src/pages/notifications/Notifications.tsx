@@ -1,17 +1,19 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { Link } from "react-router";
 import { objects, settings } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { sayProblem } from "../../app/toast";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { Messages } from "../../components/receivers/Messages";
 import { NewReceiver } from "../../components/receivers/NewReceiver";
 import { Table } from "../../components/Table";
 import { listText } from "../../lib/graphs/value";
+import { pageAddress } from "../../lib/plane/basePath";
 import { usesDefault } from "../../lib/receivers/users";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
+import { useSetting } from "./useSetting";
 import "./Notifications.css";
 import { RECEIVER_COLUMNS } from "./columns";
 import { Heartbeat } from "./Heartbeat";
@@ -35,7 +37,7 @@ export function Notifications() {
   );
   return (
     <>
-      <Head title="Notifications" actions={add} />
+      <Head title="Receivers" actions={add} />
       <Loaded query={query}>
         {(all) =>
           all.length === 0 ? (
@@ -80,11 +82,7 @@ function Defaults({ mayChange, receivers }: { mayChange: boolean; receivers: str
       <p className="quiet">
         Default receivers get the messages of triggers, schedules and jobs that name no receiver. They also get the
         messages about failed scaling and about rscaler itself.{" "}
-        {mayChange && usual && !usual.public_url && (
-          <>
-            For links in messages, <Link to="/admin/settings">set the address of this page</Link>.
-          </>
-        )}
+        {mayChange && usual && !usual.public_url && <OfferAddress />}
       </p>
       {usual?.notify?.length === 0 && (
         <p className="notice row no-default">
@@ -95,6 +93,24 @@ function Defaults({ mayChange, receivers }: { mayChange: boolean; receivers: str
         </p>
       )}
     </div>
+  );
+}
+
+function OfferAddress() {
+  const save = useSetting();
+  const address = pageAddress();
+  return (
+    <>
+      Messages have no links yet.{" "}
+      <button
+        type="button"
+        className="linkish"
+        disabled={save.isPending}
+        onClick={() => save.mutate({ public_url: address }, { onError: sayProblem })}
+      >
+        Link them to {address}
+      </button>
+    </>
   );
 }
 

@@ -1,4 +1,5 @@
 import { later, type Page } from "../../app/page";
+import { ALERTS } from "../../lib/navigation/paths";
 
 export const page: Page = {
   routes: [
@@ -13,9 +14,10 @@ export const page: Page = {
   menu: [
     {
       to: "/notifications",
-      text: "Notifications",
-      tabOf: "/triggers",
-      more: "receivers contact points notify Slack Teams Mattermost Telegram PagerDuty Opsgenie Alertmanager webhook email SMTP",
+      text: "Receivers",
+      tabOf: ALERTS,
+      more: "notifications contact points notify Slack Teams Mattermost Telegram PagerDuty Opsgenie Alertmanager webhook email SMTP",
     },
+    { to: "/admin/maintenance-windows", text: "Mutes", tabOf: ALERTS, more: "maintenance silence" },
   ],
 };

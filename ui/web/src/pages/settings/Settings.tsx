@@ -8,12 +8,14 @@ import { usePrefs } from "../../app/prefs";
 import { say } from "../../app/toast";
 import { typedSpan } from "../../lib/typed/span";
 import "../../components/form/form.css";
+import type { Schemas } from "../../api/client";
 import { Unsaved } from "../../components/editor/Unsaved";
-import { useReceivers } from "../../components/hooks/useNames";
 import { Head, Loaded, Trouble } from "../../components/parts";
 import { toPointer } from "../../lib/forms/pointer";
 import { bytesText } from "../../lib/graphs/value";
+import { pageAddress } from "../../lib/plane/basePath";
 import { momentText } from "../../lib/time";
+import { NotifyFields } from "./NotifyFields";
 
 const WORDS: Record<string, { label: string; hint: string }> = {
   keep_raw: {
@@ -54,11 +56,16 @@ const WORDS: Record<string, { label: string; hint: string }> = {
   },
 };
 
-const SPANS = new Set(["keep_raw", "keep_five_minutes", "keep_hours", "keep_audit", "stall_grace"]);
+const SPANS = new Set(["keep_raw", "keep_five_minutes", "keep_hours", "keep_audit", "stall_grace", "repeat"]);
 const COUNTS = new Set(["series_max", "series_per_node"]);
 
+type Typed = string | string[] | Schemas["Escalation"];
+
 /** A setting as the API takes it. What is no number stays text, so that the API names the mistake. */
-function typedSetting(key: string, text: string | string[]): string | string[] | number | null {
+function typedSetting(key: string, text: Typed): Typed | number | null {
+  if (typeof text === "object" && "to" in text) {
+    return text.to.length > 0 ? text : null;
+  }
   if (COUNTS.has(key) && /^\s*\d+\s*$/.test(String(text))) {
     return Number(text);
   }
@@ -69,7 +76,6 @@ export function SettingsPage() {
   const query = useQuery(settings);
   const mayChange = useMay("admin");
   const { value, set, save, isOutdated } = useChanges();
-  const receivers = useReceivers();
   const taken = useTaken();
   const errors = fieldErrors(save.error);
   const isDirty = Object.keys(value).length > 0;
@@ -78,7 +84,7 @@ export function SettingsPage() {
       <Head title="Settings" crumbs={[{ to: "/peers", text: "Control plane" }]} />
       <ComingDeletions version={query.data?.version} />
       <Loaded query={query}>
-        {({ version, notify = [], raw_only = [], ...stored }) => (
+        {({ version, notify = [], raw_only = [], repeat, escalate, ...stored }) => (
           <form
             className="form"
             onSubmit={(event) => {
@@ -92,27 +98,31 @@ export function SettingsPage() {
                 label={label}
                 description={[hint, key === "keep_bytes" && taken].filter(Boolean).join(" ")}
                 disabled={!mayChange}
-                value={value[key] ?? String(stored[key as keyof typeof stored] ?? "")}
+                value={String(value[key] ?? stored[key as keyof typeof stored] ?? "")}
                 error={errors.get(toPointer([key]))}
                 onChange={(event) => set(key, event.currentTarget.value, version)}
               />
             ))}
+            {mayChange && !(value["public_url"] ?? stored.public_url) && (
+              <p>
+                <button type="button" className="linkish" onClick={() => set("public_url", pageAddress(), version)}>
+                  Use {pageAddress()}
+                </button>
+              </p>
+            )}
             <TagsInput
               label="Counters without rollups"
               description="These counters keep only raw samples, and so take less disk space."
               disabled={!mayChange}
-              value={[value["raw_only"] ?? raw_only].flat()}
+              value={[value["raw_only"] ?? raw_only].flat().map(String)}
               error={errors.get("/raw_only")}
               onChange={(names) => set("raw_only", names, version)}
             />
-            <TagsInput
-              label="Default receivers"
-              description="For triggers, schedules and jobs that name no receiver, for failed scaling, and for trouble of rscaler itself."
+            <NotifyFields
+              value={{ notify, repeat, escalate, ...value }}
+              errors={errors}
               disabled={!mayChange}
-              data={receivers}
-              value={[value["notify"] ?? notify].flat()}
-              error={[...errors].find(([pointer]) => pointer.startsWith("/notify"))?.[1]}
-              onChange={(names) => set("notify", names, version)}
+              onChange={(key, next) => set(key, next, version)}
             />
             {isOutdated && (
               <div className="problem" role="alert">
@@ -160,7 +170,7 @@ function useTaken(): string | undefined {
 /** The settings that were changed here and are not saved yet. */
 function useChanges() {
   const query = useQuery(settings);
-  const [value, setValue] = useState<Record<string, string | string[]>>({});
+  const [value, setValue] = useState<Record<string, Typed>>({});
   // The version that was on the screen when the first field was changed.
   const [version, setVersion] = useState<number | null>(null);
   const isMoved = (problem: unknown) => problem instanceof ApiError && problem.status === 412;
@@ -184,7 +194,7 @@ function useChanges() {
   });
   return {
     value,
-    set: (key: string, text: string | string[], shown: number | undefined) => {
+    set: (key: string, text: Typed, shown: number | undefined) => {
       setVersion(version ?? shown ?? null);
       setValue({ ...value, [key]: text });
     },

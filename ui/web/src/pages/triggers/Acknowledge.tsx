@@ -1,57 +1,31 @@
-import { Button, Modal, TextInput } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
-import { useState } from "react";
-import { type Schemas, send } from "../../api/client";
-import { client, triggerState } from "../../api/queries";
-import { sayProblem } from "../../app/toast";
-import { Badge, When } from "../../components/parts";
+import { useQuery } from "@tanstack/react-query";
+import { send } from "../../api/client";
+import { incidents } from "../../api/incidents";
+import { client } from "../../api/queries";
+import { useRights } from "../../api/rights";
+import { NoteButton } from "../../components/alerts/NoteButton";
 
+/** Of more open incidents than these, the first ones decide whether the button is shown. */
+const READ_MAX = 100;
+
+/** Acknowledges all open incidents of a trigger, if some of them wait for that. */
 export function Acknowledge({ name }: { name: string }) {
-  const [open, setOpen] = useState(false);
-  const [note, setNote] = useState("");
-  const acknowledge = useMutation({
-    mutationFn: () => send<Schemas["TriggerState"]>("POST", `/api/v1/triggers/${name}/acknowledge`, { note }),
-    onSuccess: (state) => {
-      setOpen(false);
-      client.setQueryData(triggerState(name).queryKey, state);
-    },
-    onError: sayProblem,
-  });
+  const may = useRights();
+  const open = useQuery(incidents({ trigger: name }, READ_MAX)).data?.items ?? [];
+  const acknowledge = async (note: string) => {
+    await send("POST", `/api/v1/triggers/${name}/acknowledge`, { note });
+    await client.invalidateQueries({ queryKey: ["trigger-state"] });
+  };
   return (
-    <>
-      <Button variant="filled" onClick={() => setOpen(true)}>
-        Acknowledge
-      </Button>
-      <Modal opened={open} onClose={() => setOpen(false)} title={`Acknowledge ${name}`} size="sm">
-        <form
-          className="stack"
-          onSubmit={(event) => {
-            event.preventDefault();
-            acknowledge.mutate();
-          }}
-        >
-          <p>The trigger stops its reminders and does not escalate, until a further alert fires.</p>
-          <TextInput
-            data-autofocus
-            label="Note (optional)"
-            placeholder="I am on it"
-            value={note}
-            onChange={(event) => setNote(event.currentTarget.value)}
-          />
-          <Button type="submit" variant="filled" loading={acknowledge.isPending}>
-            Acknowledge
-          </Button>
-        </form>
-      </Modal>
-    </>
-  );
-}
-
-export function Acknowledged({ by: { by, at, note } }: { by: Schemas["Acknowledgement"] }) {
-  return (
-    <p>
-      <Badge state="acknowledged" /> by {by.split("/").pop()}, <When at={at} />
-      {note && `: ${note}`}
-    </p>
+    open.some(({ acknowledged, node, cluster }) => !acknowledged && may("operator", { node, cluster })) && (
+      <NoteButton
+        verb="Acknowledge"
+        object={name}
+        text="All open incidents of this trigger that your role covers send no more reminders, and do not escalate."
+        placeholder="I am on it"
+        isMain
+        act={acknowledge}
+      />
+    )
   );
 }

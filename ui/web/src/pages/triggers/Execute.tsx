@@ -1,17 +1,29 @@
 import { Button, Modal, Select } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
+import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { useNavigate } from "react-router";
 import { api, Once } from "../../api/client";
+import { objects } from "../../api/queries";
 import { sayProblem } from "../../app/toast";
 import { useStandstill } from "../../components/hooks/useStandstill";
 import { Icon } from "../../components/Icon";
 import { useSteps, WorkList } from "../../components/runs/WorkList";
-import { onlyCluster } from "../../lib/triggers/clusters";
+import { onlyCluster, watches } from "../../lib/triggers/clusters";
 import type { Trigger } from "../../lib/triggers/triggers";
 
-export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] }) {
+interface Props {
+  trigger: Trigger;
+  /** The label of the buttons. */
+  verb: string;
+  /** The host that is chosen at first. */
+  node?: string | null | undefined;
+}
+
+/** Runs the steps of a trigger by hand. */
+export function Execute({ trigger, verb, node: first = null }: Props) {
   const [open, setOpen] = useState(false);
+  const hosts = useQuery({ ...objects("node"), enabled: open }).data ?? [];
+  const nodes = hosts.filter(({ cluster }) => watches(trigger, cluster)).map(({ name }) => name);
   const still = useStandstill();
   const steps = useSteps(trigger);
   const needsNode = steps.some(
@@ -20,7 +32,7 @@ export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] 
       step.target === "node" ||
       (Boolean(trigger.job) && step.target === "other-nodes"),
   );
-  const [chosen, setChosen] = useState<string | null>(null);
+  const [chosen, setChosen] = useState(first);
   // The host may have left the cluster since it was chosen.
   const node = nodes.find((name) => name === chosen) ?? null;
   const navigate = useNavigate();
@@ -44,7 +56,7 @@ export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] 
           setOpen(true);
         }}
       >
-        Run steps
+        {verb}
       </Button>
       <Modal opened={open} onClose={() => setOpen(false)} title={`Run the steps of ${trigger.name}`} size="sm">
         <div className="stack">
@@ -70,7 +82,7 @@ export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] 
             loading={execute.isPending}
             onClick={() => execute.mutate()}
           >
-            Run steps
+            {verb}
           </Button>
         </div>
       </Modal>

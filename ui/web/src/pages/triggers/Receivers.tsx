@@ -7,8 +7,12 @@ import type { Trigger } from "../../lib/triggers/triggers";
 
 /** Whom a trigger notifies, and when. */
 export function Receivers({ trigger }: { trigger: Trigger }) {
-  const { notify, repeat, escalate, depends_on = [], per, group_wait } = trigger;
-  const usual = useQuery(settings).data?.notify;
+  const { notify, depends_on = [], per, group_wait } = trigger;
+  const defaults = useQuery(settings).data;
+  const usual = defaults?.notify;
+  const inherited = notify?.length === 0 ? undefined : defaults;
+  const repeat = trigger.repeat ?? inherited?.repeat;
+  const escalate = trigger.escalate ?? inherited?.escalate;
   const wait =
     parseSpan(group_wait ?? (trigger.expr ? "30s" : per === "node" || depends_on.length > 0 ? "1m" : "0s")) ?? 0;
   return (

@@ -7,9 +7,12 @@ import { GraphMenu } from "../../components/graph/GraphMenu";
 import { NO_SAMPLES, WhyNot } from "../../components/graph/WhyNot";
 import { Trouble, Wait } from "../../components/parts";
 import { strokesOf } from "../../lib/graphs/colours";
+import { emphasised } from "../../lib/graphs/emphasis";
 import { marksOf } from "../../lib/graphs/marks";
 import { type Range, resolve } from "../../lib/graphs/range";
 import { align, linesOf } from "../../lib/graphs/series";
+import type { Incident } from "../../lib/incidents/incidents";
+import { bandsOfIncident, marksOfIncident } from "../../lib/incidents/timeline";
 import { parseSpan } from "../../lib/time";
 import { clustersOf, onlyCluster } from "../../lib/triggers/clusters";
 import { unitOf } from "../../lib/triggers/form/examples";
@@ -31,6 +34,9 @@ interface Props {
   refresh?: number | false;
   /** The firings that a test has found. Without them the graph shows those that happened. */
   firings?: Schemas["TestFiring"][];
+  /** The graph shows only the firing and the runs of this incident. Its host is bold, and the others are grey. */
+  incident?: Incident | undefined;
+  height?: number;
   onZoom?: (from: number, to: number) => void;
   onReset?: () => void;
 }
@@ -60,14 +66,17 @@ export function TriggerGraph(props: Props) {
 }
 
 /** When a trigger fired and which runs it started, or the firings that a test has found. */
-function usePast({ trigger, range, firings }: Pick<Props, "trigger" | "range"> & { firings: Props["firings"] }) {
+function usePast({ trigger, range, firings, incident }: Props) {
   // A trigger that is tested may not be saved yet.
-  const enabled = !firings;
+  const enabled = !firings && !incident;
   const now = Date.now();
   const { from, to } = resolve(range, now);
   const past = useQuery({ ...firingsOf(trigger.name, from), enabled }).data ?? [];
   const state = useQuery({ ...triggerState(trigger.name), enabled }).data;
   const started = useQuery({ ...runsSince({ trigger: trigger.name }, from), enabled }).data ?? [];
+  if (incident) {
+    return { state: incident, marks: marksOfIncident(incident), bands: bandsOfIncident(incident, now) };
+  }
   return {
     state,
     marks: firings ? [] : marksOf(started, null, undefined),
@@ -75,8 +84,9 @@ function usePast({ trigger, range, firings }: Pick<Props, "trigger" | "range"> &
   };
 }
 
-function MeasuredGraph({ expr, trigger, range, refresh = false, firings, ...moves }: Props & { expr: string }) {
-  const { marks, bands } = usePast({ trigger, range, firings });
+function MeasuredGraph(props: Props & { expr: string }) {
+  const { expr, trigger, range, refresh = false, firings: _, ...rest } = props;
+  const { marks, bands } = usePast(props);
   const parts = partsOf(expr);
   const clusters = clustersOf(trigger);
   const unit = unitOf(parts.measured);
@@ -89,17 +99,19 @@ function MeasuredGraph({ expr, trigger, range, refresh = false, firings, ...move
           <GraphMenu title={trigger.name} cluster={onlyCluster(trigger)} {...{ queries, unit, range }} />
         </span>
       </div>
-      <ExpressionGraph {...{ parts, clusters, unit, range, refresh, marks, bands }} {...moves} />
+      <ExpressionGraph {...{ parts, clusters, unit, range, refresh, marks, bands }} {...rest} />
     </>
   );
 }
 
 /** The graph of one counter of a trigger. */
-export function CounterGraph({ name, trigger, range, refresh = false, firings, ...moves }: Props & { name: string }) {
+export function CounterGraph(props: Props & { name: string }) {
+  const { name, trigger, range, refresh = false, firings, incident, height = 220, ...moves } = props;
   const counters = useQuery(objects("counter"));
   const counter = counters.data?.find((one) => one.name === name);
-  const { state, marks, bands } = usePast({ trigger, range, firings });
-  const { query, labels, aligned, strokes, count } = useLines(trigger, counter, { name, range, refresh });
+  const { state, marks, bands } = usePast(props);
+  const node = incident?.node;
+  const { query, labels, data, strokes, count } = useLines(trigger, counter, { name, range, refresh, node });
   useReadAgain(state?.state, () => range.to === "now" && void query.refetch());
   if (query.isError && !query.data) {
     return <Trouble error={query.error} again={() => void query.refetch()} />;
@@ -113,13 +125,13 @@ export function CounterGraph({ name, trigger, range, refresh = false, firings, .
     <>
       <Graph
         title={name}
-        data={aligned}
+        data={data}
         labels={labels}
         strokes={strokes}
         unit={unit}
         from={from}
         to={to}
-        height={220}
+        height={height}
         group={firings ? "test" : "trigger"}
         thresholds={thresholdsOf(trigger, name, unit)}
         showsThresholds
@@ -144,7 +156,12 @@ export function CounterGraph({ name, trigger, range, refresh = false, firings, .
 function useLines(
   trigger: Trigger,
   counter: Schemas["Counter"] | undefined,
-  { name, range, refresh }: { name: string; range: Range; refresh: number | false },
+  {
+    name,
+    range,
+    refresh,
+    node,
+  }: { name: string; range: Range; refresh: number | false; node?: string | null | undefined },
 ) {
   const { cluster = "", when = [] } = trigger;
   const interval = parseSpan(counter?.interval ?? "10s") ?? 10_000;
@@ -162,17 +179,20 @@ function useLines(
   const shown = useMemo(() => {
     const watched = data?.series.filter((one) => !instance || one.instance === instance);
     const all = linesOf(watched ?? [], cluster);
-    const lines = nearestToFiring(all, isBelow, LINES_MAX).map((line) =>
+    const nearest = nearestToFiring(all, isBelow, LINES_MAX);
+    const leftOut = all.filter((line) => line.host === node && node && !nearest.includes(line));
+    const lines = [...nearest, ...leftOut].map((line) =>
       across ? { ...line, label: `${across} of ${cluster}` } : line,
     );
     const { step = null, rolledUp = [] } = data ?? {};
-    return {
-      count: all.length,
+    const drawn = {
       strokes: strokesOf(lines),
       labels: lines.map((line) => line.label),
-      aligned: align(lines, { interval, step, rolledUp }),
+      data: align(lines, { interval, step, rolledUp }),
     };
-  }, [data, interval, across, cluster, instance, isBelow]);
+    const isOwn = node ? lines.map(({ host }) => host === node) : [];
+    return { count: all.length, ...emphasised(drawn, isOwn) };
+  }, [data, interval, across, cluster, instance, isBelow, node]);
   return { query, ...shown };
 }
 

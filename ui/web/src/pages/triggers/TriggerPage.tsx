@@ -2,11 +2,11 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, Navigate, useParams } from "react-router";
 import { alerts } from "../../api/alerts";
-import type { Schemas } from "../../api/client";
 import { muteWindows } from "../../api/mutes";
 import { objects, triggerState } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
+import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { ALERTS_SHOWN, AlertTable } from "../../components/alerts/AlertTable";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
@@ -19,21 +19,23 @@ import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, Empty, Head, Loaded, Section, When, Words } from "../../components/parts";
 import { Messages } from "../../components/receivers/Messages";
 import { absolute, refreshOf } from "../../lib/graphs/range";
+import { ALERTS } from "../../lib/navigation/paths";
 import { placesOfTrigger } from "../../lib/plane/rights";
 import { isBuiltIn } from "../../lib/triggers/alerts";
-import { clustersText, onlyCluster, watches } from "../../lib/triggers/clusters";
+import { clustersText, onlyCluster } from "../../lib/triggers/clusters";
 import { coveringTrigger, heldUntil, mutesAll } from "../../lib/triggers/maintenance";
 import { mishapsOf, type Trigger } from "../../lib/triggers/triggers";
-import { Acknowledge, Acknowledged } from "./Acknowledge";
+import { Acknowledge } from "./Acknowledge";
 import { Execute } from "./Execute";
 import { History } from "./History";
 import { Mishaps } from "./Mishaps";
+import { RecentIncidents } from "./RecentIncidents";
 import { Rule } from "./Rule";
 import { Subjects } from "./Subjects";
 import { Test } from "./Test";
 import { START, TriggerGraph } from "./TriggerGraph";
 
-const CRUMBS = [{ to: "/triggers", text: "Triggers" }];
+const CRUMBS = [{ to: "/triggers", text: "Rules" }];
 
 export function TriggerPage() {
   const { name = "" } = useParams();
@@ -41,7 +43,7 @@ export function TriggerPage() {
   const trigger = query.data?.find((one) => one.name === name);
   const unseen = useUnseenTriggers();
   if (query.data && !trigger && isBuiltIn(name)) {
-    return <Navigate to="/" replace />;
+    return <Navigate to={`${ALERTS}?${new URLSearchParams({ trigger: name })}`} replace />;
   }
   if (query.data && !trigger) {
     return (
@@ -73,8 +75,9 @@ function Content({ trigger }: { trigger: Trigger }) {
   );
   return (
     <>
-      <Head title={trigger.name} crumbs={CRUMBS} actions={<Actions trigger={trigger} state={state} />}>
+      <Head title={trigger.name} crumbs={CRUMBS} actions={<Actions trigger={trigger} />}>
         {shown && <Badge state={shown} />}
+        {state?.acknowledged && <AcknowledgedBadge by={state.acknowledged} />}
         {muted && <Muted by={muted} />}
       </Head>
       <Rule trigger={trigger} windows={active} />
@@ -83,7 +86,6 @@ function Content({ trigger }: { trigger: Trigger }) {
           No new alert can fire: <Words text={state.problem} />
         </p>
       )}
-      {state?.acknowledged && <Acknowledged by={state.acknowledged} />}
       {mishaps.length > 0 && <Mishaps mishaps={mishaps} />}
       {[...heldBack].map(([key, firing]) => (
         <p key={key} className="small">
@@ -98,6 +100,7 @@ function Content({ trigger }: { trigger: Trigger }) {
       <ActiveWindows windows={active} scope={{ field: "trigger", value: trigger.name }} />
       {cluster && <HostCauses cluster={cluster} />}
       <Graph trigger={trigger} />
+      <RecentIncidents trigger={trigger.name} />
       <Messages filter={{ messages_of: trigger.name }} count={6} />
       {trigger.expr ? (
         <History name={trigger.name} />
@@ -127,17 +130,14 @@ function Alerts({ name }: { name: string }) {
   );
 }
 
-function Actions({ trigger, state }: { trigger: Trigger; state: Schemas["TriggerState"] | undefined }) {
-  const nodes = useQuery(objects("node")).data?.filter((node) => watches(trigger, node.cluster)) ?? [];
+function Actions({ trigger }: { trigger: Trigger }) {
   const mayRun = useMay("operator", placesOfTrigger(trigger));
   const mayConfigure = useMay("admin", placesOfTrigger(trigger));
   return (
     <>
-      {mayRun && state?.notified && !state.acknowledged && <Acknowledge name={trigger.name} />}
+      <Acknowledge name={trigger.name} />
       {mayRun && <Mute scope={{ field: "trigger", value: trigger.name }} cluster={onlyCluster(trigger)} />}
-      {mayRun && Boolean(trigger.job || trigger.steps?.length) && (
-        <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />
-      )}
+      {mayRun && Boolean(trigger.job || trigger.steps?.length) && <Execute trigger={trigger} verb="Run steps" />}
       {mayConfigure && (
         <Button component={Link} to={`/admin/triggers/${trigger.name}`}>
           Edit

@@ -39,7 +39,7 @@ export function Triggers() {
   const open = windows.filter((one) => Date.parse(one.to) > now);
   return (
     <>
-      <Head title="Triggers" actions={mayConfigure && <NewButton kind="trigger" />} />
+      <Head title="Rules" actions={mayConfigure && <NewButton kind="trigger" />} />
       <Loaded query={query}>
         {(all) =>
           all.length === 0 && unseen ? (

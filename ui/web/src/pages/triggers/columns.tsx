@@ -1,13 +1,10 @@
-import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
-import { settings } from "../../api/queries";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { Muted } from "../../components/mutes/Muted";
 import { Badge, Meter, When, Words } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { valueText } from "../../lib/graphs/value";
-import { usesDefault } from "../../lib/receivers/users";
 import { clustersText } from "../../lib/triggers/clusters";
 import type { Window } from "../../lib/triggers/maintenance";
 import { conditionText, heldPart, type Trigger } from "../../lib/triggers/triggers";
@@ -67,7 +64,7 @@ function State({ row: { trigger, state, muted } }: { row: Row }) {
     <>
       <Badge state={state.state} /> {state.acknowledged && <AcknowledgedBadge by={state.acknowledged} />}{" "}
       {muted && <Muted by={muted} />}
-      <LastMishap state={state} /> <Unheard trigger={trigger} />
+      <LastMishap state={state} />
       {state.problem && (
         <div className="desc">
           <span className="trigger-brief">
@@ -78,20 +75,6 @@ function State({ row: { trigger, state, muted } }: { row: Row }) {
     </>
   ) : (
     "…"
-  );
-}
-
-/** Marks a trigger that relies on the default receivers, if there are none. */
-function Unheard({ trigger }: { trigger: Trigger }) {
-  const usual = useQuery(settings).data?.notify;
-  return (
-    usual?.length === 0 &&
-    usesDefault(trigger) &&
-    !trigger.escalate && (
-      <Link className="desc" to="/notifications">
-        notifies nobody
-      </Link>
-    )
   );
 }
 

@@ -1,6 +1,7 @@
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { later, moved, type Page, things } from "../../app/page";
+import { ALERTS } from "../../lib/navigation/paths";
 
 const all = () => import(".");
 
@@ -21,14 +22,12 @@ export const page: Page = {
   menu: [
     {
       to: "/triggers",
-      text: "Triggers",
-      icon: "trigger",
-      group: "Watch",
+      text: "Rules",
+      tabOf: ALERTS,
       key: "t",
       under: ["/admin/triggers"],
-      more: "alerts firing rules conditions",
+      more: "triggers conditions",
     },
-    { to: "/admin/maintenance-windows", text: "Mutes", tabOf: "/triggers", more: "maintenance silence" },
   ],
   things: [
     things(objects("trigger"), (one: Schemas["Trigger"]) => [

@@ -1,0 +1,26 @@
+import { useQuery } from "@tanstack/react-query";
+import { muteWindows } from "../../api/mutes";
+import { Muted } from "../mutes/Muted";
+import { Badge, When } from "../parts";
+
+/** Says that an alert or an incident stays only because no reading has shown its end. */
+export function Unmeasured({ since }: { since: string | null | undefined }) {
+  return (
+    since && (
+      <Badge
+        state="no-data"
+        text={
+          <span>
+            not measured since <When at={since} as="moment" />
+          </span>
+        }
+      />
+    )
+  );
+}
+
+/** The mute of an alert or an incident. The person may not be allowed to see its window. */
+export function MutedBy({ name }: { name: string | null | undefined }) {
+  const window = useQuery(muteWindows).data?.find((one) => one.name === name);
+  return window ? <Muted by={window} /> : name && <Badge state="muted" />;
+}

@@ -1,0 +1,135 @@
+/** What Home lists about runs: those that wait for a person, and those that failed. */
+
+import type { Schemas } from "../../api/client";
+import { listText, plural } from "../graphs/value";
+import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
+import { awaited, doneText, identityOf, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "../runs/runs";
+import { mishapsOf } from "../triggers/triggers";
+import type { Concern } from "./concern";
+
+type Run = Schemas["Run"];
+
+/** How long a failed run is listed, in ms. */
+export const CONCERN_MS = 86_400_000;
+
+/**
+ * Runs that failed within `CONCERN_MS` and were neither repeated nor followed by one that did the same at the same place. Those
+ * with the same steps and the same trigger are grouped.
+ */
+export function unmended(runs: readonly Run[], now: number): [Run, ...Run[]][] {
+  const later = new Set<string | number>();
+  const groups = new Map<string, [Run, ...Run[]]>();
+  for (const run of runs) {
+    const identity = identityOf(run);
+    const isFollowed = later.has(run.id) || later.has(identity ?? run.id);
+    later.add(identity ?? run.id).add(run.retry_of ?? run.id);
+    if (isFollowed) {
+      continue;
+    }
+    if (run.state === "failed" && now - Date.parse(run.created) < CONCERN_MS) {
+      const cause = JSON.stringify([stepText(run), run.cause.trigger]);
+      const group = groups.get(cause);
+      if (group) {
+        group.push(run);
+      } else {
+        groups.set(cause, [run]);
+      }
+    }
+  }
+  return [...groups.values()];
+}
+
+export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
+  const { trigger } = run.cause;
+  const by = trigger ? `, started by ${trigger}` : "";
+  const since = run.finished ?? run.created;
+  const past = [run, ...others].map(({ id, created }) => `${id} ${created}`);
+  if (others.length === 0) {
+    // If there is a reason, it names the command.
+    const place = placeText(run);
+    const where = place === "–" ? "" : `on ${place}: `;
+    const cause = run.reason ? where + run.reason : `${stepText(run)} on ${place}`;
+    return {
+      id: JSON.stringify(["run", run.id]),
+      what: `Run ${run.id}`,
+      to: `/runs/${run.id}`,
+      state: run.state,
+      cause: cause + by,
+      since,
+      act: "See output",
+      past,
+    };
+  }
+  const places = [...new Set([run, ...others].map(placeText))];
+  return {
+    id: JSON.stringify(["runs", stepText(run), trigger]),
+    what: stepText(run),
+    to: `/runs?state=failed${trigger ? `&trigger=${encodeURIComponent(trigger)}` : ""}`,
+    state: run.state,
+    cause: `${plural(others.length + 1, "run")} on ${listText(places)}${by}`,
+    since,
+    act: "See runs",
+    past,
+  };
+}
+
+/** Runs that wait for an answer, each with what it asks first. */
+export function ofQuestions(asking: readonly AskingTask[]): Concern[] {
+  const runs = new Map<number, [AskingTask, ...AskingTask[]]>();
+  for (const task of [...asking].sort((a, b) => a.id - b.id)) {
+    const group = runs.get(task.run);
+    if (group) {
+      group.push(task);
+    } else {
+      runs.set(task.run, [task]);
+    }
+  }
+  return [...runs].map(([run, tasks]) => {
+    const [first] = tasks;
+    const places = tasks.flatMap(({ node }) => node ?? []);
+    return {
+      id: JSON.stringify(["question", run]),
+      what: `Run ${run}`,
+      // The page of a large run shows the output of some tasks only.
+      to: `/tasks/${first.id}`,
+      state: NEEDS_ANSWER,
+      cause: `${doneText(first)}${places.length > 0 ? ` on ${listText(places)}` : ""} asks: ${first.question.text}`,
+      since: null,
+      act: "See question",
+    };
+  });
+}
+
+export function ofHeld(run: Run): Concern {
+  const step = awaited(run)?.step;
+  return {
+    id: JSON.stringify(["held", run.id]),
+    what: `Run ${run.id}`,
+    to: `/runs/${run.id}`,
+    state: step ? NEEDS_APPROVAL : "paused",
+    cause: step
+      ? `would run ${doneText(step)} on ${stepPlace(step, run)}`
+      : `${stepText(run)} on ${placeText(run)} waits until somebody resumes it`,
+    since: null,
+    act: step ? "Review" : "Open",
+  };
+}
+
+/** A trigger that fired but could not start a run. */
+export function withoutRun(state: Schemas["TriggerState"], now: number): Concern[] {
+  const [last] = mishapsOf(state).filter((mishap) => mishap.run === null && now - mishap.at < CONCERN_MS);
+  const to = `/triggers/${encodeURIComponent(state.trigger)}`;
+  return last && state.enabled
+    ? [
+        {
+          id: JSON.stringify(["no run", state.trigger]),
+          what: state.trigger,
+          to,
+          state: "failed",
+          cause: last.text,
+          since: new Date(last.at).toISOString(),
+          act: "Open",
+        },
+      ]
+    : [];
+}

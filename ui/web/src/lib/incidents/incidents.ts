@@ -1,0 +1,75 @@
+/** Incidents, in words. */
+
+import type { Schemas } from "../../api/client";
+import { around, type Range } from "../graphs/range";
+import { tidied } from "../plane/problem";
+import { firingText } from "../plane/wording";
+import { parseSpan, spanText } from "../time";
+
+export type Incident = Schemas["Incident"];
+
+/** A plugin may print a whole line of figures. The timeline has all of it. */
+const SUMMARY_CHARS_MAX = 140;
+
+const ENDINGS: Record<string, string> = {
+  recovered: "recovered",
+  closed: "closed by hand",
+  removed: "ended by a change of the configuration",
+};
+
+const REPAIRS: Record<string, string> = {
+  succeeded: "ran",
+  running: "is running",
+  cancelled: "was cancelled",
+};
+
+export function isOpen({ state }: Incident): boolean {
+  return state === "open";
+}
+
+/** The state for a badge. An open incident has the colour of an alert that fires. */
+export function stateOf(incident: Incident): string {
+  return isOpen(incident) ? "firing" : incident.state;
+}
+
+/** Its host, or else its cluster; `null` if it is about the control plane or the whole fleet. */
+export function placeOf({ node, cluster }: Incident): string | null {
+  return node ?? (cluster ? `cluster ${cluster}` : null);
+}
+
+/** What is wrong, and where: `web02: backlog is 4100`. A summary that names the place stays as it is. */
+export function whatText(incident: Incident): string {
+  const { node, cluster, summary, trigger, labels } = incident;
+  // Only the summary of a condition on a counter is rscaler's own.
+  const worded = labels["counter"] ? firingText(summary) : summary;
+  const whole = tidied(worded).replaceAll("`", "").trim().replace(/\.$/, "") || trigger;
+  const text = whole.length > SUMMARY_CHARS_MAX ? `${whole.slice(0, SUMMARY_CHARS_MAX).trimEnd()}…` : whole;
+  const name = node ?? cluster;
+  const words = text.split(/[^\w.-]+/).map((word) => word.replace(/\.$/, ""));
+  return !name || words.includes(name) ? text : `${placeOf(incident)}: ${text}`;
+}
+
+export function durationText({ duration }: Incident): string {
+  return spanText(Math.max(1000, parseSpan(duration) ?? 0));
+}
+
+/** What its last repair did, such as `drain-queue ran`; `null` if there was none. */
+export function repairText({ repair }: Incident, name = "the repair"): string | null {
+  return repair ? `${name} ${REPAIRS[repair] ?? repair}` : null;
+}
+
+/** The whole story: `web02: backlog is 4100, for 50 s; drain-queue ran; recovered.` */
+export function sentenceOf(incident: Incident, repairName?: string): string {
+  const lasting = incident.unmeasured_since ? "no longer measured" : "still firing";
+  const parts = [
+    `${whatText(incident)}, for ${durationText(incident)}`,
+    repairText(incident, repairName),
+    isOpen(incident) ? lasting : (ENDINGS[incident.state] ?? incident.state),
+  ];
+  return `${parts.filter(Boolean).join("; ")}.`;
+}
+
+/** The time that its graphs show, and that its links pass on. */
+export function rangeOf({ began, ended }: Incident, now: number): Range {
+  return around(Date.parse(began), ended ? Date.parse(ended) : now, now);
+}

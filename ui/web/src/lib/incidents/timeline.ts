@@ -1,0 +1,66 @@
+/** What has happened in an incident, for its list and its graph. */
+
+import type { Schemas } from "../../api/client";
+import type { Mark } from "../graphs/marks";
+import { eventText } from "../plane/wording";
+import { type Tone, toneOf } from "../tone";
+import type { Past } from "../triggers/triggers";
+import type { Incident } from "./incidents";
+
+export type Entry = Schemas["IncidentEntry"];
+
+const TONES: Record<string, Tone> = {
+  began: "pending",
+  fired: "firing",
+  unmeasured: "pending",
+  acknowledged: "lead",
+  recovered: "ok",
+};
+
+/** Its line in the words of the page. An edit is an event after the name of who made it. */
+export function entryText({ type, text }: Entry): string {
+  const [, actor, message] = (type === "edit" && /^(\S+): (.*)$/s.exec(text)) || [];
+  return message ? `${actor}: ${eventText({ type, message })}` : eventText({ type, message: text });
+}
+
+export function toneOfEntry({ type, run_state }: Entry): Tone {
+  return run_state ? toneOf(run_state) : (TONES[type] ?? "idle");
+}
+
+/** So many of the edits before an incident are always shown. */
+const EDITS_SHOWN = 2;
+
+/** The oldest edits before an incident, if they are so many that they would push its own story out of sight. */
+export function oldEdits({ timeline = [], began }: Incident): Entry[] {
+  const earlier = timeline.filter(({ type, at }) => type === "edit" && Date.parse(at) < Date.parse(began));
+  return earlier.length > EDITS_SHOWN + 1 ? earlier.slice(0, -EDITS_SHOWN) : [];
+}
+
+export function lastRepair({ timeline = [] }: Incident): Entry | undefined {
+  return timeline.findLast(({ type }) => type === "repair");
+}
+
+/** What its last repair ran: `drain` of `drain ran, and failed`. The steps of its trigger may have been changed since. */
+export function repairName(incident: Incident): string | undefined {
+  return /^(.+?) (?:ran,|is running|was cancelled)/.exec(lastRepair(incident)?.text ?? "")?.[1];
+}
+
+/** Its repairs, and the releases and other runs before it. */
+export function marksOfIncident({ timeline = [] }: Incident): Mark[] {
+  return timeline.flatMap((entry) => {
+    const { at, type, text, run } = entry;
+    if (typeof run !== "number" || type === "message") {
+      return [];
+    }
+    const title = text.replaceAll("`", "");
+    return { id: run, at: Date.parse(at), to: `/runs/${run}`, title, tone: toneOfEntry(entry) };
+  });
+}
+
+/** The times in which it was pending and fired. */
+export function bandsOfIncident({ began, fired, ended, node = null }: Incident, now: number): Past[] {
+  return [
+    { from: Date.parse(began), to: Date.parse(fired), state: "pending", node },
+    { from: Date.parse(fired), to: ended ? Date.parse(ended) : now, state: "firing", node },
+  ];
+}

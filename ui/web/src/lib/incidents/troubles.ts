@@ -1,0 +1,64 @@
+/** The list of what is wrong now, and how it relates to incidents. */
+
+import type { Schemas } from "../../api/client";
+import { hostPath, scalingPath } from "../navigation/paths";
+import { isOfHost } from "../triggers/triggers";
+import type { Incident } from "./incidents";
+
+export type Trouble = Schemas["Trouble"];
+
+const PAGES_OF_CHECKS: Record<string, string> = {
+  checks: "/outputs?failing=true",
+  receivers: "/notifications",
+  triggers: "/triggers",
+  backups: "/admin/backup-plans",
+};
+
+/** The name of the object that it is about: `load` of `counter/load`. */
+export function objectName({ object }: Trouble): string | undefined {
+  return object?.slice(object.indexOf("/") + 1);
+}
+
+/** Its message without the beginning that only names its place, such as `load on web01: `. */
+export function wordsOf(trouble: Trouble): string {
+  const { message, node, cluster } = trouble;
+  const name = objectName(trouble);
+  const start = [`${name} on ${node}: `, `cluster ${cluster}: `, `${name} `].find((one) => message.startsWith(one));
+  return message.slice(start?.length);
+}
+
+/** Whether it can wait for good. What has failed can't, even if no trigger tells of it. */
+export function isAdvice({ trigger, status }: Trouble): boolean {
+  return !trigger && status !== "failed";
+}
+
+/** The page on which it can be looked into, or mended. */
+export function pageOfTrouble(trouble: Trouble): string {
+  const { check, node, cluster, object } = trouble;
+  const name = encodeURIComponent(objectName(trouble) ?? "");
+  if (check === "scaling" && cluster) {
+    return scalingPath(cluster);
+  }
+  if (object?.startsWith("trigger/")) {
+    return `/triggers/${name}`;
+  }
+  if (node) {
+    return isOfHost(trouble.cause) ? hostPath(node) : `${hostPath(node)}?view=outputs`;
+  }
+  return object?.startsWith("counter/") ? `/admin/counters/${name}` : (PAGES_OF_CHECKS[check] ?? "/peers");
+}
+
+/** Whether a trouble is the cause of an incident: of its own built-in trigger, or of a suggested one for the same fault. */
+export function explains(trouble: Trouble, { trigger, node, cluster, labels }: Incident): boolean {
+  if ((trouble.node ?? null) !== (node ?? null)) {
+    return false;
+  }
+  if (trouble.trigger === trigger) {
+    return Boolean(node) || !cluster || trouble.cluster === cluster;
+  }
+  const suggestion = labels["suggestion"];
+  return (
+    (suggestion === "host-down" && isOfHost(trouble.cause)) ||
+    (suggestion === "jvm-down" && wordsOf(trouble).startsWith("jvm `"))
+  );
+}

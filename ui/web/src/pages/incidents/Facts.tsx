@@ -1,0 +1,70 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import { objects } from "../../api/queries";
+import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
+import { MutedBy, Unmeasured } from "../../components/alerts/Remarks";
+import { Badge, When } from "../../components/parts";
+import { unitsOf } from "../../lib/fleet/fleet";
+import { type Range, searchOf } from "../../lib/graphs/range";
+import { listText } from "../../lib/graphs/value";
+import { type Incident, isOpen, stateOf } from "../../lib/incidents/incidents";
+import { clusterPath, hostPath } from "../../lib/navigation/paths";
+import { pageOf, runbookOf } from "../../lib/triggers/alerts";
+import { conditionText, type Trigger } from "../../lib/triggers/triggers";
+
+interface Props {
+  incident: Incident;
+  trigger: Trigger | undefined;
+  /** The time that the links pass on. */
+  range: Range;
+}
+
+/** The state of an incident, its place and its rule, and who was told. */
+export function Facts({ incident, trigger, range }: Props) {
+  const { node, cluster, severity, fired, told, acknowledged, muted_by, unmeasured_since, alerts = [] } = incident;
+  const units = unitsOf(useQuery(objects("counter")).data ?? []);
+  const time = searchOf(range);
+  const runbook = runbookOf({ annotations: alerts[0]?.annotations ?? trigger?.annotations ?? {} });
+  return (
+    <div className="incident-facts">
+      <p className="row">
+        <Badge state={stateOf(incident)} />
+        {acknowledged && <AcknowledgedBadge by={acknowledged} />}
+        {isOpen(incident) && <MutedBy name={muted_by} />}
+        {isOpen(incident) && <Unmeasured since={unmeasured_since} />}
+        <span>
+          Fired <When at={fired} as="moment" />
+          {node && " on "}
+          {node && (
+            <Link className="link" to={`${hostPath(node)}?${time}`}>
+              {node}
+            </Link>
+          )}
+          {cluster && " in "}
+          {cluster && (
+            <Link className="link" to={`${clusterPath(cluster)}?${time}`}>
+              {cluster}
+            </Link>
+          )}
+          {severity && `, severity ${severity}`}.{" "}
+          {told.length > 0 ? `Told: ${listText(told, 5)}.` : `Nobody was told${isOpen(incident) ? " yet" : ""}.`}
+        </span>
+      </p>
+      <p className="row nowrap">
+        <Link className="link" to={trigger ? `${pageOf(incident)}?${time}` : pageOf(incident)}>
+          {incident.trigger}
+        </Link>
+        {trigger && (
+          <span className="quiet cut" title={conditionText(trigger, units)}>
+            {trigger.description || <code>{conditionText(trigger, units)}</code>}
+          </span>
+        )}
+        {runbook && (
+          <a className="link" href={runbook} target="_blank" rel="noreferrer">
+            Runbook
+          </a>
+        )}
+      </p>
+    </div>
+  );
+}

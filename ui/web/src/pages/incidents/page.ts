@@ -1,0 +1,34 @@
+import { later, moved, type Page } from "../../app/page";
+import { ALERTS } from "../../lib/navigation/paths";
+
+export const page: Page = {
+  routes: [
+    {
+      path: ALERTS,
+      Content: later(
+        () => import("./Incidents"),
+        (m) => m.Incidents,
+      ),
+    },
+    { path: "/incidents", Content: moved(ALERTS) },
+    {
+      path: "/incidents/:id",
+      Content: later(
+        () => import("./IncidentPage"),
+        (m) => m.IncidentPage,
+      ),
+    },
+  ],
+  menu: [
+    {
+      to: ALERTS,
+      text: "Alerts",
+      tab: "Incidents",
+      icon: "bell",
+      group: "Watch",
+      key: "l",
+      under: ["/incidents"],
+      more: "incidents firing paged acknowledge",
+    },
+  ],
+};
