@@ -11,7 +11,7 @@ mod former;
 mod places;
 mod starter;
 
-use rscaler_model::{Event, EventKind, Grant, Kind, Name, Place, Revision, Right, Role};
+use rscaler_model::{Alert, Event, EventKind, Grant, Kind, Name, Place, Revision, Right, Role};
 use rscaler_state::State;
 
 pub use self::changes::right_to_change;
@@ -202,6 +202,15 @@ impl Caller {
             {
                 state.nodes_of(cluster).any(|node| self.sees_node(state, node))
             }
+            // Its alerts on the caller's nodes would make no sense without it.
+            ResourceRef::Object(Kind::Trigger, name) => state.trigger(name).is_some_and(|trigger| {
+                let is_seen =
+                    |cluster: &Name| self.sees(state, &ResourceRef::Object(Kind::Cluster, cluster.clone()));
+                let mut clusters = state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster);
+                trigger
+                    .only_cluster()
+                    .map_or_else(|| clusters.any(|it| trigger.covers(it) && is_seen(it)), is_seen)
+            }),
             ResourceRef::Object(Kind::Dashboard, name) => {
                 let dashboard =
                     state.spec(Kind::Dashboard, name).and_then(|spec| spec.get::<rscaler_model::Dashboard>());
@@ -222,6 +231,21 @@ impl Caller {
         self.has(VIEW) || self.sees(state, &ResourceRef::Object(Kind::Node, node.clone()))
     }
 
+    /// Whether it has the right for an alert of a trigger: for its node or cluster, or else for the whole trigger.
+    pub fn has_for_alert(&self, state: &State, right: Right, trigger: &Name, alert: &Alert) -> bool {
+        let has_for =
+            |kind, name: &Name| self.has_for(state, right, &ResourceRef::Object(kind, name.clone()));
+        // The node may have moved since.
+        let node = alert
+            .node
+            .as_ref()
+            .filter(|node| state.node(node).map(|it| &it.cluster) == alert.cluster.as_ref());
+        self.has(right)
+            || node.is_some_and(|node| has_for(Kind::Node, node))
+            || alert.cluster.as_ref().is_some_and(|cluster| has_for(Kind::Cluster, cluster))
+            || alert.cluster.is_none() && has_for(Kind::Trigger, trigger)
+    }
+
     /// Callers with limited rights see their own events, and those about their clusters and nodes.
     pub fn sees_event(&self, state: &State, event: &Event) -> bool {
         if self.has(VIEW) || event.origin.actor == self.actor {
@@ -232,7 +256,13 @@ impl Caller {
         {
             return !kind.is_of_access() && self.has_in_every(VIEW, &places::of_object(state, name, object));
         }
-        ResourceRef::of_event(&event.kind).is_some_and(|about| {
+        let of_trigger = ResourceRef::of_event(&event.kind)
+            .filter(|it| matches!(it, ResourceRef::Object(Kind::Trigger, _)));
+        let node = of_trigger
+            .filter(|_| event.kind.changed_object().is_none())
+            .and_then(|_| event.node_of_trigger());
+        let of_node = node.map(|node| ResourceRef::Object(Kind::Node, node));
+        ResourceRef::of_event(&event.kind).into_iter().chain(of_node).any(|about| {
             // The name may have belonged to somebody else's object.
             let is_same = |kind, name| state.object(kind, name).is_some_and(|it| it.meta.created <= event.at);
             let fits = match &about {

@@ -10,6 +10,7 @@ mod column;
 mod eval;
 mod expr;
 mod histogram;
+mod inputs;
 mod join;
 mod lower;
 mod math;
@@ -30,9 +31,11 @@ mod text;
 mod tokens;
 
 pub use budget::Options;
+pub use inputs::{Input, Inputs, Need};
 pub use memory::{Memory, expand_values};
 pub use prepare::selectors;
 pub use query::{Answer, Query, Value, ValueType, parse_selector};
+pub use rollups::is_about_lost_samples;
 pub use storage::{Rollup, Samples, SeriesSet, Storage, StorageError};
 pub use text::{format_value, parse_duration_ms};
 

@@ -83,6 +83,11 @@ impl Query {
         matches!(&*self.expr, Expr::Vector(vector) if vector.filters())
     }
 
+    /// What its results depend on.
+    pub fn inputs(&self) -> crate::Inputs {
+        crate::Inputs::of(&self.expr)
+    }
+
     /// Evaluates the query at one time.
     ///
     /// # Errors

@@ -59,10 +59,16 @@ pub(crate) fn caveat(function: OverTime) -> Option<String> {
     Some(no_samples(&format!("`{name}`")))
 }
 
+const NO_SAMPLES: &str =
+    "needs raw samples, so it leaves out the time of which only rollups are left: see `keep_raw`";
+
 pub(crate) fn no_samples(what: &str) -> String {
-    format!(
-        "{what} needs raw samples, so it leaves out the time of which only rollups are left: see `keep_raw`"
-    )
+    format!("{what} {NO_SAMPLES}")
+}
+
+/// Whether a warning of a query says that it has left out a part of its range.
+pub fn is_about_lost_samples(warning: &str) -> bool {
+    warning.ends_with(NO_SAMPLES)
 }
 
 /// A place in the rollups and samples of a series. The times that it is asked for must not move back.

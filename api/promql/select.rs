@@ -1,11 +1,11 @@
 //! Gets samples: from the store, or from a subquery.
 
-use rscaler_labels::{Labels, Matcher, is_stale};
+use rscaler_labels::{Labels, is_stale};
 
 use crate::column::{ABSENT, Grid, OVERHEAD_BYTES, Series, Sink, is_present};
 use crate::eval::Evaluator;
 use crate::expr::{At, Range, Selector, Shift, Source, Vector};
-use crate::{Error, Result, Rollup, Samples, StorageError, rollups};
+use crate::{Error, Result, Rollup, Samples, SeriesSet, StorageError, rollups};
 
 /// Enough for a year in steps of a minute.
 const SUBQUERY_STEPS_MAX: i64 = 1_000_000;
@@ -39,12 +39,12 @@ impl Evaluator<'_> {
         let grid = self.shifted(grid, selector.shift);
         let lookback_ms = self.budget.options.lookback_ms;
         let mut column = self.column(grid, ABSENT)?;
+        let from_ms = grid.start_ms - lookback_ms + 1;
         self.stored(
-            &selector.matchers,
-            grid.start_ms - lookback_ms + 1,
-            grid.end_ms(),
+            |series_max| self.storage.select_latest(&selector.matchers, from_ms, grid.end_ms(), series_max),
             grid.step_ms / rollups::PER_WINDOW_MIN,
-            &mut |labels, samples| {
+            &mut |labels, samples, longer_ms| {
+                let lookback_ms = lookback_ms + longer_ms;
                 let mut end = 0;
                 let mut cursor = rollups::Cursor::default();
                 for (step, out) in column.iter_mut().enumerate() {
@@ -71,7 +71,8 @@ impl Evaluator<'_> {
         let to_ms = ends.end_ms();
         match &range.source {
             Source::Stored(matchers) => {
-                self.stored(matchers, from_ms, to_ms, rollup_ms, &mut |labels, samples| {
+                let select = |series_max| self.storage.select(matchers, from_ms, to_ms, series_max);
+                self.stored(select, rollup_ms, &mut |labels, samples, _| {
                     // Without an early exit, the search is vectorised.
                     if samples.values.iter().fold(false, |found, value| found | is_stale(*value)) {
                         let mut values = samples.values.iter();
@@ -95,13 +96,12 @@ impl Evaluator<'_> {
         }
     }
 
-    fn stored(
+    /// `reader` also gets the longer lookback of each series.
+    fn stored<'s>(
         &self,
-        matchers: &[Matcher],
-        from_ms: i64,
-        to_ms: i64,
+        select: impl FnOnce(usize) -> std::result::Result<Box<dyn SeriesSet + 's>, StorageError>,
         rollup_ms: i64,
-        reader: Reader,
+        reader: &mut dyn FnMut(&Labels, &mut Samples, i64) -> Result<()>,
     ) -> Result<()> {
         let series_max = self.budget.options.series_max;
         let failed = |error| match error {
@@ -111,7 +111,7 @@ impl Evaluator<'_> {
             StorageError::Failed(why) => Error::Storage(why),
         };
         self.budget.check()?;
-        let mut set = self.storage.select(matchers, from_ms, to_ms, series_max).map_err(failed)?;
+        let mut set = select(series_max).map_err(failed)?;
         set.accept_rollups(rollup_ms);
         let _labels = self
             .budget
@@ -126,7 +126,7 @@ impl Evaluator<'_> {
                 samples.times.len() * BYTES_PER_SAMPLE + samples.rollups.len() * size_of::<Rollup>(),
             )?;
             if count > 0 {
-                reader(&set.labels()[index], &mut samples)?;
+                reader(&set.labels()[index], &mut samples, set.longer_lookback_ms(index))?;
             }
         }
         Ok(())

@@ -15,6 +15,21 @@ pub trait Storage {
         to_ms: i64,
         series_max: usize,
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError>;
+
+    /// The same for a selector of the latest samples. A series with a [longer lookback](SeriesSet::longer_lookback_ms) is
+    /// selected and read from that much earlier on.
+    ///
+    /// # Errors
+    /// As for [`Storage::select`].
+    fn select_latest(
+        &self,
+        matchers: &[Matcher],
+        from_ms: i64,
+        to_ms: i64,
+        series_max: usize,
+    ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
+        self.select(matchers, from_ms, to_ms, series_max)
+    }
 }
 
 /// Selected series. Their samples are read one series at a time, so that a query never holds all of them.
@@ -31,6 +46,11 @@ pub trait SeriesSet {
 
     /// Says that rollups of up to this width are as good as samples. Otherwise they stand in only for samples that are gone.
     fn accept_rollups(&mut self, _width_ms: i64) {}
+
+    /// For how much longer than usual a sample of the series at `index` counts, because they come seldom.
+    fn longer_lookback_ms(&self, _index: usize) -> i64 {
+        0
+    }
 }
 
 /// The samples of one series, ordered by time.

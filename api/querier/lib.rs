@@ -6,7 +6,9 @@
 //! Everything here blocks, so it belongs on a thread of its own. It locks the state only for short steps, and matches regular
 //! expressions and decodes samples between them, so that no query delays a write.
 
+mod bounds;
 mod candidates;
+pub mod evidence;
 mod instance;
 mod lists;
 pub mod policy;
@@ -28,13 +30,16 @@ use rscaler_promql::{SeriesSet, Storage, StorageError};
 use rscaler_state::State;
 
 pub use self::instance::{INSTANCE_BYTES_MAX, instance_name};
-use self::read::{Part, Selected};
+use self::read::Selected;
 use self::select::Selection;
 
 /// How many values or series are looked at while the state is locked. Takes less than a millisecond.
 const AT_ONCE: usize = 2048;
 /// Up to this many series are ordered by node and labels, for people. More stay in the order that is quickest to read.
 const SORTED_MAX: usize = 2000;
+
+/// For how long a sample counts in PromQL, unless two intervals of its counter are longer.
+const LOOKBACK_MS: i64 = 300_000;
 
 /// Where a series was measured, which decides who may see it.
 #[derive(Clone, Copy, Debug)]
@@ -166,18 +171,42 @@ impl Storage for Querier {
         to_ms: i64,
         series_max: usize,
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
+        self.series_of(Selection::new(self, &bounds::in_both_spellings(matchers), from_ms, to_ms), series_max)
+    }
+
+    fn select_latest(
+        &self,
+        matchers: &[Matcher],
+        from_ms: i64,
+        to_ms: i64,
+        series_max: usize,
+    ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
+        self.series_of(
+            Selection::new(self, &bounds::in_both_spellings(matchers), from_ms, to_ms).of_latest(),
+            series_max,
+        )
+    }
+}
+
+impl Querier {
+    fn series_of(
+        &self,
+        mut selection: Selection<'_>,
+        series_max: usize,
+    ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
         /// The labels of the selected series may take this much memory.
         const BYTES_MAX: usize = 128 << 20;
+        let Selection { matchers, from_ms, to_ms, .. } = selection;
         if let Some(labels) = self.unstored(matchers)? {
             return Ok(Box::new(unstored::Constant { labels, from_ms, to_ms }));
         }
         self.earliest_ms.fetch_min(from_ms, Ordering::Relaxed);
         let mut found = Vec::new();
         let mut bytes = 0;
-        Selection::new(self, matchers, from_ms, to_ms).visit_all(&mut |series| {
+        selection.visit_all(&mut |series| {
             let labels = Labels::new(series.labels());
             bytes += labels.packed().len();
-            found.push((labels, Part { id: series.id, ended_ms: series.ended_ms }));
+            found.push((labels, series.part()));
             if found.len() > series_max || bytes > BYTES_MAX {
                 Err(StorageError::TooManySeries)
             } else {

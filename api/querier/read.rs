@@ -23,6 +23,8 @@ pub(crate) struct Part {
     pub(crate) id: SeriesId,
     /// When it has ended, if no stale marker says so.
     pub(crate) ended_ms: Option<i64>,
+    /// For how much longer than usual its latest sample counts.
+    pub(crate) longer_ms: i64,
 }
 
 pub(crate) struct Selected<'a> {
@@ -75,7 +77,12 @@ impl<'a> Selected<'a> {
     }
 
     fn plan_part(&self, state: &State, part: Part) -> RawPlan {
-        state.series().plan_with_rollups(part.id, self.from_ms, self.to_ms, self.rollup_ms)
+        state.series().plan_with_rollups(
+            part.id,
+            self.from_ms.saturating_sub(part.longer_ms),
+            self.to_ms,
+            self.rollup_ms,
+        )
     }
 
     fn plan(&mut self, index: usize) -> Option<RawPlan> {
@@ -150,5 +157,10 @@ impl SeriesSet for Selected<'_> {
 
     fn accept_rollups(&mut self, width_ms: i64) {
         self.rollup_ms = width_ms;
+    }
+
+    fn longer_lookback_ms(&self, index: usize) -> i64 {
+        let namesakes = self.namesakes.get(&index).into_iter().flatten();
+        namesakes.map(|part| part.longer_ms).fold(self.parts[index].longer_ms, i64::max)
     }
 }

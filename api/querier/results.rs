@@ -42,13 +42,15 @@ pub fn locate(
     covers: impl Fn(&Name) -> bool,
 ) -> (Option<Name>, Option<Name>) {
     let named = nodes_named(state, labels);
+    // Whoever writes the series of one cluster must not start a repair in another.
+    let own = Name::new(labels.get("cluster")).ok().filter(|it| state.object(Kind::Cluster, it).is_some());
+    let may_have = |cluster: &Name| covers(cluster) && own.as_ref().is_none_or(|own| own == cluster);
     let mut nodes =
-        named.iter().filter_map(|name| Some((name, &state.node(name)?.cluster))).filter(|it| covers(it.1));
+        named.iter().filter_map(|name| Some((name, &state.node(name)?.cluster))).filter(|it| may_have(it.1));
     if let (Some((node, cluster)), None) = (nodes.next(), nodes.next()) {
         return (Some(node.clone()), Some(cluster.clone()));
     }
-    let cluster = Name::new(labels.get("cluster")).ok();
-    (None, cluster.filter(|it| covers(it) && state.object(Kind::Cluster, it).is_some()))
+    (None, own.filter(|it| covers(it)))
 }
 
 /// The nodes that a result may mean. Prometheus's users write `by (instance)`, so that counts, too.

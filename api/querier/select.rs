@@ -18,13 +18,15 @@ use rscaler_series::{KeyRef, Owner as Stored};
 use rscaler_state::State;
 
 use crate::candidates::Candidates;
-use crate::{AT_ONCE, Owner, Querier};
+use crate::read::Part;
+use crate::{AT_ONCE, LOOKBACK_MS, Owner, Querier};
 
 /// A series that matches.
 pub(crate) struct Found<'a> {
     pub(crate) id: SeriesId,
     /// When it has ended, if no stale marker says so.
-    pub(crate) ended_ms: Option<i64>,
+    ended_ms: Option<i64>,
+    longer_ms: i64,
     key: KeyRef<'a>,
     /// The labels `node` and `cluster`, which may be empty.
     of_owner: [(&'a str, &'a str); 2],
@@ -34,7 +36,11 @@ impl<'a> Found<'a> {
     fn of(Candidate { id, ended_ms, key, place }: &'a Candidate) -> Found<'a> {
         let cluster = place.cluster.as_ref().map_or("", Name::as_str);
         let of_owner = [("node", place.node.as_ref().map_or("", Name::as_str)), ("cluster", cluster)];
-        Found { id: *id, ended_ms: *ended_ms, key: key.parts(), of_owner }
+        Found { id: *id, ended_ms: *ended_ms, longer_ms: place.longer_ms, key: key.parts(), of_owner }
+    }
+
+    pub(crate) fn part(&self) -> Part {
+        Part { id: self.id, ended_ms: self.ended_ms, longer_ms: self.longer_ms }
     }
 
     /// In no order.
@@ -56,6 +62,8 @@ struct Place {
     left_ms: Option<i64>,
     /// How long the last sample of a series counts, if the counter can't mark its end.
     last_counts_ms: Option<i64>,
+    /// See [`Part::longer_ms`].
+    longer_ms: i64,
     /// Whether the labels of the target match, once that is known.
     is_match: OnceCell<bool>,
 }
@@ -98,12 +106,14 @@ pub(crate) type Visitor<'v> = &'v mut dyn FnMut(Found<'_>) -> Result<ControlFlow
 /// The search for the series of one selector. Its maps hold a key or a text for each address, so that none is used again.
 pub(crate) struct Selection<'a> {
     querier: &'a Querier,
-    matchers: &'a [Matcher],
+    pub(crate) matchers: &'a [Matcher],
     /// The matchers for the labels of targets, and the others.
     of_targets: Vec<&'a Matcher>,
     of_sets: Vec<&'a Matcher>,
-    from_ms: i64,
-    to_ms: i64,
+    pub(crate) from_ms: i64,
+    pub(crate) to_ms: i64,
+    /// Whether the series of slow counters are looked for further back.
+    is_of_latest: bool,
     places: HashMap<Home, (Arc<SeriesKey>, Option<Rc<Place>>), RandomState>,
     /// Equal exporters share their label sets, so a pattern is tried on each only once.
     verdicts: HashMap<*const u8, (Arc<str>, bool), RandomState>,
@@ -118,7 +128,22 @@ impl<'a> Selection<'a> {
     ) -> Selection<'a> {
         let (of_targets, of_sets) = matchers.iter().partition(|it| TARGET_LABELS.contains(&it.name()));
         let (places, verdicts) = Default::default();
-        Selection { querier, matchers, of_targets, of_sets, from_ms, to_ms, places, verdicts }
+        Selection {
+            querier,
+            matchers,
+            of_targets,
+            of_sets,
+            from_ms,
+            to_ms,
+            is_of_latest: false,
+            places,
+            verdicts,
+        }
+    }
+
+    /// The same search for a selector of the latest samples.
+    pub(crate) fn of_latest(self) -> Self {
+        Selection { is_of_latest: true, ..self }
     }
 
     /// Visits each series that matches, and may have samples in the time range.
@@ -183,7 +208,8 @@ impl<'a> Selection<'a> {
         };
         // For a moment, the series of a node that has left are still found under its name, which may be somebody else's by now.
         let is_leaving = || place.left_ms.is_none() && store.has_leaving() && store.is_former(id);
-        let is_wanted = store.may_have_samples(id, self.from_ms, self.to_ms) && !is_leaving();
+        let is_wanted = store.may_have_samples(id, self.from_ms.saturating_sub(place.longer_ms), self.to_ms)
+            && !is_leaving();
         is_wanted.then(|| Candidate { id, ended_ms: place.ended_ms(state, id), key: Arc::clone(key), place })
     }
 
@@ -236,7 +262,7 @@ impl<'a> Selection<'a> {
             matches!(counter.source, CounterSource::Query(_))
                 || match owner {
                     Owner::Node(node, _) => {
-                        state.node(node).is_some_and(|node| !counter.is_measured_on(node))
+                        Name::new(&key.counter).is_ok_and(|it| !state.is_measured(node, &it))
                     }
                     Owner::Cluster(_) => !counter.has_cluster_series(state.level_in_log()),
                     Owner::Former(_) | Owner::Rule(_) | Owner::Nobody => false,
@@ -264,7 +290,10 @@ impl<'a> Selection<'a> {
         if self.from_ms < store.raw_since() && !store.rolls_up_counter(counter, key.is_labelled()) {
             self.querier.lacks_rollups.store(true, Ordering::Relaxed);
         }
+        let definition =
+            Name::new(counter).ok().filter(|_| self.is_of_latest).and_then(|it| state.counter(&it));
         Some(Place {
+            longer_ms: definition.map_or(0, |it| (2 * it.interval.as_millis() as i64 - LOOKBACK_MS).max(0)),
             node: node.clone(),
             is_match: OnceCell::new(),
             last_counts_ms: last_counts_ms(),

@@ -2,7 +2,7 @@
 //! now. No pattern finds them, so that they are in no list of stored metrics.
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_model::{Kind, Name, Node};
+use rscaler_model::{Counter, Kind, Name, Node};
 use rscaler_promql::{Rollup, Samples, SeriesSet, StorageError};
 
 use crate::{Owner, Querier};
@@ -11,6 +11,8 @@ use crate::{Owner, Querier};
 const NODE_LABELS: &str = "rscaler_node_labels";
 /// Has the reason for each counter whose last reading on a node has failed.
 const CHECK_FAILURE: &str = "rscaler_check_failure";
+/// Has the `type` of each counter, whose name is the `job`.
+const COUNTER_INFO: &str = "rscaler_counter_info";
 const FAILURES_MAX: usize = 20_000;
 const SPACING_MS: i64 = 60_000;
 /// Before this many samples, one rollup stands for all.
@@ -22,6 +24,7 @@ impl Querier {
         let exact = |name: &str| matchers.iter().filter(|it| it.name() == name).find_map(Matcher::exact);
         let mut all = match exact(NAME) {
             Some(NODE_LABELS) => self.node_labels()?,
+            Some(COUNTER_INFO) => self.counter_types()?,
             Some(CHECK_FAILURE) => {
                 self.check_failures(exact("node").and_then(|node| Name::new(node).ok()))?
             }
@@ -29,6 +32,23 @@ impl Querier {
         };
         all.retain(|labels| matchers.iter().all(|it| it.matches(labels.get(it.name()))));
         Ok(Some(all))
+    }
+
+    fn counter_types(&self) -> Result<Vec<Labels>, StorageError> {
+        self.step(|state| {
+            let counters = state
+                .objects_of(Kind::Counter)
+                .filter_map(|(name, object)| Some((name, object.spec.get::<Counter>()?)));
+            counters
+                .map(|(name, it)| {
+                    Labels::new([
+                        (NAME, COUNTER_INFO),
+                        ("job", name.as_str()),
+                        ("type", it.source.type_name()),
+                    ])
+                })
+                .collect()
+        })
     }
 
     fn check_failures(&self, only: Option<Name>) -> Result<Vec<Labels>, StorageError> {

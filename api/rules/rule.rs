@@ -4,7 +4,7 @@ use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, HashSet};
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_promql::{Error, Query, SeriesSet, Storage, StorageError, Value};
+use rscaler_promql::{Error, Inputs, Query, SeriesSet, Storage, StorageError, Value};
 
 use crate::{Context, Template};
 
@@ -60,6 +60,8 @@ pub struct Results {
     pub series: Vec<Series>,
     /// If there are none, and the expression finds no series of its metrics and jobs at all: the first of these selectors.
     pub unmatched: Option<String>,
+    /// What the query says if it has left out a part of its range.
+    pub partial: Option<String>,
 }
 
 impl Rule {
@@ -83,6 +85,14 @@ impl Rule {
         &self.definition
     }
 
+    /// What its results depend on. The labels that the rule sets count as made.
+    pub fn inputs(&self) -> Inputs {
+        let mut inputs = self.query.inputs();
+        inputs.selectors.iter_mut().for_each(|it| it.offset_ms += self.definition.offset_ms);
+        inputs.made_labels.extend(self.definition.labels.keys().cloned().chain(["alertname".to_string()]));
+        inputs
+    }
+
     /// Evaluates the expression and the labels.
     ///
     /// # Errors
@@ -91,7 +101,10 @@ impl Rule {
         let storage =
             Observed { storage: context.storage, has_matched: Cell::new(false), unmatched: OnceCell::new() };
         let answer = self.query.instant(&storage, context.at_ms - self.definition.offset_ms, context.options);
-        let found = match answer.map_err(in_words)?.value {
+        let answer = answer.map_err(in_words)?;
+        let partial =
+            answer.warnings.into_iter().find(|warning| rscaler_promql::is_about_lost_samples(warning));
+        let found = match answer.value {
             Value::Vector(_, found) => found,
             Value::Scalar(_, value) => vec![(Labels::default(), value)],
             _ => return Err("it gives neither a number nor a value for each series".to_string()),
@@ -111,7 +124,7 @@ impl Rule {
         }
         let unmatched =
             storage.unmatched.into_inner().filter(|_| series.is_empty() && !storage.has_matched.get());
-        Ok(Results { series, unmatched })
+        Ok(Results { series, unmatched, partial })
     }
 
     fn series(&self, context: &Context<'_>, own_labels: Labels, value: f64) -> Series {
@@ -126,7 +139,12 @@ impl Rule {
         // A label of the series that the rule replaces no longer tells it apart.
         let kept =
             unnamed().filter(|(name, _)| *name != "alertname" && !self.definition.labels.contains_key(*name));
-        let identity = if *is_alert { Labels::new(kept.chain(filled())) } else { Labels::default() };
+        // Otherwise each new value would be a new alert, with a new repair.
+        let is_steady = |(name, _): &(&str, &str)| {
+            !own_labels.get(name).is_empty() || !follows_value(&self.definition.labels[*name])
+        };
+        let identity =
+            if *is_alert { Labels::new(kept.chain(filled().filter(is_steady))) } else { Labels::default() };
         Series { labels, identity, value, own_labels }
     }
 
@@ -139,6 +157,11 @@ impl Rule {
         };
         self.annotations.iter().map(fill).collect()
     }
+}
+
+/// Whether the template of a label has the value of its alert.
+fn follows_value(template: &str) -> bool {
+    template.contains("$value") || template.contains(".Value")
 }
 
 fn in_words(error: Error) -> String {
@@ -164,16 +187,41 @@ impl Storage for Observed<'_> {
         series_max: usize,
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
         let found = self.storage.select(matchers, from_ms, to_ms, series_max)?;
+        self.note(matchers, &*found, |wider| self.storage.select(wider, from_ms, to_ms, 0));
+        Ok(found)
+    }
+
+    fn select_latest(
+        &self,
+        matchers: &[Matcher],
+        from_ms: i64,
+        to_ms: i64,
+        series_max: usize,
+    ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
+        let found = self.storage.select_latest(matchers, from_ms, to_ms, series_max)?;
+        self.note(matchers, &*found, |wider| self.storage.select_latest(wider, from_ms, to_ms, 0));
+        Ok(found)
+    }
+}
+
+impl<'a> Observed<'a> {
+    fn note(
+        &self,
+        matchers: &[Matcher],
+        found: &dyn SeriesSet,
+        select: impl Fn(&[Matcher]) -> Result<Box<dyn SeriesSet + 'a>, StorageError>,
+    ) {
         if self.has_matched.get() {
-            return Ok(found);
+            return;
         }
         // It is usual that no series has `code="500"`, but not that none has the metric or the job.
         let wider: Vec<Matcher> =
             matchers.iter().filter(|it| [NAME, "job"].contains(&it.name())).cloned().collect();
         let metric = wider.iter().find(|it| it.name() == NAME).and_then(Matcher::exact);
-        let has_any =
-            || self.storage.select(&wider, from_ms, to_ms, 0).map_or(true, |it| !it.labels().is_empty());
+        let has_any = || select(&wider).map_or(true, |it| !it.labels().is_empty());
         match metric.filter(|metric| *metric != "ALERTS") {
+            // It has a series for each counter, whether or not that reads anything.
+            Some("rscaler_counter_info") => {}
             Some(metric) if found.labels().is_empty() && !has_any() => {
                 let job = wider
                     .iter()
@@ -183,7 +231,6 @@ impl Storage for Observed<'_> {
             }
             _ => self.has_matched.set(true),
         }
-        Ok(found)
     }
 }
 

@@ -20,12 +20,14 @@ use tokio_util::sync::CancellationToken;
 
 use crate::changes::Ring;
 use crate::failed_logins::LoginFailures;
+use crate::guessed_names::GuessedNames;
 pub use crate::limits::Limits;
 use crate::limits::bodies::Bodies;
 use crate::limits::fair::FairSemaphore;
 use crate::limits::rates::Limiter;
 use crate::limits::response_budget::ResponseBudget;
 use crate::limits::streams::Streams;
+use crate::lost_samples::LostSamples;
 use crate::metrics::Metrics;
 use crate::node_access::NodeAccess;
 use crate::puts::Puts;
@@ -92,6 +94,8 @@ struct Inner {
     response_budget: Arc<ResponseBudget>,
     login_failures: LoginFailures,
     refusals: RefusedRequests,
+    lost_samples: LostSamples,
+    guessed_names: GuessedNames,
     hashing: Arc<Semaphore>,
     bodies: Arc<Bodies>,
     parsing: FairSemaphore,
@@ -136,6 +140,8 @@ impl Context {
                 response_budget: Arc::new(ResponseBudget::new(&limits)),
                 login_failures: LoginFailures::default(),
                 refusals: RefusedRequests::default(),
+                lost_samples: LostSamples::default(),
+                guessed_names: GuessedNames::default(),
                 hashing: Arc::new(Semaphore::new(HASHING_MAX)),
                 bodies: Bodies::new(limits.bodies_bytes_max),
                 parsing: FairSemaphore::new(PARSING_MAX, PARSING_MAX / 2),
@@ -214,6 +220,14 @@ impl Context {
 
     pub(crate) fn login_failures(&self) -> &LoginFailures {
         &self.inner.login_failures
+    }
+
+    pub(crate) fn lost_samples(&self) -> &LostSamples {
+        &self.inner.lost_samples
+    }
+
+    pub(crate) fn guessed_names(&self) -> &GuessedNames {
+        &self.inner.guessed_names
     }
 
     pub(crate) fn refusals(&self) -> &RefusedRequests {

@@ -18,7 +18,9 @@ mod auth;
 mod blocking;
 mod changes;
 mod failed_logins;
+mod guessed_names;
 mod limits;
+mod lost_samples;
 mod oidc;
 mod proxy;
 mod puts;
@@ -29,6 +31,8 @@ mod routes;
 mod sample_usage;
 mod sync_stream;
 mod upgrade;
+
+pub use routes::plane::troubles::report::report_findings;
 
 pub use context::Context;
 pub use routes::fleet::scaling_explanation::explain_scaling;

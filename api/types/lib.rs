@@ -36,6 +36,7 @@ pub use monitoring::connection_check::{
 };
 pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, TryCounter};
 pub use monitoring::delivery::DeliveryTrouble;
+pub use monitoring::incident::{Incident, IncidentEntry, IncidentState};
 pub use monitoring::jvm_check::{HostTest, JvmTest, JvmTestQuestion};
 pub use monitoring::mbean::{
     JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans,
@@ -106,6 +107,7 @@ pub use plane::reference::Reference;
 pub use plane::rights::{GivenRights, Grant, Role};
 pub use plane::settings::Settings;
 pub use plane::steadiness::{LikelyCause, Steadiness};
+pub use plane::trouble::Trouble;
 pub use plane::usage::{Counts, Usage};
 pub use plane::watch::{Change, Changes};
 pub use problem::Problem;

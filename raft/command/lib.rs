@@ -434,6 +434,22 @@ pub enum Command {
     /// Replaces the machine of this node by a new one.
     #[since(level::SCALING)]
     ReplaceNode(Name),
+    /// Says that a person takes care of these incidents.
+    #[since(level::INCIDENTS, fields = 2)]
+    AcknowledgeIncidents {
+        /// Those that are over are left out.
+        ids: Vec<u64>,
+        /// What others should know.
+        note: String,
+    },
+    /// Ends an incident and its alerts without evidence.
+    #[since(level::INCIDENTS, fields = 2)]
+    CloseIncident {
+        /// Its number.
+        id: u64,
+        /// What others should know.
+        note: String,
+    },
 }
 
 impl Command {

@@ -26,6 +26,30 @@ pub struct Evaluation {
 impl Evaluation {
     /// The most evaluations in one command, and the most alerts in all of them.
     pub const ROWS_MAX: usize = 250;
+    /// A command gets no more alerts once they have this many bytes.
+    const BYTES_MAX: usize = 256 << 10;
+
+    /// The parts that fit into a command each. Alerts begin before others end, so that a node that has both does not recover in between.
+    pub fn into_parts(mut self) -> Vec<Evaluation> {
+        let present = std::mem::take(&mut self.present).into_iter().map(|(id, alert)| (id, Some(alert)));
+        let absent = std::mem::take(&mut self.absent).into_iter().map(|id| (id, None));
+        let mut parts = Vec::new();
+        let mut part = self.clone();
+        let mut bytes = 0;
+        for (id, alert) in present.chain(absent) {
+            if part.present.len() + part.absent.len() == Self::ROWS_MAX || bytes >= Self::BYTES_MAX {
+                parts.push(std::mem::replace(&mut part, self.clone()));
+                bytes = 0;
+            }
+            bytes += alert.as_ref().map_or(0, |alert| alert.bytes());
+            match alert {
+                Some(alert) => part.present.push((id, alert)),
+                None => part.absent.push(id),
+            }
+        }
+        parts.push(part);
+        parts
+    }
 }
 
 /// How the last evaluation of a rule went.
@@ -38,6 +62,9 @@ pub enum RuleHealth {
     Unmatched(String),
     /// It has failed for this reason. Its alerts stay as they are.
     Failed(String),
+    /// It has seen only a part of its range, for this reason.
+    #[since(rscaler_model::level::INCIDENTS)]
+    Partial(String),
 }
 
 impl RuleHealth {

@@ -263,7 +263,7 @@ variants!(pub commands: Command {
     Command::FreeSpace { .. } => Command::FreeSpace { delta_ms: 500 },
     Command::Backup(_) => Command::Backup(BackupChange::Downloaded),
     Command::Resume => Command::Resume,
-    Command::Evaluated(_) => Command::Evaluated(rule_healths().into_iter().map(evaluation).collect()),
+    Command::Evaluated(_) => Command::Evaluated(rule_healths().into_iter().take(3).map(evaluation).collect()),
     Command::PlanWindow { .. } => Command::PlanWindow { window: name("night"), version: (7, 2), from: Timestamp(1), to: Timestamp(2) },
     Command::StartJob(_) => Command::StartJob(Box::new(StartJob {
         job: name("release"),
@@ -274,6 +274,8 @@ variants!(pub commands: Command {
     })),
     Command::ReadPolicy(_) => Command::ReadPolicy(Box::new(policy_readings())),
     Command::ReplaceNode(_) => Command::ReplaceNode(name("web-1")),
+    Command::AcknowledgeIncidents { .. } => Command::AcknowledgeIncidents { ids: vec![4, 7], note: "mine".to_string() },
+    Command::CloseIncident { .. } => Command::CloseIncident { id: 4, note: "retired".to_string() },
 });
 
 pub fn policy_readings() -> crate::PolicyReadings {
@@ -296,6 +298,7 @@ variants!(rule_healths: RuleHealth {
     RuleHealth::Ok => RuleHealth::Ok,
     RuleHealth::Unmatched(_) => RuleHealth::Unmatched("up".to_string()),
     RuleHealth::Failed(_) => RuleHealth::Failed("why".to_string()),
+    RuleHealth::Partial(_) => RuleHealth::Partial("why".to_string()),
 });
 
 fn evaluation(health: RuleHealth) -> Evaluation {
@@ -358,6 +361,7 @@ pub fn family() -> Vec<Entry> {
     all.extend(entries("machine-state", machine_states()));
     all.extend(entries("order-miss", order_misses()));
     all.extend(entries("backup-change", backup_changes()));
+    all.extend(entries("rule-health", rule_healths()));
     all
 }
 

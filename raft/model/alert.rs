@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Name, stored};
+use crate::level::INCIDENTS;
+use crate::{Name, Timestamp, stored};
 
 /// The label with the name of an alert.
 pub const ALERT_NAME: &str = "alertname";
@@ -26,6 +27,9 @@ pub struct Alert {
     pub node: Option<Name>,
     /// The cluster that it is about.
     pub cluster: Option<Name>,
+    /// It lasts only because no reading since this time has shown its end.
+    #[since(INCIDENTS)]
+    pub unmeasured_since: Option<Timestamp>,
 }
 
 impl Alert {
@@ -80,6 +84,36 @@ impl Alert {
             labels if labels.is_empty() => value,
             labels => format!("{value} for {labels}"),
         }
+    }
+}
+
+/// How urgent an alert is, in the words of PagerDuty.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Severity {
+    /// Nothing has to be done.
+    Info,
+    /// It can wait for the next day.
+    Warning,
+    /// It should be seen to soon.
+    Error,
+    /// It is worth waking somebody.
+    Critical,
+}
+
+impl Severity {
+    /// By the label `severity`. A word that is not known must not make an alert less urgent.
+    pub fn of(labels: &BTreeMap<String, String>) -> Option<Severity> {
+        Some(match labels.get("severity")?.to_ascii_lowercase().as_str() {
+            "info" | "information" | "informational" | "notice" | "none" | "low" | "debug" | "p4" | "p5" => {
+                Severity::Info
+            }
+            "warning" | "warn" | "minor" | "medium" | "average" | "ticket" | "task" | "p3" => {
+                Severity::Warning
+            }
+            "error" | "major" | "high" | "p2" => Severity::Error,
+            _ => Severity::Critical,
+        })
     }
 }
 

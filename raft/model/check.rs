@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Timestamp, stored};
+use super::{Counter, CounterSource, Parse, Timestamp, stored};
 use rscaler_series::QuotaExceeded;
 
 /// How the last reading of a counter on a node went. It tells users why a series has no data.
@@ -38,6 +38,34 @@ impl CheckStatus {
     pub fn is_calm(&self) -> bool {
         let exit_code = self.output.as_ref().and_then(|output| output.exit_code);
         self.failure.is_none() && self.full.is_none() && exit_code.is_none_or(|code| code == 0)
+    }
+
+    /// Whether the last reading has failed, lacks something that should be watched, or was cut by a quota.
+    pub fn has_failed(&self, now: Timestamp) -> bool {
+        self.failure.as_ref().is_some_and(|(kind, _)| *kind != FailureKind::Partly)
+            || self.full_at(now).is_some()
+    }
+
+    /// The state and the words of a Nagios plugin that could be read, and is not OK.
+    pub fn plugin_alert(&self, counter: &Counter) -> Option<(&'static str, String)> {
+        let is_read = self.failure.as_ref().is_none_or(|(kind, _)| kind.has_samples());
+        let is_plugin =
+            matches!(&counter.source, CounterSource::Ssh(script) if script.parse == Parse::Nagios);
+        let output = self.output.as_ref().filter(|_| is_read && is_plugin)?;
+        let state = match output.exit_code? {
+            1 => "warning",
+            2 => "critical",
+            3 => "unknown",
+            _ => return None,
+        };
+        // A plugin that crashes says why only on standard error.
+        let printed = if output.stdout.trim_ascii().is_empty() { &output.stderr } else { &output.stdout };
+        let printed = String::from_utf8_lossy(printed);
+        let text = match printed.trim() {
+            "" => "it printed nothing",
+            text => text.split(['|', '\n']).next().unwrap_or_default().trim_end(),
+        };
+        Some((state, text.to_string()))
     }
 
     /// The quota that keeps some of its series from being created at `now`, if one does.

@@ -38,6 +38,16 @@ impl Event {
         self.origin.actor.is_client() || matches!(self.kind, EventKind::LoginFailed(_))
     }
 
+    /// The node of an event about a trigger. It is only in the message: ``trigger `busy` fired on node `web01`: …``.
+    pub fn node_of_trigger(&self) -> Option<Name> {
+        let mut parts = self.message.split('`').skip(2);
+        let is_place = |words: &&str| {
+            !words.contains(':') && (words.ends_with(" on node ") || words.ends_with(" on host "))
+        };
+        parts.next().filter(is_place)?;
+        Name::new(parts.next()?).ok()
+    }
+
     /// The source that the event counts for.
     pub fn source(&self) -> EventSource {
         match &self.kind {

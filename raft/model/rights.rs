@@ -190,7 +190,9 @@ impl Rights {
             let detail = "a grant with `jobs` is for viewers and operators, without `secrets`: who may change a job can run anything";
             errors.require(runs_only || grant.jobs.is_empty(), &at("role"), detail);
             let conditions = &grant.labels.0;
-            let are_equal = conditions.iter().all(|(_, one)| matches!(one, LabelCondition::Is(_)));
+            let are_equal = conditions
+                .iter()
+                .all(|(_, one)| matches!(one, LabelCondition::Is(_)) && one.pattern().is_none());
             let only_equal = "give up to 32 conditions of the form `key=value`; a negation would also cover every host that lacks the label";
             errors.require(
                 are_equal && conditions.len() + grant.jobs.len() <= PARTS_MAX,

@@ -3,8 +3,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::level::{ALERTS, LIVE_SERIES, ROLLUPS, STALL_SETTING, TAGS};
-use super::{DAY, LabelSelector, Name, stored};
+use super::level::{ALERTS, INCIDENTS, LIVE_SERIES, ROLLUPS, STALL_SETTING, TAGS};
+use super::{DAY, Escalation, LabelSelector, Name, Notify, ValidationErrors, stored};
 
 /// The settings of the whole control plane.
 #[stored(fields = 6)]
@@ -46,6 +46,12 @@ pub struct Settings {
     /// The webhook that is called every minute while a majority of the peers works.
     #[since(ALERTS, tag = "PlaneSettings.heartbeat")]
     pub heartbeat: Option<Name>,
+    /// The `repeat` of triggers that have none.
+    #[since(INCIDENTS)]
+    pub repeat: Option<Duration>,
+    /// The `escalate` of triggers that have none.
+    #[since(INCIDENTS)]
+    pub escalate: Option<Escalation>,
 }
 
 impl Default for Settings {
@@ -65,6 +71,15 @@ impl Default for Settings {
             routes: BTreeMap::new(),
             external_labels: BTreeMap::new(),
             heartbeat: None,
+            repeat: None,
+            escalate: None,
         }
+    }
+}
+
+impl Settings {
+    /// Adds what is wrong with the defaults for reminders.
+    pub fn check_reminders(&self, errors: &mut ValidationErrors) {
+        Notify { repeat: self.repeat, escalate: self.escalate.clone(), ..Notify::default() }.check(errors);
     }
 }

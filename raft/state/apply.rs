@@ -100,6 +100,8 @@ impl State {
             Command::EndDeletionDelay => self.end_deletion_delay(origin),
             Command::FreeSpace { delta_ms } => self.free_space(index, *delta_ms),
             Command::Backup(change) => self.change_backups(origin, change),
+            Command::AcknowledgeIncidents { ids, note } => self.acknowledge_incidents(origin, ids, note),
+            Command::CloseIncident { id, note } => self.close_incident(origin, *id, note),
             Command::Evaluated(evaluations) => self.take_evaluations(&origin.actor, evaluations),
             Command::PlanWindow { window, version, from, to } => {
                 self.plan_window(window, *version, *from, *to)

@@ -68,6 +68,7 @@ impl State {
         self.check_own_health(step);
         self.begin_due_runs();
         self.send_alerts();
+        self.expire_incidents();
         self.send_failures();
         self.expire_announcements();
         self.forget_refusals_of_deleted_actions();

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use super::messages::alerts;
 use super::messages::alerts::{AlertRow, AlertSeries, Alerting};
+use super::messages::conversation::Conversation;
 use super::messages::gathered::Failures;
-use super::messages::incidents::Incident;
 use super::objects::pending_deletions::PendingDeletion;
 use super::requests::CachedOutcome;
 use super::runs::brakes::Hold;
@@ -479,7 +479,7 @@ pub(crate) fn family() -> Vec<Entry> {
         };
         all.push(row(&format!("alert-{at}"), prefix::ALERTS, (name("hot"), Some(name("web01"))), alert));
     }
-    let incident = Incident {
+    let conversation = Conversation {
         id: Timestamp(1),
         cluster: Some(name("web")),
         since: Elapsed(2),
@@ -487,14 +487,25 @@ pub(crate) fn family() -> Vec<Entry> {
         is_escalated: true,
         acknowledged: Some(Acknowledgement { by: Actor::System, at: Timestamp(4), note: "mine".to_string() }),
         receivers: [name("tell")].into(),
+        pages: BTreeSet::new(),
     };
     let alerting = Alerting {
         next_look: Elapsed(5),
         news_since: Some(Elapsed(6)),
-        incident: Some(incident),
+        conversation: Some(conversation.clone()),
         edited: None,
     };
-    all.push(row("alerting", prefix::ALERTING, name("hot"), alerting));
+    all.push(row("alerting", prefix::ALERTING, name("hot"), alerting.clone()));
+    let conversation = Some(Conversation { pages: [(name("page"), 41)].into(), ..conversation });
+    all.push(row(
+        "alerting-with-pages",
+        prefix::ALERTING,
+        name("hot"),
+        Alerting { conversation, ..alerting },
+    ));
+    for (at, incident) in rscaler_model::testing::alerts::incidents().into_iter().enumerate() {
+        all.push(row(&format!("incident-{at}"), prefix::INCIDENTS, 41_u64, incident));
+    }
     let failures = Failures {
         due: Elapsed(7),
         message: rscaler_model::testing::notification(),

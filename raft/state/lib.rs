@@ -14,6 +14,7 @@
 //! | `samples` | samples and checks, also those of former nodes |
 //! | `triggers` | what evaluates them, their alerts and runs, the built-in ones, and maintenance windows |
 //! | `messages` | what people are told, and whether it gets through |
+//! | `incidents` | the story of each firing: its alerts, repairs, messages, and what people did |
 //! | `runs` | runs, their steps and targets, approvals and schedules |
 //! | `tasks` | the reports of tasks, and which peer gets them |
 //! | `scaling` | clusters with a policy, and their machines |
@@ -37,6 +38,7 @@ pub mod fuzz;
 mod golden;
 mod history;
 mod import;
+mod incidents;
 pub mod limits;
 mod messages;
 mod notice;
@@ -122,6 +124,7 @@ pub struct State {
     samples: samples::Tables,
     triggers: triggers::Tables,
     messages: messages::Tables,
+    incidents: incidents::Tables,
     runs: runs::Tables,
     tasks: tasks::Tables,
     scaling: scaling::Tables,
@@ -225,7 +228,7 @@ pub fn is_measurement(key: &[u8]) -> bool {
 macro_rules! all_tables {
     ($state:expr, $rows:ident) => {
         all_tables!($state, $rows;
-            objects projects samples triggers messages runs tasks scaling peers backups history requests old_forms;
+            objects projects samples triggers messages incidents runs tasks scaling peers backups history requests old_forms;
             globals globals_changed series notices tasks_made changes_made views memo)
     };
     ($state:expr, $rows:ident; $($topic:ident)*; $($other:ident)*) => {{
@@ -326,6 +329,7 @@ impl State {
         self.index_projects();
         self.index_task_files();
         self.index_due_runs();
+        self.index_incidents();
         self.triggers.settle_results();
         self.index_machines();
         self.index_policies();

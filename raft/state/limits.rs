@@ -15,6 +15,7 @@
 //! | runs with their tasks and actions | [`RUNS_BYTES`], and at most 10,000 finished runs |
 //! | fired triggers whose run can't start yet | [`DUE_RUNS_BYTES`]: triggers that fire beyond it start no run |
 //! | alerts of expressions | [`ALERTS_BYTES`]: a rule that finds more fails |
+//! | incidents | [`INCIDENTS_BYTES`]: the oldest that are over are deleted |
 //! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
 //! | files that tasks leave behind | [`TASK_FILES_BYTES`], and 16 MiB for each task |
 //! | the audit trail | [`AUDIT_BYTES`], and as long as the settings say |
@@ -45,6 +46,8 @@ pub const OPEN_PLANS_BYTES: u64 = 88 << 20;
 pub const DUE_RUNS_BYTES: u64 = 8 << 20;
 /// Budget of the labels and annotations of the alerts that expressions find.
 pub const ALERTS_BYTES: u64 = 64 << 20;
+/// Budget of incidents.
+pub const INCIDENTS_BYTES: u64 = 48 << 20;
 /// Budget of the output of tasks.
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
 /// Budget of the files that tasks leave behind.
@@ -152,6 +155,8 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::DecideStep { .. }
         | Command::PauseRun { .. }
         | Command::Acknowledge { .. }
+        | Command::AcknowledgeIncidents { .. }
+        | Command::CloseIncident { .. }
         | Command::RunSchedules(_)
         | Command::SeeMachines(_)
         | Command::AdmitPeer { .. }

@@ -314,6 +314,10 @@ impl Workload<'_> {
             Command::Acknowledge { trigger: trigger.clone(), note: String::new() },
         )
         .unwrap_err();
+        let acknowledge = Command::AcknowledgeIncidents { ids: vec![0], note: String::new() };
+        self.apply("incidents are acknowledged", acknowledge).unwrap_err();
+        self.apply("an incident is closed", Command::CloseIncident { id: 0, note: String::new() })
+            .unwrap_err();
         self.apply("a trigger is executed", Command::ExecuteTrigger { trigger, node }).unwrap();
     }
 

@@ -86,6 +86,8 @@ pub enum FleetCommand {
     /// List, run, acknowledge and test triggers
     #[command(subcommand)]
     Triggers(monitoring::triggers::TriggerCommand),
+    /// List, show, acknowledge and close incidents
+    Incidents(monitoring::incidents::IncidentsArgs),
     /// List the alerts that fire or are pending
     Alerts(monitoring::alerts::AlertsArgs),
     /// Silence a trigger, a host, a cluster or labels for a time
@@ -204,6 +206,9 @@ impl FleetCommand {
                 FleetCommand::Tunnel(args) => fleet::ssh::tunnel(&at, args).await,
                 FleetCommand::Query(args) => {
                     shown(&connect()?, async |to| monitoring::query::query(to, format, args).await).await
+                }
+                FleetCommand::Incidents(args) => {
+                    shown(&connect()?, async |to| monitoring::incidents::run(to, format, args).await).await
                 }
                 FleetCommand::Alerts(args) => {
                     shown(&connect()?, async |to| monitoring::alerts::run(to, format, args).await).await

@@ -56,10 +56,12 @@ pub(crate) fn check_selector(text: &str) -> Result<(), String> {
 pub(crate) fn slip_in_selector(text: &str) -> Option<String> {
     let slip = |(key, condition): &(String, LabelCondition)| {
         let (LabelCondition::Is(value) | LabelCondition::IsNot(value)) = condition else { return None };
-        let advice = if value.contains('=') && value.contains(' ') {
+        let advice = if condition.pattern().is_some() {
+            return None;
+        } else if value.contains('=') && value.contains(' ') {
             "put commas between conditions"
         } else if value.starts_with('~') || value.contains(['|', '*']) {
-            "selectors have no patterns"
+            "a regular expression follows `=~` or `!~`"
         } else {
             return None;
         };
@@ -168,10 +170,10 @@ mod tests {
 
     #[test]
     fn a_missing_comma_and_a_pattern_are_slips() {
-        for (selector, says) in [("a!=1 b=2", "commas"), ("a!=1|2", "patterns"), ("b,a=~1", "patterns")] {
+        for (selector, says) in [("a!=1 b=2", "commas"), ("a!=1|2", "`!~`"), ("b,a!=~1", "`!~`")] {
             assert!(slip_in_selector(selector).is_some_and(|it| it.contains(says)), "{selector}");
         }
-        assert_eq!(slip_in_selector("team=web shop, a != 1,!old"), None);
+        assert_eq!(slip_in_selector("team=web shop, a != 1,!old,b=~1|2"), None);
     }
 
     #[test]

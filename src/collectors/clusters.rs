@@ -12,7 +12,7 @@ use rscaler_command::{Command, Reply, SampleBatch, SampleSource};
 use rscaler_handle::Handle;
 use rscaler_lease::Lease;
 use rscaler_metrics::Metrics;
-use rscaler_model::{Actor, Name, PeerId, Timestamp, cluster_place};
+use rscaler_model::{Actor, Kind, Name, PeerId, Timestamp, cluster_place};
 use rscaler_state::State;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{AbortHandle, JoinSet};
@@ -48,6 +48,8 @@ struct Scheduled {
     job: Arc<Job>,
     cadence: Cadence,
     due_ms: i64,
+    /// Whether that is a first reading, before its turn.
+    is_early: bool,
     last: Option<AbortHandle>,
 }
 
@@ -102,16 +104,20 @@ impl Clusters {
             let cadence = Cadence::new(job.interval, cluster.as_str());
             let key = (job.counter.clone(), cluster);
             let kept = before.remove(&key).filter(|scheduled| scheduled.job.is_same(&job));
-            self.own.insert(
-                key,
-                kept.unwrap_or(Scheduled { job, cadence, due_ms: cadence.next_due(now_ms), last: None }),
-            );
+            let scheduled = kept.unwrap_or_else(|| {
+                let early =
+                    cadence.at_once(now_ms).filter(|_| handle.read(|state| is_new(state, &key, now_ms)));
+                let due_ms = early.unwrap_or(cadence.next_due(now_ms));
+                Scheduled { job, cadence, due_ms, is_early: early.is_some(), last: None }
+            });
+            self.own.insert(key, scheduled);
         }
     }
 
     fn begin_due(&mut self, now_ms: i64, may_read: bool) {
         for ((_, cluster), scheduled) in self.own.iter_mut().filter(|(_, it)| it.due_ms <= now_ms) {
-            let tick = Timestamp(scheduled.cadence.last_due(now_ms));
+            let is_early = std::mem::take(&mut scheduled.is_early);
+            let tick = Timestamp(if is_early { now_ms } else { scheduled.cadence.last_due(now_ms) });
             scheduled.due_ms = scheduled.cadence.next_due(now_ms);
             if scheduled.last.as_ref().is_some_and(|last| !last.is_finished()) {
                 self.metrics.checks_overrun.inc();
@@ -125,6 +131,12 @@ impl Clusters {
             }
         }
     }
+}
+
+/// Whether a counter or its cluster was made or changed within the last minute.
+fn is_new(state: &State, (counter, cluster): &(Name, Name), now_ms: i64) -> bool {
+    let objects = [state.object(Kind::Counter, counter), state.object(Kind::Cluster, cluster)];
+    objects.into_iter().flatten().any(|it| Timestamp(now_ms).since(it.meta.updated) < Duration::from_secs(60))
 }
 
 /// Chooses the peer for a piece of work by its name. If a peer comes or goes, only its own work moves.

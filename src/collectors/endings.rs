@@ -7,21 +7,22 @@ use rscaler_series::labelled::TargetSeries;
 use rscaler_state::State;
 
 use super::plan::Job;
-use super::read_result::Measured;
+use super::read_result::{Measured, ReadResult};
 
 /// Looks up the series of `measured`, all of which are at `place`, and returns markers for the other live ones there.
-/// `is_whole` says that nothing went wrong with the reading, so that what it lacks is really gone.
+/// `is_gone` says whether the reading shows that a series which it lacks no longer exists.
 pub(super) fn find_series<'a>(
     state: &State,
     job: &Job,
     (place, tick): (&str, Timestamp),
     measured: impl Iterator<Item = &'a mut Measured>,
-    is_whole: bool,
+    is_gone: impl Fn(SeriesId) -> bool,
 ) -> Vec<Measured> {
     let store = state.series();
     let counter = job.counter.as_str();
     let is_labelled = job.definition.is_labelled();
     let mut present = Vec::new();
+    let mut previous = None;
     let mut of_target = None::<(*const u8, TargetSeries<'_>)>;
     for one in measured {
         let key = one.key(counter, place);
@@ -34,6 +35,7 @@ pub(super) fn find_series<'a>(
             None => store.id(key),
         };
         present.extend(one.id);
+        previous = one.id.filter(|_| one.at.is_none()).or(previous);
         // Only series with labels can store NaN.
         if one.value.is_nan()
             && !is_stale(one.value)
@@ -45,30 +47,63 @@ pub(super) fn find_series<'a>(
         }
     }
     present.sort_unstable();
-    let has_ended = |id: &SeriesId| {
-        // Samples with their own times get no marker, because the next one may be older than it.
-        let is_of_reading = |at: i64| at < tick.0 && (!is_labelled || (tick.0 - at) % job.interval_ms() == 0);
-        present.binary_search(id).is_err()
-            && store.is_labelled(*id) == is_labelled
-            && store.live_at(*id).is_some_and(is_of_reading)
+    // The first reading of a counter is not made at its usual time.
+    let previous = previous.and_then(|id| store.live_at(id));
+    // Samples with their own times get no marker, because the next one may be older than it.
+    let is_of_reading = |at: i64| {
+        at < tick.0 && (!is_labelled || (tick.0 - at) % job.interval_ms() == 0 || Some(at) == previous)
     };
-    let value = if is_labelled || is_whole && !may_skip_series(job) { STALE } else { UNMEASURED };
+    let marker = |id: SeriesId| match store.live_at(id) {
+        Some(at) => is_of_reading(at).then(|| if is_labelled || is_gone(id) { STALE } else { UNMEASURED }),
+        // A failed reading has ended it, and has left its alert.
+        None => (!is_labelled && state.has_alert_on(id) && is_gone(id)).then_some(STALE),
+    };
     let all =
         if is_labelled || store.marks_ends() { store.of_counter_on(counter, place) } else { Vec::new() };
-    all.into_iter()
-        .filter(has_ended)
-        .map(|id| Measured { id: Some(id), value, ..Measured::default() })
+    let lacking = all
+        .into_iter()
+        .filter(|id| present.binary_search(id).is_err() && store.is_labelled(*id) == is_labelled);
+    lacking
+        .filter_map(|id| Some(Measured { id: Some(id), value: marker(id)?, ..Measured::default() }))
         .collect()
 }
 
-/// Whether a whole reading may lack series that are in trouble, so that triggers should go on with them.
-fn may_skip_series(job: &Job) -> bool {
-    match &job.definition.source {
-        // A plugin that can't reach its service prints no values, and in JSON they are null.
-        CounterSource::Ssh(script) => matches!(script.parse, Parse::Nagios | Parse::Json),
-        // A rate needs two readings of the same JVM.
-        CounterSource::Jmx(jmx) => jmx.rate,
-        CounterSource::Query(_) => false,
-        _ => true,
+/// What a reading says about the series that it lacks.
+pub(super) struct Completeness {
+    is_whole: bool,
+    /// The paths at which a JSON document has `null`.
+    nulls: Vec<String>,
+    /// A series that has had a sample since then may only be skipped.
+    quiet_since_ms: i64,
+}
+
+impl Completeness {
+    pub(super) fn of(job: &Job, tick: Timestamp, read: &ReadResult) -> Completeness {
+        let has_values = read.result.as_ref().is_ok_and(|values| !values.is_empty());
+        let (is_whole, skipped_intervals) = match &job.definition.source {
+            // A plugin that can't reach its service prints no values.
+            CounterSource::Ssh(script) if script.parse == Parse::Nagios => {
+                (read.output.as_ref().is_some_and(|it| it.exit_code == Some(0)), 0)
+            }
+            // A rate needs two readings of the same JVM.
+            CounterSource::Jmx(jmx) if jmx.rate => (has_values, 3),
+            _ => (true, 0),
+        };
+        Completeness {
+            is_whole: is_whole && read.trouble().is_none(),
+            nulls: read.nulls.clone(),
+            quiet_since_ms: tick.0 - skipped_intervals * job.interval_ms(),
+        }
+    }
+
+    pub(super) fn shows_end_of(&self, state: &State, id: SeriesId) -> bool {
+        let store = state.series();
+        let instance = store.key(id).and_then(|key| key.instance.as_deref()).unwrap_or_default();
+        let is_null = |path: &String| {
+            instance.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        self.is_whole
+            && !self.nulls.iter().any(is_null)
+            && store.latest(id).is_none_or(|(at, _)| at < self.quiet_since_ms)
     }
 }

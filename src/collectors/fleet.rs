@@ -86,6 +86,8 @@ struct Watched {
     cadence: Cadence,
     /// When its next reading is due.
     due_ms: i64,
+    /// Whether that is a first reading, before its turn.
+    is_early: bool,
     in_flight: bool,
     priority: ScriptPriority,
     log: CheckLog,
@@ -258,11 +260,15 @@ impl Fleet {
             }
             self.next_id += 1;
             let cadence = Cadence::new(job.interval, name.as_str());
+            let early = cadence
+                .at_once(now)
+                .filter(|_| self.handle.read(|state| awaits_first_reading(state, name, &counter)));
             let watched = Watched {
                 id: self.next_id,
                 job,
                 cadence,
-                due_ms: cadence.first_due(now, newest.get(&counter).copied()),
+                due_ms: early.unwrap_or_else(|| cadence.first_due(now, newest.get(&counter).copied())),
+                is_early: early.is_some(),
                 in_flight: false,
                 priority: ScriptPriority::default(),
                 log: CheckLog::default(),
@@ -330,7 +336,8 @@ impl Fleet {
             let mut readings = Vec::new();
             for watched in node.counters.values_mut().filter(|watched| watched.due_ms <= now) {
                 // Missed readings are not made up for. Only the latest one may still be in time.
-                let tick = Timestamp(watched.cadence.last_due(now));
+                let is_early = std::mem::take(&mut watched.is_early);
+                let tick = Timestamp(if is_early { now } else { watched.cadence.last_due(now) });
                 self.metrics.checks_overrun.inc_by(watched.cadence.between(watched.due_ms, tick.0));
                 watched.due_ms = watched.cadence.next_due(now);
                 let late = Timestamp(now).since(tick);
@@ -445,6 +452,12 @@ fn newest_samples<'a>(
         all.into_iter().filter_map(|id| Some(series.latest(id)?.0)).max()
     };
     counters.filter_map(|counter| Some((counter.clone(), newest(counter)?))).collect()
+}
+
+/// Whether a counter has not been read on a node since it was made or changed.
+fn awaits_first_reading(state: &State, node: &Name, counter: &Name) -> bool {
+    let changed = state.object(Kind::Counter, counter).map(|it| it.meta.updated);
+    state.checks_of(node).find(|(of, _)| *of == counter).is_none_or(|(_, check)| Some(check.last) < changed)
 }
 
 /// Combines a notice and all notices that wait behind it. `None` if there will be no more notices.

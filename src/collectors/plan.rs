@@ -121,8 +121,8 @@ impl Job {
     }
 
     /// Whether the counter can be read on this node at all.
-    fn fits(&self, node: &Node) -> bool {
-        self.definition.is_read_on(node)
+    fn fits(&self, state: &State, node: &Node) -> bool {
+        self.definition.is_read_on(node) && !(state.has_incidents() && self.definition.passes_over(node))
     }
 
     /// Whether the counter is still what it was.
@@ -162,7 +162,7 @@ impl Planner {
                 by_cluster.insert(node.cluster.clone(), jobs);
             }
             let mut jobs = by_cluster.get(&node.cluster).cloned().unwrap_or_default();
-            jobs.retain(|_, job| job.fits(node));
+            jobs.retain(|_, job| job.fits(state, node));
             plans.insert(name, NodePlan { epoch: assignment.epoch, jobs });
         }
         plans
@@ -173,7 +173,7 @@ impl Planner {
         let assignment = state.assignment(name).filter(|assignment| assignment.peer == local)?;
         let node = state.node(name)?;
         let mut jobs = self.jobs_of(state, &node.cluster);
-        jobs.retain(|_, job| job.fits(node));
+        jobs.retain(|_, job| job.fits(state, node));
         Some(NodePlan { epoch: assignment.epoch, jobs })
     }
 

@@ -1,16 +1,18 @@
 //! Evaluates a query counter for a cluster, and turns its results into ordinary samples.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, STALE};
-use rscaler_model::{Name, QueryCounter, QueryScope, Timestamp, cluster_of_place, cluster_place};
+use rscaler_model::{Name, QueryCounter, QueryScope, SeriesId, Timestamp, cluster_of_place, cluster_place};
 use rscaler_promql::{Error, Query, Value};
 use rscaler_querier::Querier;
+use rscaler_querier::evidence::Vanished;
 use rscaler_querier::results::{Key, key, place};
 use rscaler_series::{KeyRef, VALUE_MAX};
+use rscaler_state::State;
 
 use super::endings::find_series;
 use super::parse::INSTANCES_MAX;
@@ -34,6 +36,8 @@ pub(super) struct Results {
     values: BTreeMap<Key, f64>,
     /// Whether the query has succeeded, and all its results are here.
     is_whole: bool,
+    /// The series with alerts that it lacks only because their sources were not read.
+    unmeasured: BTreeSet<SeriesId>,
     /// What was wrong with some of them.
     pub(super) warning: Option<String>,
     /// How many were NaN, which ordinary samples can't be.
@@ -53,13 +57,14 @@ impl Results {
 
     /// The same with a marker for each series that has left the results.
     pub(super) fn with_endings(
-        self,
+        mut self,
         handle: &Handle,
         job: &Job,
         cluster: &Name,
         tick: Timestamp,
     ) -> Vec<(Arc<str>, Measured)> {
         let is_whole = self.is_whole;
+        let unmeasured = std::mem::take(&mut self.unmeasured);
         let mut all: Vec<_> = places(handle, cluster).into_iter().map(|place| (place, Vec::new())).collect();
         for (place, measured) in self.into_measured() {
             if let Ok(position) = all.binary_search_by(|(other, _)| other.cmp(&place)) {
@@ -72,7 +77,9 @@ impl Results {
                     // A query has no result for a host that is down, and its alerts must not end for that.
                     let is_down = |node: Name| measured.is_empty() && !state.is_reached(&node);
                     let is_whole = is_whole && !Name::new(place).is_ok_and(is_down);
-                    let ended = find_series(state, job, (place, tick), measured.iter_mut(), is_whole);
+                    let ended = find_series(state, job, (place, tick), measured.iter_mut(), |id| {
+                        is_whole && !unmeasured.contains(&id)
+                    });
                     measured.extend(ended);
                 }
             });
@@ -135,10 +142,42 @@ pub(super) fn evaluate(
             }
         }
     }
+    let lost = lost_alerts(handle, job, cluster, &results.values);
+    let (ids, vanished): (Vec<SeriesId>, Vec<Vanished>) = lost.into_iter().unzip();
+    if let Some(query) = Query::parse(&counter.query).ok().filter(|_| !ids.is_empty()) {
+        let found =
+            querier.find_unmeasured(&query.inputs(), tick.0, &vanished).map_err(|it| it.to_string())?;
+        results.unmeasured = ids.into_iter().zip(found).filter_map(|(id, is)| is.then_some(id)).collect();
+    }
     if let Some(default) = counter.default {
-        fill_in(handle, job, cluster, tick, default, &mut results.values);
+        fill_in(handle, job, cluster, tick, default, &mut results);
     }
     Ok(results)
+}
+
+/// The series of the counter that have alerts, and are not among `values`. Of their labels only the node is still known.
+fn lost_alerts(
+    handle: &Handle,
+    job: &Job,
+    cluster: &Name,
+    values: &BTreeMap<Key, f64>,
+) -> Vec<(SeriesId, Vanished)> {
+    if handle.read(|state| state.triggers_on(&job.counter).next().is_none()) {
+        return Vec::new();
+    }
+    let lost = |state: &State, id: SeriesId| {
+        let key = state.series().key(id).filter(|_| state.has_alert_on(id))?;
+        let is_lost = !values.contains_key(&(Arc::clone(&key.node), key.jvm.clone(), key.instance.clone()));
+        let node = key.parts().owner().node().map(|node| ("node", node));
+        is_lost.then_some((id, Vanished { labels: Labels::new(node), seen_ms: state.series().latest(id)?.0 }))
+    };
+    let of_some = |some: &[Arc<str>]| {
+        handle.read(|state| {
+            let ids = some.iter().flat_map(|place| state.series().of_counter_on(job.counter.as_str(), place));
+            ids.filter_map(|id| lost(state, id)).collect::<Vec<_>>()
+        })
+    };
+    places(handle, cluster).chunks(AT_ONCE).flat_map(of_some).collect()
 }
 
 /// The nodes of a cluster and its own place, in ascending order.
@@ -157,7 +196,7 @@ fn fill_in(
     cluster: &Name,
     tick: Timestamp,
     default: f64,
-    values: &mut BTreeMap<Key, f64>,
+    Results { values, unmeasured, .. }: &mut Results,
 ) {
     let own: Arc<str> = cluster_place(cluster.as_str()).into();
     let stand_in = KeyRef { counter: job.counter.as_str(), node: &own, jvm: None, instance: None };
@@ -174,7 +213,9 @@ fn fill_in(
         handle.read(|state| {
             let store = state.series();
             let ids = some.iter().flat_map(|place| store.of_counter_on(job.counter.as_str(), place));
-            let others = ids.filter(|id| store.latest(*id).is_some_and(|(_, value)| value != default));
+            let others = ids.filter(|id| {
+                !unmeasured.contains(id) && store.latest(*id).is_some_and(|(_, value)| value != default)
+            });
             for key in
                 others.filter_map(|id| store.key(id)).filter(|key| !key.is_labelled() && !key.is_set_aside())
             {

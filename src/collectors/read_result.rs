@@ -53,6 +53,8 @@ pub(super) struct ReadResult {
     pub(super) output: Option<CheckOutput>,
     /// Values that are stored also if the reading has failed: `up` and the like, and the ends of series.
     pub(super) report: Vec<Measured>,
+    /// The paths at which its JSON has `null`: values that exist, and were not measured.
+    pub(super) nulls: Vec<String>,
     /// What an exporter says about its metrics.
     pub(super) metadata: Vec<MetricMetadata>,
 }
@@ -65,6 +67,7 @@ impl ReadResult {
             is_incomplete: false,
             output: None,
             report: Vec::new(),
+            nulls: Vec::new(),
             metadata: Vec::new(),
         }
     }

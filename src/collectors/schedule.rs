@@ -11,6 +11,10 @@ use std::time::Duration;
 
 use fnv::FnvHasher;
 
+/// How long a new counter may wait for its turn, and over what time its first readings are spread otherwise.
+const FIRST_WAIT_MS_MAX: i64 = 15_000;
+const FIRST_SPREAD_MS: i64 = 5_000;
+
 /// When the counters of one interval are due on one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Cadence {
@@ -35,10 +39,17 @@ impl Cadence {
     }
 
     /// The first reading by a peer that has just taken over the node. `newest` is the time of the counter's last sample. If the
-    /// latest due reading is missing, it is made now. A counter without samples waits for its next turn.
+    /// latest due reading is missing, it is made now.
     pub(super) fn first_due(&self, now_ms: i64, newest: Option<i64>) -> i64 {
         let last = self.last_due(now_ms);
         if newest.is_some_and(|newest| newest < last) { last } else { self.next_due(now_ms) }
+    }
+
+    /// When a counter that has never been read gets its first reading, if its turn is too far off. The nodes are spread over
+    /// a few seconds.
+    pub(super) fn at_once(&self, now_ms: i64) -> Option<i64> {
+        (self.next_due(now_ms) - now_ms > FIRST_WAIT_MS_MAX)
+            .then(|| now_ms + self.offset_ms % FIRST_SPREAD_MS)
     }
 
     /// How many readings were due after `from`, up to and including `to`. Both must be times at which a reading was due.

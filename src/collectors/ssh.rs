@@ -244,8 +244,9 @@ async fn judge(
     let warning = result.as_ref().ok().and_then(|parsed| warning(&parsed.warnings));
     let is_incomplete = warning.is_some()
         && result.as_ref().is_ok_and(|parsed| parsed.readings.len() == parse::INSTANCES_MAX);
+    let nulls = result.as_ref().map(|parsed| parsed.nulls.clone()).unwrap_or_default();
     let result = result.map(|parsed| parsed.readings.into_iter().map(Into::into).collect());
-    ReadResult { is_incomplete, output: Some(shown), ..ReadResult::new(result, warning) }
+    ReadResult { is_incomplete, nulls, output: Some(shown), ..ReadResult::new(result, warning) }
 }
 
 async fn read_output(

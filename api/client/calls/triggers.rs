@@ -3,8 +3,8 @@
 use super::objects::object_path;
 use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    Acknowledge, Alert, DeliveryTrouble, ExecuteTrigger, Kind, RunStarted, TestAction, TestTrigger,
-    TriggerState, TriggerTest,
+    Acknowledge, Alert, DeliveryTrouble, ExecuteTrigger, Incident, Kind, RunStarted, TestAction, TestTrigger,
+    TriggerState, TriggerTest, Trouble,
 };
 
 impl Client {
@@ -33,6 +33,32 @@ impl Client {
     /// Says that the caller takes care of what a trigger has reported.
     pub async fn acknowledge(&self, name: &str, request: &Acknowledge) -> Result<TriggerState, Error> {
         self.fetch(Call::post(format!("{}/acknowledge", object_path(Kind::Trigger, name))).json(request)?)
+            .await
+    }
+
+    /// The open incidents, worst first. `filter` has the parameters of the route.
+    pub async fn incidents(&self, filter: &serde_json::Value) -> Result<Vec<Incident>, Error> {
+        self.read_list(Call::get("/api/v1/incidents").filter(filter)?, ITEMS_MAX).await
+    }
+
+    /// An incident with its timeline.
+    pub async fn incident(&self, id: u64) -> Result<Incident, Error> {
+        self.fetch(Call::get(format!("/api/v1/incidents/{id}"))).await
+    }
+
+    /// Says that the caller takes care of an incident.
+    pub async fn acknowledge_incident(&self, id: u64, request: &Acknowledge) -> Result<Incident, Error> {
+        self.fetch(Call::post(format!("/api/v1/incidents/{id}/acknowledge")).json(request)?).await
+    }
+
+    /// Ends an incident and its alerts.
+    pub async fn close_incident(&self, id: u64, request: &Acknowledge) -> Result<Incident, Error> {
+        self.fetch(Call::post(format!("/api/v1/incidents/{id}/close")).json(request)?).await
+    }
+
+    /// What is wrong now, standing advice, and what was found to be well.
+    pub async fn troubles(&self) -> Result<Vec<Trouble>, Error> {
+        self.read_list(Call::get("/api/v1/troubles").filter(&serde_json::json!({"all": "true"}))?, ITEMS_MAX)
             .await
     }
 

@@ -26,6 +26,7 @@
 //! | `plane/marks` | `GET /api/v1/marks` |
 //! | `plane/peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /steadiness` |
 //! | `plane/settings` | `GET PATCH /api/v1/settings` |
+//! | `plane/troubles` | `GET /api/v1/troubles` |
 //! | `plane/usage` | `GET /api/v1/usage`, `/counts` |
 //! | `plane/watch` | `GET /api/v1/watch` |
 //! | `prometheus` | `GET POST /prometheus/api/v1/query`, `/query_range`, `/series`, `/labels`, `/label/{label}/values`, `/metadata` and others |
@@ -48,6 +49,7 @@
 //! | `samples/stored_samples` | `GET /api/v1/former-nodes`, `/samples/usage`, `DELETE /api/v1/samples` |
 //! | `triggers` | `GET /api/v1/trigger-states`, `/triggers/{name}/state`, `POST .../execute`, `.../test` |
 //! | `triggers/deliveries` | `GET /api/v1/delivery-troubles` |
+//! | `triggers/incidents` | `GET /api/v1/incidents`, `/incidents/{id}`, `POST .../acknowledge`, `.../close` |
 //!
 //! A handler is an `async fn` from a [`Request`](crate::request::Request) to an answer or a problem.
 
@@ -56,7 +58,7 @@ pub(crate) mod endpoint;
 pub(crate) mod fleet;
 mod logins;
 pub mod openapi;
-mod plane;
+pub(crate) mod plane;
 mod prometheus;
 mod reply;
 mod router;
@@ -119,12 +121,14 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         fleet::scaling::endpoints(),
         triggers::endpoints(),
         triggers::alerts::endpoints(),
+        triggers::incidents::endpoints(),
         triggers::deliveries::endpoints(),
         plane::events::endpoints(),
         plane::marks::endpoints(),
         plane::peers::endpoints(),
         plane::backups::endpoints(),
         plane::settings::endpoints(),
+        plane::troubles::endpoints(),
         plane::usage::endpoints(),
         plane::watch::endpoints(),
         logins::login::endpoints(),

@@ -95,8 +95,9 @@ impl Server {
             let rights = ctx.streams().run(ctx.handle(), ring.subscribe_to_credentials(), ctx.closing());
             let failures = ctx.login_failures().run(ctx.handle(), ctx.closing());
             let refusals = ctx.refusals().run(ctx.handle(), ctx.closing());
+            let troubles = crate::routes::plane::troubles::report::run(&ctx);
             let serving = serve(listener, tls.map(TlsAcceptor::from), &proxies, &ctx, &shutdown);
-            tokio::join!(changes, rights, failures, refusals, serving);
+            tokio::join!(changes, rights, failures, refusals, troubles, serving);
         })
     }
 }

@@ -38,6 +38,15 @@ pub struct Alert {
     /// The maintenance window that holds back its messages.
     #[schema(value_type = Option<String>)]
     pub muted_by: Option<Name>,
+    /// It lasts only because no reading since this time has shown its end.
+    #[serde(default)]
+    pub unmeasured_since: Option<Time>,
+    /// The number of its incident, if it fires.
+    #[serde(default)]
+    pub incident: Option<u64>,
+    /// Who has acknowledged that incident.
+    #[serde(default)]
+    pub acknowledged_by: Option<String>,
 }
 
 impl Alert {
@@ -61,6 +70,9 @@ impl Alert {
             since: since.into(),
             fired: fired.map(Into::into),
             muted_by,
+            unmeasured_since: alert.unmeasured_since.map(Into::into),
+            incident: None,
+            acknowledged_by: None,
         }
     }
 }

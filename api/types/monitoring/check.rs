@@ -183,27 +183,8 @@ impl PluginAlert {
         counter: Option<&rscaler_model::Counter>,
         status: &rscaler_model::CheckStatus,
     ) -> Option<PluginAlert> {
-        let is_read = status.failure.as_ref().is_none_or(|(kind, _)| kind.has_samples());
-        let output = status.output.as_ref().filter(|_| is_read)?;
-        let named = match output.exit_code? {
-            1 => "warning",
-            2 => "critical",
-            3 => "unknown",
-            _ => return None,
-        };
-        let source = &counter?.source;
-        if !matches!(source, rscaler_model::CounterSource::Ssh(script) if script.parse == rscaler_model::Parse::Nagios)
-        {
-            return None;
-        }
-        // A plugin that crashes says why only on standard error.
-        let printed = if output.stdout.trim_ascii().is_empty() { &output.stderr } else { &output.stdout };
-        let printed = String::from_utf8_lossy(printed);
-        let text = match printed.trim() {
-            "" => "it printed nothing",
-            text => text.split(['|', '\n']).next().unwrap_or_default().trim_end(),
-        };
-        Some(PluginAlert { state: named.to_string(), text: text.to_string() })
+        let (state, text) = status.plugin_alert(counter?)?;
+        Some(PluginAlert { state: state.to_string(), text })
     }
 
     /// Sorts the worst alert first.

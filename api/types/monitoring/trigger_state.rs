@@ -64,13 +64,13 @@ pub struct TriggerState {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(value_type = BTreeMap<String, Standing>)]
     pub more_nodes: BTreeMap<Name, Standing>,
-    /// Whether it has sent a message about something that still fires. Only then can it be acknowledged.
+    /// Whether it has sent a message about something that still fires.
     #[serde(default)]
     pub notified: bool,
-    /// Who takes care of that.
+    /// Who has last acknowledged one of its open incidents, if all of them are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acknowledged: Option<Acknowledgement>,
-    /// Why its expression can find no alerts: it fails, or matches no stored series.
+    /// Why its expression may miss alerts: it fails, matches no stored series, or sees only a part of its range.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub problem: Option<String>,
@@ -93,7 +93,7 @@ impl From<&rscaler_model::Acknowledgement> for Acknowledgement {
     }
 }
 
-/// A request to acknowledge what a trigger has reported.
+/// A request to acknowledge what a trigger has reported, or to acknowledge or close an incident.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Acknowledge {

@@ -10,5 +10,6 @@ pub(super) mod reference;
 pub(super) mod rights;
 pub(super) mod settings;
 pub(super) mod steadiness;
+pub(super) mod trouble;
 pub(super) mod usage;
 pub(super) mod watch;

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Labels, Size, Span};
+use crate::{Escalation, Labels, Size, Span};
 
 /// Settings that apply to the whole control plane.
 #[serde_with::skip_serializing_none]
@@ -37,6 +37,10 @@ pub struct Settings {
     /// Actions of type email or webhook that send the messages of triggers and schedules that name none, and those about the control plane itself.
     #[schema(value_type = Vec<String>)]
     pub notify: Vec<rscaler_model::Name>,
+    /// After this time, triggers without a `repeat` of their own remind of incidents that nobody has acknowledged: 1m to 30d.
+    pub repeat: Option<Span>,
+    /// Whom else triggers without an `escalate` of their own tell if nobody acknowledges.
+    pub escalate: Option<Escalation>,
     /// Receivers that get only the alerts with certain labels, such as `{page: "severity=critical"}`. Others get all.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(value_type = BTreeMap<String, String>)]
@@ -72,6 +76,11 @@ impl Settings {
             keep_bytes: settings.keep_bytes.map(Size),
             keep_audit: settings.keep_audit.into(),
             notify: settings.notify.clone(),
+            repeat: settings.repeat.map(Span::from),
+            escalate: settings
+                .escalate
+                .as_ref()
+                .map(|it| Escalation { after: it.after.into(), to: it.to.clone() }),
             public_url: settings.public_url.clone(),
             stall_grace: settings.stall_grace.map(Span::from),
             routes: settings
@@ -98,6 +107,10 @@ impl From<Settings> for rscaler_model::Settings {
             keep_bytes: settings.keep_bytes.map(|size| size.0),
             keep_audit: settings.keep_audit.into(),
             notify: settings.notify,
+            repeat: settings.repeat.map(Into::into),
+            escalate: settings
+                .escalate
+                .map(|it| rscaler_model::Escalation { after: it.after.into(), to: it.to }),
             public_url: settings.public_url,
             stall_grace: settings.stall_grace.map(Into::into),
             routes: settings.routes.into_iter().map(|(name, route)| (name, route.0)).collect(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Environment, Member, Mode, Sample, Subject, TriggerEvent, Watch, bits, hold, to_u8};
 use crate::threshold;
 use crate::threshold::{Measure, Verdict};
-use rscaler_model::{Aggregate, Matching, Timestamp};
+use rscaler_model::{Aggregate, Matching, Phase, Timestamp};
 
 /// Adds up the samples of one condition over the cluster.
 #[derive(Clone, Copy)]
@@ -52,13 +52,44 @@ impl Watch {
             .collect();
         if plan.matching == Matching::All && verdicts.len() > 1 {
             let subject = Subject::Cluster { condition: None };
-            self.step_joint(subject, threshold::all(verdicts), at, env, out);
+            let verdict =
+                self.on_evidence(&subject, threshold::all(verdicts), 0..self.plan.conditions.len(), env);
+            self.step_joint(subject, verdict, at, env, out);
         } else {
             for (position, verdict) in verdicts.into_iter().enumerate() {
                 let subject = Subject::Cluster { condition: Some(to_u8(position)) };
+                let verdict = self.on_evidence(&subject, verdict, position..position + 1, env);
                 self.step_joint(subject, verdict, at, env, out);
             }
         }
+    }
+
+    /// A value of the cluster shows no recovery while it lacks a series that it had during the firing. `count` is about that very lack.
+    fn on_evidence(
+        &self,
+        subject: &Subject,
+        verdict: Verdict,
+        mut positions: std::ops::Range<usize>,
+        env: &impl Environment,
+    ) -> Verdict {
+        let Some(Phase::Firing { held_since, .. } | Phase::Recovering { held_since, .. }) =
+            self.tracked.get(subject).map(|it| it.phase)
+        else {
+            return verdict;
+        };
+        let lacks_series = |position: usize| {
+            let interval = self.plan.intervals[position];
+            let is_lacking = |last: Sample| {
+                hold::is_fresh(last.at, held_since, interval)
+                    && !hold::is_fresh(last.at, self.row.clock, interval)
+            };
+            let mut read = self.members.iter().filter(|(_, member)| member.conditions & (1 << position) != 0);
+            read.any(|(id, member)| member.latest.is_some_and(is_lacking) && env.awaits_evidence(*id))
+        };
+        let is_unproven = verdict == Verdict::Clear
+            && self.plan.aggregate != Aggregate::Count
+            && positions.any(lacks_series);
+        if is_unproven { Verdict::NoData } else { verdict }
     }
 
     /// The value of each condition at the time of the cluster's clock. Goes over the series once, in their order.

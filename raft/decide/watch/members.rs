@@ -3,8 +3,10 @@
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
+use std::sync::Arc;
 
 use super::{Member, Mode, Subject, Timestamp, Touched, TriggerEvent, Watch, WatchedNode, bits, to_u8};
+use crate::hold;
 use rscaler_model::{Name, NoData, SeriesId};
 
 impl Watch {
@@ -93,6 +95,38 @@ impl Watch {
         for position in bits(self.members.get(&id).map_or(0, |member| member.conditions)) {
             self.drop_subject(&Subject::Series { condition: to_u8(position), series: id }, at, out);
         }
+    }
+
+    /// Drops the subjects of several conditions that a series has been a part of, once its last sample no longer counts.
+    pub fn end_places(&mut self, id: SeriesId, at: Timestamp, out: &mut Vec<TriggerEvent>) {
+        let last = self.members.get(&id).and_then(|member| member.latest);
+        if last.is_none_or(|last| !hold::is_fresh(last.at, at, self.plan.interval_max())) {
+            for subject in Vec::from_iter(self.places_with(id).cloned()) {
+                self.drop_subject(&subject, at, out);
+            }
+        }
+    }
+
+    /// Whether a subject that has fired depends on this series alone, or on it and others of its node.
+    pub fn fires_on(&self, id: SeriesId) -> bool {
+        let conditions = self.members.get(&id).map_or(0, |member| member.conditions);
+        let own = bits(conditions).map(|position| Subject::Series { condition: to_u8(position), series: id });
+        own.chain(self.places_with(id).cloned())
+            .any(|it| self.tracked.get(&it).is_some_and(|it| it.phase.is_active()))
+    }
+
+    /// The tracked places that have a series among theirs.
+    fn places_with(&self, id: SeriesId) -> impl Iterator<Item = &Subject> {
+        let member = self.members.get(&id).and_then(|member| Some((member, member.node.as_ref()?)));
+        member.into_iter().flat_map(move |(member, node)| {
+            let first = Subject::Place { node: node.clone(), jvm: None, instance: None };
+            let later = self.tracked.range(first..).map(|(subject, _)| subject);
+            let own = later.take_while(move |it| matches!(it, Subject::Place { node: of, .. } if of == node));
+            own.filter(move |it| {
+                let fits = |place: &Option<Arc<str>>, series: &Option<Arc<str>>| place.is_none() || series.is_none() || place == series;
+                matches!(it, Subject::Place { jvm, instance, .. } if fits(jvm, &member.key.jvm) && fits(instance, &member.key.instance))
+            })
+        })
     }
 
     /// Replaces a series by another one, which has no samples yet. The new series takes over the state of the old one.

@@ -26,9 +26,9 @@
 //! # Time
 //! Triggers go by the time at which samples were measured. A sample is not evaluated if it is not newer than the last one of
 //! its series, or if it is from before the trigger was created, enabled or changed. Three intervals after its last sample, a
-//! series has no data. This does not end a pending phase, and the time without data does not count for `for`. If a subject
-//! is not ok and has had no sample for a day ([`FORGET_AFTER`]), it is deleted as if it had recovered: instances come and
-//! go, and one that no longer exists must not prevent a trigger from firing again.
+//! series has no data. This does not end a pending phase, and the time without data does not count for `for`. A subject
+//! that has fired stays so until a sample ends it, or a complete reading lacks its series. One that is only pending is deleted
+//! after a day without samples ([`FORGET_AFTER`]).
 //!
 //! If `aggregate` is over the cluster, the cluster has a clock: the time of the newest sample, but at most [`SKEW_MAX`]
 //! ahead of the replicated clock. It never goes back. If a whole cluster had no samples for three intervals and reports
@@ -140,6 +140,14 @@ pub trait Environment {
     }
     /// Whether the control plane itself reads a counter on a node: then there should be samples.
     fn is_read(&self, _counter: &Name, _node: &Name) -> bool {
+        false
+    }
+    /// Whether a subject that has fired stays so without samples.
+    fn ends_only_on_evidence(&self) -> bool {
+        false
+    }
+    /// For a series without a fresh sample: whether nothing shows that it is gone.
+    fn awaits_evidence(&self, _: SeriesId) -> bool {
         false
     }
     /// The recent samples of a series with `from <= at <= to`, oldest first, as far as they are still in memory.

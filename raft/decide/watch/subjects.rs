@@ -85,9 +85,12 @@ impl Watch {
         }
         let mut next = self.forget_passed_alarms(wall);
         let mut stale = Vec::new();
-        for subject in self.tracked.keys() {
+        for (subject, tracked) in &self.tracked {
             // These exist because there are no samples, or end with an evaluation.
             if matches!(subject, Subject::Silence { .. } | Subject::Result { .. }) {
+                continue;
+            }
+            if tracked.phase.is_active() && env.ends_only_on_evidence() {
                 continue;
             }
             let measured = self.measured_at(subject).unwrap_or(Timestamp(i64::MIN));
@@ -106,7 +109,7 @@ impl Watch {
     }
 
     /// When the newest sample of a subject was measured.
-    pub(super) fn measured_at(&self, subject: &Subject) -> Option<Timestamp> {
+    pub fn measured_at(&self, subject: &Subject) -> Option<Timestamp> {
         match subject {
             Subject::Series { series, .. } => self.members.get(series)?.latest.map(|sample| sample.at),
             Subject::Place { node, jvm, instance } => {

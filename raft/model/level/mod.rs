@@ -7,7 +7,7 @@
 pub(crate) mod leveled;
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = FEWER_REFUSALS;
+pub const FEATURE_LEVEL: u16 = INCIDENTS;
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -76,3 +76,5 @@ pub const JOBS: u16 = 10;
 pub const SCALING: u16 = 10;
 /// Outside jobs, a playbook runs despite fields that have no effect on it, and a retry may mix results. Older peers refuse both.
 pub const FEWER_REFUSALS: u16 = 11;
+/// Incidents, alerts that end only on evidence, defaults for reminders, and selectors with patterns.
+pub const INCIDENTS: u16 = 11;

@@ -7,7 +7,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::action::HostOptions;
-use super::{ExtendedAction, ExtendedPolicy, ExtendedTrigger};
+use super::trigger::Source;
+use super::{ExtendedAction, ExtendedPolicy};
 use crate::{MetricFilter, Spec};
 
 fn again<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Vec<u8> {
@@ -26,7 +27,7 @@ fn the_parts_of_released_objects_are_read_and_written_as_they_were() {
                 decode_plain::<Spec>(&bytes).unwrap();
                 (again::<ExtendedPolicy>(&bytes[1..]), &bytes[1..])
             }
-            "trigger-source" => (again::<ExtendedTrigger>(&bytes), &bytes[..]),
+            "trigger-source" => (again::<Source>(&bytes), &bytes[..]),
             "inner-options" => (again::<HostOptions>(&bytes), &bytes[..]),
             "filter-with-later-settings" => (again::<MetricFilter>(&bytes), &bytes[..]),
             other => panic!("no type is known for {other}"),

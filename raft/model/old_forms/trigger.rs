@@ -38,13 +38,13 @@ pub(crate) struct ExtendedTrigger {
 }
 
 #[derive(Serialize, Deserialize)]
-enum Source {
+pub(super) enum Source {
     Conditions(Trigger),
     Expression(ExpressionTrigger),
 }
 
 #[derive(Serialize, Deserialize)]
-struct ExpressionTrigger {
+pub(super) struct ExpressionTrigger {
     rule: Rule,
     clusters: Vec<ClusterSelector>,
     interval: Duration,

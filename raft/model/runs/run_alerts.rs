@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::level::INCIDENTS;
 use crate::{Alert, Name, Timestamp, stored};
 
 /// The alerts of a run, as they were when it was created. A run that has ended keeps only the first.
@@ -16,11 +17,14 @@ pub struct RunAlerts {
     pub alerts: Vec<RunAlert>,
     /// How many more a message is about.
     pub left_out: u32,
+    /// For a message to a pager: the [key](crate::Paging::key) of its incidents.
+    #[since(INCIDENTS)]
+    pub key: u64,
 }
 
 /// An alert of a run.
 #[stored(fields = 3)]
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct RunAlert {
     /// For one that is over, as it was when it was last told.
     pub alert: Arc<Alert>,
@@ -28,12 +32,16 @@ pub struct RunAlert {
     pub since: Option<Timestamp>,
     /// False if it is over.
     pub fires: bool,
+    /// For a message: the incident that it belongs to.
+    #[since(INCIDENTS)]
+    pub incident: Option<u64>,
 }
 
 impl RunAlerts {
     /// Those of a run that an alarm, or a person, has started for this alert.
     pub fn of_repair(unit: Option<Name>, alert: Option<Arc<Alert>>) -> RunAlerts {
-        let alerts = Vec::from_iter(alert.map(|alert| RunAlert { alert, since: None, fires: true }));
-        RunAlerts { unit, alerts, left_out: 0 }
+        let alerts =
+            Vec::from_iter(alert.map(|alert| RunAlert { alert, fires: true, ..RunAlert::default() }));
+        RunAlerts { unit, alerts, ..RunAlerts::default() }
     }
 }

@@ -54,6 +54,55 @@ pub(super) fn settings_with_routes() -> Settings {
     }
 }
 
+pub(super) fn settings_with_reminders() -> Settings {
+    let escalate = Some(Escalation { after: Duration::from_secs(900), to: vec![name("boss")] });
+    let routes = [(name("page"), "severity=~critical|page".parse().unwrap())].into();
+    Settings { repeat: Some(DAY), escalate, routes, ..settings() }
+}
+
+pub(super) fn alerts_of_page() -> RunAlerts {
+    let mut unmeasured = alert();
+    unmeasured.unmeasured_since = Some(Timestamp(9));
+    let alert =
+        RunAlert { alert: unmeasured.into(), since: Some(Timestamp(8)), fires: true, incident: Some(42) };
+    RunAlerts { alerts: vec![alert], key: 41, ..RunAlerts::default() }
+}
+
+/// One for each way to end, with an entry of each kind.
+pub fn incidents() -> Vec<Incident> {
+    use EntryKind as K;
+    let kinds = [
+        K::Release,
+        K::Fired,
+        K::Repair,
+        K::Note,
+        K::Acknowledged,
+        K::Recovered,
+        K::Closed,
+        K::Removed,
+        K::Message,
+    ];
+    let entry = |kind| IncidentEntry {
+        run: Some(RunId(7)),
+        outcome: Some(RunState::Failed),
+        output: "no".to_string(),
+        ..IncidentEntry::new(Timestamp(3), kind, "tidy")
+    };
+    let incident = |how| Incident {
+        trigger: name("hot"),
+        alert: alert(),
+        began: Timestamp(1),
+        fired: Timestamp(2),
+        end: Some((Timestamp(6), how)),
+        is_final: true,
+        acknowledged: Some(Acknowledgement { by: Actor::System, at: Timestamp(4), note: "mine".to_string() }),
+        paging: Some(Paging { key: 41, since: Elapsed(4), last_message: Elapsed(5), is_escalated: true }),
+        entries: kinds.map(entry).into(),
+        left_out: 2,
+    };
+    [IncidentEnd::Recovered, IncidentEnd::Closed, IncidentEnd::Removed].map(incident).into()
+}
+
 /// For tests that change a trigger.
 impl Trigger {
     pub fn conditions_mut(&mut self) -> &mut Conditions {

@@ -1064,6 +1064,8 @@ pub fn family() -> Vec<Entry> {
             vec![Settings { series_max: Some(50_000), series_per_node: Some(700), ..settings() }],
         ),
         entries("settings-with-routes", vec![alerts::settings_with_routes()]),
+        entries("settings-with-reminders", vec![alerts::settings_with_reminders()]),
+        entries("alerts-of-page", vec![alerts::alerts_of_page()]),
         entries(
             "window-for-alerts",
             vec![MaintenanceWindow { scope: scopes().remove(4), only: None, ..window_for_steps() }],

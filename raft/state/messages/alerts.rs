@@ -1,5 +1,5 @@
 //! Decides when a trigger sends a message. Each alert has a row with what the receivers know of it. From time to time, the rows of
-//! a trigger are compared with what fires, and the differences become a message: see `incidents`.
+//! a trigger are compared with what fires, and the differences become a message: see `letters`.
 //!
 //! Until all peers know [`ALERTS`], there is a row for each alarm, and not for each series.
 
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::incidents::Incident;
+use super::conversation::Conversation;
 use crate::State;
 use crate::tasks::shorten;
 use crate::triggers::Around;
@@ -18,7 +18,8 @@ use crate::triggers::windows::WindowTarget;
 use rscaler_decide::watch::AlarmKey;
 use rscaler_model::level::ALERTS;
 use rscaler_model::{
-    Alert, Detail, Elapsed, Name, Notify, Occasion, Subject, Timestamp, WindowPart, key_for, stored,
+    Alert, Detail, Elapsed, EntryKind, IncidentEntry, Name, Notify, Paging, Subject, Timestamp, WindowPart,
+    key_for, stored,
 };
 
 /// How often alerts are looked at without a reason. Maintenance windows end, and nodes and triggers are deleted, unannounced.
@@ -78,10 +79,17 @@ pub(crate) struct Alerting {
     pub(crate) next_look: Elapsed,
     /// Since when there are news.
     pub(crate) news_since: Option<Elapsed>,
-    pub(crate) incident: Option<Incident>,
+    pub(crate) conversation: Option<Conversation>,
     /// When the trigger last lost alerts because it was changed.
     #[since(ALERTS)]
     pub(crate) edited: Option<Elapsed>,
+}
+
+/// When news are sent.
+#[derive(Clone, Copy, PartialEq)]
+enum Haste {
+    AfterGroupWait,
+    AtOnce,
 }
 
 /// A row as it is now.
@@ -92,6 +100,9 @@ pub(super) struct Seen {
     pub(super) is_silenced: bool,
     /// Whether it fires at this moment, also if it flaps.
     pub(super) fires: bool,
+    pub(super) incident: Option<u64>,
+    /// That of its incident.
+    pub(super) paging: Option<Paging>,
 }
 
 impl AlertRow {
@@ -197,6 +208,9 @@ impl State {
         let mut row = AlertRow { detail, phase, told, has_fired: true, is_unwatched: false, changes, series };
         if unbroken.is_none() {
             row.change(Phase::Firing, self.globals.clock.elapsed, notify.flapping);
+            if self.has_incidents() {
+                self.join_row(name, &row);
+            }
         }
         self.messages.alerts.insert(key, row);
         self.look_soon(name);
@@ -215,8 +229,50 @@ impl State {
         if let Some(row) = self.messages.alerts.get_mut(&(name.clone(), key.clone())) {
             row.change(Phase::Ok, clock.elapsed, flapping);
             row.series.iter_mut().for_each(|series| series.ended = Some(clock.wall));
+            let row = row.clone();
+            let is_open = |id: &u64| self.incident(*id).is_some_and(|it| it.end.is_none());
+            if let Some(id) = self.incident_of_row(name, &row).filter(is_open) {
+                let labels = row.alert().map(Alert::own_labels).unwrap_or_default();
+                self.add_entry(
+                    id,
+                    IncidentEntry::new(clock.wall, EntryKind::Recovered, shorten(&labels, DETAIL_BYTES_MAX)),
+                );
+            }
             self.look_soon(name);
         }
+    }
+
+    /// Ends the alerts of an incident that a person has closed, and tells that at once. They begin anew if they still hold.
+    pub(crate) fn close_alerts(&mut self, name: &Name, incident: u64) {
+        let own = self
+            .rows_of(name)
+            .filter(|(_, row)| row.phase != Phase::Ok && self.incident_of_row(name, row) == Some(incident));
+        let own: Vec<_> =
+            own.map(|(key, row)| (key.clone(), row.series.as_ref().map(|it| it.subject.clone()))).collect();
+        self.forget_subjects(name, own.iter().filter_map(|(_, subject)| subject.clone()));
+        let now = self.globals.clock.wall;
+        for (key, _) in own {
+            if let Some(row) = self.messages.alerts.get_mut(&(name.clone(), key)) {
+                row.phase = Phase::Ok;
+                row.changes.clear();
+                row.series.iter_mut().for_each(|series| series.ended = Some(now));
+            }
+        }
+        self.look_at_alerts(name, Haste::AtOnce);
+    }
+
+    /// Whether all that fires in an alarm was there before its trigger was changed, and has had its repair.
+    pub(crate) fn was_repaired_before_edit(&self, name: &Name, unit: &AlarmKey) -> bool {
+        let is_repaired = |subject: &Subject| {
+            let row = self.messages.alerts.get(&(name.clone(), key_of(subject)));
+            let unbroken = row.filter(|row| row.series.as_ref().is_some_and(|it| it.ended.is_none()));
+            let incident = unbroken.and_then(|row| self.incident(self.incident_of_row(name, row)?));
+            incident.is_some_and(|it| it.entries_of(EntryKind::Repair).next().is_some())
+        };
+        let was_edited = self.messages.alerting.get(name).is_some_and(|it| it.edited.is_some());
+        let mut subjects =
+            self.triggers.watching().get(name).into_iter().flat_map(|it| it.active_of(unit)).peekable();
+        was_edited && subjects.peek().is_some() && subjects.all(is_repaired)
     }
 
     /// Called when a trigger has lost alerts because it was changed. They get some time to come back.
@@ -240,14 +296,20 @@ impl State {
         let time = self.globals.clock.elapsed.since(edited);
         let is_pending = || self.phases_of(name).any(|(_, phase)| !phase.is_active());
         let has_failed = trigger.expression().is_some() && !self.has_evaluated(name);
-        time < unevaluated_for || has_failed || time < unevaluated_for + trigger.hold && is_pending()
+        let reads_nothing = trigger.conditions().is_some()
+            && self.has_incidents()
+            && self.working_watch(name).is_some_and(|watch| watch.series_count() == 0);
+        time < unevaluated_for
+            || has_failed
+            || reads_nothing
+            || time < unevaluated_for + trigger.hold && is_pending()
     }
 
-    /// `None` if the trigger has no receivers.
+    /// `None` if the alerts of the trigger need no rows: it has neither receivers nor incidents.
     fn notify_of(&self, name: &Name) -> Option<&Notify> {
         let notify = &self.trigger(name)?.notify;
         let has_receivers = !self.receivers(notify.to.as_deref()).is_empty() || notify.escalate.is_some();
-        (has_receivers || self.is_built_in(name)).then_some(notify)
+        (has_receivers || self.is_built_in(name) || self.has_incidents()).then_some(notify)
     }
 
     pub(super) fn rows_of(&self, name: &Name) -> impl Iterator<Item = (&AlarmKey, &Arc<AlertRow>)> + use<'_> {
@@ -345,34 +407,35 @@ impl State {
                 break;
             }
             // A message costs about as much as fifty alerts.
-            looked_at += 50 + self.look_at_alerts(&name);
+            looked_at += 50 + self.look_at_alerts(&name, Haste::AfterGroupWait);
         }
     }
 
     /// Returns how many alerts the trigger had.
-    fn look_at_alerts(&mut self, name: &Name) -> usize {
+    fn look_at_alerts(&mut self, name: &Name, haste: Haste) -> usize {
         self.raise_missing_alerts(name);
         let Some(mut row) = self.messages.alerting.get(name).map(|row| (**row).clone()) else { return 0 };
-        if let Some(incident) = &row.incident {
-            self.adopt_incident(name, incident);
+        if let Some(conversation) = &row.conversation {
+            self.adopt_conversation(name, conversation);
         }
         let now = self.globals.clock.elapsed;
-        let notify = self.trigger(name).map(|trigger| trigger.notify.clone()).unwrap_or_default();
+        let notify = self.notify_with_defaults(name);
         row.edited = row.edited.filter(|_| self.is_settling(name, row.edited));
         let mut alerts = self.alerts_now(name, &notify, row.edited.is_some());
+        self.adopt_alerts(name, row.conversation.as_ref(), &mut alerts);
         let has_news = alerts.iter().any(|it| it.row.news(it.is_silenced).is_some())
             || row
-                .incident
+                .conversation
                 .as_ref()
                 .is_some_and(|it| self.is_anybody_misinformed(name, &notify, it, &alerts));
         row.news_since = has_news.then(|| row.news_since.unwrap_or(now));
-        let news_due = row.news_since.map(|since| since + notify.group_wait);
-        let lasts = alerts.iter().any(|it| it.fires && !it.is_silenced);
-        let reminder =
-            row.incident.as_ref().filter(|_| lasts).and_then(|incident| incident.reminder(&notify, now));
-        if let Some(occasion) = reminder.or(news_due.filter(|due| *due <= now).map(|_| Occasion::Change)) {
-            self.send_alert(name, &notify, occasion, &mut row, &mut alerts);
+        let news_due =
+            row.news_since.map(|since| if haste == Haste::AtOnce { now } else { since + notify.group_wait });
+        let reminder = row.conversation.as_ref().and_then(|it| self.reminder(&notify, it, &alerts));
+        if reminder.is_some() || news_due.is_some_and(|due| due <= now) {
+            self.send_alert(name, &notify, reminder.as_ref(), &mut row, &mut alerts);
         }
+        self.end_incidents(name, &alerts);
         row.next_look =
             news_due.filter(|due| *due > now).unwrap_or(now + LOOK_INTERVAL).min(now + LOOK_INTERVAL);
         let count = alerts.len();
@@ -430,7 +493,8 @@ impl State {
             };
             fires |= is_settling
                 && row.phase != Phase::Ok
-                && row.series.as_ref().is_none_or(|it| it.ended.is_none());
+                && row.series.as_ref().is_none_or(|it| it.ended.is_none())
+                && (!self.has_incidents() || row.detail.node.iter().all(|node| self.node(node).is_some()));
             if row.phase != Phase::Flapping || !exists || row.unchanged_for(clock.elapsed) >= CALM {
                 if row.phase == Phase::Flapping {
                     row.changes.clear();
@@ -451,7 +515,9 @@ impl State {
             let is_silenced = causes.explain(key, &row) || self.is_muted(name, key, &mut row, &around);
             row.has_fired &= !is_silenced && row.told == Phase::Ok;
             let fires = fires && (row.phase == Phase::Firing || row.series.is_some());
-            Seen { key: key.clone(), row, is_silenced, fires }
+            let incident = self.incident_of_row(name, &row);
+            let paging = incident.and_then(|id| self.incident(id)?.paging);
+            Seen { key: key.clone(), row, is_silenced, fires, incident, paging }
         };
         self.rows_of(name).map(seen).collect()
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::alerts::{AlertRow, Phase};
-use super::incidents::Incident;
+use super::conversation::Conversation;
 use crate::State;
 use rscaler_model::{
     Action, ActionKind, Alert, Elapsed, Kind, Name, Notification, PeerId, Preset, Spec, Status, Subject,
@@ -79,7 +79,7 @@ impl State {
     }
 
     /// Takes over an incident that an Alertmanager was told of by an earlier release, which sent none of the trigger's labels.
-    pub(crate) fn adopt_incident(&mut self, trigger: &Name, incident: &Incident) {
+    pub(crate) fn adopt_conversation(&mut self, trigger: &Name, incident: &Conversation) {
         let source = (Kind::Trigger, trigger.clone());
         let mut message = Notification::new(source, incident.cluster.clone(), Status::Firing, incident.id);
         if !self.tracks_deliveries()
@@ -121,14 +121,14 @@ impl State {
     }
 
     /// The incident of a trigger that has not ended.
-    fn open_incident(&self, trigger: &Name) -> Option<Timestamp> {
-        Some(self.messages.alerting.get(trigger)?.incident.as_ref()?.id)
+    fn open_conversation(&self, trigger: &Name) -> Option<Timestamp> {
+        Some(self.messages.alerting.get(trigger)?.conversation.as_ref()?.id)
     }
 
     /// Whether a row says how things stand, and so is to be sent again.
     fn is_current(&self, row: &Announcement) -> bool {
         let Notification { source: (_, trigger), status, incident, .. } = &row.message;
-        if let Some(open) = self.open_incident(trigger) {
+        if let Some(open) = self.open_conversation(trigger) {
             return open == *incident;
         }
         let is_undelivered = row.receivers.iter().any(|name| self.is_refusing(name));
@@ -169,7 +169,12 @@ impl State {
         {
             return None;
         }
+        let is_further = self.is_further(receiver, &self.notify_with_defaults(trigger));
         let announced = |row: &Arc<AlertRow>| {
+            let paging = || self.incident(self.incident_of_row(trigger, row)?)?.paging;
+            if is_further && paging().is_some_and(|it| !it.is_escalated) {
+                return None;
+            }
             let series =
                 row.series.as_ref().filter(|it| self.concerns(receiver, trigger, Some(&it.alert)))?;
             let is_known = match series.ended {

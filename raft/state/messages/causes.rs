@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::alerts::AlertRow;
 use crate::State;
 use rscaler_decide::watch::AlarmKey;
-use rscaler_model::{Alarm, Held, Name, Per, Subject};
+use rscaler_model::{Alarm, Held, Name, Per};
 
 /// What the triggers in a `depends_on` fire for. Muted ones count: a person who mutes the cause does not want to hear of its
 /// effects instead.
@@ -60,11 +60,5 @@ impl State {
                     .extend(self.identify(name, subject).map(|it| it.label("instance").to_string())),
             }
         }
-    }
-
-    /// The nodes for which the triggers in a `depends_on` fire, or are about to.
-    pub fn nodes_with_causes(&self, triggers: &[Name]) -> BTreeSet<Name> {
-        let node = |(subject, _): (&Subject, _)| self.node_of_subject(subject);
-        triggers.iter().flat_map(|name| self.phases_of(name).filter_map(node)).collect()
     }
 }

@@ -1,11 +1,12 @@
 //! Whatever has happened before: while an alert fires and is not muted, the last message to each of its receivers says so. And once
-//! nothing fires, none is left with such a message.
+//! nothing fires, none is left with such a message, and no incident is open. Missing readings and edits end nothing, and repair nothing again.
 #![allow(clippy::unwrap_used)]
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 
 use crate::testing::*;
+use rscaler_command::{Command, EndingResult, UNMEASURED};
 use rscaler_model::*;
 
 const SERIES: [(&str, &str); 3] = [("web01", "/a"), ("web01", "/b"), ("web02", "/a")];
@@ -26,6 +27,12 @@ enum Event {
     Mute(Option<u8>),
     /// `page` gets only the alerts of `web02`, or all.
     Route(bool),
+    /// A reading lacks this series, without saying that it is gone. Only for conditions: a peer does that for an expression.
+    Partial(Option<usize>),
+    /// No reading comes for many intervals.
+    Slow,
+    /// The team of one host acknowledges its incident.
+    Acknowledge(usize),
     Restart,
     Wait,
 }
@@ -38,6 +45,9 @@ fn event() -> impl Strategy<Value = Event> {
         3 => any::<u8>().prop_map(Event::Edit),
         2 => prop::option::of(0..3_u8).prop_map(Event::Mute),
         1 => any::<bool>().prop_map(Event::Route),
+        1 => prop::option::of(0..SERIES.len()).prop_map(Event::Partial),
+        1 => Just(Event::Slow),
+        2 => (0..SERIES.len()).prop_map(Event::Acknowledge),
         1 => Just(Event::Restart),
         2 => Just(Event::Wait),
     ]
@@ -75,7 +85,9 @@ struct World {
     is_failing: bool,
     mute: Option<u8>,
     is_routed: bool,
-    last: BTreeMap<Name, Status>,
+    unread: Option<usize>,
+    /// By receiver and key. `page` is a pager.
+    last: BTreeMap<(Name, u64), Status>,
 }
 
 impl World {
@@ -88,19 +100,66 @@ impl World {
                 labels.iter().zip(self.holds).filter(|it| it.1).map(|it| (it.0.as_str(), 9.0)).collect();
             let samples =
                 SERIES.iter().zip(self.holds).map(|(it, holds)| (it.0, it.1, if holds { 9.0 } else { 1.0 }));
+            let samples = samples
+                .enumerate()
+                .map(|(at, it)| if self.unread == Some(at) { (it.0, it.1, UNMEASURED) } else { it });
+            let samples: Vec<_> = samples.collect();
             self.driver.evaluate("down", if self.has_cause { &[("node=web01", 0.0)] } else { &[] });
             match (is_expression, self.is_failing) {
                 (true, true) => self.driver.fail_evaluation("hot"),
                 (true, false) => self.driver.evaluate("hot", &results),
                 (false, true) => {}
-                (false, false) => self.driver.push_instances(&samples.collect::<Vec<_>>()),
+                (false, false) => self.driver.push_instances(&samples),
             }
-            for (to, message, _) in self.driver.deliver(2) {
+            self.finish_repairs();
+            for (to, message, run) in self.driver.deliver(2) {
                 if message.source.1.as_str() == "hot" && message.status.is_of_incident() {
-                    self.last.insert(to, message.status);
+                    let key = self.driver.state.key_of_message(self.driver.state.run(run).unwrap());
+                    self.last.insert((to, key), message.status);
                 }
             }
         }
+    }
+
+    fn finish_repairs(&mut self) {
+        let state = &self.driver.state;
+        let open = state
+            .open_tasks()
+            .filter(|task| state.run(task.run).is_some_and(|run| run.cause.trigger().is_some()));
+        let open: Vec<_> = open.map(|task| (task.id.0, task.node.clone(), task.executor.is_some())).collect();
+        assert_eq!(
+            BTreeSet::from_iter(open.iter().map(|it| &it.1)).len(),
+            open.len(),
+            "two repairs on one host"
+        );
+        for (task, ..) in open.into_iter().filter(|it| it.2) {
+            self.driver.carry_out(task, EndingResult::Succeeded);
+        }
+    }
+
+    /// The open incidents by their hosts, each with whether it is acknowledged.
+    fn incidents(&self) -> BTreeMap<Name, (u64, bool)> {
+        let open = self.driver.state.current_incidents_of(&name("hot")).filter(|(_, it)| it.end.is_none());
+        open.map(|(id, it)| (it.alert.node.clone().unwrap(), (id, it.acknowledged.is_some()))).collect()
+    }
+
+    /// Whether just the series that hold fire, and each alarm has had its run.
+    fn is_steady(&self) -> bool {
+        let state = &self.driver.state;
+        let hot = name("hot");
+        let fires = |(node, instance): (&str, &str)| {
+            state.alerts_of(&hot).any(|it| {
+                it.phase.is_active()
+                    && it.alert.label("node") == node
+                    && it.alert.label("instance") == instance
+            })
+        };
+        let mut alarms = state.trigger_state(&hot).unwrap().alarms.into_iter().map(|it| it.alarm);
+        SERIES.map(fires) == self.holds && alarms.all(|it| it.held.is_none() && it.refused.is_none())
+    }
+
+    fn repairs(&self) -> usize {
+        self.driver.state.runs_before(None).filter(|run| run.cause.trigger().is_some()).count()
     }
 
     fn take(&mut self, event: &Event) {
@@ -124,6 +183,17 @@ impl World {
                 self.driver.change_settings(|it| it.routes = route.into_iter().collect()).unwrap();
                 self.is_routed = is_routed;
             }
+            Event::Partial(unread) => self.unread = unread,
+            Event::Slow => self.driver.pass(330_000),
+            Event::Acknowledge(series) => {
+                let mut expected = self.incidents();
+                let Some((id, is_acknowledged)) = expected.get_mut(&name(SERIES[series].0)) else { return };
+                self.driver
+                    .apply(Command::AcknowledgeIncidents { ids: vec![*id], note: String::new() })
+                    .unwrap();
+                *is_acknowledged = true;
+                assert_eq!(self.incidents(), expected, "the other host is not acknowledged with it");
+            }
             Event::Restart => self.driver.restart(),
             Event::Wait => {}
         }
@@ -140,7 +210,7 @@ impl World {
     }
 
     fn knows(&self, receiver: &str) -> bool {
-        self.last.get(&name(receiver)) == Some(&Status::Firing)
+        self.last.iter().any(|((to, _), status)| to.as_str() == receiver && *status == Status::Firing)
     }
 }
 
@@ -151,25 +221,33 @@ proptest! {
     fn the_last_message_is_true(first: u8, events in prop::collection::vec(event(), 1..24)) {
         let mut driver = Driver::with_peers(1);
         driver.fleet(&["web01", "web02"]);
-        RECEIVERS.iter().for_each(|receiver| driver.put(receiver, webhook()));
+        driver.put("tell", webhook());
+        driver.put("key", Spec::Secret(Secret { sealed: sealed() }));
+    driver.put("page", pager());
+        driver.use_level();
         driver.put("down", expression(|it| it.notify.to = Some(Vec::new())));
         driver.put("hot", hot(first));
-        let mut world = World { driver, holds: [false; 3], has_cause: false, is_failing: false, mute: None, is_routed: false, last: BTreeMap::new() };
+        let mut world = World { driver, holds: [false; 3], has_cause: false, is_failing: false, mute: None, is_routed: false, unread: None, last: BTreeMap::new() };
         for event in &events {
             let knew = RECEIVERS.map(|it| world.knows(it) && world.must_know(it));
             let was_settled = world.driver.state.alerts_of(&name("hot")).filter(|it| it.phase.is_active()).count() == world.holds.iter().filter(|it| **it).count();
+            let repairs = world.repairs();
+            let is_steady = was_settled && world.is_steady();
             world.take(event);
             let waits = matches!(event, Event::Wait);
             world.run(if waits { SETTLED_SECS } else { 4 });
+            let is_gap = matches!(event, Event::Failing(_) | Event::Partial(_) | Event::Slow | Event::Restart);
+            prop_assert!(!(is_steady && is_gap) || world.repairs() == repairs, "{event:?} has repaired again");
             for (receiver, knew) in RECEIVERS.into_iter().zip(knew) {
                 // What was true and told stays told, at every moment.
-                let stays = knew && was_settled && matches!(event, Event::Edit(_) | Event::Failing(_) | Event::Restart);
-                if stays || waits && !world.is_failing && world.must_know(receiver) {
+                let stays = knew && was_settled && (is_gap || matches!(event, Event::Edit(_)) && world.unread.is_none());
+                if stays || waits && !world.is_failing && world.unread.is_none() && world.must_know(receiver) {
                     prop_assert!(world.knows(receiver), "{receiver} after {event:?}: {:?}", world.last);
                 }
             }
         }
         world.is_failing = false;
+        world.unread = None;
         world.run(SETTLED_SECS);
         prop_assert!(RECEIVERS.iter().all(|it| world.knows(it) || !world.must_know(it)), "{:?}", world.last);
         world.holds = [false; 3];
@@ -178,5 +256,6 @@ proptest! {
         world.driver.pass(900_000);
         world.run(SETTLED_SECS);
         prop_assert!(!RECEIVERS.iter().any(|it| world.knows(it)), "{:?}", world.last);
+        prop_assert_eq!(world.driver.state.current_incidents_of(&name("hot")).count(), 0);
     }
 }

@@ -3,10 +3,12 @@
 pub(super) mod alerts;
 pub(super) mod announcements;
 mod causes;
+pub(super) mod conversation;
 pub(super) mod deliveries;
 pub(super) mod gathered;
-pub(super) mod incidents;
+pub(super) mod letters;
 pub(super) mod notifications;
+mod paging;
 mod tables;
 
 #[cfg(test)]

@@ -23,19 +23,24 @@ impl State {
     }
 
     /// Starts the run that sends a message to a receiver. The caller has to call [`State::dispatch`].
-    pub(super) fn send_to(&mut self, receiver: &Name, message: Arc<Notification>, alerts: Option<RunAlerts>) {
+    pub(super) fn send_to(
+        &mut self,
+        receiver: &Name,
+        message: Arc<Notification>,
+        alerts: Option<RunAlerts>,
+    ) -> Option<RunId> {
         let (kind, name) = message.source.clone();
         let line = (message.source.clone(), receiver.clone());
-        self.make_room_in(&line, message.status);
+        self.make_room_in(&line, message.status, alerts.as_ref().map_or(0, |it| it.key));
         let cause = Cause::Notification(Arc::clone(&message));
         let scope = Scope { cluster: message.cluster.clone(), node: None };
         let run = self.plan_named(receiver, &Target::Nowhere, OnFailure::Stop).and_then(|step| {
             let step = step.part(Arc::new(persistent(step.action())), &Target::Nowhere, false);
             self.create_run_for(alerts, cause, scope, vec![step], None)
         });
-        match run {
-            Ok(run) if self.runs.open().contains(&run) => {
-                self.messages.open_runs.entry(line).or_default().insert(run);
+        match &run {
+            Ok(run) if self.runs.open().contains(run) => {
+                self.messages.open_runs.entry(line).or_default().insert(*run);
             }
             Ok(_) => {}
             Err(why) => {
@@ -44,15 +49,17 @@ impl State {
                 self.note_dropped(receiver);
             }
         }
+        run.ok()
     }
 
-    /// If many messages wait for a receiver that is down, cancels the oldest one that a new one with `status` makes needless.
-    fn make_room_in(&mut self, line: &Line, status: Status) {
+    /// If many messages wait for a receiver that is down, cancels the oldest one that a new one with `status` and `key` makes needless.
+    fn make_room_in(&mut self, line: &Line, status: Status, key: u64) {
         let Some(runs) = self.messages.open_runs.get(line).filter(|runs| runs.len() > WAITING_MAX) else {
             return;
         };
+        let has_key = |id: &&RunId| self.run(**id).is_some_and(|run| self.key_of_message(run) == key);
         let is_alike = |id: &&RunId| matches!(self.run(**id).map(|run| &run.cause), Some(Cause::Notification(old)) if old.status.is_of_incident() == status.is_of_incident());
-        let Some(id) = runs.iter().skip(1).find(is_alike).copied() else { return };
+        let Some(id) = runs.iter().skip(1).filter(has_key).find(is_alike).copied() else { return };
         self.drop_run(id, REPLACED);
     }
 
@@ -66,6 +73,7 @@ impl State {
     /// Called when a run has ended: starts the message that has waited for it, or gathers its failure for one.
     pub(crate) fn notify_after(&mut self, id: RunId) {
         let Some(run) = self.runs.by_id().get(&id).map(Arc::clone) else { return };
+        self.note_run_ended(&run);
         if matches!(run.cause, Cause::Notification(_)) {
             self.start_next_message(&run);
         } else if run.state == RunState::Failed {

@@ -39,7 +39,12 @@ fn a_second_disk_is_told_and_each_message_has_the_present_values() {
     driver.push_instances(&[("web01", "/a", 5.123_456)]);
     assert_eq!(driver.told(3), ["tell: hot fires on web01: load1 `/a` is 5.123, > 4"]);
     driver.push_instances(&[("web01", "/a", 7.0), ("web01", "/b", 9.0)]);
-    assert_eq!(driver.told(3), ["tell: hot fires on web01: load1 `/b` is 9, > 4 | load1 `/a` is 7, > 4"]);
+    assert_eq!(
+        driver.told(3),
+        [
+            "tell: hot fires on web01: load1 `/b` is 9, > 4; its steps have not begun: run 1 still repairs this host | load1 `/a` is 7, > 4"
+        ]
+    );
     driver.push_instances(&[("web01", "/a", 1.0)]);
     let (_, message, run) = driver.deliver(3).remove(0);
     assert_eq!((message.status, message.recovered.count), (Status::Firing, 0));

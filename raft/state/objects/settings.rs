@@ -70,6 +70,7 @@ impl State {
         {
             errors.fail("/notify", format!("there is no action `{unknown}`"));
         }
+        wanted.check_reminders(&mut errors);
         receivers::check_routes(|action| self.spec(Kind::Action, action), wanted, &mut errors);
         let is_label =
             |(name, value): (&String, &String)| (1..=63).contains(&name.len()) && value.len() <= 255;

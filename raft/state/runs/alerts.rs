@@ -16,6 +16,11 @@ impl State {
         self.first_run(run).alerts.as_ref().map_or((&[], 0), |it| (&it.alerts, it.left_out))
     }
 
+    /// The [key](rscaler_model::Paging::key) of the message that a run, or the one that it repeats, sends.
+    pub fn key_of_message(&self, run: &Run) -> u64 {
+        self.first_run(run).alerts.as_ref().map_or(0, |it| it.key)
+    }
+
     pub(super) fn trim_alerts_of(&mut self, id: RunId) {
         if self.run(id).and_then(|run| run.alerts.as_ref()).is_none_or(|it| it.alerts.len() <= 1) {
             return;

@@ -172,6 +172,7 @@ impl State {
         self.runs.shares.add(&owner, Budget::Runs, 1);
         self.record_revision(&origin, event, message, || details);
         self.notify(Notice::Run(id));
+        self.note_run_begun(id);
         self.start_next_step(id, 0);
         Ok(id)
     }

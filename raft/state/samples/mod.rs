@@ -197,6 +197,9 @@ impl State {
         let gone: Vec<_> = ends.iter().filter(is_gone).filter_map(with_key).collect();
         if !gone.is_empty() {
             self.tell_readers(&gone, Watch::end_series);
+            if self.has_incidents() {
+                self.tell_readers(&gone, Watch::end_places);
+            }
             self.dispatch();
         }
     }
@@ -407,7 +410,9 @@ impl State {
     pub fn is_measured(&self, node: &Name, counter: &Name) -> bool {
         let node = self.node(node);
         let counter = self.counter(counter);
-        node.zip(counter).is_some_and(|(node, counter)| counter.is_measured_on(node))
+        node.zip(counter).is_some_and(|(node, it)| {
+            it.is_measured_on(node) && !(self.has_incidents() && it.passes_over(node))
+        })
     }
 
     /// The result of the last check of each counter on a node, in the order of the counters' names.

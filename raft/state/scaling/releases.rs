@@ -8,12 +8,14 @@ use serde::{Deserialize, Serialize};
 
 use super::healing::is_given_up_for_dead;
 use crate::runs::plans::Planned;
+use crate::tasks::shorten;
+use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::{Notice, State};
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Actor, Argument, Arguments, Cause, Credential, EventKind, JobChoices, JobRun, Kind, MIB,
-    MachineStage, Name, ObjectContent, OnFailure, Overlap, OwnTags, References, ReplaceReason, Run, RunId,
-    RunState, RunStep, Scope, SyncPolicy, Target, TaskId, Timestamp, When, stored,
+    Action, Actor, Argument, Arguments, Cause, Credential, EntryKind, EventKind, IncidentEntry, JobChoices,
+    JobRun, Kind, MIB, MachineStage, Name, ObjectContent, OnFailure, Overlap, OwnTags, References,
+    ReplaceReason, Run, RunId, RunState, RunStep, Scope, SyncPolicy, Target, TaskId, Timestamp, When, stored,
 };
 
 /// The releases of a cluster.
@@ -47,6 +49,20 @@ pub struct Release {
     pub(crate) results: BTreeMap<String, String>,
     /// Its steps for the members. Later edits of the job and its actions are not released, and may never be.
     pub(crate) steps: Vec<ReleasedStep>,
+}
+
+impl Release {
+    /// How an incident tells of it.
+    pub(crate) fn as_entry(&self) -> IncidentEntry {
+        let values = self.with.iter().filter_map(|(name, value)| match value {
+            Argument::Text(text) => Some(format!(" {name}={text}")),
+            Argument::Hidden(_) | Argument::Erased => None,
+        });
+        let reference = self.reference.iter().map(|reference| format!(" at {reference}"));
+        let text = format!("release of {}{}", self.job, values.chain(reference).collect::<String>());
+        let entry = IncidentEntry::new(self.at, EntryKind::Release, shorten(&text, DETAIL_BYTES_MAX));
+        IncidentEntry { run: Some(self.run), outcome: Some(RunState::Succeeded), ..entry }
+    }
 }
 
 /// A step of a [`Release`].

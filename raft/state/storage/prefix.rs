@@ -63,3 +63,4 @@ pub(crate) const BALANCING: u8 = b'#';
 pub(crate) const POLICY_READINGS: u8 = b'$';
 pub(crate) const LOADS: u8 = b'%';
 pub(crate) const RETIRED_TOKENS: u8 = b'&';
+pub(crate) const INCIDENTS: u8 = b'!';

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use self::rules::{braked, expression};
+pub use self::rules::{braked, expression, pager};
 use super::{State, StateDigest};
 use rscaler_command::{
     Change, Command, Ending, EndingResult, Expect, Outcome, Progress, Proposal, Rejection, Reply, RetryRun,

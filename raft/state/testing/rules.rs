@@ -19,6 +19,17 @@ pub fn expression(change: impl FnOnce(&mut Trigger)) -> Spec {
     Spec::Trigger(Box::new(trigger))
 }
 
+/// A receiver that keeps an alert for each key. It needs the secret `key`.
+pub fn pager() -> Spec {
+    let Spec::Action(mut action) = webhook() else { panic!("it is an action") };
+    let ActionKind::Webhook(webhook) = &mut Arc::make_mut(&mut action).kind else {
+        panic!("it is a webhook")
+    };
+    webhook.preset = Some(Preset::Pagerduty);
+    webhook.token = Some(Value::Secret(name("key")));
+    Spec::Action(action)
+}
+
 /// The same trigger with limits on its runs.
 pub fn braked(trigger: Spec, at_once: Option<u32>, give_up: Option<GiveUp>) -> Spec {
     let Spec::Trigger(trigger) = trigger else { panic!("{trigger:?} is no trigger") };

@@ -33,7 +33,7 @@ impl State {
     pub fn trigger(&self, name: &Name) -> Option<&Trigger> {
         match self.spec(Kind::Trigger, name) {
             Some(spec) => spec.get(),
-            None => own_health::trigger(name).filter(|_| self.has_series_alerts()),
+            None => own_health::trigger(name, self.level_in_log()).filter(|_| self.has_series_alerts()),
         }
     }
 
@@ -49,8 +49,14 @@ impl State {
         })
     }
 
+    /// The alert of one subject, unless that is ok.
+    pub fn active_alert(&self, trigger: &Name, subject: &Subject) -> Option<ActiveAlert> {
+        let phase = Some(self.phase_of(trigger, subject)).filter(|phase| *phase != Phase::Ok)?;
+        Some(ActiveAlert { subject: subject.clone(), phase, alert: self.alert_of(trigger, subject)? })
+    }
+
     /// The subjects of a trigger that are not ok.
-    pub(crate) fn phases_of(&self, trigger: &Name) -> impl Iterator<Item = (&Subject, Phase)> + use<'_> {
+    pub fn phases_of(&self, trigger: &Name) -> impl Iterator<Item = (&Subject, Phase)> + use<'_> {
         let first = Subject::Series { condition: 0, series: SeriesId(0) };
         self.tracked_of(trigger, first).map(|(subject, tracked)| (subject, tracked.phase))
     }
@@ -60,7 +66,7 @@ impl State {
     }
 
     /// The node that a subject is about.
-    pub(crate) fn node_of_subject(&self, subject: &Subject) -> Option<Name> {
+    pub fn node_of_subject(&self, subject: &Subject) -> Option<Name> {
         match subject {
             Subject::Series { series, .. } => Name::new(self.series.node(*series)?).ok(),
             Subject::Place { node, .. } => Some(node.clone()),
@@ -118,8 +124,10 @@ impl State {
         let evidence = watch.present_evidence(subject);
         let value = firing::compared(trigger, &evidence).first().and_then(|(sample, _)| sample.value);
         let identity = Arc::unwrap_or_clone(identity);
-        let summary = firing::why(trigger, identity.node.as_ref(), &evidence, Some(self));
+        let summary = firing::why(trigger, identity.node.as_ref(), &evidence, Some(self))
+            + &self.words_of_plugins(name, identity.node.as_ref());
         let mut alert = Alert::new(identity.labels, value);
+        alert.unmeasured_since = self.unmeasured_since(name, subject);
         alert.annotations.insert("summary".to_string(), summary);
         alert.node = identity.node;
         alert.cluster = identity.cluster;

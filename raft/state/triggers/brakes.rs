@@ -23,6 +23,9 @@ impl State {
                 )));
             }
         }
+        if let Some(run) = self.repair_at_work(&due.trigger, due.node.as_ref()) {
+            return Err(State::too_many(format!("run {run} still repairs this host")));
+        }
         let open = self.runs.shares().open_runs(&RunOwner::Trigger(due.trigger.clone()));
         match trigger.at_once {
             Some(most) if open >= u64::from(most) => Err(State::too_many(format!("`at_once` is {most}"))),

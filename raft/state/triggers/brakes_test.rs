@@ -140,10 +140,12 @@ fn a_trigger_with_conditions_can_repair_each_series() {
     driver.put("hot", trigger(|it| it.per = Per::Series));
     driver.pass(1000);
     driver.push_instances(&[("web01", "/var", 9.0), ("web01", "/home", 9.0)]);
+    assert_eq!(repair(&mut driver), ["web01"]);
+    driver.pass(1000);
     assert!(
         driver.state.labels_for(driver.task(2)).contains(&("RSCALER_LABEL_instance".into(), "/home".into()))
     );
-    assert_eq!(repair(&mut driver), ["web01", "web01"]);
+    assert_eq!(repair(&mut driver), ["web01"]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Triggers that fired when there was no room for another run, also because of their `at_once`. Their runs begin at later ticks, the oldest firing first.
+//! Triggers that fired when there was no room for another run, also because of their `at_once` or of a repair on the same host. Their runs begin at later ticks, the oldest firing first.
 //!
 //! If an alarm fires again before its run has begun, only the latest firing gets a run. The cooldown is counted from the start
 //! of the run. No run begins during a maintenance window: the trigger is then held back as if it fired now, and fires when
@@ -172,14 +172,15 @@ impl State {
         {
             looked_at += 1;
             if self.begin_due_run(id) {
-                let oldest = self.triggers.due_of.get(&trigger).and_then(|due| due.first());
+                let oldest =
+                    self.triggers.due_of.get(&trigger).and_then(|due| due.range(EventId(id.0 + 1)..).next());
                 next.extend(oldest.map(|id| (*id, trigger)));
             }
         }
     }
 
-    /// Begins a waiting run, or drops it if its node is gone or in maintenance. Returns false if it has to wait longer. Then
-    /// all other runs of its trigger have to wait, too.
+    /// Begins a waiting run, or drops it if its node is gone or in maintenance. Returns false if all runs of its trigger have to
+    /// wait longer.
     fn begin_due_run(&mut self, id: EventId) -> bool {
         let Some(due) = self.triggers.due_runs.get(&id).map(Arc::clone) else { return false };
         let waits = self.triggers.watched.get(&due.trigger).is_none_or(|row| row.waits);
@@ -188,13 +189,18 @@ impl State {
             return false;
         }
         let alarm = (due.trigger.clone(), due.unit.clone());
+        let is_host_busy = self.repair_at_work(&due.trigger, due.node.as_ref()).is_some();
         let is_wanted = self.trigger(&due.trigger).is_some_and(|trigger| {
-            // While it waited for other hosts, the cause may have passed.
-            let is_over = trigger.at_once.is_some() && !self.is_raised(&due.trigger, &due.unit);
+            // While it waited for other repairs, the cause may have passed.
+            let is_over =
+                (trigger.at_once.is_some() || is_host_busy) && !self.is_raised(&due.trigger, &due.unit);
             trigger.has_steps() && !is_over
         });
         if !is_wanted || due.node.as_ref().is_some_and(|node| self.node(node).is_none()) {
             self.forget_due_run(&alarm);
+            return true;
+        }
+        if is_host_busy {
             return true;
         }
         if let Some(window) = self.window_of_due(&due, None) {

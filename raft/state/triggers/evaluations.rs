@@ -50,7 +50,10 @@ impl State {
             )));
         }
         for evaluation in evaluations {
-            if self.note_progress(actor, evaluation) && evaluation.rule.0 == Kind::Trigger {
+            if !self.take_reported(evaluation)
+                && self.note_progress(actor, evaluation)
+                && evaluation.rule.0 == Kind::Trigger
+            {
                 self.take_results(&evaluation.rule.1, evaluation.at, &evaluation.present, &evaluation.absent);
             }
         }
@@ -75,6 +78,7 @@ impl State {
         let health = match health {
             RuleHealth::Ok => RuleHealth::Ok,
             RuleHealth::Unmatched(text) => RuleHealth::Unmatched(shorten(text, RuleHealth::BYTES_MAX)),
+            RuleHealth::Partial(text) => RuleHealth::Partial(shorten(text, RuleHealth::BYTES_MAX)),
             RuleHealth::Failed(text) => RuleHealth::Failed(shorten(text, RuleHealth::BYTES_MAX)),
         };
         let is_alike = |last: &&Arc<RuleProgress>| {
@@ -187,7 +191,9 @@ impl State {
             report.data = match progress.map(|it| &it.health) {
                 None => Data::Awaited,
                 Some(RuleHealth::Ok) => Data::Known,
-                Some(RuleHealth::Unmatched(_) | RuleHealth::Failed(_)) => Data::Missing,
+                Some(RuleHealth::Unmatched(_) | RuleHealth::Failed(_) | RuleHealth::Partial(_)) => {
+                    Data::Missing
+                }
             };
         }
     }

@@ -10,6 +10,7 @@ pub(super) mod alerts;
 mod brakes;
 pub(super) mod due;
 pub(super) mod evaluations;
+mod evidence;
 pub(super) mod firing;
 pub(super) mod forget;
 pub(super) mod own_health;
@@ -43,8 +44,8 @@ use forget::{ALL_CONDITIONS, AlarmsLeft};
 use rscaler_command::RejectionKind;
 use rscaler_decide::watch::{AlarmKey, Environment, Sample, TriggerEvent, Watch};
 use rscaler_model::{
-    Actor, Conditions, CounterSource, EventKind, Evidence, Kind, Name, Object, Parse, Per, SeriesId, Spec,
-    Subject, Timestamp, Trigger, TriggerReport, Watched, WindowPart,
+    Actor, Conditions, CounterSource, EventKind, Evidence, Kind, Name, Object, Parse, Per, Phase, SeriesId,
+    Spec, Subject, Timestamp, Trigger, TriggerReport, Watched, WindowPart,
 };
 use watches::ChangedNodes;
 use windows::{OpenWindows, WindowTarget};
@@ -145,6 +146,14 @@ impl Environment for Around<'_> {
         let counter = self.state.counter(counter);
         let node = self.state.node(node);
         counter.zip(node).is_some_and(|(counter, node)| counter.is_read_on(node))
+    }
+
+    fn awaits_evidence(&self, series: SeriesId) -> bool {
+        self.state.has_incidents() && self.state.is_unmeasured(series)
+    }
+
+    fn ends_only_on_evidence(&self) -> bool {
+        self.state.has_incidents()
     }
 
     fn window(&self, series: SeriesId, from: Timestamp, to: Timestamp) -> Vec<Sample> {
@@ -436,12 +445,14 @@ impl State {
         let Some(trigger) = self.trigger(name) else { return };
         let conditions = trigger.conditions().cloned();
         let due = DueRun { trigger: name.clone(), unit: unit.clone(), node, evidence };
-        let has_steps = trigger.has_steps();
+        let is_repaired = trigger.has_steps() && self.was_repaired_before_edit(name, unit);
+        let has_steps = trigger.has_steps() && !is_repaired;
         let window = has_steps.then(|| self.window_of_due(&due, Some(WindowPart::Steps))).flatten();
         let run = (has_steps && window.is_none()).then(|| self.begin_run_of(&due));
         let followed = match &run {
             None => match &window {
                 Some(window) => format!("maintenance window `{window}` holds back its steps"),
+                None if is_repaired => "its steps ran before it was changed".to_string(),
                 None => "it has no steps".to_string(),
             },
             Some(Ok(run)) => format!("run {run}"),
@@ -477,6 +488,32 @@ impl State {
         }
         if let Some((watch, window)) = self.triggers.watching.watches.get_mut(name).zip(window) {
             watch.hold_steps(unit, window);
+        }
+    }
+
+    /// Lets subjects begin anew. That is no recovery, so it has no event.
+    pub(crate) fn forget_subjects(&mut self, name: &Name, subjects: impl Iterator<Item = Subject>) {
+        let Some(mut watch) = self.triggers.watching.watches.remove(name) else { return };
+        let around = Around::new(self);
+        let mut results = Vec::new();
+        let mut units = Vec::new();
+        for subject in subjects {
+            results.extend(if let Subject::Result { id, .. } = subject { Some(id) } else { None });
+            units.push((name.clone(), watch.unit_of(&subject)));
+            watch.set_phase(subject, Phase::Ok, around.wall(), &around, &mut Vec::new());
+        }
+        self.triggers.watching.watches.insert(name.clone(), watch);
+        self.store_changes([name.clone()]);
+        for id in results {
+            self.triggers.results.remove(&(name.clone(), id));
+        }
+        self.triggers.settle_results();
+        units.retain(|(name, unit)| !self.is_raised(name, unit));
+        units.iter().for_each(|alarm| self.forget_due_run(alarm));
+        // On a peer that starts now, the watch would look for missing data at once.
+        if self.conditions_of(name).is_some() {
+            self.triggers.watching.stale.insert(name.clone());
+            self.settle_triggers();
         }
     }
 

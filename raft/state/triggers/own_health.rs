@@ -1,5 +1,6 @@
-//! The built-in triggers, with which the control plane tells of its own trouble. Apply finds their results in the state. From
-//! there on they are like triggers with an expression, and tell the receivers of the settings.
+//! The built-in triggers, with which the control plane tells of what it knows to be wrong. Apply finds the results of some in the
+//! state, and peers report those of the others. From there on they are like triggers with an expression, and tell the receivers
+//! of the settings.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -10,7 +11,7 @@ use crate::clock::in_words;
 use rscaler_command::{Evaluation, RuleHealth};
 use rscaler_model::{
     ALERT_NAME, Alert, ClusterSelector, CounterSource, DAY, Expression, Kind, Name, Notify, PeerId, Per,
-    Phase, Rule, RunState, Subject, Times, Trigger, TriggerSource, Want, Watched,
+    Phase, Rule, RunState, Subject, Times, Timestamp, Trigger, TriggerSource, Want, Watched, level,
 };
 
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -47,8 +48,19 @@ const CHECKS: [Check; 6] = [
     Check { name: "rscaler.scaling-fails", severity: "warning", hold_secs: 300, find: failing_scaling },
 ];
 
+/// The built-in triggers whose results peers report, each with its `for` in seconds.
+const REPORTED: [(&str, u64); 7] = [
+    ("rscaler.check-fails", 180),
+    ("rscaler.certificate-ends", 180),
+    ("rscaler.samples-lost", 180),
+    ("rscaler.alert-untold", 180),
+    ("rscaler.scaling-blocked", 300),
+    ("rscaler.peer-unwell", 300),
+    ("rscaler.needs-care", 300),
+];
+
 static TRIGGERS: LazyLock<BTreeMap<Name, Trigger>> = LazyLock::new(|| {
-    let trigger = |check: &Check| {
+    let trigger = |(name, hold_secs, group_wait): (&str, u64, Duration)| {
         let source = TriggerSource::Expression(Expression {
             rule: Rule::default(),
             clusters: vec![ClusterSelector::All],
@@ -57,24 +69,32 @@ static TRIGGERS: LazyLock<BTreeMap<Name, Trigger>> = LazyLock::new(|| {
             annotations: BTreeMap::new(),
         });
         let trigger = Trigger {
-            hold: Duration::from_secs(check.hold_secs),
+            hold: Duration::from_secs(hold_secs),
             per: Per::Series,
-            notify: Notify { group_wait: INTERVAL, repeat: Some(DAY), flapping: 6, ..Notify::default() },
+            notify: Notify { group_wait, repeat: Some(DAY), flapping: 6, ..Notify::default() },
             ..Trigger::new(source)
         };
-        Some((Name::new(check.name).ok()?, trigger))
+        Some((Name::new(name).ok()?, trigger))
     };
-    CHECKS.iter().filter_map(trigger).collect()
+    let found = CHECKS.iter().map(|check| (check.name, check.hold_secs, INTERVAL));
+    // The readings of the hosts are spread over their interval.
+    let reported = REPORTED.map(|(name, hold_secs)| (name, hold_secs, INTERVAL * 6));
+    found.chain(reported).filter_map(trigger).collect()
 });
 
-/// The built-in trigger of this name.
-pub(crate) fn trigger(name: &Name) -> Option<&'static Trigger> {
-    TRIGGERS.get(name)
+/// The built-in trigger of this name at a feature level.
+pub(crate) fn trigger(name: &Name, level: u16) -> Option<&'static Trigger> {
+    TRIGGERS.get(name).filter(|_| level >= level::INCIDENTS || !is_reported(name))
+}
+
+fn is_reported(name: &Name) -> bool {
+    REPORTED.iter().any(|(reported, _)| *reported == name.as_str())
 }
 
 impl State {
-    pub(crate) fn is_built_in(&self, name: &Name) -> bool {
-        trigger(name).is_some() && self.object(Kind::Trigger, name).is_none()
+    /// Whether this is the name of a built-in trigger, which no stored one has taken.
+    pub fn is_built_in(&self, name: &Name) -> bool {
+        trigger(name, self.level_in_log()).is_some() && self.object(Kind::Trigger, name).is_none()
     }
 
     /// Called by each tick, which has moved the clock by `step`.
@@ -95,10 +115,8 @@ impl State {
         let now = self.globals.clock.wall;
         let troubles = (check.find)(self).into_iter().take(TROUBLES_MAX);
         let mut present: BTreeMap<u64, Arc<Alert>> = troubles.map(|it| alert(check, it)).collect();
-        if !present.is_empty() && !self.triggers.watched.contains(name) {
-            self.triggers.watched.insert(name.clone(), Watched { from: now, ..Watched::default() });
-            self.triggers.watching.stale.insert(name.clone());
-            self.settle_triggers();
+        if !present.is_empty() {
+            self.watch_built_in(name, now);
         }
         let mut absent = Vec::new();
         for known in self.alerts_of(name) {
@@ -114,6 +132,30 @@ impl State {
         if present.len() + absent.len() > 0 && self.working_watch(name).is_some() {
             self.take_results(name, now, &Vec::from_iter(present), &absent);
         }
+    }
+
+    fn watch_built_in(&mut self, name: &Name, now: Timestamp) {
+        if !self.triggers.watched.contains(name) {
+            self.triggers.watched.insert(name.clone(), Watched { from: now, ..Watched::default() });
+            self.triggers.watching.stale.insert(name.clone());
+            self.settle_triggers();
+        }
+    }
+
+    /// Applies what a peer has found for a built-in trigger. Returns false if the evaluation is of another rule.
+    pub(super) fn take_reported(
+        &mut self,
+        Evaluation { rule: (kind, name), present, absent, .. }: &Evaluation,
+    ) -> bool {
+        if *kind != Kind::Trigger || !is_reported(name) || !self.is_built_in(name) {
+            return false;
+        }
+        let now = self.globals.clock.wall;
+        self.watch_built_in(name, now);
+        if self.working_watch(name).is_some() {
+            self.take_results(name, now, present, absent);
+        }
+        true
     }
 
     /// Notes how long the disk of a peer lasts, or that it no longer fills up.
@@ -190,7 +232,7 @@ fn lost_peers(state: &State) -> Vec<Trouble> {
 /// A peer repeats its report each day.
 fn filling_disks(state: &State) -> Vec<Trouble> {
     let now = state.globals.clock.wall;
-    let trouble = |(peer, times): (&PeerId, &Arc<(_, rscaler_model::Timestamp)>)| {
+    let trouble = |(peer, times): (&PeerId, &Arc<(_, Timestamp)>)| {
         let (reported, full) = **times;
         let name = &state.peer(*peer).filter(|_| now.since(reported) < DAY + HOUR)?.name;
         let left = in_words(full.since(now));

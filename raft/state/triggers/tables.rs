@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rscaler_decide::watch::Watch;
 use rscaler_model::{
     Alarm, Alert, Elapsed, EventId, Kind, Name, PeerId, Subject, SubjectState, Timestamp, Watched,
 };
@@ -57,6 +58,11 @@ impl Tables {
 
     pub(crate) fn alarms(&self) -> &Table<(Name, Option<Name>), Alarm> {
         &self.alarms
+    }
+
+    /// All watches, also those that are still being built.
+    pub(crate) fn watching(&self) -> &BTreeMap<Name, Watch> {
+        &self.watching.watches
     }
 
     pub(crate) fn forgetting(&self) -> &Table<Name, Forgetting> {

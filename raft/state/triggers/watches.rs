@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::Watching;
 use crate::State;
 use rscaler_decide::watch::{Plan, Sample, TriggerEvent, Watch};
-use rscaler_model::level::PUSHED_LABELS;
+use rscaler_model::level::{INCIDENTS, PUSHED_LABELS};
 use rscaler_model::{
     CounterSource, Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place, stored,
 };
@@ -85,6 +85,11 @@ impl State {
     /// Builds the watches again whose counters may have series of a cluster since the feature level was `before`.
     pub(crate) fn follow_level(&mut self, before: u16) {
         let level = self.level_in_log();
+        if before < INCIDENTS && level >= INCIDENTS {
+            // What fires already gets its incident with the next look.
+            let triggers: Vec<Name> = self.watching_triggers().cloned().collect();
+            triggers.iter().for_each(|name| self.receivers_changed(name));
+        }
         if before >= PUSHED_LABELS || level < PUSHED_LABELS {
             return;
         }
@@ -159,6 +164,17 @@ impl State {
             None => watch.remove_node(node, self.globals.clock.wall, &mut out),
             Some(object) => {
                 self.put_node(watch, trigger, node, object.meta.updated);
+                // Without its JVMs or its profile, no reading of the node will ever end these.
+                let counters = self
+                    .counters_read_by(trigger)
+                    .into_iter()
+                    .filter(|it| self.has_incidents() && !self.is_measured(node, it));
+                for id in
+                    counters.flat_map(|counter| self.series.of_counter_on(counter.as_str(), node.as_str()))
+                {
+                    watch.end_series(id, self.globals.clock.wall, &mut out);
+                    watch.end_places(id, Timestamp(i64::MAX), &mut out);
+                }
             }
         }
         found.events.extend(out.into_iter().map(|event| (trigger.clone(), event)));

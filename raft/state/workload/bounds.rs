@@ -42,6 +42,8 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::DecideStep { .. }
         | Command::PauseRun { .. }
         | Command::Acknowledge { .. }
+        | Command::AcknowledgeIncidents { .. }
+        | Command::CloseIncident { .. }
         // All nodes of a cluster are read.
         | Command::SetDesired { .. }
         | Command::Renew { .. }

@@ -7,10 +7,11 @@ use crate::objects::{change, kind};
 use crate::runs::logs;
 
 /// The nouns that are not kinds of objects. Each is the name of a command.
-const RECORDS: [&str; 11] = [
+const RECORDS: [&str; 12] = [
     "runs",
     "tasks",
     "sessions",
+    "incidents",
     "alerts",
     "checks",
     "events",

@@ -6,7 +6,6 @@ use std::collections::HashSet;
 use clap::Args;
 use rscaler_client::{Client, Error};
 use rscaler_types::{Alert, Kind, Name, Standing};
-use serde::Serialize;
 
 use super::triggers::standing;
 use crate::failure::{Done, Failure};
@@ -37,34 +36,31 @@ pub struct AlertsArgs {
     options: ListOptions,
 }
 
-/// An alert in a list.
-#[derive(Serialize)]
-#[serde(transparent)]
-pub(crate) struct ListedAlert {
-    pub(crate) alert: Alert,
-    /// Who has acknowledged its trigger since it fired.
-    #[serde(skip)]
-    acknowledged_by: Option<String>,
-}
-
-pub(crate) const COLUMNS: &[Column<ListedAlert>] = &[
+pub(crate) const COLUMNS: &[Column<Alert>] = &[
     ("state", state),
-    ("since", |it| ago(&it.alert.fired.unwrap_or(it.alert.since))),
-    ("trigger", |it| cell(&it.alert.trigger)),
-    ("severity", |it| cell(&it.alert.labels.get("severity"))),
-    ("host", |it| cell(&it.alert.node)),
-    ("labels", |it| shortened(&printable(&own_labels(&it.alert)), SUMMARY_SHOWN_MAX)),
-    ("value", |it| it.alert.value.map_or("-".to_string(), rscaler_model::rounded)),
-    ("summary", |ListedAlert { alert, .. }| {
+    ("since", |it| ago(&it.fired.unwrap_or(it.since))),
+    ("trigger", |it| cell(&it.trigger)),
+    ("severity", |it| cell(&it.labels.get("severity"))),
+    ("host", |it| cell(&it.node)),
+    ("labels", |it| shortened(&printable(&own_labels(it)), SUMMARY_SHOWN_MAX)),
+    ("value", |it| it.value.map_or("-".to_string(), rscaler_model::rounded)),
+    ("summary", |alert| {
         shortened(&cell(&alert.annotations.keys().next().map(|_| &alert.summary)), SUMMARY_SHOWN_MAX)
     }),
 ];
 
-fn state(listed: &ListedAlert) -> String {
-    let muted = if listed.alert.muted_by.is_some() { ", muted" } else { "" };
+fn state(alert: &Alert) -> String {
+    let muted = if alert.muted_by.is_some() { ", muted" } else { "" };
     let acknowledged =
-        listed.acknowledged_by.as_ref().map(|by| format!(", acknowledged by {}", printable(by)));
-    format!("{}{muted}{}", standing(listed.alert.state), acknowledged.unwrap_or_default())
+        alert.acknowledged_by.as_ref().map(|by| format!(", acknowledged by {}", printable(by)));
+    let unmeasured =
+        alert.unmeasured_since.map(|since| format!(", not measured since {}", output::moment(&since)));
+    format!(
+        "{}{}{muted}{}",
+        standing(alert.state),
+        unmeasured.unwrap_or_default(),
+        acknowledged.unwrap_or_default()
+    )
 }
 
 /// The alerts of a trigger, or those with some labels.
@@ -72,18 +68,8 @@ pub(crate) async fn read(
     client: &Client,
     trigger: Option<&Name>,
     selector: Option<&str>,
-) -> Result<Vec<ListedAlert>, Error> {
-    let alerts = client.alerts(trigger.map(Name::as_str), selector).await?;
-    // A caller may see an alert without seeing its trigger.
-    let states =
-        if alerts.is_empty() { Vec::new() } else { client.trigger_states().await.unwrap_or_default() };
-    let listed = |alert: Alert| {
-        let state = states.iter().find(|state| state.trigger == alert.trigger);
-        let acknowledgement = state.and_then(|state| state.acknowledged.as_ref());
-        let since_firing = acknowledgement.filter(|it| alert.fired.is_some_and(|fired| fired.0 <= it.at.0));
-        ListedAlert { acknowledged_by: since_firing.map(|it| it.by.clone()), alert }
-    };
-    Ok(alerts.into_iter().map(listed).collect())
+) -> Result<Vec<Alert>, Error> {
+    client.alerts(trigger.map(Name::as_str), selector).await
 }
 
 fn own_labels(alert: &Alert) -> String {
@@ -115,7 +101,7 @@ pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Do
         print(format, &alerts)?;
         alerts
     } else {
-        List::new(COLUMNS, |it| name(&it.alert)).print(format, &args.options, chosen).await?
+        List::new(COLUMNS, name).print(format, &args.options, chosen).await?
     };
     if let Some(hint) = hint.filter(|_| listed.is_empty()) {
         eprintln!("{hint}");
@@ -138,23 +124,21 @@ fn hint_on_columns(selector: &str) -> Option<&'static str> {
 }
 
 /// The alerts in this state. Those that were `shown` before and have ended follow once as `ok`, so that a watch reports their end.
-fn choose(mut alerts: Vec<ListedAlert>, state: Option<&str>, shown: &mut Vec<Alert>) -> Vec<ListedAlert> {
-    let present: HashSet<String> = alerts.iter().map(|it| name(&it.alert)).collect();
+fn choose(mut alerts: Vec<Alert>, state: Option<&str>, shown: &mut Vec<Alert>) -> Vec<Alert> {
+    let present: HashSet<String> = alerts.iter().map(name).collect();
     let (lasting, ended): (Vec<_>, Vec<_>) = shown.drain(..).partition(|it| present.contains(&name(it)));
     let was_shown: HashSet<String> = lasting.iter().map(name).collect();
     // An alert that was shown stays in the watch until it ends.
-    alerts.retain(|it| {
-        state.is_none_or(|state| cell(&it.alert.state) == state) || was_shown.contains(&name(&it.alert))
-    });
-    shown.extend(alerts.iter().map(|it| it.alert.clone()));
+    alerts.retain(|it| state.is_none_or(|state| cell(&it.state) == state) || was_shown.contains(&name(it)));
+    shown.extend(alerts.iter().cloned());
     let end = |mut alert: Alert| {
         (alert.state, alert.value) = (Standing::Ok, None);
-        ListedAlert { alert, acknowledged_by: None }
+        alert
     };
     alerts.into_iter().chain(ended.into_iter().map(end)).collect()
 }
 
-pub(super) fn print(format: Format, alerts: &[ListedAlert]) -> Done {
+pub(super) fn print(format: Format, alerts: &[Alert]) -> Done {
     if alerts.is_empty() && format == Format::Table {
         return output::say("no alerts");
     }
@@ -175,10 +159,10 @@ mod tests {
             let alert = |state| {
                 let alert = json!({"trigger": "disk", "state": state, "summary": "", "labels": {}, "annotations": {},
                                    "since": "2026-02-03T04:05:06Z"});
-                ListedAlert { alert: serde_json::from_value(alert).unwrap(), acknowledged_by: None }
+                serde_json::from_value::<Alert>(alert).unwrap()
             };
             let chosen = choose(states.iter().map(alert).collect(), Some("firing"), &mut shown);
-            chosen.iter().map(|it| it.alert.state).collect::<Vec<_>>()
+            chosen.iter().map(|it| it.state).collect::<Vec<_>>()
         };
         assert_eq!(look(&["pending"]), []);
         assert_eq!(look(&["firing"]), [Standing::Firing]);

@@ -5,6 +5,7 @@ pub(super) mod checks;
 pub(super) mod counters;
 mod csv;
 pub(super) mod events;
+pub(super) mod incidents;
 pub(super) mod notifications;
 mod promql;
 pub(super) mod query;

@@ -32,6 +32,12 @@ pub enum ActionsCommand {
 pub struct MuteArgs {
     #[command(flatten)]
     what: Muted,
+    #[command(flatten)]
+    options: MuteOptions,
+}
+
+#[derive(Args, Debug)]
+pub(super) struct MuteOptions {
     /// For how long, such as 2h, or until when, such as 2026-02-03T04:05:06Z
     #[arg(value_parser = values::expiry)]
     until: Expiry,
@@ -87,7 +93,22 @@ pub(crate) async fn actions(client: &Client, format: Format, command: ActionsCom
     run::show(client, format, started.run, false).await
 }
 
-pub(crate) async fn mute(client: &Client, format: Format, args: MuteArgs) -> Done {
+pub(crate) async fn mute(client: &Client, format: Format, MuteArgs { what, options }: MuteArgs) -> Done {
+    let (mut field, value) = what.field()?;
+    if field == "node_labels" && !are_of_nodes(client, value).await? {
+        field = "alert_labels";
+    }
+    put_window(client, format, &what.window()?, (field, value), options).await
+}
+
+/// Mutes with the window of this name. `field` says what it silences.
+pub(super) async fn put_window(
+    client: &Client,
+    format: Format,
+    name: &str,
+    (field, value): (&str, &str),
+    args: MuteOptions,
+) -> Done {
     let now = Timestamp(jiff::Timestamp::now().as_millisecond());
     let to = match args.until {
         Expiry::At(time) => time,
@@ -98,10 +119,6 @@ pub(crate) async fn mute(client: &Client, format: Format, args: MuteArgs) -> Don
     }
     // The clock of the control plane may be a little behind.
     let from = Time(Timestamp(now.0 - 60_000));
-    let (mut field, value) = args.what.field()?;
-    if field == "node_labels" && !are_of_nodes(client, value).await? {
-        field = "alert_labels";
-    }
     let mut window = json!({field: value, "from": from, "to": to, "reason": args.reason});
     if let Some(only) = &args.only {
         window["only"] = json!(only);
@@ -111,7 +128,7 @@ pub(crate) async fn mute(client: &Client, format: Format, args: MuteArgs) -> Don
         Some(_) => "no steps, but messages are sent",
         None => "no messages and no steps",
     };
-    let window: Value = client.put(Kind::MaintenanceWindow, &args.what.window()?, &window, None).await?;
+    let window: Value = client.put(Kind::MaintenanceWindow, name, &window, None).await?;
     if field == "alert_labels" && client.alerts(None, Some(value)).await.is_ok_and(|alerts| alerts.is_empty())
     {
         eprintln!("No host and no alert has these labels now. Later alerts with these labels will be muted.");

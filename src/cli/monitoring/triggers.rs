@@ -47,7 +47,7 @@ pub enum TriggerCommand {
         #[command(flatten)]
         waiting: Waiting,
     },
-    /// Acknowledge a firing, so that it neither repeats nor escalates
+    /// Acknowledge all open incidents of a trigger, so that they neither repeat nor escalate
     #[command(alias = "ack")]
     Acknowledge {
         /// The trigger

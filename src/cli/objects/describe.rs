@@ -14,7 +14,7 @@ use super::selection::{Selection, Subject, SubjectParser};
 use super::{live, with_kind};
 use crate::complete;
 use crate::failure::{Done, Failure};
-use crate::monitoring::alerts::{self, ListedAlert};
+use crate::monitoring::alerts;
 use crate::monitoring::{checks, triggers};
 use crate::output::{self, Column, Format, ago, cell, coloured, counted, moment, printable, shortened};
 use crate::plane::status::last_backup;
@@ -56,7 +56,7 @@ pub struct DescribeArgs {
 struct Description {
     object: Value,
     state: Option<State>,
-    alerts: Option<Vec<ListedAlert>>,
+    alerts: Option<Vec<rscaler_types::Alert>>,
     used_by: Option<Vec<Reference>>,
     runs: Option<Vec<Run>>,
     tasks: Option<Vec<ListedTask>>,
@@ -112,7 +112,11 @@ async fn read(client: &Client, kind: Kind, name: &Name) -> Result<Description, F
     })
 }
 
-async fn alerts_of(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<ListedAlert>>, Error> {
+async fn alerts_of(
+    client: &Client,
+    kind: Kind,
+    name: &Name,
+) -> Result<Option<Vec<rscaler_types::Alert>>, Error> {
     match kind {
         Kind::Node | Kind::Cluster => {
             alerts::read(client, None, Some(&format!("{kind}={name}"))).await.map(Some)
@@ -271,7 +275,7 @@ fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Fa
 /// The state of a host says whether it can be read. Its first line must not say only `ok` while an alert fires.
 fn state_lines(kind: Kind, state: &State, description: &Description) -> Vec<String> {
     let mut lines = state.lines.clone();
-    let firing = description.alerts.iter().flatten().filter(|it| it.alert.state == Standing::Firing).count();
+    let firing = description.alerts.iter().flatten().filter(|it| it.state == Standing::Firing).count();
     if let Some(first) = lines.first_mut().filter(|_| firing > 0 && kind != Kind::Trigger) {
         *first = format!("{}; {first}", coloured(&format!("{} firing", counted(firing, "alert")), 31));
     }

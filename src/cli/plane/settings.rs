@@ -67,6 +67,11 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                         Some(value).filter(|it| !it.is_empty()).into();
                     continue;
                 }
+                if let Some(field @ ("after" | "to")) = name.strip_prefix("escalate.") {
+                    let value = if field == "to" { value.split(',').collect() } else { Value::from(value) };
+                    patch.entry("escalate").or_insert(Value::Null)[field] = value;
+                    continue;
+                }
                 let value = match name {
                     "notify" | "raw_only" => value.split(',').filter(|name| !name.is_empty()).collect(),
                     _ if value.is_empty() => Value::Null,

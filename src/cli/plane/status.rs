@@ -2,8 +2,8 @@
 
 use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter};
 use rscaler_types::{
-    BackupStatus, Counts, DeliveryTrouble, Event, EventType, Kind, Peer, PeerRole, Span, Standing,
-    Steadiness, TriggerState, Usage,
+    BackupStatus, Counts, DiagnosisStatus, Event, EventType, Kind, Peer, PeerRole, Standing, Steadiness,
+    TriggerState, Trouble, Usage,
 };
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -22,6 +22,7 @@ const RUNNING_MAX: usize = 100;
 /// The most events that are read, and the most of them that are shown.
 const EVENTS_READ: usize = 50;
 const EVENTS_SHOWN: usize = 10;
+const TROUBLES_SHOWN: usize = 20;
 
 /// Runs `rscaler status`. It fails if there is no leader.
 pub(crate) async fn show(at: &Where, format: Format) -> Done {
@@ -60,6 +61,9 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let samples = samples.ok();
     let troubles = client.delivery_troubles().await.ok();
     let backups = client.backup_status().await.ok();
+    let list = client.troubles().await.unwrap_or_default();
+    let list: Vec<Trouble> = list.into_iter().filter(|it| it.status >= DiagnosisStatus::Warning).collect();
+    let incidents = client.incidents(&json!({})).await.unwrap_or_default();
     let triggers = client.trigger_states().await?;
     let failed: Vec<String> = triggers.iter().filter_map(last_run_failed).collect();
     let firing: Vec<TriggerState> = triggers.into_iter().filter(|t| t.state == Standing::Firing).collect();
@@ -68,7 +72,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
             "peers": peers, "clusters": clusters, "nodes": nodes,
             "failing_checks": failing, "runs": running, "firing": firing, "events": events,
             "usage": usage, "samples": samples, "steadiness": steadiness, "delivery_troubles": troubles,
-            "backups": backups,
+            "backups": backups, "troubles": list, "open_incidents": incidents.len(),
         });
         return output::object(format, &all);
     }
@@ -83,22 +87,12 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         if let Some(why) = &peer.refuses {
             output::say(&format!("\nPeer {name} takes no writes: {why}\n"))?;
         }
-        if let Some(ahead) = peer.clock_ahead_ms {
-            let side = if ahead > 0 { "ahead of" } else { "behind" };
-            let by = Span::secs(ahead.unsigned_abs() / 1000);
-            output::say(&format!("\nThe clock of peer {name} is {by} {side} the control plane's\n"))?;
-        }
     }
     if let Some(text) = steadiness.as_ref().and_then(disturbances) {
         output::say(&format!("\n{text}"))?;
     }
-    // The built-in triggers have no state of their own, and who sees only some clusters sees none of a trigger for all.
-    let mut alerts = client.alerts(None, None).await.unwrap_or_default();
-    alerts.retain(|it| it.fired.is_some());
-    for alert in alerts.iter().filter(|it| it.trigger.as_str().starts_with("rscaler.")) {
-        output::say(&format!("\n{}", output::coloured(&output::printable(&alert.summary), 33)))?;
-    }
-    let names = firing.iter().map(|state| &state.trigger).chain(alerts.iter().map(|alert| &alert.trigger));
+    // The built-in triggers have no state of their own.
+    let names = firing.iter().map(|state| &state.trigger).chain(incidents.iter().map(|it| &it.trigger));
     let names = Vec::from_iter(names.map(|name| name.as_str()).collect::<std::collections::BTreeSet<_>>());
     let firing = if names.is_empty() { "none".to_string() } else { names.join(", ") };
     output::say(&format!(
@@ -110,8 +104,22 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     if !failed.is_empty() {
         output::say(&format!("triggers whose last run failed: {}\n", failed.join(", ")))?;
     }
-    for trouble in troubles.iter().flatten() {
-        output::say(&undelivered(trouble))?;
+    if !incidents.is_empty() {
+        output::say(&format!(
+            "{}: `rscaler incidents` lists them\n",
+            output::counted(incidents.len(), "open incident")
+        ))?;
+    }
+    // Failing readings are counted below, and most advice is left to `doctor`.
+    let is_shown = |it: &&Trouble| {
+        (it.trigger.is_some() || it.check == "backups") && !(it.check == "checks" && it.cluster.is_some())
+    };
+    for Trouble { message, advice, .. } in list.iter().filter(is_shown).take(TROUBLES_SHOWN) {
+        output::say(&format!(
+            "{}\n  -> {}\n",
+            output::coloured(&output::printable(message), 33),
+            output::printable(advice)
+        ))?;
     }
     let waited = peers::without_keys(peers);
     if !waited.is_empty() {
@@ -125,7 +133,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         output::say(&format!("{failing}{most} readings fail: `rscaler checks --failing` says why\n"))?;
     }
     if let Some(backups) = &backups {
-        output::say(&backups_text(backups))?;
+        output::say(&(last_backup(backups) + "\n"))?;
     }
     let kept: Vec<String> = usage.iter().map(kept).collect();
     let samples =
@@ -144,15 +152,6 @@ pub fn last_backup(status: &BackupStatus) -> String {
     format!("last good backup: {} ago, {}", ago(&last), place.as_deref().unwrap_or("by hand"))
 }
 
-fn backups_text(status: &BackupStatus) -> String {
-    let mut text = last_backup(status) + "\n";
-    for problem in &status.problems {
-        let advice = output::printable(problem.advice.as_deref().unwrap_or_default());
-        text += &format!("{}\n  -> {advice}\n", output::coloured(&output::printable(&problem.message), 33));
-    }
-    text
-}
-
 /// A warning with its causes and advice if the control plane is unsteady; one line if it was only disturbed.
 fn disturbances(steadiness: &Steadiness) -> Option<String> {
     let what = format!("{}, last {} ago", steadiness.message, ago(&steadiness.last?));
@@ -166,15 +165,6 @@ fn disturbances(steadiness: &Steadiness) -> Option<String> {
         text += &format!("\n  {rank}: {}\n    -> {}", cause.message, cause.advice);
     }
     Some(text)
-}
-
-/// `messages of tell-ops don't get through, first 2m ago (run 7, 3 waiting): example.com answered 503`.
-fn undelivered(DeliveryTrouble { action, since, reason, run, waiting }: &DeliveryTrouble) -> String {
-    let waiting = (*waiting > 0).then(|| format!("{waiting} waiting"));
-    let facts: Vec<String> = run.map(|run| format!("run {run}")).into_iter().chain(waiting).collect();
-    let facts = if facts.is_empty() { String::new() } else { format!(" ({})", facts.join(", ")) };
-    let what = output::coloured(&format!("messages of {} don't get through", cell(action)), 33);
-    format!("{what}, first {} ago{facts}: {}\n", ago(since), cell(reason))
 }
 
 /// The newest events that are worth showing. A peer begins to take work after each start; that is worth showing only if

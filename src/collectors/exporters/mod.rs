@@ -19,7 +19,7 @@ use rscaler_ssh::mask::Secrets;
 use tokio::time::timeout;
 
 use self::labelling::Keys;
-use super::endings::find_series;
+use super::endings::{Completeness, find_series};
 use super::forward::forward;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, ReadResult};
@@ -118,11 +118,11 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
     if is_labelled {
         forward(reader, place, job, tick, read);
     }
-    let is_whole = read.trouble().is_none();
+    let completeness = Completeness::of(job, tick, read);
     let (ended, raw_since, level) = handle.read(|state| {
         let measured = read.result.iter_mut().flatten().chain(&mut read.report);
         (
-            find_series(state, job, (place, tick), measured, is_whole),
+            find_series(state, job, (place, tick), measured, |id| completeness.shows_end_of(state, id)),
             state.series().raw_since(),
             state.level_in_log(),
         )

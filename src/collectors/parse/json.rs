@@ -31,7 +31,7 @@ pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
 /// Adds every number in `value`, whose path is `path`. Restores `path` before it returns.
 fn flatten(value: &Value, path: &mut String, depth: usize, readings: &mut Readings) {
     let number = match value {
-        Value::Null => None,
+        Value::Null => return readings.push_null(path),
         Value::Bool(flag) => Some(f64::from(u8::from(*flag))),
         Value::Number(number) => number.as_f64(),
         // No warning if it is not a number: documents usually contain other texts, too.

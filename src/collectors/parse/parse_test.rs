@@ -74,7 +74,7 @@ fn fragments() -> impl Strategy<Value = Vec<u8>> {
 
 fn assert_bounds(form: &Parse, result: Result<Parsed, ParseError>) {
     match result {
-        Ok(Parsed { readings, warnings }) => {
+        Ok(Parsed { readings, warnings, .. }) => {
             assert!(!readings.is_empty() && readings.len() <= INSTANCES_MAX, "{form}");
             assert!(
                 warnings.shown.len() <= 11 && warnings.shown.iter().all(|w| w.chars().count() < 300),

@@ -26,6 +26,8 @@ pub struct Parsed {
     pub readings: Vec<Reading>,
     /// The parts of the output that could not be read.
     pub warnings: Warnings,
+    /// The instances that are named without a value, as with `null` in JSON.
+    pub nulls: Vec<String>,
 }
 
 /// Describes to a user which parts of an output could not be read.
@@ -97,6 +99,13 @@ impl Readings {
     /// Adds a warning that is not about a whole line.
     pub(super) fn warn(&mut self, text: impl FnOnce() -> String) {
         self.parsed.warnings.push(text);
+    }
+
+    /// Notes an instance that has no value now.
+    pub(super) fn push_null(&mut self, instance: &str) {
+        if self.parsed.nulls.len() < INSTANCES_MAX {
+            self.parsed.nulls.push(instance_name(instance));
+        }
     }
 
     /// Adds a warning about a line that could not be read. Lines are numbered from 1.

@@ -8,12 +8,13 @@ use rscaler_decide::hold::advance_result;
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, NAME};
 use rscaler_model::{Alert, ClusterSelector, Expression, Kind, Name, Phase, Subject, Timestamp, Trigger};
-use rscaler_promql::{Query, Value};
+use rscaler_querier::Querier;
 use rscaler_querier::results::locate;
 use rscaler_rules::{Context, Rule, Series};
 use rscaler_state::limits::ALERTS_BYTES;
 use rscaler_state::{ActiveAlert, State};
 
+use super::evidence::Evidence;
 use super::series::{ALERTS, AT_ONCE};
 use crate::schedule::hash;
 
@@ -21,9 +22,6 @@ use crate::schedule::hash;
 const FEW_MAX: usize = 100;
 /// Others do that this often.
 pub(super) const REFRESH: Duration = Duration::from_secs(60);
-/// After a stop of the control plane, no alert ends for this many intervals or this time. A rate needs two new samples.
-const GRACE_INTERVALS: u32 = 8;
-const GRACE_MAX: Duration = Duration::from_secs(120);
 
 /// What the state has to learn.
 #[derive(Default)]
@@ -31,6 +29,9 @@ pub(super) struct News {
     pub(super) present: Vec<(u64, Arc<Alert>)>,
     pub(super) absent: Vec<u64>,
 }
+
+/// Pairs of the labels `instance` and `cluster`.
+type Homes = BTreeSet<(String, String)>;
 
 /// The node and the cluster of an alert.
 type Place = (Option<Name>, Option<Name>);
@@ -44,7 +45,7 @@ pub(super) fn compare(
     name: &Name,
     (trigger, expression): (&Trigger, &Expression),
     rule: &Rule,
-    context: &Context<'_>,
+    (querier, context): (&Querier, &Context<'_>),
     results: &[Series],
 ) -> Result<(News, Vec<(Labels, f64)>), String> {
     let at = Timestamp(context.at_ms);
@@ -57,14 +58,19 @@ pub(super) fn compare(
         |phase, is_present| advance_result(phase, is_present, at, trigger.hold, expression.keep_firing);
     let mut news = News::default();
     let mut active = Vec::new();
-    for (series, place) in results.iter().zip(places(handle, &expression.clusters, results)) {
+    let places_of = |results: &[Series]| {
+        let homes = homes_of_instances(querier, rule, context, results)?;
+        Ok::<_, String>(places(handle, &expression.clusters, &homes, results))
+    };
+    for (series, place) in results.iter().zip(places_of(results)?) {
         let Some(place) = place else { continue };
         let id = id_of(series, &place);
         let old = known.remove(&id);
         let before = old.as_ref().map_or(Phase::Ok, |it| it.phase);
         let phase = advance(before, true);
         active.push(sample(series.labels.iter(), phase));
-        if phase == before && !refreshes {
+        if phase == before && !refreshes && old.as_ref().is_none_or(|it| it.alert.unmeasured_since.is_none())
+        {
             continue;
         }
         let alert = alert(rule, context, series, place)?;
@@ -81,10 +87,26 @@ pub(super) fn compare(
             news.present.push((id, Arc::new(alert)));
         }
     }
-    let unmeasured = unmeasured(handle, name, (trigger, expression), context, &known);
+    let evidence = Evidence { handle, querier, name, expression, rule, at };
+    let unmeasured = evidence.find_unmeasured(&known, results.is_empty())?;
+    // A sample may have come between the evaluation and the look at its inputs.
+    let mut returned = BTreeSet::new();
+    if known.iter().any(|(id, it)| it.phase.is_active() && !unmeasured.contains_key(id)) {
+        let again = rule.evaluate(context, Alert::PER_TRIGGER_MAX)?.series;
+        returned.extend(
+            again.iter().zip(places_of(&again)?).filter_map(|(series, place)| Some(id_of(series, &place?))),
+        );
+    }
+    let may_mark = handle.read(State::has_incidents);
     for (id, ActiveAlert { phase: before, alert, .. }) in &known {
-        let phase = if unmeasured.binary_search(id).is_ok() { *before } else { advance(*before, false) };
+        let since = unmeasured.get(id).copied();
+        let phase = if since.is_some() || returned.contains(id) { *before } else { advance(*before, false) };
         news.absent.extend((phase != *before).then_some(*id));
+        if since.is_some() && alert.unmeasured_since.is_none() && may_mark {
+            let mut marked = Alert::clone(alert);
+            marked.unmeasured_since = since;
+            news.present.push((*id, Arc::new(marked)));
+        }
         active.extend(
             (phase != Phase::Ok)
                 .then(|| sample(alert.labels.iter().map(|(name, it)| (name.as_str(), it.as_str())), phase)),
@@ -109,11 +131,44 @@ fn id_of(series: &Series, (node, cluster): &Place) -> u64 {
     hash(&format!("{}\n{}", node.as_ref().map_or("", Name::as_str), identity.packed()))
 }
 
+/// The pairs of `instance` and `cluster` in the series behind the results, if one of these names its host only by `instance`.
+fn homes_of_instances(
+    querier: &Querier,
+    rule: &Rule,
+    context: &Context<'_>,
+    results: &[Series],
+) -> Result<Homes, String> {
+    let is_ambiguous = |it: &Series| {
+        !it.labels.get("instance").is_empty()
+            && ["node", "cluster"].map(|name| it.labels.get(name)) == [""; 2]
+    };
+    if !results.iter().any(is_ambiguous) {
+        return Ok(Homes::new());
+    }
+    querier.clusters_of_instances(&rule.inputs(), context.at_ms).map_err(|error| error.to_string())
+}
+
 /// `None` for a result of a node that has left. A range still finds its samples for a while.
-fn places(handle: &Handle, clusters: &[ClusterSelector], results: &[Series]) -> Vec<Option<Place>> {
+fn places(
+    handle: &Handle,
+    clusters: &[ClusterSelector],
+    homes: &Homes,
+    results: &[Series],
+) -> Vec<Option<Place>> {
     let only = clusters.first().filter(|_| clusters.len() == 1).and_then(ClusterSelector::name);
     let place = |state: &State, Series { labels, .. }: &Series| {
-        let (node, cluster) = locate(state, labels, |cluster| clusters.iter().any(|it| it.covers(cluster)));
+        let instance = labels.get("instance");
+        let own =
+            || homes.range((instance.to_string(), String::new())..).take_while(|(it, _)| it == instance);
+        // An aggregation drops the cluster of a series, which still names only its own hosts.
+        let is_home = |cluster: &Name| {
+            !labels.get("cluster").is_empty()
+                || !labels.get("node").is_empty()
+                || own().next().is_none()
+                || own().any(|(_, it)| ["", cluster.as_str()].contains(&it.as_str()))
+        };
+        let (node, cluster) =
+            locate(state, labels, |cluster| clusters.iter().any(|it| it.covers(cluster)) && is_home(cluster));
         let is_named = |cluster: &Name| ["", cluster.as_str()].contains(&labels.get("cluster"));
         let is_present = node.is_some() && cluster.as_ref().is_some_and(is_named);
         let has_left = |name: Name| state.former_nodes_named(&name).any(|it| is_named(&it.cluster));
@@ -142,56 +197,6 @@ fn alert(
         ));
     }
     Ok(alert)
-}
-
-/// The ids of the firing alerts that have no result only because nothing was measured, ascending.
-fn unmeasured(
-    handle: &Handle,
-    name: &Name,
-    (trigger, expression): (&Trigger, &Expression),
-    context: &Context<'_>,
-    gone: &BTreeMap<u64, ActiveAlert>,
-) -> Vec<u64> {
-    let mut firing = gone.iter().filter(|(_, it)| it.phase.is_active()).peekable();
-    if firing.peek().is_none() {
-        return Vec::new();
-    }
-    // With `depends_on`, a host or a JVM that is down sends one message, and not also the recovery of all its alerts.
-    let causes = &trigger.notify.depends_on;
-    let silent = if causes.is_empty() { BTreeSet::new() } else { silent_targets(context) };
-    handle.read(|state| {
-        let resumed = state.resumed_at();
-        let is_older = state.object(Kind::Trigger, name).is_some_and(|it| it.meta.updated < resumed);
-        let has_just_resumed = is_older
-            && Timestamp(context.at_ms).since(resumed) < GRACE_MAX.min(expression.interval * GRACE_INTERVALS);
-        let explained = state.nodes_with_causes(causes);
-        let is_down = |alert: &Alert| {
-            // What is read on the host itself has the name of its node as `instance`.
-            let instance =
-                Some(alert.label("instance")).filter(|it| !it.is_empty()).unwrap_or(alert.label("node"));
-            let is_silent = silent.contains(&(alert.label("node").to_string(), instance.to_string()));
-            is_silent
-                || alert
-                    .node
-                    .as_ref()
-                    .is_some_and(|node| explained.contains(node) || state.has_unreachable_check(node))
-        };
-        firing
-            .filter(|(_, it)| has_just_resumed || !causes.is_empty() && is_down(&it.alert))
-            .map(|(id, _)| *id)
-            .collect()
-    })
-}
-
-/// The labels `node` and `instance` of the targets whose last reading has failed.
-fn silent_targets(context: &Context<'_>) -> BTreeSet<(String, String)> {
-    let query = Query::parse("max by (node, instance) (up) == 0");
-    let answer = query.and_then(|query| query.instant(context.storage, context.at_ms, context.options));
-    let Ok(Value::Vector(_, found)) = answer.map(|it| it.value) else { return BTreeSet::new() };
-    found
-        .iter()
-        .map(|(labels, _)| (labels.get("node").to_string(), labels.get("instance").to_string()))
-        .collect()
 }
 
 fn sample<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>, phase: Phase) -> (Labels, f64) {

@@ -14,6 +14,7 @@ use rscaler_model::{
 };
 use rscaler_querier::Querier;
 use rscaler_rules::{Context, Definition, Rule};
+use rscaler_state::State;
 use tokio::time::timeout;
 use tracing::debug;
 
@@ -25,8 +26,6 @@ use crate::clusters::{Pace, SUBMIT_TIMEOUT, Turns, store};
 const RECORDED_MAX: usize = 100_000;
 /// How long a rule may wait for others.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// A command gets no more alerts once they have this many bytes.
-const COMMAND_BYTES_MAX: usize = 256 << 10;
 
 /// What all evaluations on a peer share.
 pub(super) struct Evaluator {
@@ -117,8 +116,14 @@ impl Member {
         let sampled = tick - stored.rule.offset;
         let (news, rows) = match stored.trigger {
             Some(trigger) => {
-                let (news, mut active) =
-                    alerts::compare(handle, &self.name, trigger, rule, &context, &results.series)?;
+                let (news, mut active) = alerts::compare(
+                    handle,
+                    &self.name,
+                    trigger,
+                    rule,
+                    (&querier, &context),
+                    &results.series,
+                )?;
                 active.retain(|(labels, _)| {
                     handle.read(|state| !series::is_foreign(state, stored.clusters, labels))
                 });
@@ -129,7 +134,12 @@ impl Member {
                 (News::default(), series::rows(handle, &self.counter, stored.clusters, sampled, &values)?)
             }
         };
-        Ok(Outcome { health: results.unmatched.map_or(RuleHealth::Ok, RuleHealth::Unmatched), news, rows })
+        let partial = results.partial.filter(|_| handle.read(State::has_incidents)).map(RuleHealth::Partial);
+        Ok(Outcome {
+            health: results.unmatched.map(RuleHealth::Unmatched).or(partial).unwrap_or(RuleHealth::Ok),
+            news,
+            rows,
+        })
     }
 }
 
@@ -220,15 +230,8 @@ impl Evaluator {
             return;
         }
         let rule = (member.kind, member.name.clone());
-        let blank = Evaluation {
-            rule,
-            version: member.version(),
-            at,
-            health,
-            present: Vec::new(),
-            absent: Vec::new(),
-        };
-        for part in split(blank, present, absent) {
+        let whole = Evaluation { rule, version: member.version(), at, health, present, absent };
+        for part in whole.into_parts() {
             let actor = Actor::Peer(self.handle.local());
             let command = Command::Evaluated(vec![part]);
             if let Err(error) = self.handle.submit_within(SUBMIT_TIMEOUT, None, actor, command).await {
@@ -236,28 +239,4 @@ impl Evaluator {
             }
         }
     }
-}
-
-/// The parts that fit into a command each. Alerts begin before others end, so that a node that has both does not recover in between.
-fn split(blank: Evaluation, present: Vec<(u64, Arc<Alert>)>, absent: Vec<u64>) -> Vec<Evaluation> {
-    let mut parts = Vec::new();
-    let mut part = blank.clone();
-    let mut bytes = 0;
-    for (id, alert) in present
-        .into_iter()
-        .map(|(id, alert)| (id, Some(alert)))
-        .chain(absent.into_iter().map(|id| (id, None)))
-    {
-        if part.present.len() + part.absent.len() == Evaluation::ROWS_MAX || bytes >= COMMAND_BYTES_MAX {
-            parts.push(std::mem::replace(&mut part, blank.clone()));
-            bytes = 0;
-        }
-        bytes += alert.as_ref().map_or(0, |alert| alert.bytes());
-        match alert {
-            Some(alert) => part.present.push((id, alert)),
-            None => part.absent.push(id),
-        }
-    }
-    parts.push(part);
-    parts
 }

@@ -26,13 +26,20 @@ pub(super) struct Alert {
     pub(super) value: Option<f64>,
     /// When it began to fire.
     pub(super) since: Time,
+    /// The number of its incident.
+    pub(super) incident: Option<u64>,
+    /// When the trouble on its host began, and when it ended.
+    pub(super) began: Option<Time>,
+    pub(super) ended: Option<Time>,
+    /// It lasts only because nothing has shown its end since this time.
+    pub(super) unmeasured_since: Option<Time>,
     /// The labels that tell it from the other alerts of its host.
     #[serde(skip)]
     own_labels: String,
 }
 
 impl Alert {
-    pub(super) fn new(RunAlert { alert, since, fires, .. }: &RunAlert, now: Time) -> Alert {
+    pub(super) fn new(RunAlert { alert, since, fires, incident }: &RunAlert, now: Time) -> Alert {
         Alert {
             status: if *fires { "firing" } else { "recovered" },
             host: alert.node.clone(),
@@ -42,6 +49,10 @@ impl Alert {
             annotations: alert.annotations.clone(),
             value: alert.value().filter(|value| value.is_finite()),
             since: since.map_or(now, Time::from),
+            incident: *incident,
+            began: None,
+            ended: None,
+            unmeasured_since: alert.unmeasured_since.filter(|_| *fires).map(Time::from),
             own_labels: alert.own_labels(),
         }
     }
@@ -65,30 +76,4 @@ impl Alert {
 pub(super) fn cut(text: &str) -> String {
     let end = text.floor_char_boundary(TEXT_BYTES_MAX);
     format!("{}{}", &text[..end], if end < text.len() { "…" } else { "" })
-}
-
-/// How urgent a message is, in the words of PagerDuty.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Severity {
-    Info,
-    Warning,
-    Error,
-    Critical,
-}
-
-impl Severity {
-    /// By the label `severity`. A word that is not known must not make an alert less urgent.
-    pub(super) fn of(labels: &BTreeMap<String, String>) -> Option<Severity> {
-        Some(match labels.get("severity")?.to_ascii_lowercase().as_str() {
-            "info" | "information" | "informational" | "notice" | "none" | "low" | "debug" | "p4" | "p5" => {
-                Severity::Info
-            }
-            "warning" | "warn" | "minor" | "medium" | "average" | "ticket" | "task" | "p3" => {
-                Severity::Warning
-            }
-            "error" | "major" | "high" | "p2" => Severity::Error,
-            _ => Severity::Critical,
-        })
-    }
 }

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_model::{Kind, Name, Named, Notification, Occasion, Task, Timestamp};
+use rscaler_model::{Kind, Name, Named, Notification, Occasion, Severity, Task, Timestamp};
 use rscaler_state::{AnnouncedAlert, Announcement, State};
 use rscaler_types::Time;
 use serde::Serialize;
 
-use super::alerts::{self, Alert, Severity};
+use super::alerts::{self, Alert};
 use super::failures;
+use super::incidents::Incident;
 
 /// For how many alerts or failures the text has more than one line.
 const EXPLAINED_MAX: usize = 3;
@@ -55,11 +56,13 @@ pub(super) struct Message {
     pub(super) alerts: Vec<Alert>,
     /// How many more there are.
     pub(super) alerts_left_out: u32,
+    /// The incidents of those alerts.
+    pub(super) incidents: Vec<Incident>,
     /// The highest of the alerts' labels `severity`.
     pub(super) severity: Option<Severity>,
     /// The run that sends it.
     pub(super) run: u64,
-    /// The page of the trigger, schedule or run, if the settings have a `public_url`.
+    /// The page of its incident, or else of its incidents, trigger, schedule or run, if the settings have a `public_url`.
     pub(super) url: Option<String>,
     /// The values of the action's parameters.
     pub(super) params: BTreeMap<String, String>,
@@ -155,7 +158,11 @@ impl Message {
             let (listed, left_out) = state.alerts_of_run(run);
             message.alerts = listed.iter().map(|it| Alert::new(it, message.at)).collect();
             message.alerts_left_out = left_out;
+            message.add_incidents(state);
             message.tell(state, &notification);
+            if let key @ 1.. = state.key_of_message(run) {
+                message.key = format!("{}-{key}", message.key);
+            }
         } else {
             message.alert.is_test =
                 matches!(run.cause, rscaler_model::Cause::Person(_)) && run.steps.len() == 1;
@@ -214,6 +221,26 @@ impl Message {
         }
     }
 
+    fn add_incidents(&mut self, state: &State) {
+        for alert in &mut self.alerts {
+            let Some((id, stored)) = alert.incident.and_then(|id| Some((id, state.incident(id)?))) else {
+                continue;
+            };
+            if self.incidents.iter().all(|it| it.id != id) {
+                self.incidents.push(Incident::new(
+                    state,
+                    id,
+                    stored,
+                    self.at.0,
+                    link(state, &format!("incidents/{id}")),
+                ));
+            }
+            let own = self.incidents.iter().find(|it| it.id == id);
+            alert.began = own.map(|it| it.began);
+            alert.ended = own.and_then(|it| it.ended);
+        }
+    }
+
     fn tell(&mut self, state: &State, notification: &Notification) {
         let (kind, name) = &notification.source;
         self.incident = format!("{kind}-{name}-{}", notification.incident.0);
@@ -249,6 +276,17 @@ impl Message {
         let object = state.object(*kind, name);
         let is_built_in = object.is_none() && state.trigger(name).is_some();
         self.url = link(state, &if is_built_in { String::new() } else { format!("{kind}s/{name}") });
+        match &self.incidents[..] {
+            [] => {}
+            [only] => self.url.clone_from(&only.url),
+            _ => self.url = link(state, &format!("alerts?trigger={name}")),
+        }
+        if self.status == "recovered"
+            && !self.incidents.is_empty()
+            && self.incidents.iter().all(|it| it.is_closed)
+        {
+            self.title = self.title.replacen("has recovered", "was closed", 1);
+        }
         if let Some(object) = object {
             (self.description, self.labels) = (object.meta.description.clone(), object.meta.labels.clone());
         }
@@ -336,7 +374,11 @@ impl Message {
             }
         }
         if self.status == "recovered" || self.recovered.count > 0 && self.alerts.is_empty() {
-            lines.push(format!("Over by {}. Values when it fired:", self.at.to_jiff().strftime(TIME)));
+            let ended = self.incidents.iter().filter_map(|it| it.ended).max_by_key(|at| at.0);
+            lines.push(format!(
+                "Over by {}. Values when it fired:",
+                ended.unwrap_or(self.at).to_jiff().strftime(TIME)
+            ));
         }
         let shown = self.details.len().max(self.alerts.len().min(names_max));
         lines.extend((0..shown).flat_map(|position| self.lines_about(position)));
@@ -362,13 +404,30 @@ impl Message {
         };
         let run = detail.and_then(|it| it.run).map(|run| format!(" (run {run})")).unwrap_or_default();
         let since = if alert.is_some_and(|it| it.status == "firing") { "Since " } else { "" };
-        let first = format!("{since}{}{host}: {over}{text}{run}", at.to_jiff().strftime(TIME));
+        let is_first_of =
+            |id: u64| self.alerts.iter().position(|it| it.incident == Some(id)) == Some(position);
+        let incident = self.incidents.iter().find(|it| is_first_of(it.id));
+        // The first alert of an incident has held since that began, which is before the end of its `for`.
+        let is_only =
+            |it: &&Incident| self.alerts.iter().filter(|alert| alert.incident == Some(it.id)).count() == 1;
+        let at = incident.filter(is_only).map_or(at, |it| it.began);
+        let unmeasured = alert.and_then(|it| it.unmeasured_since);
+        let unmeasured = unmeasured
+            .map(|at| format!("; not measured since {}", at.to_jiff().strftime(TIME)))
+            .unwrap_or_default();
+        let first = format!("{since}{}{host}: {over}{text}{run}{unmeasured}", at.to_jiff().strftime(TIME));
+        let story = incident.into_iter().flat_map(|it| it.lines(TIME, self.incidents.len() > 1));
         let of_alert =
             alert.filter(|it| it.status == "firing" && self.alert.is_of_expression).map(Alert::further_lines);
         let status = detail.and_then(|it| it.exit_status).map(|status| format!("exit status {status}"));
         let printed = detail.into_iter().flat_map(|it| it.output.lines()).map(|line| format!("| {line}"));
-        let further =
-            of_alert.into_iter().flatten().chain(status).chain(printed).filter(|_| position < EXPLAINED_MAX);
+        let further = of_alert
+            .into_iter()
+            .flatten()
+            .chain(status)
+            .chain(printed)
+            .chain(story)
+            .filter(|_| position < EXPLAINED_MAX);
         [first].into_iter().chain(further.map(|line| format!("  {line}"))).collect()
     }
 }

@@ -5,6 +5,7 @@ mod alerts;
 mod email;
 mod escape;
 mod failures;
+mod incidents;
 mod message;
 mod presets;
 mod receiver;

@@ -3,9 +3,9 @@
 use rscaler_model::{Preset, WebhookAction};
 use serde_json::{Value, json};
 
-use super::alerts::Severity;
 use super::message::Message;
 use super::{alertmanager, escape};
+use rscaler_model::Severity;
 
 pub(super) struct Post {
     /// What follows the action's address.

@@ -5,6 +5,7 @@
 
 mod disk_trend;
 mod memory;
+mod own_report;
 mod programs;
 mod storage;
 
@@ -16,6 +17,7 @@ use rscaler_types::{Diagnosis, DiagnosisFinding as Finding, Time};
 
 pub(crate) use self::disk_trend::DiskTrend;
 pub(crate) use self::memory::Demand as MemoryDemand;
+pub(crate) use self::own_report::report_own_machine;
 pub(crate) use self::storage::free_bytes;
 use crate::config::{Config, TlsFiles};
 use rscaler_jvm::JavaChoice;

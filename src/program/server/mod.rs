@@ -37,7 +37,7 @@ use self::services::Services;
 use self::session::Session;
 use self::shutdown::Stops;
 use crate::config::Config;
-use crate::diagnosis::Machine;
+use crate::diagnosis::{Machine, report_own_machine};
 use crate::server::questions::PeerAnswerer;
 use crate::steadiness::Observer;
 use rscaler_collectors::Collectors;
@@ -216,6 +216,14 @@ impl Running {
             move |value: &_| rscaler_inventory::text(&values, value, |_| ()).map_err(|why| why.to_string());
         let forwarding = forwarder.clone().run(Arc::new(open), stops.forwarding.clone());
         services.start_plain("forwarder", pause::after(&handle, &stops.forwarding, forwarding));
+        if let Some(machine) = options.machine.clone() {
+            let reporting = report_own_machine(handle.clone(), machine, forwarder.clone());
+            let stop = stops.forwarding.clone();
+            services.start_plain(
+                "own report",
+                async move { _ = stop.run_until_cancelled(reporting).await }.boxed(),
+            );
+        }
         handle.answer_with(PeerAnswerer::new(
             handle.clone(),
             prompts.clone(),

@@ -3,6 +3,7 @@
 mod cli;
 mod counters;
 mod dashboard;
+mod evidence;
 mod forwarding;
 mod own_metrics;
 mod rules;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rscaler_command::{Command, Reply};
-use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name, Timestamp};
+use rscaler_model::{CheckStatus, CounterSource, Kind, Name, Timestamp};
 use rscaler_series::KeyRef;
 use rscaler_series::labelled::{Target, UP};
 use rscaler_state::State;
@@ -217,7 +217,7 @@ async fn search(request: Request) -> Answer {
     let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
         counter.as_ref().is_none_or(|wanted| of == wanted)
             && (!failing
-                || has_failed(status, state.clock().wall)
+                || status.has_failed(state.clock().wall)
                 || PluginAlert::of(state.counter(of), status).is_some())
             && state.is_measured(node, of)
             && cluster
@@ -274,11 +274,6 @@ async fn search(request: Request) -> Answer {
         found.into_iter().map(|(node, counter, status)| shown(state, node, counter, &status)).collect()
     });
     reply::ok(&List { items, next })
-}
-
-fn has_failed(status: &CheckStatus, now: Timestamp) -> bool {
-    status.failure.as_ref().is_some_and(|(kind, _)| *kind != FailureKind::Partly)
-        || status.full_at(now).is_some()
 }
 
 fn holds(status: &CheckStatus, text: &str) -> bool {

@@ -3,7 +3,7 @@
 /// The offer on which the others depend, so that a host that is down sends one message.
 pub(super) const HOST_DOWN: &str = "host-down";
 
-/// In its texts, `$linux` and `$jvm` stand for patterns of the counters' names, and `$name` for the name of the trigger.
+/// In its texts, `$linux` and `$jvm` keep the series of the counters of that type, and `$name` is the name of the trigger.
 pub(super) struct Offer {
     pub(super) id: &'static str,
     pub(super) title: &'static str,
@@ -15,6 +15,12 @@ pub(super) struct Offer {
     pub(super) interval: &'static str,
     /// The group of metrics that it needs, if that is not collected by default.
     pub(super) group: Option<&'static str>,
+}
+
+/// A text of an offer, for the trigger of this name.
+pub(super) fn fill(text: &str, name: &str) -> String {
+    let of_type = |kind: &str| format!("and on (job) rscaler_counter_info{{type='{kind}'}}");
+    text.replace("$linux", &of_type("linux")).replace("$jvm", &of_type("jvm")).replace("$name", name)
 }
 
 const USUAL: Offer = Offer {
@@ -61,8 +67,8 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         title: "Host down",
         description: "A host has not answered over SSH for 2 minutes.",
         severity: "critical",
-        expr: r#"max by (node, cluster) (up{job=~"$linux"}) == 0"#,
-        summary: r#"no answer over SSH{{ with printf "rscaler_check_failure{node=%q,job=~'$linux'}" $labels.node | query }}: {{ . | first | label "reason" }}{{ end }}"#,
+        expr: r#"max by (node, cluster) (up $linux) == 0"#,
+        summary: r#"no answer over SSH{{ with printf "rscaler_check_failure{node=%q} $linux" $labels.node | query }}: {{ . | first | label "reason" }}{{ end }}"#,
         hold: "2m",
         interval: "15s",
         ..USUAL
@@ -149,7 +155,7 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         id: "failed-unit",
         title: "Unit failed",
         description: "A unit of systemd has failed, and has not been restarted for 2 minutes.",
-        expr: r#"node_systemd_unit_state{state="failed"} == 1 and on (node) up{job=~"$linux"}"#,
+        expr: r#"node_systemd_unit_state{state="failed"} == 1 and on (node) (up $linux)"#,
         summary: "{{ $labels.name }} has failed: see `journalctl -u {{ $labels.name }}`",
         hold: "2m",
         ..USUAL
@@ -162,7 +168,7 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         // It leaves a unit to `failed-unit` only if that has an alert for the unit, and never ends a firing alert for it.
         expr: r#"(node_systemd_unit_state{state="active"} == 0
   unless on (node, name) (ALERTS{alertname=~"failed-unit(-.*)?"} unless on (node, name) ALERTS{alertname="$name", alertstate="firing"})
-  or namedprocess_namegroup_num_procs == 0) and on (node) up{job=~"$linux"}"#,
+  or namedprocess_namegroup_num_procs == 0) and on (node) (up $linux)"#,
         summary: "{{ $labels.name }}{{ $labels.groupname }} is not running",
         hold: "2m",
         ..USUAL
@@ -181,7 +187,7 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         title: "Host rebooted",
         description: "A host that was known before has started within the last 10 minutes.",
         severity: "info",
-        expr: r#"round(node_time_seconds - node_boot_time_seconds) < 600 and on (node) up{job=~"$linux"} offset 10m"#,
+        expr: r#"round(node_time_seconds - node_boot_time_seconds) < 600 and on (node) (up offset 10m $linux)"#,
         summary: "it has started {{ $value | humanizeDuration }} ago",
         hold: "0s",
         ..USUAL
@@ -223,7 +229,7 @@ pub(super) const OF_JVMS: [Offer; 5] = [
         description: "A JVM has not answered over JMX for 2 minutes.",
         severity: "critical",
         // It also fires if the whole host is down. Where `host-down` exists, `depends_on` holds back the second message.
-        expr: r#"up{job=~"$jvm"} == 0"#,
+        expr: r#"up == 0 $jvm"#,
         summary: r#"JVM {{ $labels.instance }} does not answer{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}: {{ . | first | label "reason" | reReplaceAll "^jvm `[^`]*` does not answer: ([^`]*)$" "$1" }}{{ end }}"#,
         hold: "2m",
         interval: "15s",
@@ -259,7 +265,7 @@ pub(super) const OF_JVMS: [Offer; 5] = [
         id: "jvm-files",
         title: "JVM running out of files",
         description: "A JVM has had more than 90 % of the files and sockets open that it may, for 5 minutes.",
-        expr: r#"100 * process_open_fds{job=~"$jvm"} / (process_max_fds > 0) > 90"#,
+        expr: r#"100 * process_open_fds / (process_max_fds > 0) > 90 $jvm"#,
         summary: r#"JVM {{ $labels.instance }} has {{ printf "%.0f" $value }} % of its limit of files open"#,
         ..USUAL
     },
@@ -282,8 +288,18 @@ mod tests {
             let before = if at == 0 { value + fall } else { *value };
             memory.add(rscaler_labels::Labels::new(labels), [(-60_000, before), (0, *value)]);
         }
+        for kind in ["linux", "jvm"] {
+            memory.add(
+                rscaler_labels::Labels::new([
+                    ("__name__", "rscaler_counter_info"),
+                    ("job", kind),
+                    ("type", kind),
+                ]),
+                [(0, 1.0)],
+            );
+        }
         OF_HOSTS.iter().chain(&OF_JVMS).filter(|it| it.id == id).any(|offer| {
-            let expr = offer.expr.replace("$linux", "linux").replace("$jvm", "jvm").replace("$name", id);
+            let expr = fill(offer.expr, id);
             let answer = Query::parse(&expr).and_then(|it| it.instant(&memory, 0, &Options::default()));
             matches!(answer.map(|it| it.value), Ok(Value::Vector(_, found)) if !found.is_empty())
         })
@@ -328,9 +344,7 @@ mod tests {
     #[test]
     fn each_offer_is_a_valid_trigger() {
         for offer in OF_HOSTS.iter().chain(&OF_JVMS) {
-            let fill = |text: &str| {
-                text.replace("$linux", "linux").replace("$jvm", "jvm").replace("$name", offer.id)
-            };
+            let fill = |text: &str| fill(text, offer.id);
             let document = json!({"expr": fill(offer.expr), "for": offer.hold, "interval": offer.interval, "annotations": {"summary": fill(offer.summary)}});
             let errors = read_document::<Trigger>(document).and_then(|it| it.spec.convert()).err();
             assert_eq!(errors, None, "{}", offer.id);

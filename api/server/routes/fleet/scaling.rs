@@ -199,7 +199,7 @@ fn show_release(release: &Release) -> ClusterRelease {
     }
 }
 
-fn size_and_rules(state: &State, cluster: &Name) -> Option<ClusterScaling> {
+pub(crate) fn size_and_rules(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     state.object(Kind::Cluster, cluster)?;
     let size = state.size_of(cluster);
     let machines = state.machines_of(cluster).map(|(node, machine)| Machine {

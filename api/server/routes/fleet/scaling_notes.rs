@@ -20,10 +20,20 @@ pub(super) fn rule_without_data(state: &State, cluster: &Name, rules: &[RuleWant
 
 /// What keeps the policy of a cluster from doing its work. `rules` are its rules as they are now.
 pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec<String> {
+    let notes = notes(state, cluster, rules);
+    notes.into_iter().map(|(_, text)| text).collect()
+}
+
+/// The same, each with its cause. Those without one are about the policy itself, and do not pass.
+pub(crate) fn notes(
+    state: &State,
+    cluster: &Name,
+    rules: &[RuleWant],
+) -> Vec<(Option<&'static str>, String)> {
     let Some((_, policy)) = state.policy_of(cluster) else {
         return Vec::new();
     };
-    let mut all = Vec::from_iter(failing_nodes(state, cluster));
+    let mut all = Vec::from_iter(failing_nodes(state, cluster).map(|text| (Some("hosts"), text)));
     let size = state.size_of(cluster);
     let field = |purpose: &Purpose| match purpose {
         Purpose::Rule(at) => format!("Rule {}", usize::from(*at) + 1),
@@ -32,12 +42,17 @@ pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec
     if let Some(readings) = state.fresh_readings(cluster) {
         let failed =
             readings.results.iter().filter_map(|(purpose, result)| Some((purpose, result.as_ref().err()?)));
-        all.extend(failed.map(|(purpose, why)| format!("{} fails: {why}.", field(purpose))));
+        all.extend(
+            failed.map(|(purpose, why)| (Some("expression"), format!("{} fails: {why}.", field(purpose)))),
+        );
         let unmatched = readings.unmatched.iter().filter(|_| size.serving > 0);
         all.extend(unmatched.map(|(purpose, metric)| {
             let hint =
                 if metric.starts_with("node_") { ": does it have a counter of type linux?" } else { "." };
-            format!("{} finds no series of `{metric}` in this cluster{hint}", field(purpose))
+            (
+                Some("expression"),
+                format!("{} finds no series of `{metric}` in this cluster{hint}", field(purpose)),
+            )
         }));
     }
     if let Some(at) = rule_without_data(state, cluster, rules) {
@@ -46,32 +61,41 @@ pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec
         } else {
             "the cluster does not follow its load"
         };
-        all.push(format!("While rule {} has no data, {effect}.", at + 1));
+        all.push((Some("no-data"), format!("While rule {} has no data, {effect}.", at + 1)));
     }
     if let Some(failure) = state.balancing_failure(cluster) {
         let run = failure.run.map_or_else(String::new, |run| format!(" in run {run}"));
-        all.push(format!(
-            "Its balancers did not take the list of members{run} ({}); this is repeated.",
-            failure.reason
+        all.push((
+            Some("balancers"),
+            format!(
+                "Its balancers did not take the list of members{run} ({}); this is repeated.",
+                failure.reason
+            ),
         ));
     }
     let mut serving = state.machines_of(cluster).filter(|(node, _)| state.is_in_service(node));
     if let Some(waiting) = serving.find_map(|(node, _)| state.machine_facts(node)?.waiting.as_ref()) {
-        all.push(format!("rscaler can't check whether its machines still exist: {}.", waiting.reason));
+        all.push((
+            Some("provider"),
+            format!("rscaler can't check whether its machines still exist: {}.", waiting.reason),
+        ));
     }
-    all.extend(unhealthy_nodes(state, cluster));
-    all.extend(state.releases_of(cluster).iter().filter_map(|release| half_release(state, cluster, release)));
+    all.extend(unhealthy_nodes(state, cluster).map(|text| (Some("unhealthy"), text)));
+    let half_releases =
+        state.releases_of(cluster).iter().filter_map(|release| half_release(state, cluster, release));
+    all.extend(half_releases.map(|text| (Some("release"), text)));
     if state.is_all_unhealthy(cluster) {
-        all.push("All its machines are unhealthy, so none is replaced: the cause is probably something that they share.".to_string());
+        all.push((Some("unhealthy"), "All its machines are unhealthy, so none is replaced: the cause is probably something that they share.".to_string()));
     }
     let mut counters = state.objects_of(Kind::Counter).filter_map(|(_, object)| object.spec.get::<Counter>());
     let logs_in = |it: &Counter| {
         matches!(it.source, CounterSource::Ssh(_) | CounterSource::Linux(_)) && it.covers(cluster)
     };
     if policy.replace_unreachable.is_some() && !counters.any(logs_in) {
-        all.push(
+        all.push((
+            None,
             "`replace_unreachable` has no effect until the cluster has a counter of type ssh.".to_string(),
-        );
+        ));
     }
     let is_of_nodes =
         |(at, rule): (usize, &ScalingRule)| match rule.measure().map(|measure| measure.source.counter()) {
@@ -86,7 +110,7 @@ pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec
         && !policy.rules.is_empty()
         && policy.rules.iter().enumerate().all(is_of_nodes)
     {
-        all.push("With `min: 0` it can shrink to nothing and never return, because its rules measure only its own hosts.".to_string());
+        all.push((None, "With `min: 0` it can shrink to nothing and never return, because its rules measure only its own hosts.".to_string()));
     }
     all
 }

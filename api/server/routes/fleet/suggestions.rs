@@ -6,7 +6,7 @@ use rscaler_state::State;
 use rscaler_types::{List, ResourceRef, Suggestion};
 use serde_json::{Value, json};
 
-use super::offered_triggers::{HOST_DOWN, OF_HOSTS, OF_JVMS, Offer};
+use super::offered_triggers::{HOST_DOWN, OF_HOSTS, OF_JVMS, Offer, fill};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -96,23 +96,19 @@ impl Suggester<'_> {
         let linux =
             suggestion("linux", "Linux metrics", "CPU, memory, disks and network, read over SSH.", document);
         let offers = OF_HOSTS.iter().filter(|it| it.group.is_none_or(is_collected));
-        [linux]
-            .into_iter()
-            .chain(offers.map(|it| self.trigger(it, &job, "jvm")))
-            .chain(self.jvm(&job))
-            .collect()
+        [linux].into_iter().chain(offers.map(|it| self.trigger(it))).chain(self.jvm()).collect()
     }
 
     /// Nothing for a cluster without JVMs.
-    fn jvm(&self, linux: &str) -> Vec<Suggestion> {
+    fn jvm(&self) -> Vec<Suggestion> {
         let mut nodes = self.state.nodes_of(self.cluster).filter_map(|name| self.state.node(name));
         if nodes.all(|node| node.jvms.is_empty()) {
             return Vec::new();
         }
         let reads_all = |source: &CounterSource| matches!(source, CounterSource::Jvm(it) if it.jvms.is_empty() && it.filter.accepts("jvm_memory_used_bytes"));
-        let (job, document) = self.counter("jvm", reads_all, json!({"type": "jvm", "interval": "15s"}));
+        let (_, document) = self.counter("jvm", reads_all, json!({"type": "jvm", "interval": "15s"}));
         let about = "Memory, garbage collection, threads and Tomcat, read over JMX.";
-        let triggers = OF_JVMS.iter().map(|it| self.trigger(it, linux, &job));
+        let triggers = OF_JVMS.iter().map(|it| self.trigger(it));
         [suggestion("jvm", "JVM metrics", about, document)].into_iter().chain(triggers).collect()
     }
 
@@ -127,8 +123,7 @@ impl Suggester<'_> {
         })
     }
 
-    /// `linux` and `jvm` are the names of the counters.
-    fn trigger(&self, offer: &Offer, linux: &str, jvm: &str) -> Suggestion {
+    fn trigger(&self, offer: &Offer) -> Suggestion {
         if self.made_of(offer.id).any(|(_, covers)| covers) {
             return suggestion(offer.id, offer.title, offer.description, None);
         }
@@ -136,21 +131,16 @@ impl Suggester<'_> {
         let covers_all = self.is_admin && self.made_of(offer.id).next().is_none();
         let wanted = if covers_all { offer.id.to_string() } else { format!("{}-{}", offer.id, self.cluster) };
         let name = free_name(self.state, Kind::Trigger, &wanted);
-        let fill = |text: &str| {
-            text.replace("$linux", &jobs("linux", linux))
-                .replace("$jvm", &jobs("jvm", jvm))
-                .replace("$name", &name)
-        };
         let mut trigger = json!({
             "kind": "trigger",
             "name": name,
             "description": offer.description,
             "labels": {LABEL: offer.id, "severity": offer.severity},
-            "expr": fill(offer.expr),
+            "expr": fill(offer.expr, &name),
             "clusters": [if covers_all { "*" } else { self.cluster.as_str() }],
             "interval": offer.interval,
             "for": offer.hold,
-            "annotations": {"summary": fill(offer.summary)},
+            "annotations": {"summary": fill(offer.summary, &name)},
         });
         if let Some((host_down, _)) = self.made_of(HOST_DOWN).find(|(_, covers)| *covers) {
             trigger["depends_on"] = json!([host_down]);
@@ -180,12 +170,6 @@ impl Suggester<'_> {
     fn own_name(&self, wanted: &str) -> String {
         if self.covers_all { wanted.to_string() } else { format!("{wanted}-{}", self.cluster) }
     }
-}
-
-/// A pattern for the name of a counter, and for those that later clusters are offered.
-fn jobs(usual: &str, present: &str) -> String {
-    let is_usual = present.strip_prefix(usual).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'));
-    if is_usual { format!("{usual}(-.*)?") } else { format!("{present}|{usual}(-.*)?") }
 }
 
 fn suggestion(

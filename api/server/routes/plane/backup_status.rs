@@ -16,6 +16,13 @@ const ADD_PLAN: &str =
     "add a plan: `echo '{kind: backup-plan, name: daily, every: 1d}' | rscaler apply -f -`";
 
 pub(super) fn of(state: &State) -> BackupStatus {
+    let (mut status, keyring) = apart_from_keyring(state);
+    status.problems.extend(keyring);
+    status
+}
+
+/// The status, and by itself what is wrong with the saved keyring.
+pub(crate) fn apart_from_keyring(state: &State) -> (BackupStatus, Option<Finding>) {
     let last = state.last_backup();
     let now = state.clock().wall;
     let mut status = BackupStatus::default();
@@ -34,10 +41,9 @@ pub(super) fn of(state: &State) -> BackupStatus {
     if status.plans.is_empty() && !status.paused {
         status.problems.extend(without_plan(last, now));
     }
-    if last.is_some() && !status.paused {
-        status.problems.extend(of_keyring(state.keys().current, state.saved_key()));
-    }
-    status
+    let keyring =
+        of_keyring(state.keys().current, state.saved_key()).filter(|_| last.is_some() && !status.paused);
+    (status, keyring)
 }
 
 fn of_plan(state: &State, name: &Name, plan: &BackupPlan) -> (BackupPlanState, Option<Finding>) {

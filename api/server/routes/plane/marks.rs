@@ -99,7 +99,7 @@ impl Scope {
     }
 
     fn has_firing(&self, state: &State, event: &Event, trigger: &Name, evidence: &[Evidence]) -> bool {
-        if let Some(node) = node_of_firing(&event.message) {
+        if let Some(node) = event.node_of_trigger() {
             return match &self.nodes {
                 Some(nodes) => nodes.contains(&node),
                 None => {
@@ -151,13 +151,6 @@ fn release(state: &State, event: &Event, run: &Run, scope: &Scope) -> Option<Mar
     mark.run = Some(run.id.0);
     mark.state = Some(run.state.into());
     Some(mark)
-}
-
-/// Stored events have the node of a firing only in their message: ``trigger `busy` fired on node `web01`: …``.
-fn node_of_firing(message: &str) -> Option<Name> {
-    let mut parts = message.split('`').skip(2);
-    parts.next().filter(|words| matches!(*words, " fired on node " | " fired on host "))?;
-    Name::new(parts.next()?).ok()
 }
 
 /// Dry runs, failures and notes have the same type of event as changes, so only the message tells them apart.

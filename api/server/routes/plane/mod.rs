@@ -7,5 +7,6 @@ pub(super) mod health;
 pub(super) mod marks;
 pub(super) mod peers;
 pub(super) mod settings;
+pub(crate) mod troubles;
 pub(super) mod usage;
 pub(super) mod watch;

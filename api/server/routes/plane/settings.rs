@@ -52,7 +52,7 @@ fn answer(request: &Request, settings: &Settings) -> Answer {
 }
 
 /// A sentence for each setting that was lowered and does not hold yet, by its name.
-fn coming_deletions(state: &State) -> BTreeMap<&'static str, String> {
+pub(crate) fn coming_deletions(state: &State) -> BTreeMap<&'static str, String> {
     let Some(delay) = state.deletion_delay() else { return BTreeMap::new() };
     let held = state.keep_limits();
     let wanted = KeepLimits::of(state.settings());

@@ -106,7 +106,7 @@ fn show(
         Some(RuleHealth::Failed(why)) => {
             (shown["health"], shown["lastError"]) = ("err".into(), why.as_str().into())
         }
-        Some(RuleHealth::Ok | RuleHealth::Unmatched(_)) => {}
+        Some(RuleHealth::Ok | RuleHealth::Unmatched(_) | RuleHealth::Partial(_)) => {}
     }
     let Some((trigger, expression)) = rule.trigger else { return Ok(shown) };
     let worst = alerts.iter().map(|it| it.phase).max_by_key(|phase| phase.is_active());

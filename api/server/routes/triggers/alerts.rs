@@ -1,17 +1,22 @@
 //! What is wrong now, and the windows that recur.
 
+use std::cmp::Reverse;
+
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
-use rscaler_model::{Kind, LabelSelector, Name, Spec};
+use rscaler_model::{Data, Kind, LabelSelector, Name, Phase, Spec, Subject};
 use rscaler_state::{ActiveAlert, State};
 use rscaler_types::{Alert, List, ResourceRef, Standing, WindowOpening};
 
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
+use crate::routes::resources::cursor;
 
 /// The most alerts in a list.
 const LISTED_MAX: usize = 100_000;
+/// How many alerts are looked at while the state is locked, unless the page is larger.
+const SHOWN_AT_ONCE: usize = 1000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -28,20 +33,27 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     ]
 }
 
-/// The alerts of a trigger that the caller may see: all, or those about the caller's nodes and clusters.
+/// The alerts of a trigger that the caller may see.
 pub(crate) fn visible(state: &State, caller: &Caller, trigger: &Name) -> Vec<ActiveAlert> {
-    let sees_all =
-        caller.has(VIEW) || caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Trigger, trigger.clone()));
-    let is_visible = |it: &ActiveAlert| match (&it.alert.node, &it.alert.cluster) {
-        _ if sees_all => true,
-        (Some(node), _) => caller.sees_node(state, node),
-        (None, Some(cluster)) => {
-            caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, cluster.clone()))
-        }
-        (None, None) => false,
-    };
-    state.alerts_of(trigger).take(rscaler_model::Alert::PER_TRIGGER_MAX).filter(is_visible).collect()
+    let all = state.alerts_of(trigger).take(rscaler_model::Alert::PER_TRIGGER_MAX);
+    all.filter(|it| caller.has_for_alert(state, VIEW, trigger, &it.alert)).collect()
 }
+
+/// Alerts of one trigger as the API shows them.
+pub(super) fn show(state: &State, trigger: &Name, alerts: &[ActiveAlert]) -> Vec<Alert> {
+    let mutes = state.mutes_of(trigger, alerts.iter().map(|it| &*it.alert));
+    let show = |(active, mute): (&ActiveAlert, _)| {
+        let mut shown = Alert::new(trigger, active.phase, &active.alert, mute);
+        shown.incident = state.incident_of_alert(trigger, &active.alert).filter(|_| active.phase.is_active());
+        let acknowledged = shown.incident.and_then(|id| state.incident(id)?.acknowledged.as_ref());
+        shown.acknowledged_by = acknowledged.map(|it| it.by.to_string());
+        shown
+    };
+    alerts.iter().zip(mutes).map(show).collect()
+}
+
+/// What orders the list: the newest firing first, then the trigger, the node, and the place among the alerts of the trigger.
+type Rank = (Reverse<Option<i64>>, usize, Option<Name>, Subject);
 
 /// Calls `look` for each trigger that may have alerts. The state is locked for one at a time.
 pub(crate) fn of_each_trigger<T>(request: &Request, look: impl Fn(&State, &Name) -> Vec<T>) -> Vec<T> {
@@ -50,28 +62,71 @@ pub(crate) fn of_each_trigger<T>(request: &Request, look: impl Fn(&State, &Name)
     triggers.iter().flat_map(|name| handle.read(|state| look(state, name))).take(LISTED_MAX).collect()
 }
 
+/// Only the alerts of the page are put together. The cursor is the number of alerts before it, whether they were shown or not.
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let only = query.value::<Name>("trigger")?;
     let wanted = query.word::<Standing>("state")?;
     let selector = query.value::<LabelSelector>("selector")?;
+    let limit = query.limit()?;
+    let before = cursor::<usize>(&mut query)?.unwrap_or(0);
+    query.finish()?;
     let caller = request.caller()?;
-    let found = of_each_trigger(&request, |state, trigger| {
-        if only.as_ref().is_some_and(|only| only != trigger) {
-            return Vec::new();
-        }
-        let mut alerts = visible(state, caller, trigger);
-        alerts
-            .retain(|it| selector.iter().all(|selector| selector.matches(&state.matched_labels(&it.alert))));
-        let mutes = state.mutes_of(trigger, alerts.iter().map(|it| &*it.alert));
-        alerts.into_iter().zip(mutes).map(|(alert, mute)| (trigger.clone(), alert, mute)).collect()
-    });
-    let alerts =
-        found.into_iter().map(|(trigger, alert, mute)| Alert::new(&trigger, alert.phase, &alert.alert, mute));
-    let mut alerts: Vec<Alert> = alerts.filter(|it| wanted.is_none_or(|wanted| it.state == wanted)).collect();
-    alerts
-        .sort_by_key(|it| (std::cmp::Reverse(it.fired.map(|at| at.0)), it.trigger.clone(), it.node.clone()));
-    reply::paged(query, alerts)
+    let handle = request.ctx.handle();
+    let mut triggers: Vec<Name> = handle.read(|state| state.watching_triggers().cloned().collect());
+    triggers.retain(|name| only.as_ref().is_none_or(|only| only == name));
+    let ranks_of = |(at, trigger): (usize, &Name)| {
+        handle.read(|state| {
+            let phases = state.phases_of(trigger).take(rscaler_model::Alert::PER_TRIGGER_MAX);
+            let phases = phases.filter(|(_, phase)| {
+                wanted.is_none_or(|it| it == rscaler_model::Standing::new(*phase, Data::Known).into())
+            });
+            let rank = |(subject, phase): (&Subject, Phase)| {
+                (Reverse(fired(phase)), at, state.node_of_subject(subject), subject.clone())
+            };
+            phases.map(rank).collect::<Vec<Rank>>()
+        })
+    };
+    let mut ranks: Vec<Rank> = triggers.iter().enumerate().flat_map(ranks_of).take(LISTED_MAX).collect();
+    let mut items = Vec::new();
+    let mut done = before;
+    while items.len() <= limit && done < ranks.len() {
+        let next = sorted_part(&mut ranks, done, (limit + 1).max(SHOWN_AT_ONCE));
+        handle.read(|state| {
+            for (position, (_, at, _, subject)) in next.iter().enumerate() {
+                let trigger = &triggers[*at];
+                let is_chosen = |it: &ActiveAlert| {
+                    caller.has_for_alert(state, VIEW, trigger, &it.alert)
+                        && selector.iter().all(|selector| selector.matches(&state.matched_labels(&it.alert)))
+                };
+                let found =
+                    state.active_alert(trigger, subject).filter(|it| items.len() <= limit && is_chosen(it));
+                items.extend(
+                    show(state, trigger, found.as_slice()).into_iter().map(|alert| (done + position, alert)),
+                );
+            }
+        });
+        done += next.len();
+    }
+    let next = items.get(limit).map(|(position, _)| position.to_string());
+    reply::ok(&List { items: items.into_iter().take(limit).map(|(_, alert)| alert).collect(), next })
+}
+
+/// The ranks from `from` on, at most `count`, without sorting the others.
+fn sorted_part(ranks: &mut [Rank], from: usize, count: usize) -> &[Rank] {
+    ranks.select_nth_unstable(from);
+    let rest = &mut ranks[from..];
+    let count = count.min(rest.len());
+    rest.select_nth_unstable(count - 1);
+    rest[..count].sort_unstable();
+    &rest[..count]
+}
+
+fn fired(phase: Phase) -> Option<i64> {
+    match phase {
+        Phase::Firing { since, .. } | Phase::Recovering { since, .. } => Some(since.0),
+        Phase::Ok | Phase::Pending { .. } => None,
+    }
 }
 
 async fn openings(request: Request) -> Answer {

@@ -4,13 +4,14 @@ pub(super) mod alerts;
 mod computed_past;
 pub(super) mod deliveries;
 mod expression_past;
+pub(super) mod incidents;
 pub(super) mod replay;
 mod tested;
 
 use std::sync::Arc;
 
 use rscaler_command::{Command, RuleHealth};
-use rscaler_model::{Data, Held, Kind, Name, Per, SeriesKey, Subject, SubjectReport, TriggerReport};
+use rscaler_model::{Data, Held, Kind, Name, Per, Phase, SeriesKey, Subject, SubjectReport, TriggerReport};
 use rscaler_state::State;
 use utoipa::openapi::Required;
 
@@ -19,7 +20,8 @@ use super::reply;
 use super::resources::cursor;
 use super::runs::act;
 use crate::request::{Request, missing};
-use rscaler_access::Access;
+use rscaler_access::caller::Caller;
+use rscaler_access::{Access, OPERATE, VIEW};
 use rscaler_types::ResourceRef;
 use rscaler_types::{
     Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TriggerFiring, TriggerState,
@@ -31,7 +33,7 @@ const PAGE_NODES_MAX: usize = 50_000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/triggers/{name}/state", Access::VIEWER.of(Kind::Trigger), "Shows the state of a trigger", state)
+        Endpoint::get("/api/v1/triggers/{name}/state", Access::VIEWER.somewhere(), "Shows the state of a trigger", state)
             .answers::<TriggerState>(200, "Its state, its last firings, and everything that it watches."),
         Endpoint::get("/api/v1/trigger-states", Access::VIEWER.somewhere(), "Lists the states of all triggers", states)
             .describe("Sorted by name. Of each trigger, only subjects that are not `ok` are included, at most 50; `more_nodes` has the hosts of the others.")
@@ -43,8 +45,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("Regardless of its conditions, its cooldown and maintenance windows.")
             .body_as::<ExecuteTrigger>(&["application/json"], Required::False)
             .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
-        Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR.of(Kind::Trigger), "Acknowledges a firing trigger", acknowledge)
-            .describe("The trigger then neither repeats its message nor escalates, until it fires for another host.")
+        Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR.somewhere(), "Acknowledges the open incidents of a trigger", acknowledge)
+            .describe("They are then neither repeated nor escalated. An operator of some hosts acknowledges those on these hosts.")
             .body_as::<Acknowledge>(&["application/json"], Required::False)
             .answers::<TriggerState>(200, "Its state."),
         Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER.somewhere(), "Tests when a trigger would have fired", replay::test)
@@ -71,7 +73,18 @@ async fn acknowledge(mut request: Request) -> Answer {
     let trigger = request.name(0, Kind::Trigger)?;
     request.query()?.finish()?;
     let Acknowledge { note } = request.json_or_default().await?;
-    request.submit(0, Command::Acknowledge { trigger, note }).await?;
+    let caller = request.caller()?;
+    let command = request.ctx.handle().read(|state| {
+        let open = state.current_incidents_of(&trigger).filter(|(_, it)| it.end.is_none());
+        let own = open.filter(|(_, it)| caller.has_for_alert(state, OPERATE, &trigger, &it.alert));
+        let ids: Vec<u64> = own.map(|(id, _)| id).collect();
+        match caller.need_for(state, OPERATE, &ResourceRef::Object(Kind::Trigger, trigger.clone())) {
+            Ok(()) => Ok(Command::Acknowledge { trigger: trigger.clone(), note }),
+            Err(refusal) if ids.is_empty() => Err(refusal),
+            Err(_) => Ok(Command::AcknowledgeIncidents { ids, note }),
+        }
+    })?;
+    request.submit(0, command).await?;
     // The command is committed, even if this peer does not catch up in time.
     let _ = request.ctx.handle().linearize().await;
     state(request).await
@@ -80,8 +93,13 @@ async fn acknowledge(mut request: Request) -> Answer {
 async fn state(request: Request) -> Answer {
     let name = request.name(0, Kind::Trigger)?;
     request.query()?.finish()?;
+    let caller = request.caller()?;
+    request
+        .ctx
+        .handle()
+        .read(|state| caller.need_to_see(state, &ResourceRef::Object(Kind::Trigger, name.clone())))?;
     let found =
-        request.ctx.handle().read(|state| Some(TriggerRows::new(state, &name, state.trigger_state(&name)?)));
+        request.ctx.handle().read(|state| TriggerRows::of(state, caller, &name, State::trigger_state));
     let found = found.ok_or_else(|| missing(Kind::Trigger, &name))?;
     reply::ok(&show(name, found))
 }
@@ -113,7 +131,7 @@ async fn states(request: Request) -> Answer {
         let found = request
             .ctx
             .handle()
-            .read(|state| Some(TriggerRows::new(state, &name, state.trigger_summary(&name)?)))?;
+            .read(|state| TriggerRows::of(state, caller, &name, State::trigger_summary))?;
         Some((name, found))
     });
     let found = found.filter(|(_, found)| wanted.is_none_or(|wanted| found.report.standing() == wanted));
@@ -139,31 +157,81 @@ struct TriggerRows {
     report: TriggerReport,
     /// One entry for each of the report's `alarms`.
     runs: Vec<Option<Arc<rscaler_model::Run>>>,
-    /// See [`State::acknowledgement`].
-    acknowledged: Option<Option<Acknowledgement>>,
+    notified: bool,
+    acknowledged: Option<Acknowledgement>,
     problem: Option<String>,
     is_per_series: bool,
 }
 
 impl TriggerRows {
-    fn new(state: &State, name: &Name, report: TriggerReport) -> TriggerRows {
+    /// A caller who may not see the whole trigger gets what is about its own nodes.
+    fn of(
+        state: &State,
+        caller: &Caller,
+        name: &Name,
+        read: fn(&State, &Name) -> Option<TriggerReport>,
+    ) -> Option<TriggerRows> {
+        let sees_all = caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Trigger, name.clone()));
+        let is_seen = |alert: &rscaler_model::Alert| caller.has_for_alert(state, VIEW, name, alert);
+        let report = if sees_all {
+            read(state, name)?
+        } else {
+            own_part(state, caller, name, state.trigger_state(name)?)
+        };
         let runs = report.alarms.iter().map(|one| state.run(one.alarm.run?).cloned()).collect();
-        let acknowledged = state.acknowledgement(name).map(|one| one.map(Into::into));
-        let problem = state.rule_progress(Kind::Trigger, name).and_then(|it| match &it.health {
-            RuleHealth::Ok => None,
-            RuleHealth::Unmatched(what) => {
-                Some(format!("its expression matches no stored series: there is no {what}"))
-            }
-            RuleHealth::Failed(why) => Some(format!("its expression fails: {why}")),
-        });
+        let notified = state.acknowledgement(name).is_some() && (sees_all || report.phase.is_active());
+        let acknowledged = match state.has_incidents() {
+            true => state.acknowledgement_among(name, |it| is_seen(&it.alert)),
+            false => state.acknowledgement(name).flatten().filter(|_| sees_all),
+        };
+        let acknowledged = acknowledged.map(Into::into);
+        // The reason may quote the series of others.
+        let problem = problem_of(state, name)
+            .map(|why| if sees_all { why } else { "its expression may miss alerts".to_string() });
         let is_per_series = state.trigger(name).is_some_and(|it| it.per == Per::Series);
-        TriggerRows { report, runs, acknowledged, problem, is_per_series }
+        Some(TriggerRows { report, runs, notified, acknowledged, problem, is_per_series })
     }
+}
+
+/// Why the expression of a trigger may miss alerts.
+pub(crate) fn problem_of(state: &State, name: &Name) -> Option<String> {
+    match &state.rule_progress(Kind::Trigger, name)?.health {
+        RuleHealth::Ok => None,
+        RuleHealth::Unmatched(what) => {
+            Some(format!("its expression matches no stored series: there is no {what}"))
+        }
+        RuleHealth::Failed(why) => Some(format!("its expression fails: {why}")),
+        RuleHealth::Partial(why) => Some(format!("its expression sees only a part of its range: {why}")),
+    }
+}
+
+/// The report without what is about others' nodes and clusters.
+fn own_part(state: &State, caller: &Caller, name: &Name, mut report: TriggerReport) -> TriggerReport {
+    report.subjects.retain(|it| match &it.node {
+        Some(node) => caller.sees_node(state, node),
+        None => state
+            .active_alert(name, &it.subject)
+            .is_some_and(|it| caller.has_for_alert(state, VIEW, name, &it.alert)),
+    });
+    report.alarms.retain(|it| it.node.as_ref().is_some_and(|node| caller.sees_node(state, node)));
+    report.more_nodes.retain(|node, _| caller.sees_node(state, node));
+    report.more = report.more_nodes.len();
+    let worst = report.subjects.first();
+    report.phase = worst.map_or(Phase::Ok, |it| it.phase);
+    report.data = worst.map_or(
+        if state.trigger(name).is_some_and(|it| it.conditions().is_some()) {
+            Data::Awaited
+        } else {
+            report.data
+        },
+        |it| it.data,
+    );
+    report
 }
 
 fn show(
     trigger: Name,
-    TriggerRows { report, runs, acknowledged, problem, is_per_series }: TriggerRows,
+    TriggerRows { report, runs, notified, acknowledged, problem, is_per_series }: TriggerRows,
 ) -> TriggerState {
     let firing =
         |(report, run): (rscaler_model::AlarmReport, Option<Arc<rscaler_model::Run>>)| TriggerFiring {
@@ -195,8 +263,8 @@ fn show(
         subjects: report.subjects.into_iter().map(subject).collect(),
         more: report.more,
         more_nodes: report.more_nodes.into_iter().map(|(node, standing)| (node, standing.into())).collect(),
-        notified: acknowledged.is_some(),
-        acknowledged: acknowledged.flatten(),
+        notified,
+        acknowledged,
         problem,
     }
 }

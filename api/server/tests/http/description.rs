@@ -1,6 +1,9 @@
 //! Tests that the responses match the OpenAPI description.
 
 use reqwest::Method;
+use rscaler_command::Command;
+use rscaler_model::Actor;
+use rscaler_model::level::FEATURE_LEVEL;
 use serde_json::{Value, json};
 
 use crate::access::routes;
@@ -75,8 +78,10 @@ fn check(value: &Value, schema: &Value, all: &Value, at: &str, wrong: &mut Vec<S
 async fn answers_are_as_the_description_says() {
     let fixture = start().await;
     fixture.seed().await;
+    fixture.handle.submit(Actor::System, Command::UseLevel(FEATURE_LEVEL)).await.unwrap();
     let at = fixture.handle.read(|state| state.clock().wall.0);
-    let pushed = json!({"samples": [{"counter": "queue", "node": "web01", "t": at, "v": 1.5}]});
+    fixture.apply("{kind: trigger, name: waiting, cluster: web, for: 0s, when: [{counter: queue, op: '>', threshold: 1}]}").await;
+    let pushed = json!({"samples": [{"counter": "queue", "node": "web01", "t": at + 1000, "v": 1.5}]});
     assert_eq!(fixture.post("/api/v1/samples", pushed).await.status, 200);
     assert_eq!(fixture.post("/api/v1/nodes/web01/run", json!({"action": "tidy"})).await.status, 202);
     push_project(&fixture.client(ADMIN)).await;

@@ -140,7 +140,7 @@ fn yes() -> bool {
 }
 
 /// Further receivers of the messages of a trigger.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Escalation {
     /// How long after the first message they are told.

@@ -38,6 +38,24 @@ pub struct Counter {
     pub clusters: Vec<ClusterSelector>,
 }
 
+impl CounterSource {
+    /// The `type` in documents.
+    pub fn type_name(&self) -> &'static str {
+        match self {
+            CounterSource::Ssh(_) => "ssh",
+            CounterSource::Push => "push",
+            CounterSource::Jmx(_) => "jmx",
+            CounterSource::Linux(_) => "linux",
+            CounterSource::Scrape(_) => "scrape",
+            CounterSource::RemoteWrite(_) => "remote-write",
+            CounterSource::Query(_) => "query",
+            CounterSource::Peers(_) => "peers",
+            CounterSource::Jvm(_) => "jvm",
+            CounterSource::Record(_) => "record",
+        }
+    }
+}
+
 impl Counter {
     /// Whether the node can have samples of it: the counter covers the node's cluster, and is read on the node, pushed
     /// or computed.
@@ -50,6 +68,13 @@ impl Counter {
                 | CounterSource::Record(_)
         );
         self.covers(&node.cluster) && (needs_no_reading || self.is_read_on(node))
+    }
+
+    /// Whether it would only call a node down that is watched in another way: it reads all hosts of all clusters, and this one has
+    /// no SSH profile.
+    pub fn passes_over(&self, node: &Node) -> bool {
+        let is_named = self.clusters.iter().any(|selector| selector.name() == Some(&node.cluster));
+        matches!(self.source, CounterSource::Linux(_)) && node.ssh_profile.is_none() && !is_named
     }
 
     /// Whether one of its selectors covers a cluster.

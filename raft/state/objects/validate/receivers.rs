@@ -66,7 +66,7 @@ pub(crate) fn check_default(draft: &Draft<'_>) -> Result<(), Rejection> {
     })
 }
 
-/// Checks the settings `routes` and `heartbeat`.
+/// Checks the settings `routes`, `escalate` and `heartbeat`.
 pub(crate) fn check_routes<'a>(
     find: impl Fn(&Name) -> Option<&'a Spec>,
     settings: &Settings,
@@ -81,6 +81,11 @@ pub(crate) fn check_routes<'a>(
         let fits = !selector.0.is_empty() && selector.to_string().len() <= 1024;
         errors.require(fits, "/routes", "give conditions such as `severity=critical`, in at most 1024 bytes");
     }
+    let further = settings.escalate.as_ref().map_or(&[][..], |it| &it.to);
+    for gone in further.iter().filter(|name| find(name).is_none()) {
+        errors.fail("/escalate", format!("it needs an action `{gone}` of type email or webhook"));
+    }
+    check(&find, further, "/escalate", errors);
     let can_beat = |kind: &ActionKind| matches!(kind, ActionKind::Webhook(it) if matches!(it.preset, None | Some(Preset::Alertmanager)) && it.body.is_none());
     if let Some(name) = settings.heartbeat.as_ref().filter(|name| !kind_of(name).is_some_and(can_beat)) {
         let detail = format!(

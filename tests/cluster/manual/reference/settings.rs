@@ -29,6 +29,7 @@ pub(super) fn page(api: &Value) -> String {
          They are the same for all peers. Change them with `rscaler settings set NAME=VALUE`.\n{}",
         title("Settings", "the program's list of settings and the API's description"),
         table(["Setting", "Flag of `rscaler server`", "Meaning", "Default"], rows),
-        schemas.table(&fields::of(settings)),
+        // Their types are described with the kinds.
+        schemas.table(&fields::of(settings)).replace("](#", "](kinds.md#"),
     )
 }

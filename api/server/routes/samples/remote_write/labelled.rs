@@ -13,7 +13,7 @@ use rscaler_state::State;
 use super::decode::{Origin, Sent};
 use super::relabelled::Relabelled;
 use super::wire::Sample;
-use super::{Tally, look_up, own_node, split_port};
+use super::{Asker, Tally, look_up, own_node, split_port};
 use crate::request::Request;
 use crate::routes::samples::write::{NOTHING, add};
 use rscaler_access::OPERATE;
@@ -35,13 +35,17 @@ struct Home {
     exported: Vec<(&'static str, String)>,
 }
 
-fn home(state: &State, caller: &Caller, origin: &Origin<String>) -> Result<Home, &'static str> {
+fn home(
+    state: &State,
+    asker @ (caller, _): Asker<'_>,
+    origin: &Origin<String>,
+) -> Result<Home, &'static str> {
     let [cluster, instance, job, node, host] = origin.each_ref().map(String::as_str);
     let address = split_port(instance).0;
     let mut found = Err("it has none of the labels `node`, `instance` and `host`");
     for host in [node, address, host].into_iter().filter(|host| !host.is_empty()) {
         found = found.or_else(|_| {
-            let (name, own) = own_node(state, caller, host)?;
+            let (name, own) = own_node(state, asker, host)?;
             // Otherwise the admin of a cluster could name a node so that it gets the series of another cluster.
             let is_named =
                 Name::new(cluster).is_ok_and(|it| it != own && state.object(Kind::Cluster, &it).is_some());
@@ -122,7 +126,9 @@ impl Takers {
         let keepers =
             |metric: &String| (0..counters.len()).filter(|at| keeps(&counters[*at].1, metric)).collect();
         let homes = |origins: &[Origin<String>]| {
-            look_up(handle, origins, |state, origin| home(state, caller, origin))
+            look_up(handle, origins, |state, origin| {
+                home(state, (caller, request.ctx.guessed_names()), origin)
+            })
         };
         let relabel = |(_, counter): &(Name, Arc<Counter>)| {
             let relabelled = Relabelled::of(counter.filter()?, sent)?;

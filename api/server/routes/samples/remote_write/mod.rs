@@ -4,6 +4,7 @@
 //! the others are, and the status is 400: the specification has senders count that as a failure, and not repeat the request.
 
 mod decode;
+mod guesses;
 mod labelled;
 mod pushed;
 mod relabelled;
@@ -12,7 +13,6 @@ mod wire;
 #[cfg(test)]
 mod decode_test;
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use rscaler_handle::Handle;
@@ -25,6 +25,7 @@ use self::labelled::Takers;
 use self::pushed::Pushed;
 use super::write::{self, NOTHING, Row, Sender, add};
 use crate::blocking;
+use crate::guessed_names::GuessedNames;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -95,17 +96,31 @@ async fn receive(mut request: Request) -> Answer {
     let caller = request.caller()?;
     let lost = total.dropped - harmless;
     request.ctx.metrics().left_out(lost);
-    if let Some(why) =
-        total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref())
-        && lost > 0
-        && request.ctx.may_warn_of_agent(caller.actor.to_string())
+    let sender = caller.actor.to_string();
+    let losses = request.ctx.lost_samples();
+    if total.accepted > 0 {
+        losses.note_stored(sender.clone());
+    }
+    let why = total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref());
+    if let Some(why) = why.filter(|_| lost > 0) {
+        losses.note_loss(sender.clone(), why);
+        if request.ctx.may_warn_of_agent(sender) {
+            tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
+        }
+    } else if let Some(why) =
+        unwanted.as_ref().filter(|_| total.accepted == 0 && !request.ctx.handle().read(takes_all))
     {
-        tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
+        losses.note_unwanted(sender, why);
     }
     // After any error, Telegraf repeats its request for ever and sends nothing newer.
     let is_refused = lost > 0 && !is_sent_by(&request, "Telegraf");
     let status = if is_refused { StatusCode::BAD_REQUEST } else { StatusCode::OK };
     reply::json(status, &SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
+}
+
+/// Whether a person has chosen what is stored. Such a counter may also only forward.
+fn takes_all(state: &State) -> bool {
+    !counters(state, |source| matches!(source, CounterSource::RemoteWrite(_))).is_empty()
 }
 
 fn is_sent_by(request: &Request, program: &str) -> bool {
@@ -162,23 +177,16 @@ fn look_up<N, T>(handle: &Handle, names: &[N], find: impl Fn(&State, &N) -> T) -
     names.chunks(NAMES_AT_ONCE).flat_map(some).collect()
 }
 
+/// Who sends, and the full names that nodes are known by.
+type Asker<'a> = (&'a Caller, &'a GuessedNames);
+
 /// The caller's node with this name or hostname, with its cluster.
-fn own_node(state: &State, caller: &Caller, host: &str) -> Found<Name> {
+fn own_node(state: &State, asker @ (caller, _): Asker<'_>, host: &str) -> Found<Name> {
     own_node_exactly(state, caller, host).or_else(|why| {
         let host = host.trim_end_matches('.').to_ascii_lowercase();
         own_node_exactly(state, caller, &host)
-            .or_else(|_| own_node_by_first_part(state, caller, &host).ok_or(why))
+            .or_else(|_| guesses::node_of(state, asker, &host).unwrap_or(Err(why)))
     })
-}
-
-/// Agents often name their machine like `web01.example.org`. That is the node `web01`, unless this is in another domain.
-fn own_node_by_first_part(state: &State, caller: &Caller, host: &str) -> Option<(Name, Name)> {
-    let is_address = |host: &str| host.parse::<IpAddr>().is_ok();
-    let (first, _) =
-        host.split_once('.').filter(|_| !is_address(host) && state.nodes_at_host(host).next().is_none())?;
-    let (node, cluster) = own_node_exactly(state, caller, first).ok()?;
-    let hostname = state.node(&node)?.hostname.to_string();
-    (is_address(&hostname) || !hostname.contains('.')).then_some((node, cluster))
 }
 
 fn own_node_exactly(state: &State, caller: &Caller, host: &str) -> Found<Name> {

@@ -50,8 +50,9 @@ impl Pushed {
         if has_others && pushed.counters.iter().all(Option::is_none) {
             return pushed;
         }
-        pushed.nodes =
-            look_up(handle, &sent.origins, |state, origin| own_node(state, caller, host(origin).0));
+        pushed.nodes = look_up(handle, &sent.origins, |state, origin| {
+            own_node(state, (caller, request.ctx.guessed_names()), host(origin).0)
+        });
         let mut labels = Vec::new();
         for (position, series) in sent.series.iter().enumerate() {
             let Err(why) = pushed.place(sent, position, &mut labels) else { continue };

@@ -1,5 +1,7 @@
 //! Selectors choose objects by their labels, and nodes also by their cluster and names.
 
+mod pattern;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
@@ -7,15 +9,15 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use wildmatch::WildMatch;
 
-use super::{Name, ValidationErrors, stored};
+use super::level::{FIRST, INCIDENTS};
+use super::{Leveled, Name, ValidationErrors, stored};
 
 /// The most name patterns of a selector, and the most conditions on labels.
 const PARTS_MAX: usize = 32;
 /// The longest name pattern, key or value.
 const PART_BYTES_MAX: usize = 255;
 
-/// Conditions on labels, all of which must hold: `app=web,tier!=db,owner,!old`.
-#[stored]
+/// Conditions on labels, all of which must hold: `app=web,tier!=db,zone=~a|b,owner,!old`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct LabelSelector(pub Vec<(String, LabelCondition)>);
 
@@ -33,10 +35,22 @@ pub enum LabelCondition {
     Absent,
 }
 
+impl Leveled for LabelSelector {
+    const VARIES: bool = true;
+
+    fn feature_level(&self) -> u16 {
+        if self.0.iter().any(|(_, condition)| condition.pattern().is_some()) { INCIDENTS } else { FIRST }
+    }
+}
+
 impl LabelSelector {
     /// Whether an object with these labels is chosen.
     pub fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
         self.0.iter().all(|(key, condition)| match (condition, labels.get(key)) {
+            (_, found) if let Some(pattern) = condition.pattern() => {
+                pattern::matches(pattern, found.map_or("", String::as_str))
+                    == matches!(condition, LabelCondition::Is(_))
+            }
             (LabelCondition::Is(value), found) => found == Some(value),
             (LabelCondition::IsNot(value), found) => found != Some(value),
             (LabelCondition::Present, found) => found.is_some(),
@@ -50,7 +64,11 @@ impl FromStr for LabelSelector {
 
     fn from_str(text: &str) -> Result<LabelSelector, String> {
         let mut conditions = Vec::new();
-        for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
+        for part in pattern::parts(text).map(str::trim).filter(|part| !part.is_empty()) {
+            if let Some(condition) = pattern::parse(part) {
+                conditions.push(condition?);
+                continue;
+            }
             let (key, condition) = if let Some((key, value)) = part.split_once("!=") {
                 (key, LabelCondition::IsNot(value.trim().to_string()))
             } else if let Some((key, value)) = part.split_once("==").or(part.split_once('=')) {
@@ -67,7 +85,7 @@ impl FromStr for LabelSelector {
                 LabelCondition::Present | LabelCondition::Absent => false,
             };
             if is_wrong || key.trim().is_empty() || key.trim().contains(['!', '=', ' ']) {
-                return Err("a selector is `key=value`, `key!=value`, `key` or `!key`, with commas between"
+                return Err("a selector is `key=value`, `key!=value`, `key=~pattern`, `key!~pattern`, `key` or `!key`, with commas between"
                     .to_string());
             }
             conditions.push((key.trim().to_string(), condition));
@@ -79,6 +97,8 @@ impl FromStr for LabelSelector {
 impl fmt::Display for LabelSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let parts = self.0.iter().map(|(key, condition)| match condition {
+            _ if let Some(text) = pattern::text(key, condition) => text,
+            LabelCondition::Is(value) if value.starts_with('~') => format!("{key}=={value}"),
             LabelCondition::Is(value) => format!("{key}={value}"),
             LabelCondition::IsNot(value) => format!("{key}!={value}"),
             LabelCondition::Present => key.clone(),

@@ -1,80 +1,42 @@
 //! Composes the message of a trigger for each of its receivers. `alerts` decides when one is due, and `notifications` sends it.
 
-use std::collections::BTreeSet;
-
-use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::alerts::{AlertRow, Alerting, Phase, Seen};
+use super::conversation::{Conversation, Reminder, Thread};
 use crate::clock::in_words;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::triggers::own_health::{RECEIVER_LABEL, TRIGGER_LABEL};
 use crate::{Notice, State};
-use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
 use rscaler_model::{
-    Acknowledgement, Alert, Elapsed, EventKind, Held, Kind, Name, Notification, Notify, Occasion, Origin,
-    Per, RunAlert, RunAlerts, RunId, Status, Timestamp, stored,
+    Alert, Detail, Held, Kind, Name, Notification, Notify, Occasion, Per, RunAlert, RunAlerts, RunId, Status,
 };
 
-const NOTE_BYTES_MAX: usize = 1024;
 /// The most alerts that a message lists, and the most bytes that they take beyond those of its details.
 const LISTED_MAX: usize = 100;
 const LISTED_BYTES_MAX: usize = 48 << 10;
 
-/// The time from a first message until the one that says that nothing fires any more.
-#[stored(fields = 7)]
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Incident {
-    pub(crate) id: Timestamp,
-    pub(crate) cluster: Option<Name>,
-    /// When it began, or began to be unacknowledged again.
-    pub(crate) since: Elapsed,
-    pub(crate) last_message: Elapsed,
-    pub(crate) is_escalated: bool,
-    pub(crate) acknowledged: Option<Acknowledgement>,
-    /// All whose last message said that it fires. They hear of the end even if the trigger was changed or deleted.
-    pub(crate) receivers: BTreeSet<Name>,
-}
-
 /// What a message says about one alert.
 #[derive(Clone, Copy)]
-struct Mention {
+pub(super) struct Mention {
     /// Its index among the rows.
-    at: usize,
-    news: Option<Phase>,
+    pub(super) at: usize,
+    pub(super) news: Option<Phase>,
     /// What the receivers knew before.
     told: Phase,
 }
 
+/// A message for one receiver.
+pub(super) struct Letter {
+    receiver: Name,
+    message: Notification,
+    listed: Option<RunAlerts>,
+    /// The indexes of the rows for whose sake it is sent.
+    pub(super) about: Vec<usize>,
+}
+
 impl State {
-    pub(crate) fn acknowledge(&mut self, origin: &Origin, name: &Name, note: &str) -> Outcome {
-        if note.len() > NOTE_BYTES_MAX {
-            return Err(Rejection::new(RejectionKind::Invalid, "a note takes at most 1024 bytes"));
-        }
-        let Some(incident) = self.messages.alerting.get_mut(name).and_then(|row| row.incident.as_mut())
-        else {
-            return Err(match self.trigger(name) {
-                Some(_) => Rejection::conflict(format!(
-                    "trigger `{name}` has sent no message about anything that still fires"
-                )),
-                None => Rejection::not_found("trigger", name),
-            });
-        };
-        let by = origin.actor.clone();
-        let at = self.globals.clock.wall;
-        incident.acknowledged = Some(Acknowledgement { by, at, note: note.to_string() });
-        let note = if note.is_empty() { String::new() } else { format!(": {note}") };
-        let message = format!("trigger `{name}` was acknowledged{note}");
-        self.record(origin.clone(), EventKind::TriggerAcknowledged(name.clone()), message);
-        self.notify(Notice::Trigger(name.clone()));
-        Ok(Reply::Done)
-    }
-
-    /// `None` if the trigger has reported nothing that still fires. Otherwise, who has acknowledged that.
-    pub fn acknowledgement(&self, trigger: &Name) -> Option<Option<&Acknowledgement>> {
-        Some(self.messages.alerting.get(trigger)?.incident.as_ref()?.acknowledged.as_ref())
-    }
-
     /// Whether a receiver gets the messages about an alert, by the setting `routes`.
     pub(super) fn is_routed(&self, receiver: &Name, alert: &Alert) -> bool {
         self.globals
@@ -101,14 +63,46 @@ impl State {
         trigger.and_then(|it| it.notify.to.as_deref()).unwrap_or_default()
     }
 
+    /// Whether some receiver of a trigger gets the messages about an alert. `None` if the trigger has no receivers.
+    pub fn reaches_receiver(&self, name: &Name, alert: &Alert) -> Option<bool> {
+        let receivers = self.receivers(self.trigger(name)?.notify.to.as_deref());
+        (!receivers.is_empty()).then(|| receivers.iter().any(|to| self.concerns(to, name, Some(alert))))
+    }
+
+    /// Whether a receiver hears only of the incidents that have escalated.
+    pub(super) fn is_further(&self, receiver: &Name, notify: &Notify) -> bool {
+        let is_named = notify.escalate.as_ref().is_some_and(|it| it.to.contains(receiver));
+        is_named && self.has_incidents() && !self.receivers(notify.to.as_deref()).contains(receiver)
+    }
+
+    /// The indexes of the rows that a receiver is to hear of, by the key under which it keeps them.
+    fn threads_of(
+        &self,
+        receiver: &Name,
+        (name, notify): (&Name, &Notify),
+        alerts: &[Seen],
+        among: impl Iterator<Item = usize>,
+    ) -> BTreeMap<u64, Vec<usize>> {
+        let is_pager = self.is_pager(receiver);
+        let is_further = self.is_further(receiver, notify);
+        let mut threads: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
+        for at in among.filter(|at| self.concerns(receiver, name, alerts[*at].row.alert())) {
+            let paging = alerts[at].paging;
+            if !is_further || paging.is_none_or(|it| it.is_escalated) {
+                threads.entry(paging.filter(|_| is_pager).map_or(0, |it| it.key)).or_default().push(at);
+            }
+        }
+        threads
+    }
+
     fn present_receivers(
         &self,
         name: &Name,
         notify: &Notify,
-        incident: &Incident,
+        conversation: &Conversation,
         alerts: &[Seen],
     ) -> BTreeSet<Name> {
-        let further = notify.escalate.iter().filter(|_| incident.is_escalated).flat_map(|it| &it.to);
+        let further = notify.escalate.iter().filter(|_| conversation.is_escalated).flat_map(|it| &it.to);
         let of_built_in = alerts.iter().filter(|_| self.is_built_in(name)).filter_map(|it| it.row.alert());
         let of_failing = of_built_in.flat_map(|alert| self.receivers_of_failing(alert));
         self.receivers(notify.to.as_deref()).iter().chain(further).chain(of_failing).cloned().collect()
@@ -119,20 +113,24 @@ impl State {
         &self,
         name: &Name,
         notify: &Notify,
-        incident: &Incident,
+        conversation: &Conversation,
         alerts: &[Seen],
     ) -> bool {
         if !self.has_series_alerts() {
             return false;
         }
-        let told = |to: &Name, counts: fn(&Seen) -> bool| {
-            alerts
-                .iter()
-                .any(|it| it.row.told != Phase::Ok && counts(it) && self.concerns(to, name, it.row.alert()))
+        let present = self.present_receivers(name, notify, conversation, alerts);
+        let is_misinformed = |receiver: &Name| {
+            let told = (0..alerts.len()).filter(|at| alerts[*at].row.told != Phase::Ok);
+            let threads = self.threads_of(receiver, (name, notify), alerts, told);
+            let known = conversation.keys_known_to(receiver);
+            let is_missed = |(key, own): (&u64, &Vec<usize>)| {
+                !known.contains(key) && own.iter().any(|at| !alerts[*at].is_silenced)
+            };
+            present.contains(receiver) && threads.iter().any(is_missed)
+                || known.iter().any(|key| !threads.contains_key(key))
         };
-        let present = self.present_receivers(name, notify, incident, alerts);
-        present.difference(&incident.receivers).any(|to| told(to, |it| !it.is_silenced))
-            || incident.receivers.iter().any(|to| !told(to, |_| true))
+        present.union(&conversation.informed()).any(is_misinformed)
     }
 
     /// Tells each receiver what is new among the alerts of a trigger, and notes that they are told.
@@ -140,70 +138,75 @@ impl State {
         &mut self,
         name: &Name,
         notify: &Notify,
-        occasion: Occasion,
+        reminder: Option<&Reminder>,
         row: &mut Alerting,
         alerts: &mut [Seen],
     ) {
         let clock = self.globals.clock;
-        let is_first = row.incident.is_none();
-        let mut incident = row.incident.take().unwrap_or(Incident {
-            id: clock.wall,
-            cluster: self.trigger(name).and_then(|it| it.only_cluster()).cloned(),
-            since: clock.elapsed,
-            last_message: clock.elapsed,
-            is_escalated: false,
-            acknowledged: None,
-            receivers: BTreeSet::new(),
-        });
+        let is_first = row.conversation.is_none();
+        let cluster = self.trigger(name).and_then(|it| it.only_cluster()).cloned();
+        let mut conversation = row.conversation.take().unwrap_or_else(|| Conversation::new(cluster, clock));
+        let occasion = reminder.map_or(Occasion::Change, |it| it.occasion);
         let mentions = note_as_told(alerts);
-        // The person who acknowledged did not know of this one.
-        if mentions.iter().any(|it| it.news == Some(Phase::Firing)) && incident.acknowledged.take().is_some()
-        {
-            incident.since = clock.elapsed;
-        }
-        incident.last_message = clock.elapsed;
-        incident.is_escalated |= occasion == Occasion::Escalation;
-        incident.receivers.retain(|action| self.object(Kind::Action, action).is_some());
-        let blank = Notification {
+        conversation.note_message(
             occasion,
-            ..Notification::new(
-                (Kind::Trigger, name.clone()),
-                incident.cluster.clone(),
-                Status::Firing,
-                incident.id,
-            )
-        };
-        let present = self.present_receivers(name, notify, &incident, alerts);
+            mentions.iter().any(|it| it.news == Some(Phase::Firing)),
+            clock.elapsed,
+        );
+        conversation.retain_receivers(|action| self.object(Kind::Action, action).is_some());
+        self.note_paging(&mentions, reminder, alerts);
+        let source = (Kind::Trigger, name.clone());
+        let blank = Notification::new(source, conversation.cluster.clone(), Status::Firing, conversation.id);
+        let present = self.present_receivers(name, notify, &conversation, alerts);
+        let by_row: BTreeMap<usize, Mention> = mentions.iter().map(|it| (it.at, *it)).collect();
         let mut letters = Vec::new();
-        for receiver in present.union(&incident.receivers.clone()) {
-            let own = mentions.iter().filter(|it| self.concerns(receiver, name, alerts[it.at].row.alert()));
-            let own: Vec<Mention> = own.copied().collect();
-            let knows = incident.receivers.contains(receiver);
-            let fires = own.iter().any(|it| alerts[it.at].row.told != Phase::Ok);
-            let is_due = if fires {
-                let is_loud =
-                    own.iter().any(|it| alerts[it.at].row.told != Phase::Ok && !alerts[it.at].is_silenced);
-                let has_news = own.iter().any(|it| it.news.is_some());
-                let is_wanted = knows && has_news || is_loud && (!knows || occasion != Occasion::Change);
-                present.contains(receiver) && (is_wanted || !self.has_series_alerts())
-            } else {
-                knows || (is_first || self.has_series_alerts()) && own.iter().any(|it| it.told == Phase::Ok)
-            };
-            if is_due {
-                letters.push((receiver.clone(), self.compose(&blank, &own, alerts, knows)));
-                if fires {
-                    incident.receivers.insert(receiver.clone())
+        for receiver in present.union(&conversation.informed()) {
+            let mut threads = self.threads_of(receiver, (name, notify), alerts, by_row.keys().copied());
+            let known = conversation.keys_known_to(receiver);
+            known.iter().for_each(|key| _ = threads.entry(*key).or_default());
+            for (key, own) in threads {
+                let own: Vec<Mention> = own.iter().map(|at| by_row[at]).collect();
+                let knows = known.contains(&key);
+                let fires = own.iter().any(|it| alerts[it.at].row.told != Phase::Ok);
+                let is_reminded =
+                    |it: &Mention| reminder.is_some_and(|reminder| reminder.is_about(&alerts[it.at]));
+                let reminds = own.iter().any(is_reminded);
+                let is_due = if fires {
+                    let is_loud = own
+                        .iter()
+                        .any(|it| alerts[it.at].row.told != Phase::Ok && !alerts[it.at].is_silenced);
+                    let has_news = own.iter().any(|it| it.news.is_some());
+                    let is_wanted = knows && has_news || is_loud && (!knows || reminds);
+                    present.contains(receiver) && (is_wanted || !self.has_series_alerts())
                 } else {
-                    incident.receivers.remove(receiver)
+                    knows
+                        || (is_first || self.has_series_alerts()) && own.iter().any(|it| it.told == Phase::Ok)
                 };
+                if !is_due {
+                    continue;
+                }
+                let about = own
+                    .iter()
+                    .filter(|it| !knows || it.news.is_some() || is_reminded(it))
+                    .map(|it| it.at)
+                    .collect();
+                let occasion = if reminds || !self.has_incidents() { occasion } else { Occasion::Change };
+                let (message, mut listed) =
+                    self.compose(&Notification { occasion, ..blank.clone() }, &own, alerts, knows);
+                listed.iter_mut().for_each(|listed| listed.key = key);
+                conversation.set_informed(Thread { receiver: receiver.clone(), key }, fires);
+                letters.push(Letter { receiver: receiver.clone(), message, listed, about });
             }
         }
-        let (whole, _) = self.compose(&blank, &mentions, alerts, !is_first);
-        row.incident = (whole.status == Status::Firing).then_some(incident);
+        let (whole, _) = self.compose(&Notification { occasion, ..blank }, &mentions, alerts, !is_first);
+        row.conversation = (whole.status == Status::Firing).then_some(conversation);
         row.news_since = None;
-        self.announce(&whole, &letters.iter().map(|(receiver, _)| receiver.clone()).collect());
-        for (receiver, (message, listed)) in letters {
-            self.send_to(&receiver, message.into(), listed);
+        self.announce(&whole, &letters.iter().map(|letter| letter.receiver.clone()).collect());
+        self.note_untold(name, &mentions, &letters, alerts);
+        for Letter { receiver, message, listed, about } in letters {
+            let title = message.title();
+            let run = self.send_to(&receiver, message.into(), listed);
+            self.note_message(&receiver, run, &title, about.iter().map(|at| &alerts[*at]));
         }
         self.notify(Notice::Trigger(name.clone()));
     }
@@ -260,20 +263,23 @@ impl State {
         let mut listed = RunAlerts { left_out: order.len() as u32, ..RunAlerts::default() };
         let mut bytes = 0;
         for (position, mention) in order.into_iter().take(LISTED_MAX).enumerate() {
-            let row = &mut alerts[mention.at].row;
+            let Seen { row, incident, .. } = &mut alerts[mention.at];
             self.refresh(&message.source.1, row);
             if position < Notification::DETAILS_MAX {
                 message.details.push(row.detail.clone());
             } else if bytes > LISTED_BYTES_MAX {
                 break;
             }
-            let alert = row
-                .series
-                .as_ref()
-                .map(|it| it.alert.clone())
-                .unwrap_or_else(|| plain_alert(&message, row).into());
+            let alert = row.series.as_ref().map(|it| it.alert.clone()).unwrap_or_else(|| {
+                plain_alert(&message.source.1, message.cluster.as_ref(), &row.detail).into()
+            });
             bytes += alert.bytes();
-            listed.alerts.push(RunAlert { alert, since: Some(row.detail.at), fires: row.told != Phase::Ok });
+            listed.alerts.push(RunAlert {
+                alert,
+                since: Some(row.detail.at),
+                fires: row.told != Phase::Ok,
+                incident: *incident,
+            });
             listed.left_out -= 1;
         }
         (message, self.has_series_alerts().then_some(listed))
@@ -334,26 +340,10 @@ fn note_as_told(alerts: &mut [Seen]) -> Vec<Mention> {
 }
 
 /// The alert for the row of an alarm.
-fn plain_alert(message: &Notification, row: &AlertRow) -> Alert {
-    let mut alert =
-        Alert::new([(rscaler_model::ALERT_NAME.to_string(), message.source.1.to_string())].into(), None);
-    alert.annotations.insert("summary".to_string(), row.detail.text.clone());
-    alert.node.clone_from(&row.detail.node);
-    alert.cluster.clone_from(&message.cluster);
+pub(super) fn plain_alert(trigger: &Name, cluster: Option<&Name>, detail: &Detail) -> Alert {
+    let mut alert = Alert::new([(rscaler_model::ALERT_NAME.to_string(), trigger.to_string())].into(), None);
+    alert.annotations.insert("summary".to_string(), detail.text.clone());
+    alert.node.clone_from(&detail.node);
+    alert.cluster = cluster.cloned();
     alert
-}
-
-impl Incident {
-    /// Why a message is due although nothing has changed.
-    pub(super) fn reminder(&self, notify: &Notify, now: Elapsed) -> Option<Occasion> {
-        let escalates =
-            notify.escalate.as_ref().is_some_and(|escalation| now.since(self.since) >= escalation.after);
-        if self.acknowledged.is_some() {
-            None
-        } else if escalates && !self.is_escalated {
-            Some(Occasion::Escalation)
-        } else {
-            notify.repeat.filter(|repeat| now.since(self.last_message) >= *repeat).map(|_| Occasion::Repeat)
-        }
-    }
 }

@@ -1,0 +1,59 @@
+//! `le="1"` and `le="1.0"` are one bucket. A scrape stores the second, as Prometheus 3 does, and an agent may send either.
+
+use std::borrow::Cow;
+
+use rscaler_labels::{MatchOp, Matcher};
+
+/// The same matchers, of which those of `le` and `quantile` take a whole number with and without `.0`.
+pub(crate) fn in_both_spellings(matchers: &[Matcher]) -> Cow<'_, [Matcher]> {
+    if matchers.iter().any(is_of_bound) {
+        matchers.iter().map(|it| widened(it).unwrap_or_else(|| it.clone())).collect()
+    } else {
+        Cow::Borrowed(matchers)
+    }
+}
+
+fn is_of_bound(matcher: &Matcher) -> bool {
+    ["le", "quantile"].contains(&matcher.name())
+}
+
+fn widened(matcher: &Matcher) -> Option<Matcher> {
+    let value = Some(matcher.value()).filter(|_| is_of_bound(matcher))?;
+    let whole = |text: &'_ str| {
+        let digits = text.strip_suffix("\\.0").or(text.strip_suffix(".0")).unwrap_or(text);
+        digits.parse::<i64>().ok().map(|number| format!("{number}|{number}\\.0"))
+    };
+    let (op, pattern) = match matcher.op() {
+        MatchOp::Equal => (MatchOp::Matches, whole(value)?),
+        MatchOp::NotEqual => (MatchOp::DoesNotMatch, whole(value)?),
+        op => {
+            let others: String = value.split('|').filter_map(whole).map(|it| format!("|{it}")).collect();
+            (op, format!("{value}{others}"))
+        }
+    };
+    Matcher::new(matcher.name(), op, &pattern).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_whole_bound_matches_in_both_spellings() {
+        for (selector, expected) in [
+            (r#"{le="1"}"#, "1 1.0"),
+            (r#"{le="1.0"}"#, "1 1.0"),
+            (r#"{le="0.5"}"#, "0.5"),
+            (r#"{le=~"0.5|10"}"#, "0.5 10 10.0"),
+            (r#"{le!="1",le!=""}"#, "0.5 10 10.0 +Inf"),
+            (r#"{size="1"}"#, "1"),
+        ] {
+            let matchers = rscaler_promql::parse_selector(selector).unwrap();
+            let matchers = in_both_spellings(&matchers);
+            let bounds = ["0.5", "1", "1.0", "10", "10.0", "+Inf"].into_iter();
+            let found: Vec<_> = bounds.filter(|bound| matchers.iter().all(|it| it.matches(bound))).collect();
+            assert_eq!(found.join(" "), expected, "{selector}");
+        }
+    }
+}

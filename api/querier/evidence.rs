@@ -1,0 +1,343 @@
+//! Tells a result that has ended from one that was not measured, by the series that it was computed from.
+
+use std::collections::{BTreeSet, HashMap};
+use std::ops::ControlFlow;
+
+use rscaler_labels::{Labels, NAME, is_stale};
+use rscaler_model::{CounterSource, Name, SeriesId};
+use rscaler_promql::{Input, Inputs, Need, Query, Samples, SeriesSet, Storage, StorageError};
+use rscaler_state::State;
+
+use crate::read::{Part, Selected};
+use crate::select::Selection;
+use crate::{LOOKBACK_MS, Querier, bounds};
+
+/// Through so many recording rules a result is followed back.
+const RULES_DEEP_MAX: usize = 4;
+/// A series has a gap if this many of its intervals have no sample.
+const GAP_INTERVALS: i64 = 3;
+/// How long an agent or a peer may keep a sample before it is stored.
+const QUEUED_MS_MAX: i64 = 60_000;
+
+/// A result that a query has had, and lacks now.
+pub struct Vanished {
+    /// Those of its labels that have come from series.
+    pub labels: Labels,
+    /// When it was last there.
+    pub seen_ms: i64,
+}
+
+/// The results, by their label `node`.
+struct Search<'a> {
+    vanished: &'a [Vanished],
+    by_node: HashMap<&'a str, Vec<usize>>,
+    is_unmeasured: Vec<bool>,
+}
+
+impl Search<'_> {
+    /// The results that are not settled yet, and may have come from a series: none of their labels contradicts it.
+    fn related(&self, series: &Labels, made: &BTreeSet<String>) -> Vec<usize> {
+        let agrees = |at: &usize| {
+            let fits = |(name, value): (&str, &str)| {
+                name == NAME || made.contains(name) || ["", value].contains(&series.get(name))
+            };
+            !self.is_unmeasured[*at] && self.vanished[*at].labels.iter().all(fits)
+        };
+        match series.get("node") {
+            node if node.is_empty() || made.contains("node") => {
+                (0..self.vanished.len()).filter(agrees).collect()
+            }
+            node => [node, ""]
+                .iter()
+                .filter_map(|it| self.by_node.get(it))
+                .flatten()
+                .copied()
+                .filter(agrees)
+                .collect(),
+        }
+    }
+}
+
+impl Querier {
+    /// For each result, whether a series behind it lacks the samples that would show its end at the time `at_ms`.
+    ///
+    /// # Errors
+    /// The store fails, or the time is up.
+    pub fn find_unmeasured(
+        &self,
+        inputs: &Inputs,
+        at_ms: i64,
+        vanished: &[Vanished],
+    ) -> Result<Vec<bool>, StorageError> {
+        let mut by_node: HashMap<&str, Vec<usize>> = HashMap::new();
+        for (at, result) in vanished.iter().enumerate() {
+            by_node.entry(result.labels.get("node")).or_default().push(at);
+        }
+        let mut search = Search { vanished, by_node, is_unmeasured: vec![false; vanished.len()] };
+        let mut level = vec![inputs.clone()];
+        let mut followed = BTreeSet::new();
+        for _ in 0..=RULES_DEEP_MAX {
+            for inputs in std::mem::take(&mut level) {
+                for input in &inputs.selectors {
+                    let counters = self.look_at(input, &inputs.made_labels, at_ms, &mut search)?;
+                    let new = counters.into_iter().filter(|counter| followed.insert(counter.clone()));
+                    level.extend(new.filter_map(|counter| self.inputs_of_rule(&counter, &inputs)));
+                }
+            }
+        }
+        Ok(search.is_unmeasured)
+    }
+
+    /// Whether a selector that a query can't do without finds no series at all.
+    ///
+    /// # Errors
+    /// The store fails, or the time is up.
+    pub fn lacks_input(&self, inputs: &Inputs, at_ms: i64) -> Result<bool, StorageError> {
+        let mut alternatives = Vec::new();
+        for input in &inputs.selectors {
+            let end_ms = at_ms - input.offset_ms;
+            let is_empty = match self.select_latest(&input.matchers, end_ms - reach_ms(input.need), end_ms, 0)
+            {
+                Ok(found) => found.labels().is_empty(),
+                Err(StorageError::TooManySeries) => false,
+                Err(error) => return Err(error),
+            };
+            match input.is_alternative {
+                true => alternatives.push(is_empty),
+                false if is_empty => return Ok(true),
+                false => {}
+            }
+        }
+        Ok(!alternatives.is_empty() && alternatives.iter().all(|is_empty| *is_empty))
+    }
+
+    /// The pairs of `instance` and `cluster` among the series that a query reads.
+    ///
+    /// # Errors
+    /// The store fails, or the time is up.
+    pub fn clusters_of_instances(
+        &self,
+        inputs: &Inputs,
+        at_ms: i64,
+    ) -> Result<BTreeSet<(String, String)>, StorageError> {
+        let mut pairs = BTreeSet::new();
+        for input in &inputs.selectors {
+            let end_ms = at_ms - input.offset_ms;
+            let found =
+                self.select_latest(&input.matchers, end_ms - reach_ms(input.need), end_ms, usize::MAX)?;
+            let own: BTreeSet<_> =
+                found.labels().iter().map(|it| (it.get("instance"), it.get("cluster"))).collect();
+            pairs.extend(
+                own.into_iter().map(|(instance, cluster)| (instance.to_string(), cluster.to_string())),
+            );
+        }
+        Ok(pairs)
+    }
+
+    /// `None` unless the counter is a recording rule.
+    fn inputs_of_rule(&self, counter: &Name, outer: &Inputs) -> Option<Inputs> {
+        let (expr, labels) = self.handle.read(|state| {
+            let CounterSource::Record(record) = &state.counter(counter)?.source else { return None };
+            Some((
+                record.rule.expr.clone(),
+                state.object(rscaler_model::Kind::Counter, counter)?.meta.labels.clone(),
+            ))
+        })?;
+        let mut inputs = Query::parse(&expr).ok()?.inputs();
+        inputs.made_labels.extend(labels.into_keys().chain(outer.made_labels.iter().cloned()));
+        Some(inputs)
+    }
+
+    /// Marks the results that lack samples of one selector. Returns the counters of the series that it has looked at.
+    fn look_at(
+        &self,
+        input: &Input,
+        made: &BTreeSet<String>,
+        at_ms: i64,
+        search: &mut Search<'_>,
+    ) -> Result<BTreeSet<Name>, StorageError> {
+        let reach_ms = reach_ms(input.need);
+        let end_ms = at_ms - input.offset_ms;
+        let earliest_ms =
+            search.vanished.iter().map(|it| it.seen_ms).min().unwrap_or(at_ms) - input.offset_ms;
+        let matchers = bounds::in_both_spellings(&input.matchers);
+        let selection = Selection::new(self, &matchers, earliest_ms - reach_ms, end_ms);
+        let mut found: Vec<(Labels, Part)> = Vec::new();
+        (if input.need == Need::Latest { selection.of_latest() } else { selection }).visit_all(
+            &mut |series| {
+                let labels = Labels::new(series.labels());
+                if !search.related(&labels, made).is_empty() {
+                    found.push((labels, Part { ended_ms: None, ..series.part() }));
+                }
+                Ok(ControlFlow::Continue(()))
+            },
+        )?;
+        let mut counters = BTreeSet::new();
+        let mut samples = Samples::default();
+        // A gap at the start of a range shows only beside the samples before it.
+        let from_ms = end_ms - if matches!(input.need, Need::Whole(_)) { 2 * reach_ms } else { reach_ms };
+        for (labels, part) in &found {
+            self.check_time()?;
+            Selected::new(&self.handle, vec![(labels.clone(), *part)], from_ms, end_ms)
+                .read(0, &mut samples)?;
+            let Some(facts) = self.handle.read(|state| Facts::of(state, part.id)) else { continue };
+            let window = Window {
+                samples: &samples,
+                start_ms: end_ms - reach_ms - part.longer_ms,
+                end_ms,
+                facts: &facts,
+            };
+            for at in search.related(labels, made) {
+                search.is_unmeasured[at] =
+                    window.hides_end(input.need, search.vanished[at].seen_ms - input.offset_ms);
+            }
+            counters.insert(facts.counter);
+        }
+        Ok(counters)
+    }
+}
+
+fn reach_ms(need: Need) -> i64 {
+    match need {
+        Need::Latest => LOOKBACK_MS,
+        Need::One(length_ms) | Need::Two(length_ms) | Need::Whole(length_ms) => length_ms,
+    }
+}
+
+/// What the state knows of a series now.
+struct Facts {
+    counter: Name,
+    interval_ms: i64,
+    /// How long after its time a sample or a marker may be stored.
+    delay_ms: i64,
+    /// The time of its last sample or marker.
+    last_ms: i64,
+    /// See [`State::is_unmeasured`].
+    may_be_unmeasured: bool,
+}
+
+impl Facts {
+    fn of(state: &State, id: SeriesId) -> Option<Facts> {
+        let counter = Name::new(&state.series().key(id)?.counter).ok()?;
+        let definition = state.counter(&counter)?;
+        let interval_ms = definition.interval.as_millis() as i64;
+        let delay_ms = interval_ms + definition.timeout.as_millis() as i64 + QUEUED_MS_MAX;
+        Some(Facts {
+            counter,
+            interval_ms,
+            delay_ms,
+            last_ms: state.series().latest(id)?.0,
+            may_be_unmeasured: state.is_unmeasured(id),
+        })
+    }
+}
+
+/// The samples of a series up to the time of an evaluation, which sees those after `start_ms`.
+struct Window<'a> {
+    samples: &'a Samples,
+    start_ms: i64,
+    end_ms: i64,
+    facts: &'a Facts,
+}
+
+impl Window<'_> {
+    /// Whether the series was there for a result at `seen_ms`, and lacks samples now.
+    fn hides_end(&self, need: Need, seen_ms: i64) -> bool {
+        let Samples { times, values, rollups } = self.samples;
+        let real: Vec<i64> =
+            times.iter().zip(values).filter(|(_, it)| !is_stale(**it)).map(|(at, _)| *at).collect();
+        let inside = &real[real.partition_point(|at| *at <= self.start_ms)..];
+        let has_ended = values.last().is_some_and(|it| is_stale(*it));
+        let last_ms = real.last().copied().unwrap_or(self.facts.last_ms.min(self.end_ms));
+        // The selector no longer saw it when the result was last there.
+        let was_gone = match need {
+            Need::Latest if has_ended => {
+                times.last().is_some_and(|ended| *ended < seen_ms - self.facts.delay_ms)
+            }
+            _ => last_ms <= seen_ms - (self.end_ms - self.start_ms),
+        };
+        if was_gone || !self.facts.may_be_unmeasured {
+            return false;
+        }
+        let spacing_ms = real.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
+        let gap_ms =
+            (GAP_INTERVALS * spacing_ms.max(self.facts.interval_ms)).max((self.end_ms - self.start_ms) / 10);
+        has_ended
+            || match (need, inside) {
+                (Need::Latest | Need::One(_), _) => inside.is_empty(),
+                (Need::Whole(_), [first, .., last]) => {
+                    let is_older = real.len() > inside.len() || seen_ms < *first;
+                    self.end_ms - last > gap_ms
+                        || rollups.is_empty() && is_older && first - self.start_ms > gap_ms
+                }
+                (Need::Two(_) | Need::Whole(_), _) => inside.len() < 2,
+            }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_labels::STALE;
+
+    use super::*;
+
+    /// Times are in seconds, and a negative one is a stale marker. The evaluation is at 1000.
+    fn hides_end(
+        need: Need,
+        times: impl IntoIterator<Item = i64>,
+        seen: i64,
+        may_be_unmeasured: bool,
+    ) -> bool {
+        let (times, values): (Vec<_>, _) =
+            times.into_iter().map(|at| (at.abs() * 1000, if at < 0 { STALE } else { 1.0 })).unzip();
+        let facts = Facts {
+            counter: Name::new("c").unwrap(),
+            interval_ms: 10_000,
+            delay_ms: 70_000,
+            last_ms: times[times.len() - 1],
+            may_be_unmeasured,
+        };
+        let samples = Samples { times, values, rollups: Vec::new() };
+        let window = Window {
+            samples: &samples,
+            start_ms: 1_000_000 - reach_ms(need),
+            end_ms: 1_000_000,
+            facts: &facts,
+        };
+        window.hides_end(need, seen * 1000)
+    }
+
+    #[test]
+    fn a_current_sample_or_a_complete_reading_is_evidence() {
+        assert!(!hides_end(Need::Latest, [980, 990], 985, true));
+        assert!(!hides_end(Need::Latest, [980, -990], 985, false));
+        assert!(hides_end(Need::Latest, [980, -990], 985, true), "the reading has failed");
+        assert!(hides_end(Need::Latest, [940, -950], 985, true), "it has failed by its timeout");
+        assert!(hides_end(Need::Latest, [690], 985, true), "the sender is silent");
+    }
+
+    #[test]
+    fn a_series_that_the_result_has_outlived_does_not_hold_it() {
+        assert!(!hides_end(Need::Latest, [500], 985, true));
+        assert!(!hides_end(Need::Latest, [890, -900], 985, true));
+    }
+
+    #[test]
+    fn a_rate_needs_its_whole_range() {
+        let rate = Need::Whole(200_000);
+        let every_ten = |from: i64, to: i64| (from..=to).step_by(10);
+        assert!(!hides_end(rate, every_ten(600, 1000), 985, true));
+        assert!(
+            !hides_end(rate, every_ten(600, 850).chain(every_ten(950, 1000)), 985, true),
+            "it bridges a gap"
+        );
+        assert!(!hides_end(rate, every_ten(900, 1000), 985, true), "it is new");
+        assert!(hides_end(rate, every_ten(600, 900), 985, true), "the samples have stopped");
+        assert!(
+            hides_end(rate, every_ten(600, 700).chain(every_ten(900, 1000)), 985, true),
+            "it begins in a gap"
+        );
+        assert!(hides_end(rate, every_ten(980, 1000), 300, true), "they have just come back");
+    }
+}

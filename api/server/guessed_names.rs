@@ -1,0 +1,31 @@
+//! The full name, such as `web01.example.org`, that each node has been taken for. A node has only one.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use rscaler_model::Name;
+
+/// How long a peer goes by its own memory of a name that is not used.
+const REMEMBERED_FOR: Duration = Duration::from_secs(600);
+
+/// Each name with the time of its last use.
+#[derive(Default)]
+pub(crate) struct GuessedNames(Mutex<HashMap<Name, (String, Instant)>>);
+
+impl GuessedNames {
+    /// Whether `host` is the full name of a node, or can become that. `stored` finds the name that other peers have taken.
+    pub(crate) fn claim(&self, node: &Name, host: &str, stored: impl FnOnce() -> Option<String>) -> bool {
+        let mut all = self.0.lock();
+        if all.get(node).is_none_or(|(_, used)| used.elapsed() > REMEMBERED_FOR) {
+            all.retain(|_, (_, used)| used.elapsed() <= REMEMBERED_FOR);
+        }
+        let (known, used) = all
+            .entry(node.clone())
+            .or_insert_with(|| (stored().unwrap_or_else(|| host.to_string()), Instant::now()));
+        if known == host {
+            *used = Instant::now();
+        }
+        known == host
+    }
+}

@@ -1,0 +1,72 @@
+//! The samples of remote write that this peer has not stored. Most agents say nothing about that.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+
+/// A loss counts for this long, which is less than the `for` of its trigger: a single one sends no message.
+const COUNTS_MIN: Duration = Duration::from_secs(150);
+/// Repeated losses count for twice the time between them, up to this.
+const COUNTS_MAX: Duration = Duration::from_secs(3600);
+/// A sender that has had a sample stored within this time is known to be heard.
+const HEARD_FOR: Duration = Duration::from_secs(600);
+
+/// By sender. Only authenticated clients are here, so their number is bounded.
+#[derive(Default)]
+pub(crate) struct LostSamples(Mutex<BTreeMap<String, Sender>>);
+
+#[derive(Default)]
+struct Sender {
+    stored: Option<Instant>,
+    loss: Option<Loss>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Loss {
+    at: Instant,
+    counts_for: Duration,
+    pub(crate) why: String,
+    /// Whether no counter has wanted the samples.
+    pub(crate) is_unwanted: bool,
+}
+
+impl LostSamples {
+    pub(crate) fn note_stored(&self, sender: String) {
+        let mut all = self.0.lock();
+        let own = all.entry(sender).or_default();
+        own.stored = Some(Instant::now());
+        own.loss.take_if(|loss| loss.is_unwanted);
+    }
+
+    pub(crate) fn note_loss(&self, sender: String, why: &str) {
+        self.0.lock().entry(sender).or_default().lose(why, false);
+    }
+
+    /// For a request of which no counter wants anything. That is usual for a sender of which other requests are stored.
+    pub(crate) fn note_unwanted(&self, sender: String, why: &str) {
+        let mut all = self.0.lock();
+        let own = all.entry(sender).or_default();
+        if own.stored.is_none_or(|at| at.elapsed() > HEARD_FOR) {
+            own.lose(why, true);
+        }
+    }
+
+    /// The losses that count now, each with its sender.
+    pub(crate) fn present(&self) -> Vec<(String, Loss)> {
+        let mut all = self.0.lock();
+        all.retain(|_, it| {
+            it.stored.into_iter().chain(it.loss.as_ref().map(|it| it.at)).any(|at| at.elapsed() < COUNTS_MAX)
+        });
+        let losses = all.iter().filter_map(|(sender, own)| Some((sender.clone(), own.loss.clone()?)));
+        losses.filter(|(_, loss)| loss.at.elapsed() < loss.counts_for).collect()
+    }
+}
+
+impl Sender {
+    fn lose(&mut self, why: &str, is_unwanted: bool) {
+        let between = self.loss.as_ref().map(|last| last.at.elapsed()).unwrap_or_default();
+        let counts_for = (between * 2).clamp(COUNTS_MIN, COUNTS_MAX);
+        self.loss = Some(Loss { at: Instant::now(), counts_for, why: why.to_string(), is_unwanted });
+    }
+}

@@ -1,0 +1,48 @@
+//! Agents often name their machine like `web01.example.org`. That is the node `web01`, unless another machine has that place already.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use rscaler_model::{CounterSource, Name};
+use rscaler_state::State;
+
+use super::{Asker, Found, counters, own_node_exactly, split_port};
+
+/// After this time without samples, a full name gives up its node. So a machine can move to another domain.
+const KEPT_FOR: Duration = Duration::from_secs(24 * 3600);
+
+/// The caller's node for a full name, with its cluster. `None` if no node is named like its first part.
+pub(super) fn node_of(state: &State, (caller, guessed): Asker<'_>, host: &str) -> Option<Found<Name>> {
+    let is_address = |host: &str| host.parse::<IpAddr>().is_ok();
+    let (first, _) =
+        host.split_once('.').filter(|_| !is_address(host) && state.nodes_at_host(host).next().is_none())?;
+    let (node, cluster) = own_node_exactly(state, caller, first).ok()?;
+    let hostname = state.node(&node)?.hostname.to_string();
+    if !is_address(&hostname) && hostname.contains('.') {
+        return None;
+    }
+    Some(match guessed.claim(&node, host, || stored_name(state, &node, first)) {
+        true => Ok((node, cluster)),
+        false => {
+            Err("a machine in another domain has this host's name already: name the host in the label `node`")
+        }
+    })
+}
+
+/// The full name in the oldest series that agents have lately sent for a node.
+fn stored_name(state: &State, node: &Name, first: &str) -> Option<String> {
+    let store = state.series();
+    let since = state.clock().wall - KEPT_FOR;
+    let agents = counters(state, |source| matches!(source, CounterSource::RemoteWrite(_)));
+    let ids = agents.iter().flat_map(|(counter, _)| store.of_counter_on(counter.as_str(), node.as_str()));
+    ids.filter(|id| store.latest(*id).is_some_and(|(at, _)| at > since.0)).find_map(|id| {
+        let names = store
+            .key(id)?
+            .parts()
+            .labels()
+            .filter(|(label, _)| ["instance", "host", "exported_node"].contains(label));
+        let mut hosts =
+            names.map(|(_, value)| split_port(value).0.trim_end_matches('.').to_ascii_lowercase());
+        hosts.find(|host| host.split_once('.').is_some_and(|(own, _)| own == first))
+    })
+}

@@ -1,0 +1,215 @@
+//! Incidents: the list, the story of one, and what people do with it.
+
+mod timeline;
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rscaler_access::{Access, OPERATE, VIEW};
+use rscaler_command::Command;
+use rscaler_model::{
+    ALERT_NAME, EntryKind, Incident as Stored, IncidentEnd, LabelCondition, LabelSelector, Name, Right,
+    RunState, Severity, Timestamp,
+};
+use rscaler_state::{ActiveAlert, State};
+use rscaler_types::{Acknowledge, Incident, IncidentState, List, Problem};
+use utoipa::openapi::Required;
+
+use super::alerts;
+use crate::request::Request;
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+use crate::routes::resources::cursor;
+use crate::routes::samples::moment;
+
+/// The most alerts that are shown with an incident.
+const ALERTS_MAX: usize = 100;
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get("/api/v1/incidents", Access::VIEWER.somewhere(), "Lists incidents", list)
+            .describe("The open ones, worst first. With `from`, those that are over follow, newest first. They are kept for 90 days.")
+            .pages()
+            .query("from", "Also those that have ended since this time: RFC 3339, ms since the Unix epoch, or relative to now, such as `-12h`.")
+            .query("trigger", "Only incidents of this trigger.")
+            .query("node", "Only incidents on this host.")
+            .query("cluster", "Only incidents of this cluster and its hosts.")
+            .answers::<List<Incident>>(200, "One page of the list."),
+        Endpoint::get("/api/v1/incidents/{id}", Access::VIEWER.somewhere(), "Shows an incident", one)
+            .answers::<Incident>(200, "The incident, with its timeline and its alerts."),
+        Endpoint::post("/api/v1/incidents/{id}/acknowledge", Access::OPERATOR.somewhere(), "Acknowledges an incident", acknowledge)
+            .describe("It is then neither repeated nor escalated, until a further alert fires in it. This needs the role operator for its host.")
+            .body_as::<Acknowledge>(&["application/json"], Required::False)
+            .answers::<Incident>(200, "The incident."),
+        Endpoint::post("/api/v1/incidents/{id}/close", Access::OPERATOR.somewhere(), "Closes an incident", close)
+            .describe("Its alerts end without evidence, and its receivers are told. If the condition still holds, a new incident begins.")
+            .body_as::<Acknowledge>(&["application/json"], Required::False)
+            .answers::<Incident>(200, "The incident."),
+    ]
+}
+
+async fn list(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let from = moment(&mut query, "from", request.ctx.now().0)?.map(Timestamp);
+    let trigger = query.value::<Name>("trigger")?;
+    let node = query.value::<Name>("node")?;
+    let cluster = query.value::<Name>("cluster")?;
+    let limit = query.limit()?;
+    let before = cursor::<usize>(&mut query)?.unwrap_or(0);
+    query.finish()?;
+    let caller = request.caller()?;
+    let handle = request.ctx.handle();
+    let mut found: Vec<(u64, Arc<Stored>)> = handle.read(|state| {
+        let is =
+            |asked: &Option<Name>, own: Option<&Name>| asked.as_ref().is_none_or(|asked| Some(asked) == own);
+        let is_chosen = |(_, it): &(u64, &Arc<Stored>)| {
+            it.end.is_none_or(|(ended, _)| from.is_some_and(|from| ended >= from))
+                && is(&trigger, Some(&it.trigger))
+                && is(&node, it.alert.node.as_ref())
+                && is(&cluster, it.alert.cluster.as_ref())
+                && caller.has_for_alert(state, VIEW, &it.trigger, &it.alert)
+        };
+        let past = from.into_iter().flat_map(|from| state.incidents_ended_since(from));
+        state.current_incidents().chain(past).filter(is_chosen).map(|(id, it)| (id, Arc::clone(it))).collect()
+    });
+    found.sort_by_cached_key(|(id, it)| {
+        let severity = Severity::of(&it.alert.labels).unwrap_or(Severity::Critical);
+        Reverse((it.end.is_none().then_some((severity, it.acknowledged.is_none())), *id))
+    });
+    let page: Vec<_> = found.into_iter().skip(before).take(limit + 1).collect();
+    let open: BTreeSet<&Name> =
+        page.iter().filter(|(_, it)| it.end.is_none()).map(|(_, it)| &it.trigger).collect();
+    let ids: BTreeSet<u64> = page.iter().map(|(id, _)| *id).collect();
+    let nodes: BTreeSet<Option<Name>> = page.iter().map(|(_, it)| it.alert.node.clone()).collect();
+    let mut firing: BTreeMap<u64, Vec<ActiveAlert>> = BTreeMap::new();
+    for trigger in open {
+        let own = handle.read(|state| firing_alerts(state, trigger, |node| nodes.contains(node)));
+        own.into_iter()
+            .filter(|(id, _)| ids.contains(id))
+            .for_each(|(id, alert)| firing.entry(id).or_default().push(alert));
+    }
+    let items = handle.read(|state| {
+        page.iter()
+            .map(|(id, it)| summary(state, *id, it, firing.get(id).map_or(&[], Vec::as_slice)))
+            .collect()
+    });
+    reply::page(items, limit, |_| (before + limit).to_string())
+}
+
+/// The alerts of a trigger that fire on certain nodes, each with its incident.
+fn firing_alerts(
+    state: &State,
+    trigger: &Name,
+    is_meant: impl Fn(&Option<Name>) -> bool,
+) -> Vec<(u64, ActiveAlert)> {
+    let subjects = state
+        .phases_of(trigger)
+        .filter(|(subject, phase)| phase.is_active() && is_meant(&state.node_of_subject(subject)));
+    let alerts = subjects.filter_map(|(subject, _)| state.active_alert(trigger, subject));
+    alerts.filter_map(|it| Some((state.incident_of_alert(trigger, &it.alert)?, it))).collect()
+}
+
+/// An incident without its timeline. `firing` are its alerts.
+fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> Incident {
+    let Stored { trigger, alert, began, fired, end, .. } = stored;
+    let gaps: Option<Vec<Timestamp>> = firing.iter().map(|it| it.alert.unmeasured_since).collect();
+    let mutes: Option<Vec<Name>> =
+        state.mutes_of(trigger, firing.iter().map(|it| &*it.alert)).into_iter().collect();
+    let sent = stored
+        .entries_of(EntryKind::Message)
+        .filter(|it| it.outcome.is_none_or(|it| it == RunState::Succeeded));
+    let told: BTreeSet<Name> = sent.filter_map(|it| Name::new(&it.text).ok()).collect();
+    let repair = stored.entries_of(EntryKind::Repair).next_back();
+    Incident {
+        id,
+        trigger: trigger.clone(),
+        node: alert.node.clone(),
+        cluster: alert.cluster.clone(),
+        state: match end.map(|(_, how)| how) {
+            None => IncidentState::Open,
+            Some(IncidentEnd::Recovered) => IncidentState::Recovered,
+            Some(IncidentEnd::Closed) => IncidentState::Closed,
+            Some(IncidentEnd::Removed) => IncidentState::Removed,
+        },
+        severity: alert.labels.get("severity").cloned(),
+        summary: alert.summary(),
+        labels: alert.labels.clone(),
+        selector: selector(stored).to_string(),
+        began: (*began).into(),
+        fired: (*fired).into(),
+        ended: end.map(|(at, _)| at.into()),
+        duration: std::time::Duration::from_secs(
+            end.map_or(state.clock().wall, |(at, _)| at).since(*began).as_secs(),
+        )
+        .into(),
+        unmeasured_since: gaps.and_then(|all| all.into_iter().max()).map(Into::into),
+        acknowledged: stored.acknowledged.as_ref().map(Into::into),
+        muted_by: mutes.and_then(|mut all| all.pop()),
+        told: told.into_iter().collect(),
+        repair: repair.map(|it| it.outcome.unwrap_or(RunState::Running).into()),
+        timeline: Vec::new(),
+        alerts: Vec::new(),
+    }
+}
+
+/// Imported rules may share their `alertname`, and then differ in their severity.
+fn selector(Stored { trigger, alert, .. }: &Stored) -> LabelSelector {
+    let is = |value: &str| LabelCondition::Is(value.to_string());
+    let mut conditions = vec![(ALERT_NAME, is(alert.label(ALERT_NAME)))];
+    let severity = alert.labels.get("severity").filter(|_| alert.label(ALERT_NAME) != trigger.as_str());
+    conditions.extend(severity.map(|it| ("severity", is(it))));
+    for (label, place) in [("cluster", &alert.cluster), ("node", &alert.node)] {
+        match (place, alert.labels.get(label)) {
+            (Some(name), _) => conditions.push((label, is(name.as_str()))),
+            (None, Some(value)) => conditions.push((label, is(value))),
+            (None, None) => conditions.push((label, LabelCondition::Absent)),
+        }
+    }
+    LabelSelector(conditions.into_iter().map(|(label, condition)| (label.to_string(), condition)).collect())
+}
+
+/// The incident that the path names, if the caller has this right for it.
+fn named(request: &Request, right: Right) -> Result<(u64, Arc<Stored>), Problem> {
+    let id: u64 = request.id(0, "incident")?;
+    request.query()?.finish()?;
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| {
+        let stored = state.incident(id).ok_or_else(|| Problem::not_found("incident", id))?;
+        let may = caller.has_for_alert(state, right, &stored.trigger, &stored.alert);
+        may.then(|| (id, Arc::clone(stored)))
+            .ok_or_else(|| caller.lacks(right, &format!(" for incident {id}")))
+    })
+}
+
+async fn one(request: Request) -> Answer {
+    let (id, stored) = named(&request, VIEW)?;
+    let caller = request.caller()?;
+    let shown = request.ctx.handle().read(|state| {
+        let firing = firing_alerts(state, &stored.trigger, |node| *node == stored.alert.node);
+        let firing: Vec<ActiveAlert> =
+            firing.into_iter().filter(|(of, _)| *of == id).map(|(_, alert)| alert).collect();
+        let mut shown = summary(state, id, &stored, &firing);
+        shown.alerts = alerts::show(state, &stored.trigger, &firing[..firing.len().min(ALERTS_MAX)]);
+        shown.timeline = timeline::of(state, caller, &stored, shown.unmeasured_since);
+        shown
+    });
+    reply::ok(&shown)
+}
+
+async fn acknowledge(request: Request) -> Answer {
+    act(request, |id, note| Command::AcknowledgeIncidents { ids: vec![id], note }).await
+}
+
+async fn close(request: Request) -> Answer {
+    act(request, |id, note| Command::CloseIncident { id, note }).await
+}
+
+async fn act(mut request: Request, command: fn(u64, String) -> Command) -> Answer {
+    let (id, _) = named(&request, OPERATE)?;
+    let Acknowledge { note } = request.json_or_default().await?;
+    request.submit(0, command(id, note)).await?;
+    // The command is committed, even if this peer does not catch up in time.
+    let _ = request.ctx.handle().linearize().await;
+    one(request).await
+}

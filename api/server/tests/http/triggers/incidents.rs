@@ -1,0 +1,126 @@
+//! Incidents, the list of alerts, and the list of troubles.
+
+use reqwest::Method;
+use rscaler_command::Command;
+use rscaler_model::Actor;
+use rscaler_model::level::FEATURE_LEVEL;
+use serde_json::{Value, json};
+
+use crate::support::{Fixture, start};
+
+const MORE: &str = r#"
+{kind: cluster, name: db}
+---
+{kind: node, name: db01, cluster: db, hostname: 10.0.1.1, ssh_profile: ops}
+---
+{kind: counter, name: locks, type: push, clusters: ["*"]}
+---
+{kind: trigger, name: mild, cluster: web, for: 0s, per: node, labels: {severity: info}, when: [{counter: locks, op: ">", threshold: 4}]}
+---
+{kind: trigger, name: grave, cluster: db, for: 0s, per: node, labels: {severity: page}, when: [{counter: locks, op: ">", threshold: 4}]}
+"#;
+
+/// The incidents 1 on `db01`, and 2 and 3 on `web01` and `web02`.
+async fn firing() -> Fixture {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.handle.submit(Actor::System, Command::UseLevel(FEATURE_LEVEL)).await.unwrap();
+    fixture.apply(MORE).await;
+    for node in ["db01", "web01", "web02"] {
+        fixture
+            .post("/api/v1/samples", json!({"samples": [{"counter": "locks", "node": node, "v": 9}]}))
+            .await;
+    }
+    fixture
+}
+
+#[tokio::test]
+async fn incidents_are_listed_worst_first_and_a_closed_one_only_with_a_time() {
+    let fixture = firing().await;
+    assert_eq!(fixture.get("/api/v1/incidents").await.each("id"), [1, 3, 2]);
+    assert_eq!(
+        fixture.post("/api/v1/incidents/3/acknowledge", json!({"note": "mine"})).await.json()["acknowledged"]
+            ["note"],
+        "mine"
+    );
+    assert_eq!(fixture.get("/api/v1/incidents?cluster=web").await.each("id"), [2, 3]);
+    assert_eq!(fixture.get("/api/v1/alerts?selector=node%3D~web0[2-9]").await.each("incident"), [3]);
+
+    let closed = fixture.post("/api/v1/incidents/1/close", json!({"note": "retired"})).await.json();
+    let types: Vec<&Value> = closed["timeline"].as_array().unwrap().iter().map(|it| &it["type"]).collect();
+    assert_eq!(
+        (&closed["state"], types[0], types[types.len() - 1]),
+        (&json!("closed"), &json!("edit"), &json!("closed")),
+        "{closed}"
+    );
+    assert_eq!(closed["selector"], "alertname=grave,cluster=db,node=db01");
+    assert_eq!(fixture.get("/api/v1/incidents").await.each("id"), [2, 3]);
+    assert_eq!(fixture.get("/api/v1/incidents?from=-1h").await.each("id"), [2, 3, 1]);
+    assert_eq!(fixture.post("/api/v1/incidents/1/acknowledge", json!({})).await.status, 409);
+    assert_eq!(fixture.get("/api/v1/incidents/9").await.status, 404);
+}
+
+#[tokio::test]
+async fn a_team_sees_and_acknowledges_only_what_is_on_its_hosts() {
+    let fixture = firing().await;
+    fixture.send(Method::PATCH, "/api/v1/nodes/web01", json!({"labels": {"team": "a"}})).await;
+    let token = fixture.token("team", json!({"grants": [{"role": "operator", "labels": "team=a"}]})).await;
+    let ask = async |method, path| fixture.send_as(&token, method, path, json!({})).await;
+    assert_eq!(ask(Method::GET, "incidents").await.each("node"), ["web01"]);
+    assert_eq!(ask(Method::GET, "marks?type=firing").await.each("name"), ["mild"]);
+    let state = ask(Method::GET, "triggers/mild/state").await;
+    assert!(state.text().contains("web01") && !state.text().contains("web02"), "{}", state.text());
+    for (method, path, status) in [
+        (Method::GET, "triggers/mild", 200),
+        (Method::GET, "triggers/grave", 403),
+        (Method::GET, "triggers/grave/state", 403),
+        (Method::GET, "incidents/3", 403),
+        (Method::POST, "incidents/3/close", 403),
+        (Method::POST, "triggers/grave/acknowledge", 403),
+        (Method::POST, "triggers/mild/acknowledge", 200),
+    ] {
+        assert_eq!(ask(method, path).await.status, status, "{path}");
+    }
+    let all = fixture.get("/api/v1/incidents").await.each("acknowledged");
+    assert_eq!(Vec::from_iter(all.iter().map(|it| it["by"].as_str())), [None, None, Some("token/team")]);
+}
+
+#[tokio::test]
+async fn the_pages_of_alerts_have_each_once_and_in_order() {
+    let fixture = firing().await;
+    let sample = |at: u32| json!({"counter": "locks", "node": "web01", "instance": at.to_string(), "v": 9});
+    fixture.post("/api/v1/samples", json!({"samples": (0..25).map(sample).collect::<Value>()})).await;
+    let whole = fixture.get("/api/v1/alerts?selector=cluster%3Dweb").await.each("labels");
+    let mut paged = Vec::new();
+    let mut cursor = Some("0".to_string());
+    while let Some(from) = cursor {
+        let page = fixture.get(&format!("/api/v1/alerts?selector=cluster%3Dweb&limit=4&cursor={from}")).await;
+        paged.extend(page.each("labels"));
+        cursor = page.json()["next"].as_str().map(String::from);
+    }
+    assert_eq!((paged.len(), paged), (27, whole));
+}
+
+#[tokio::test]
+async fn an_alert_that_no_route_takes_is_a_trouble_and_advice_has_no_trigger() {
+    let fixture = firing().await;
+    let troubles = async || {
+        let list = fixture.get("/api/v1/troubles").await;
+        Vec::from_iter(
+            list.each("trigger")
+                .into_iter()
+                .zip(list.each("message"))
+                .map(|(trigger, message)| format!("{trigger} {message}")),
+        )
+    };
+    let advice = troubles().await;
+    assert!(advice.iter().any(|it| it.starts_with("null \"no notification is sent when")), "{advice:?}");
+    fixture.apply("{kind: action, name: page, type: webhook, url: 'http://127.0.0.1:9/'}").await;
+    let settings = json!({"notify": ["page"], "routes": {"page": "severity=~critical|page"}});
+    assert_eq!(fixture.send(Method::PATCH, "/api/v1/settings", settings).await.status, 200);
+    let untold = Vec::from_iter(troubles().await.into_iter().filter(|it| it.contains("alert-untold")));
+    assert!(
+        matches!(&untold[..], [only] if only.contains("no route takes the alerts of mild")),
+        "{untold:?}"
+    );
+}

@@ -1,0 +1,4 @@
+//! What follows from firings.
+
+mod incidents;
+mod marks;

@@ -1,0 +1,99 @@
+//! Incidents: the story of one trigger's firing on one host.
+
+use std::collections::BTreeMap;
+
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{Acknowledgement, Alert, RunState, Span, Time};
+
+/// One trigger's firing on one host, or else on a cluster or the control plane.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Incident {
+    /// Later incidents have greater numbers.
+    pub id: u64,
+    /// Its trigger. The names of the built-in ones begin with `rscaler.`.
+    #[schema(value_type = String)]
+    pub trigger: Name,
+    /// The host that it is about.
+    #[schema(value_type = Option<String>)]
+    pub node: Option<Name>,
+    /// The cluster that it is about, or that its host was in.
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// Whether it lasts, or how it has ended.
+    pub state: IncidentState,
+    /// The label `severity` of its first alert.
+    pub severity: Option<String>,
+    /// What its first alert said when it fired.
+    pub summary: String,
+    /// The labels of that alert.
+    pub labels: BTreeMap<String, String>,
+    /// A selector for its alerts. A maintenance window with these `alert_labels` mutes it.
+    pub selector: String,
+    /// Since when the condition held.
+    pub began: Time,
+    /// When it had held for the trigger's `for`.
+    pub fired: Time,
+    /// When its last alert ended.
+    pub ended: Option<Time>,
+    /// The time from `began` to `ended`, or to now.
+    pub duration: Span,
+    /// It is open only because nothing has shown an end since this time.
+    pub unmeasured_since: Option<Time>,
+    /// Who takes care of it.
+    pub acknowledged: Option<Acknowledgement>,
+    /// The maintenance window that holds back its messages.
+    #[schema(value_type = Option<String>)]
+    pub muted_by: Option<Name>,
+    /// The receivers to which messages about it were sent.
+    #[schema(value_type = Vec<String>)]
+    pub told: Vec<Name>,
+    /// The state of its last repair.
+    pub repair: Option<RunState>,
+    /// What has happened, oldest first. Empty in a list.
+    #[serde(default)]
+    pub timeline: Vec<IncidentEntry>,
+    /// Its alerts that still fire, at most 100. Empty in a list.
+    #[serde(default)]
+    pub alerts: Vec<Alert>,
+}
+
+/// Whether an incident lasts, or how it has ended:
+///
+/// - `open`: one of its alerts fires, or flaps.
+/// - `recovered`: a reading has shown that the condition is false.
+/// - `closed`: a person has closed it.
+/// - `removed`: its trigger, counter or host was changed or removed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum IncidentState {
+    /// One of its alerts fires, or flaps.
+    Open,
+    /// A reading has shown that the condition is false.
+    Recovered,
+    /// A person has closed it.
+    Closed,
+    /// Its trigger, counter or host was changed or removed.
+    Removed,
+}
+
+/// One thing that has happened in an incident, or in the day before it.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct IncidentEntry {
+    /// When it happened.
+    pub at: Time,
+    /// `release`, `edit`, `began`, `fired`, `repair`, `message`, `unmeasured`, `acknowledged`, `recovered`, `closed`, `removed`, or
+    /// `note`. Later releases may add types.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// One line for people.
+    pub text: String,
+    /// The run of a release, a repair or a message. It may have left the history since.
+    pub run: Option<u64>,
+    /// The state of that run.
+    pub run_state: Option<RunState>,
+    /// The last lines that a repair has printed, or what a message has said.
+    pub output: String,
+}

@@ -1,0 +1,35 @@
+//! The one list of what the control plane knows to be wrong.
+
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::DiagnosisStatus;
+
+/// Something that is wrong now, or a piece of standing advice.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Trouble {
+    /// The check of `rscaler doctor` that it belongs to, such as `checks`, `receivers`, `triggers`, `scaling` or `backups`.
+    pub check: String,
+    /// `failed` or `warning`. With `all=true` also `ok` and `skipped`.
+    pub status: DiagnosisStatus,
+    /// What is wrong, for people.
+    pub message: String,
+    /// What to do about it.
+    pub advice: String,
+    /// The built-in trigger that fires if it lasts. Absent for standing advice, which sends no message.
+    #[schema(value_type = Option<String>)]
+    pub trigger: Option<Name>,
+    /// The host that it is about.
+    #[schema(value_type = Option<String>)]
+    pub node: Option<Name>,
+    /// The cluster that it is about.
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// The peer that it is about.
+    pub peer: Option<String>,
+    /// The object that it is about, such as `counter/load` or `action/tell-ops`.
+    pub object: Option<String>,
+    /// Troubles of a check with the same cause can be shown as one. For a failing reading it is its code, such as `unreachable`.
+    pub cause: String,
+}

@@ -1,0 +1,128 @@
+//! Incidents: the story of one trigger's firing on one host.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Acknowledgement, Alert, Elapsed, Name, RunId, RunState, Timestamp, stored};
+
+/// One trigger's firing on one host, or else on a cluster or the control plane. It outlives its alerts and its runs.
+#[stored(fields = 10)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Incident {
+    /// The trigger that fires.
+    pub trigger: Name,
+    /// Its first alert, which has its place. Of the annotations, only the summary is kept.
+    pub alert: Alert,
+    /// Since when the condition held.
+    pub began: Timestamp,
+    /// When it had held for long enough.
+    pub fired: Timestamp,
+    /// When and how its last alert has ended.
+    pub end: Option<(Timestamp, IncidentEnd)>,
+    /// Whether its end has been told. Until then, an alert that comes back continues it.
+    pub is_final: bool,
+    /// Who takes care of it.
+    pub acknowledged: Option<Acknowledgement>,
+    /// `None` before the first message about it.
+    pub paging: Option<Paging>,
+    /// What has happened. Of a long story, the middle is left out.
+    pub entries: Vec<IncidentEntry>,
+    /// How many entries that are.
+    pub left_out: u32,
+}
+
+/// Why an incident is over.
+#[stored(variants = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum IncidentEnd {
+    /// A reading has shown that the condition is false.
+    Recovered,
+    /// A person has closed it.
+    Closed,
+    /// Its trigger, counter or host was changed or removed.
+    Removed,
+}
+
+/// How far the messages about an incident have come.
+#[stored(fields = 4)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Paging {
+    /// What pagers know it by: the first of the incidents that began together. 0 for the key of the whole trigger, which
+    /// earlier releases have used.
+    pub key: u64,
+    /// When it was first told, or began to be unacknowledged again.
+    pub since: Elapsed,
+    /// When it was last told.
+    pub last_message: Elapsed,
+    /// Whether the receivers of `escalate` hear of it.
+    pub is_escalated: bool,
+}
+
+/// One thing that has happened in an incident.
+#[stored(fields = 6)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct IncidentEntry {
+    /// When that was.
+    pub at: Timestamp,
+    /// What kind of thing it is.
+    pub kind: EntryKind,
+    /// One line for people. For a message, the name of its receiver.
+    pub text: String,
+    /// The run of a release, a repair or a message.
+    pub run: Option<RunId>,
+    /// How that run has ended.
+    pub outcome: Option<RunState>,
+    /// The last lines of a repair, or what a message has said.
+    pub output: String,
+}
+
+/// What an [`IncidentEntry`] tells of. Entries of the same moment are shown in this order.
+#[stored(variants = 9)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum EntryKind {
+    /// A release to its cluster, in the day before.
+    Release,
+    /// One of its alerts has fired.
+    Fired,
+    /// Its trigger has started a run.
+    Repair,
+    /// Its trigger has started no run, or nobody was told.
+    Note,
+    /// A person takes care of it.
+    Acknowledged,
+    /// One of its alerts has recovered.
+    Recovered,
+    /// A person has closed it.
+    Closed,
+    /// Its trigger, counter or host was changed or removed.
+    Removed,
+    /// A message was sent.
+    Message,
+}
+
+impl IncidentEntry {
+    /// An entry without a run.
+    pub fn new(at: Timestamp, kind: EntryKind, text: impl Into<String>) -> IncidentEntry {
+        IncidentEntry { at, kind, text: text.into(), run: None, outcome: None, output: String::new() }
+    }
+}
+
+impl Incident {
+    /// The most entries of an incident.
+    const ENTRIES_MAX: usize = 60;
+    /// How many of the first entries stay in any case.
+    pub const FIRST_KEPT: usize = 20;
+
+    /// Adds an entry, and makes room for it.
+    pub fn add(&mut self, entry: IncidentEntry) {
+        if self.entries.len() >= Self::ENTRIES_MAX {
+            self.entries.remove(Self::FIRST_KEPT);
+            self.left_out = self.left_out.saturating_add(1);
+        }
+        self.entries.push(entry);
+    }
+
+    /// Its entries of one kind, oldest first.
+    pub fn entries_of(&self, kind: EntryKind) -> impl DoubleEndedIterator<Item = &IncidentEntry> {
+        self.entries.iter().filter(move |entry| entry.kind == kind)
+    }
+}

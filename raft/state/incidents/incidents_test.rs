@@ -1,0 +1,279 @@
+//! Incidents, from the first alert to the last message.
+#![allow(clippy::unwrap_used)]
+use crate::testing::*;
+use rscaler_command::{Command, EndingResult, Progress, RejectionKind, UNMEASURED};
+use rscaler_labels::STALE;
+use rscaler_model::*;
+
+const NOTHING: [&str; 0] = [];
+
+fn hot(change: impl FnOnce(&mut Trigger)) -> Spec {
+    trigger(|trigger| {
+        trigger.per = Per::Node;
+        trigger.steps = Vec::new();
+        trigger.notify.to = Some(vec![name("tell")]);
+        change(trigger);
+    })
+}
+
+fn repairing(trigger: &mut Trigger) {
+    trigger.steps = vec![step("tidy", Target::FiringNode, |_| ())];
+}
+
+fn at_level(level: u16, trigger: Spec) -> Driver {
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(&["web01", "web02", "web03"]);
+    driver.put("tell", webhook());
+    driver.put("boss", webhook());
+    driver.put("key", Spec::Secret(Secret { sealed: sealed() }));
+    driver.put("page", pager());
+    driver.apply(Command::UseLevel(level)).unwrap();
+    driver.put("hot", trigger);
+    driver.pass(1000);
+    driver
+}
+
+fn with_trigger(trigger: Spec) -> Driver {
+    at_level(level::INCIDENTS, trigger)
+}
+
+impl Driver {
+    fn story(&self, id: u64) -> Vec<EntryKind> {
+        self.state.incident(id).unwrap().entries.iter().map(|entry| entry.kind).collect()
+    }
+
+    fn end_of(&self, id: u64) -> Option<IncidentEnd> {
+        self.state.incident(id).unwrap().end.map(|(_, how)| how)
+    }
+
+    fn repairs(&self) -> Vec<RunId> {
+        let runs = self.state.runs_before(None).filter(|run| run.cause.trigger().is_some());
+        let mut ids: Vec<RunId> = runs.map(|run| run.id).collect();
+        ids.reverse();
+        ids
+    }
+
+    fn finish_repair(&mut self, run: RunId, printed: &str) {
+        let task = self.state.tasks_of(run)[0].0;
+        self.begin(task);
+        let attempt = self.task(task).attempt;
+        let chunk = OutputChunk { attempt, stream: Stream::Stdout, bytes: printed.as_bytes().into() };
+        self.report(task, Progress::Output { chunks: vec![chunk], missed_bytes: 0 });
+        self.finish(task, EndingResult::Succeeded);
+    }
+
+    /// The messages of the next seconds, each as `receiver key: title`.
+    fn pages(&mut self, seconds: u64) -> Vec<String> {
+        let delivered = self.deliver(seconds);
+        let key = |run| self.state.key_of_message(self.state.run(run).unwrap());
+        delivered
+            .into_iter()
+            .map(|(to, message, run)| format!("{to} {}: {}", key(run), message.title()))
+            .collect()
+    }
+
+    fn acknowledge(&mut self, id: u64) {
+        self.apply(Command::AcknowledgeIncidents { ids: vec![id], note: "mine".to_string() }).unwrap();
+    }
+}
+
+#[test]
+fn an_incident_keeps_its_story_after_its_runs_and_a_restart() {
+    let mut driver = with_trigger(hot(repairing));
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    driver.finish_repair(driver.repairs()[0], "freed 3 GB\n");
+    driver.told(2);
+    driver.restart();
+    driver.acknowledge(1);
+    driver.push_instances(&[("web01", "/a", 1.0)]);
+    driver.told(2);
+    driver.restart();
+    use EntryKind as K;
+    assert_eq!(driver.story(1), [K::Fired, K::Repair, K::Message, K::Acknowledged, K::Recovered, K::Message]);
+    let incident = driver.state.incident(1).unwrap();
+    assert_eq!(
+        (incident.entries[1].outcome, &*incident.entries[1].output),
+        (Some(RunState::Succeeded), "freed 3 GB")
+    );
+    assert_eq!(incident.entries[5].outcome, Some(RunState::Succeeded));
+    assert_eq!((driver.end_of(1), incident.is_final), (Some(IncidentEnd::Recovered), true));
+}
+
+#[test]
+fn the_alerts_of_a_host_share_an_incident_also_without_receivers() {
+    let mut driver = with_trigger(hot(|it| it.notify.to = None));
+    driver.push_instances(&[("web01", "/a", 9.0), ("web01", "/b", 9.0), ("web02", "/a", 9.0)]);
+    driver.pass(1000);
+    driver.push_instances(&[("web01", "/a", 1.0), ("web02", "/a", 1.0)]);
+    assert_eq!(driver.told(2), NOTHING);
+    assert_eq!([1, 2].map(|id| driver.end_of(id)), [None, Some(IncidentEnd::Recovered)]);
+    let note = driver.state.incident(1).unwrap().entries_of(EntryKind::Note).next().unwrap();
+    assert_eq!(note.text, "nobody was told: its trigger has no receiver");
+}
+
+#[test]
+fn only_the_incidents_that_nobody_has_acknowledged_escalate() {
+    let mut driver = with_trigger(hot(|_| ()));
+    let escalate = Escalation { after: secs(60), to: vec![name("boss")] };
+    driver.change_settings(|it| it.escalate = Some(escalate)).unwrap();
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    driver.told(2);
+    driver.acknowledge(1);
+    driver.push_instances(&[("web02", "/a", 9.0)]);
+    let escalated = "boss 0: hot fires on web02, and nobody has acknowledged it";
+    assert_eq!(Vec::from_iter(driver.pages(70).into_iter().filter(|it| it.starts_with("boss"))), [escalated]);
+    driver.push_instances(&[("web02", "/a", 1.0)]);
+    assert_eq!(
+        driver.pages(70),
+        ["boss 0: hot has recovered on web02", "tell 0: hot has recovered on web02, and fires on web01"]
+    );
+    assert_eq!(driver.try_delete(Kind::Action, "boss").unwrap_err().kind, RejectionKind::Conflict);
+}
+
+#[test]
+fn a_further_alert_withdraws_the_acknowledgement() {
+    let mut driver = with_trigger(hot(|it| it.notify.repeat = Some(secs(60))));
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    driver.told(2);
+    driver.apply(Command::Acknowledge { trigger: name("hot"), note: String::new() }).unwrap();
+    assert_eq!(driver.pages(70), NOTHING);
+    driver.push_instances(&[("web01", "/b", 9.0)]);
+    assert_eq!(driver.pages(70), ["tell 0: hot fires on web01", "tell 0: hot still fires on web01"]);
+}
+
+#[test]
+fn incidents_that_begin_together_share_a_key_that_closes_with_the_last() {
+    let mut driver = with_trigger(hot(|it| it.notify.to = Some(vec![name("page")])));
+    driver.push_instances(&[("web01", "/a", 9.0), ("web02", "/a", 9.0)]);
+    assert_eq!(driver.pages(2), ["page 1: hot fires on 2 hosts"]);
+    driver.push_instances(&[("web03", "/a", 9.0)]);
+    assert_eq!(driver.pages(2), ["page 3: hot fires on web03"]);
+    driver.push_instances(&[("web01", "/a", 1.0)]);
+    assert_eq!(driver.pages(2), ["page 1: hot has recovered on web01, and fires on web02"]);
+    driver.restart();
+    driver.push_instances(&[("web02", "/a", 1.0)]);
+    assert_eq!(driver.pages(2), ["page 1: hot has recovered on web02"]);
+}
+
+#[test]
+fn what_is_open_during_the_upgrade_keeps_its_key_and_its_acknowledgement() {
+    let mut driver = at_level(level::INCIDENTS - 1, hot(|it| it.notify.to = Some(vec![name("page")])));
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    assert_eq!(driver.pages(2), ["page 0: hot fires on web01"]);
+    driver.apply(Command::Acknowledge { trigger: name("hot"), note: String::new() }).unwrap();
+    driver.use_level();
+    assert_eq!(driver.pages(7), NOTHING);
+    assert!(driver.state.incident(1).unwrap().acknowledged.is_some());
+    driver.push_instances(&[("web01", "/a", 1.0), ("web02", "/a", 9.0)]);
+    assert_eq!(driver.pages(3), ["page 0: hot has recovered on web01", "page 2: hot fires on web02"]);
+}
+
+#[test]
+fn a_day_without_samples_ends_nothing_but_a_complete_reading_does() {
+    let mut driver = with_trigger(hot(|_| ()));
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    driver.told(2);
+    driver.push_instances(&[("web01", "/a", UNMEASURED)]);
+    driver.pass(86_500_000);
+    assert_eq!(driver.told(7), NOTHING);
+    assert!(
+        driver.state.alerts_of(&name("hot")).all(|it| it.alert.unmeasured_since.is_some())
+            && driver.end_of(1).is_none()
+    );
+    assert!(driver.state.has_alert_on(SeriesId(0)));
+    driver.push_instances(&[("web01", "/a", STALE)]);
+    assert_eq!(driver.pages(2), ["tell 0: hot has recovered on web01"]);
+}
+
+#[test]
+fn a_sum_does_not_recover_because_a_host_is_silent() {
+    let mut driver = with_trigger(hot(|it| {
+        it.per = Per::Trigger;
+        it.conditions_mut().aggregate = Aggregate::Sum;
+    }));
+    let mut feed = |samples: &[(&str, &str, f64)]| {
+        let mut told = Vec::new();
+        for _ in 0..12 {
+            driver.push_instances(samples);
+            told.extend(driver.pages(5));
+        }
+        told
+    };
+    assert_eq!(feed(&[("web01", "/a", 1.0), ("web02", "/a", 9.0)]), ["tell 0: hot fires"]);
+    assert_eq!(feed(&[("web01", "/a", 1.0)]), NOTHING);
+    assert_eq!(feed(&[("web01", "/a", 1.0), ("web02", "/a", 1.0)]), ["tell 0: hot has recovered"]);
+}
+
+#[test]
+fn a_person_can_close_an_incident_and_a_new_sample_begins_another() {
+    let mut driver = with_trigger(hot(|it| it.notify.group_wait = secs(30)));
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    driver.told(35);
+    let close = Command::CloseIncident { id: 1, note: String::new() };
+    driver.apply(close.clone()).unwrap();
+    assert_eq!(driver.deliver(1)[0].1.status, Status::Recovered);
+    assert_eq!(
+        (driver.end_of(1), driver.state.alerts_of(&name("hot")).count()),
+        (Some(IncidentEnd::Closed), 0)
+    );
+    assert_eq!(driver.apply(close).unwrap_err().message, "incident 1 is over");
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    assert_eq!(driver.end_of(2), None);
+}
+
+#[test]
+fn an_edit_that_matches_nothing_keeps_the_incident_and_repairs_nothing_again() {
+    let mut driver = with_trigger(hot(repairing));
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    driver.finish_repair(driver.repairs()[0], "");
+    driver.told(2);
+    driver.put(
+        "hot",
+        hot(|it| {
+            repairing(it);
+            it.conditions_mut().when[0].instance = Some("/typo".to_string());
+        }),
+    );
+    assert_eq!(driver.told(120), NOTHING);
+    driver.put("hot", hot(repairing));
+    driver.pass(1000);
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    assert_eq!(driver.told(60), NOTHING);
+    assert_eq!((driver.end_of(1), driver.repairs().len()), (None, 1));
+}
+
+#[test]
+fn a_second_repair_waits_for_the_first_on_its_host_and_holds_up_no_other() {
+    let mut driver = with_trigger(hot(|it| {
+        repairing(it);
+        it.per = Per::Series;
+    }));
+    driver.push_instances(&[
+        ("web01", "/a", 9.0),
+        ("web01", "/b", 9.0),
+        ("web02", "/a", 9.0),
+        ("web02", "/b", 9.0),
+    ]);
+    driver.restart();
+    driver.pass(2000);
+    assert_eq!(driver.repairs().len(), 2);
+    driver.finish_repair(driver.repairs()[1], "");
+    driver.pass(1000);
+    let last = driver.state.run(driver.repairs()[2]).unwrap();
+    assert_eq!((driver.repairs().len(), &last.scope.node), (3, &Some(name("web02"))));
+}
+
+#[test]
+fn an_incident_is_kept_for_ninety_days_and_its_number_for_ever() {
+    let mut driver = with_trigger(hot(|it| it.notify.to = None));
+    for value in [9.0, 1.0, 9.0, 1.0] {
+        driver.push_instances(&[("web01", "/a", value)]);
+        driver.pass(7000);
+    }
+    let mut kept_after = |days: u32| {
+        driver.state.globals.clock.expiry = driver.state.clock().wall + DAY * days;
+        driver.state.expire_incidents();
+        [1, 2].map(|id| driver.state.incident(id).is_some())
+    };
+    assert_eq!([kept_after(89), kept_after(91)], [[true, true], [false, true]]);
+}

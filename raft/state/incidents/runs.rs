@@ -1,0 +1,133 @@
+//! The runs of incidents: repairs and messages, and what has become of them.
+
+use super::Place;
+use crate::State;
+use crate::tasks::shorten;
+use crate::triggers::firing::DETAIL_BYTES_MAX;
+use rscaler_model::{EntryKind, IncidentEntry, Name, Run, RunId, RunState, Stream, Target, Task, TaskState};
+
+/// Of so many tasks of a repair, an incident keeps so many of the last lines and bytes.
+const TASKS_KEPT: usize = 3;
+const LINES_KEPT: usize = 20;
+const BYTES_KEPT: usize = 1500;
+/// How many tasks of a repair are searched for those.
+const TASKS_SEARCHED: usize = 200;
+
+fn repair_key(run: &Run) -> Option<(Name, RunId)> {
+    let acts_on_hosts = run.steps.iter().any(|step| step.target != Target::Nowhere);
+    Some((run.scope.node.clone().filter(|_| run.cause.trigger().is_some() && acts_on_hosts)?, run.id))
+}
+
+impl State {
+    /// Called for each new run.
+    pub(crate) fn note_run_begun(&mut self, id: RunId) {
+        self.incidents.repairs.extend(self.runs.by_id().get(&id).and_then(|run| repair_key(run)));
+        self.add_repair(id);
+    }
+
+    /// Adds the run of a trigger to the incident of its place, if there is one that lacks it.
+    pub(crate) fn add_repair(&mut self, id: RunId) {
+        let Some((run, trigger)) = self.run(id).and_then(|run| Some((run, run.cause.trigger()?))) else {
+            return;
+        };
+        let place = Place::of(run.scope.node.as_ref(), run.scope.cluster.as_ref());
+        let lacks = |incident: &u64| {
+            self.incident(*incident).is_some_and(|it| it.entries.iter().all(|it| it.run != Some(id)))
+        };
+        let Some(incident) = self.incident_at(trigger, place).filter(lacks) else { return };
+        let actions: Vec<&str> =
+            run.steps.iter().filter_map(|step| Some(step.action.as_ref()?.as_str())).collect();
+        let what = self.job_of(id).map_or_else(|| actions.join(", "), |job| job.name.to_string());
+        let mut entry = IncidentEntry::new(run.created, EntryKind::Repair, shorten(&what, DETAIL_BYTES_MAX));
+        entry.run = Some(id);
+        if run.finished.is_some() {
+            entry.outcome = Some(run.state);
+            entry.output = self.output_of_repair(run);
+        }
+        self.add_entry(incident, entry);
+    }
+
+    /// Writes the outcome of a run into the incidents that have it.
+    pub(crate) fn note_run_ended(&mut self, run: &Run) {
+        repair_key(run).inspect(|key| _ = self.incidents.repairs.remove(key));
+        let Some(incidents) = self.incidents.awaiting.remove(&run.id) else { return };
+        let output = run.cause.trigger().map(|_| self.output_of_repair(run));
+        let failure = run
+            .reason
+            .as_deref()
+            .filter(|_| run.state != RunState::Succeeded)
+            .map(|it| shorten(it, DETAIL_BYTES_MAX));
+        let lacks_run =
+            |id: &u64| self.incident(*id).is_none_or(|it| it.entries.iter().all(|it| it.run != Some(run.id)));
+        for id in Vec::from_iter(incidents.into_iter().filter(|id| !lacks_run(id))) {
+            self.change_incident(id, |incident| {
+                for entry in incident.entries.iter_mut().filter(|entry| entry.run == Some(run.id)) {
+                    entry.outcome = Some(run.state);
+                    match (&output, &failure) {
+                        (Some(output), _) => entry.output.clone_from(output),
+                        (None, Some(why)) => entry.output = format!("{}\nNot delivered: {why}", entry.output),
+                        (None, None) => {}
+                    }
+                }
+            });
+        }
+    }
+
+    /// The last lines of its last tasks, or of those that have failed, and why it has failed.
+    pub fn output_of_repair(&self, run: &Run) -> String {
+        let tasks = run.steps.iter().flat_map(|step| step.tasks.iter()).take(TASKS_SEARCHED);
+        let mut tasks: Vec<&Task> = tasks.filter_map(|id| self.task(id)).map(|task| &**task).collect();
+        tasks.retain(|task| self.output(task.id, 0).next().is_some());
+        tasks.sort_by_key(|task| matches!(task.state, TaskState::Failed | TaskState::TimedOut));
+        let mut kept = tasks.split_off(tasks.len().saturating_sub(TASKS_KEPT));
+        kept.sort_by_key(|task| task.id);
+        let printed = kept.iter().map(|task| {
+            let lines = self.last_lines_of(task, LINES_KEPT, BYTES_KEPT / kept.len());
+            let action = run.steps.get(task.step as usize).and_then(|step| step.action.as_ref());
+            let node = task.node.as_ref().map_or_else(String::new, |node| format!(" on {node}"));
+            action.filter(|_| kept.len() > 1).map_or_else(String::new, |action| format!("[{action}{node}]\n"))
+                + &lines
+        });
+        let reason = run
+            .reason
+            .iter()
+            .filter(|_| run.state != RunState::Succeeded)
+            .map(|it| shorten(it, DETAIL_BYTES_MAX));
+        printed.chain(reason).filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n")
+    }
+
+    /// What a task has printed last. Secrets were masked before its output was stored.
+    pub fn last_lines_of(&self, task: &Task, lines_max: usize, bytes_max: usize) -> String {
+        let chunks = self.output(task.id, 0).map(|(_, chunk)| chunk);
+        let chunks: Vec<_> = chunks
+            .filter(|it| it.attempt == task.attempt && matches!(it.stream, Stream::Stdout | Stream::Stderr))
+            .collect();
+        let mut end: Vec<u8> =
+            chunks.iter().rev().flat_map(|chunk| chunk.bytes.iter().rev()).take(bytes_max).copied().collect();
+        end.reverse();
+        let text = String::from_utf8_lossy(&end);
+        let lines: Vec<&str> =
+            text.split(['\n', '\r']).map(str::trim_end).filter(|line| !line.is_empty()).collect();
+        let last = lines[lines.len().saturating_sub(lines_max)..].iter();
+        last.map(|line| line.replace(char::is_control, " ")).collect::<Vec<_>>().join("\n")
+    }
+
+    /// An open repair on a node that a new one of this trigger has to wait for: its own, or one that runs one of its actions.
+    pub(crate) fn repair_at_work(&self, name: &Name, node: Option<&Name>) -> Option<RunId> {
+        let (node, trigger) = node.zip(self.trigger(name)).filter(|_| self.has_incidents())?;
+        let steps = self.steps_behind(&trigger.steps, trigger.job.as_ref());
+        let is_shared =
+            |action: &Name| steps.iter().any(|it| it.action == *action && it.target != Target::Nowhere);
+        let is_alike = |run: &Run| {
+            run.cause.trigger() == Some(name)
+                || run.steps.iter().filter_map(|step| step.action.as_ref()).any(is_shared)
+        };
+        let open = self.incidents.repairs.range((node.clone(), RunId(0))..=(node.clone(), RunId(u64::MAX)));
+        open.map(|(_, id)| *id).find(|id| self.run(*id).is_some_and(|run| is_alike(run)))
+    }
+
+    pub(super) fn index_repairs(&mut self) {
+        let open = self.runs.open().iter().filter_map(|id| repair_key(self.runs.by_id().get(id)?));
+        self.incidents.repairs = open.collect();
+    }
+}

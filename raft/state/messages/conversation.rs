@@ -1,0 +1,149 @@
+//! What the receivers of a trigger know, from its first message until the one that says that nothing fires any more.
+//!
+//! Chat and mail get one thread for the whole trigger. A pager gets one for each group of incidents that began together.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::alerts::Seen;
+use crate::{Clock, Notice, State};
+use rscaler_model::level::INCIDENTS;
+use rscaler_model::{Acknowledgement, Elapsed, Incident, Name, Notify, Occasion, Timestamp, stored};
+
+/// The messages of a trigger. Until all peers know incidents, reminders and the acknowledgement belong to this.
+#[stored(fields = 7)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Conversation {
+    pub(crate) id: Timestamp,
+    pub(crate) cluster: Option<Name>,
+    /// When it began, or began to be unacknowledged again.
+    pub(crate) since: Elapsed,
+    pub(crate) last_message: Elapsed,
+    pub(crate) is_escalated: bool,
+    pub(crate) acknowledged: Option<Acknowledgement>,
+    /// All whose last message under the trigger's own key said that it fires. They hear of the end even if the trigger was
+    /// changed or deleted.
+    pub(crate) receivers: BTreeSet<Name>,
+    /// The same for the other keys of pagers.
+    #[since(INCIDENTS)]
+    pub(crate) pages: BTreeSet<(Name, u64)>,
+}
+
+/// The messages to a receiver of which each replaces the earlier ones.
+pub(super) struct Thread {
+    pub(super) receiver: Name,
+    /// See [`rscaler_model::Paging::key`].
+    pub(super) key: u64,
+}
+
+/// Why a message is due although nothing has changed.
+pub(super) struct Reminder {
+    pub(super) occasion: Occasion,
+    /// `None` for the whole trigger.
+    pub(super) incidents: Option<BTreeSet<u64>>,
+}
+
+impl Reminder {
+    pub(super) fn is_about(&self, seen: &Seen) -> bool {
+        self.incidents.as_ref().is_none_or(|due| seen.incident.is_some_and(|id| due.contains(&id)))
+    }
+}
+
+impl Conversation {
+    pub(super) fn new(cluster: Option<Name>, clock: Clock) -> Conversation {
+        Conversation {
+            id: clock.wall,
+            cluster,
+            since: clock.elapsed,
+            last_message: clock.elapsed,
+            is_escalated: false,
+            acknowledged: None,
+            receivers: BTreeSet::new(),
+            pages: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn note_message(&mut self, occasion: Occasion, has_new_alert: bool, now: Elapsed) {
+        // The person who acknowledged did not know of that one.
+        if has_new_alert && self.acknowledged.take().is_some() {
+            self.since = now;
+        }
+        self.last_message = now;
+        self.is_escalated |= occasion == Occasion::Escalation;
+    }
+
+    /// All who believe that something fires.
+    pub(super) fn informed(&self) -> BTreeSet<Name> {
+        self.receivers.iter().chain(self.pages.iter().map(|(receiver, _)| receiver)).cloned().collect()
+    }
+
+    /// The keys under which a receiver believes that something fires.
+    pub(super) fn keys_known_to(&self, receiver: &Name) -> BTreeSet<u64> {
+        let pages =
+            self.pages.range((receiver.clone(), 0)..=(receiver.clone(), u64::MAX)).map(|(_, key)| *key);
+        self.receivers.contains(receiver).then_some(0).into_iter().chain(pages).collect()
+    }
+
+    pub(super) fn set_informed(&mut self, Thread { receiver, key }: Thread, fires: bool) {
+        match (key, fires) {
+            (0, true) => self.receivers.insert(receiver),
+            (0, false) => self.receivers.remove(&receiver),
+            (_, true) => self.pages.insert((receiver, key)),
+            (_, false) => self.pages.remove(&(receiver, key)),
+        };
+    }
+
+    pub(super) fn retain_receivers(&mut self, exists: impl Fn(&Name) -> bool) {
+        self.receivers.retain(&exists);
+        self.pages.retain(|(receiver, _)| exists(receiver));
+    }
+
+    pub(super) fn reminder(&self, notify: &Notify, now: Elapsed) -> Option<Reminder> {
+        let escalates =
+            notify.escalate.as_ref().is_some_and(|escalation| now.since(self.since) >= escalation.after);
+        let occasion = if escalates && !self.is_escalated {
+            Some(Occasion::Escalation)
+        } else {
+            notify.repeat.filter(|repeat| now.since(self.last_message) >= *repeat).map(|_| Occasion::Repeat)
+        };
+        occasion
+            .filter(|_| self.acknowledged.is_none())
+            .map(|occasion| Reminder { occasion, incidents: None })
+    }
+}
+
+impl State {
+    /// Returns whether the trigger has reported something that still fires.
+    pub(crate) fn acknowledge_conversation(&mut self, name: &Name, acknowledgement: Acknowledgement) -> bool {
+        let Some(conversation) =
+            self.messages.alerting.get_mut(name).and_then(|row| row.conversation.as_mut())
+        else {
+            return false;
+        };
+        conversation.acknowledged = Some(acknowledgement);
+        self.notify(Notice::Trigger(name.clone()));
+        true
+    }
+
+    /// `None` if the trigger has reported nothing that still fires. Otherwise, who has last acknowledged it, if all of it is.
+    pub fn acknowledgement(&self, trigger: &Name) -> Option<Option<&Acknowledgement>> {
+        let conversation = self.messages.alerting.get(trigger)?.conversation.as_ref()?;
+        if !self.has_incidents() {
+            return Some(conversation.acknowledged.as_ref());
+        }
+        let is_told = !conversation.receivers.is_empty() || !conversation.pages.is_empty();
+        is_told.then(|| self.acknowledgement_among(trigger, |_| true))
+    }
+
+    /// The last acknowledgement among the open incidents of a trigger that `count`, if each of them has one.
+    pub fn acknowledgement_among(
+        &self,
+        trigger: &Name,
+        counts: impl Fn(&Incident) -> bool,
+    ) -> Option<&Acknowledgement> {
+        let open = self.current_incidents_of(trigger).filter(|(_, it)| it.end.is_none() && counts(it));
+        let all: Option<Vec<_>> = open.map(|(_, it)| it.acknowledged.as_ref()).collect();
+        all?.into_iter().max_by_key(|it| it.at)
+    }
+}

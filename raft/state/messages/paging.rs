@@ -1,0 +1,234 @@
+//! Ties the alerts of a trigger to their incidents: which are due for a reminder, who was told, and when one is over.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::alerts::{AlertRow, Phase, Seen};
+use super::conversation::{Conversation, Reminder};
+use super::letters::{Letter, Mention, plain_alert};
+use crate::State;
+use crate::incidents::Place;
+use crate::tasks::shorten;
+use crate::triggers::firing::DETAIL_BYTES_MAX;
+use rscaler_model::{
+    ActionKind, EntryKind, Held, IncidentEnd, IncidentEntry, Name, Notify, Occasion, Paging, Preset, RunId,
+    RunState,
+};
+
+impl State {
+    /// Whether a receiver keeps one alert for each key, which people acknowledge there.
+    pub(super) fn is_pager(&self, receiver: &Name) -> bool {
+        let kind = self.action(receiver).map(|action| &action.kind);
+        matches!(kind, Some(ActionKind::Webhook(it)) if matches!(it.preset, Some(Preset::Pagerduty | Preset::Opsgenie)))
+    }
+
+    /// Whom a trigger tells and when, with the defaults of the settings. One with `notify: []` is meant to be silent.
+    pub(super) fn notify_with_defaults(&self, name: &Name) -> Notify {
+        let mut notify = self.trigger(name).map(|trigger| trigger.notify.clone()).unwrap_or_default();
+        if notify.to.as_ref().is_none_or(|to| !to.is_empty()) {
+            notify.repeat = notify.repeat.or(self.settings().repeat);
+            notify.escalate = notify.escalate.or_else(|| self.settings().escalate.clone());
+        }
+        notify
+    }
+
+    pub(super) fn incident_of_row(&self, name: &Name, row: &AlertRow) -> Option<u64> {
+        let cluster =
+            row.alert().map_or_else(|| self.trigger(name)?.only_cluster(), |it| it.cluster.as_ref());
+        self.incident_at(name, Place::of(row.detail.node.as_ref(), cluster))
+    }
+
+    /// Adds a row that has begun to fire to its incident.
+    pub(super) fn join_row(&mut self, name: &Name, row: &AlertRow) -> u64 {
+        let cluster = self.trigger(name).and_then(|it| it.only_cluster());
+        let alert = row.alert().cloned().unwrap_or_else(|| plain_alert(name, cluster, &row.detail));
+        let began = match row.series.as_ref().map(|series| self.phase_of(name, &series.subject)) {
+            Some(
+                rscaler_model::Phase::Firing { held_since, .. }
+                | rscaler_model::Phase::Recovering { held_since, .. },
+            ) => held_since,
+            _ => row.detail.at,
+        };
+        let id = self.join_incident(name, &alert, began, row.detail.at);
+        // Its repair was decided on before its alert was stored.
+        let watch = self.triggers.watching().get(name).zip(row.series.as_ref());
+        let alarm = watch.and_then(|(watch, series)| watch.alarm(&watch.unit_of(&series.subject))).cloned();
+        if let Some(run) = alarm.as_ref().filter(|it| it.raised).and_then(|it| it.run).or(row.detail.run)
+            && self.run(run).is_some_and(|run| run.finished.is_none_or(|at| at >= row.detail.at))
+        {
+            self.add_repair(run);
+        }
+        let held =
+            alarm.and_then(|alarm| match (alarm.held, alarm.refused.filter(|_| alarm.run.is_none())) {
+                (Some(Held::Cooldown), _) => Some("the cooldown holds back its steps".to_string()),
+                (Some(Held::Maintenance(window)), _) => {
+                    Some(format!("maintenance window `{window}` holds back its steps"))
+                }
+                (None, why) => why.map(|why| format!("its steps have not begun: {why}")),
+            });
+        if let Some(why) = held.filter(|_| self.trigger(name).is_some_and(|it| it.has_steps())) {
+            self.note_in_incident(id, &why);
+        }
+        id
+    }
+
+    /// Gives incidents to the alerts that fired before there were any. Pagers go on knowing them by the key of the trigger.
+    pub(super) fn adopt_alerts(
+        &mut self,
+        name: &Name,
+        conversation: Option<&Conversation>,
+        alerts: &mut [Seen],
+    ) {
+        if !self.has_incidents() {
+            return;
+        }
+        for seen in alerts.iter_mut().filter(|it| it.row.phase != Phase::Ok && it.paging.is_none()) {
+            let id = seen.incident.unwrap_or_else(|| self.join_row(name, &seen.row));
+            let is_new = self.incident(id).is_some_and(|it| it.paging.is_none());
+            if let Some(old) = conversation.filter(|_| is_new && seen.row.told != Phase::Ok) {
+                let Conversation { since, last_message, is_escalated, .. } = *old;
+                self.set_paging(id, Paging { key: 0, since, last_message, is_escalated });
+                old.acknowledged.iter().for_each(|it| self.set_acknowledged(id, it.clone()));
+            }
+            seen.incident = Some(id);
+        }
+        self.read_paging(alerts);
+    }
+
+    fn read_paging(&self, alerts: &mut [Seen]) {
+        for seen in alerts {
+            seen.paging = seen.incident.and_then(|id| self.incident(id)?.paging);
+        }
+    }
+
+    /// The incidents that nobody has acknowledged in time. All that are to be repeated come together, so that a chat gets one message.
+    pub(super) fn reminder(
+        &self,
+        notify: &Notify,
+        conversation: &Conversation,
+        alerts: &[Seen],
+    ) -> Option<Reminder> {
+        let now = self.globals.clock.elapsed;
+        let mut lasting = alerts.iter().filter(|it| it.fires && !it.is_silenced);
+        if !self.has_incidents() {
+            return lasting.next().and_then(|_| conversation.reminder(notify, now));
+        }
+        let is_unanswered = |id: &u64| self.incident(*id).is_some_and(|it| it.acknowledged.is_none());
+        let waiting: BTreeMap<u64, Paging> =
+            lasting.filter_map(|it| it.incident.filter(is_unanswered).zip(it.paging)).collect();
+        let escalates = |paging: &Paging| {
+            !paging.is_escalated
+                && notify.escalate.as_ref().is_some_and(|it| now.since(paging.since) >= it.after)
+        };
+        let escalating: BTreeSet<u64> =
+            waiting.iter().filter(|(_, it)| escalates(it)).map(|(id, _)| *id).collect();
+        if !escalating.is_empty() {
+            return Some(Reminder { occasion: Occasion::Escalation, incidents: Some(escalating) });
+        }
+        let repeat = notify.repeat?;
+        let is_due = waiting.values().any(|it| now.since(it.last_message) >= repeat);
+        is_due
+            .then(|| Reminder { occasion: Occasion::Repeat, incidents: Some(waiting.into_keys().collect()) })
+    }
+
+    /// Notes in the incidents of a message that it is sent. Those of which it is the first share a key.
+    pub(super) fn note_paging(
+        &mut self,
+        mentions: &[Mention],
+        reminder: Option<&Reminder>,
+        alerts: &mut [Seen],
+    ) {
+        let now = self.globals.clock.elapsed;
+        let fresh = mentions.iter().map(|it| &alerts[it.at]).filter(|it| it.paging.is_none());
+        let key = fresh.filter_map(|it| it.incident).min().unwrap_or_default();
+        for Mention { at, news, .. } in mentions {
+            let seen = &alerts[*at];
+            let reminder = reminder.filter(|it| it.is_about(seen));
+            let id = seen.incident.filter(|_| news.is_some() || reminder.is_some());
+            let Some((id, incident)) = id.and_then(|id| Some((id, self.incident(id)?))) else { continue };
+            let mut paging =
+                incident.paging.unwrap_or(Paging { key, since: now, last_message: now, is_escalated: false });
+            let is_unknown = incident.acknowledged.as_ref().is_some_and(|it| it.at <= seen.row.detail.at);
+            if *news == Some(Phase::Firing) && is_unknown && seen.paging.is_some() {
+                paging.since = now;
+                self.withdraw_acknowledgement(id);
+            }
+            paging.last_message = now;
+            paging.is_escalated |= reminder.is_some_and(|it| it.occasion == Occasion::Escalation);
+            self.set_paging(id, paging);
+        }
+        self.read_paging(alerts);
+    }
+
+    /// Writes a message into the incidents of these alerts.
+    pub(super) fn note_message<'a>(
+        &mut self,
+        receiver: &Name,
+        run: Option<RunId>,
+        title: &str,
+        about: impl Iterator<Item = &'a Seen>,
+    ) {
+        let mut said: BTreeMap<u64, String> = BTreeMap::new();
+        for (id, seen) in about.filter_map(|seen| Some((seen.incident?, seen))) {
+            let text = said.entry(id).or_insert_with(|| title.to_string());
+            if text.len() < DETAIL_BYTES_MAX {
+                *text = format!("{text}\n{}", seen.row.detail.text);
+            }
+        }
+        let finished = run
+            .and_then(|run| self.run(run))
+            .map_or(Some(RunState::Failed), |it| it.finished.map(|_| it.state));
+        let blank = IncidentEntry::new(self.globals.clock.wall, EntryKind::Message, receiver.as_str());
+        for (id, text) in said {
+            let output = shorten(&text, 2 * DETAIL_BYTES_MAX);
+            self.add_entry(id, IncidentEntry { run, outcome: finished, output, ..blank.clone() });
+        }
+    }
+
+    /// Says in an incident why its alert is in none of the messages.
+    pub(super) fn note_untold(
+        &mut self,
+        name: &Name,
+        mentions: &[Mention],
+        letters: &[Letter],
+        alerts: &[Seen],
+    ) {
+        let told: BTreeSet<usize> = letters.iter().flat_map(|letter| &letter.about).copied().collect();
+        let has_receivers =
+            self.trigger(name).is_some_and(|it| !self.receivers(it.notify.to.as_deref()).is_empty());
+        let why = if has_receivers { "no route takes its alert" } else { "its trigger has no receiver" };
+        let untold = mentions.iter().filter(|it| it.news == Some(Phase::Firing) && !told.contains(&it.at));
+        for id in untold.filter_map(|it| alerts[it.at].incident) {
+            self.note_in_incident(id, &format!("nobody was told: {why}"));
+        }
+    }
+
+    /// Ends the incidents of a trigger of which no alert fires any more.
+    pub(super) fn end_incidents(&mut self, name: &Name, alerts: &[Seen]) {
+        let mut rows: BTreeMap<u64, Vec<&Seen>> =
+            self.current_incidents_of(name).map(|(id, _)| (id, Vec::new())).collect();
+        for (id, seen) in alerts.iter().filter_map(|seen| Some((seen.incident?, seen))) {
+            rows.entry(id).or_default().push(seen);
+        }
+        for (id, own) in rows {
+            let mut lasting = own.iter().filter(|it| it.row.phase != Phase::Ok).peekable();
+            if lasting.peek().is_some() {
+                if lasting.all(|it| it.is_silenced && it.paging.is_none()) {
+                    self.note_in_incident(
+                        id,
+                        "nobody is told while it is muted, or while a trigger in `depends_on` fires",
+                    );
+                }
+                continue;
+            }
+            let ended = |seen: &&Seen| seen.row.series.as_ref().and_then(|series| series.ended);
+            let last = own.iter().copied().max_by_key(ended);
+            let how = if last.is_none_or(|it| it.row.is_unwatched) {
+                IncidentEnd::Removed
+            } else {
+                IncidentEnd::Recovered
+            };
+            let at = last.as_ref().and_then(ended).unwrap_or(self.globals.clock.wall);
+            self.end_incident(id, at, how, own.iter().all(|it| it.row.news(false).is_none()));
+        }
+    }
+}

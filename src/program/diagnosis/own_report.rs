@@ -1,0 +1,30 @@
+//! A peer looks at its own machine once a minute, so that what `doctor` would find there becomes an alert.
+
+use std::time::Duration;
+
+use rscaler_forward::Forwarder;
+use rscaler_handle::Handle;
+use rscaler_types::DiagnosisStatus;
+use tokio::time::sleep;
+
+use super::{Machine, check_certificate_files, storage};
+
+const EVERY: Duration = Duration::from_secs(60);
+
+/// Runs until it is dropped. Java, Python and limits are standing advice, and a disk that only fills up has an alert of its own.
+pub(crate) async fn report_own_machine(handle: Handle, machine: Machine, forwarder: Forwarder) {
+    loop {
+        sleep(EVERY).await;
+        let machine = machine.clone();
+        let of_files = tokio::task::spawn_blocking(move || {
+            let mut findings = storage::check(&machine.data_dir, &machine.trend);
+            findings.retain(|finding| finding.status == DiagnosisStatus::Failed);
+            findings.extend(machine.api_tls.as_ref().map(check_certificate_files));
+            findings
+        });
+        if let Ok(mut findings) = of_files.await {
+            findings.extend(forwarder.findings());
+            rscaler_server::report_findings(&handle, findings).await;
+        }
+    }
+}
