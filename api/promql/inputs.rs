@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rscaler_labels::Matcher;
 
-use crate::expr::{Aggregation, Expr, OverTime, Scalar, Selector, SetOp, Source, Vector};
+use crate::expr::{Aggregation, Expr, Grouping, OverTime, Scalar, Selector, SetOp, Shift, Source, Vector};
 
 /// The selectors without whose samples a query loses results. Those under `absent` and after `unless` are none of them.
 #[derive(Clone, Debug, Default)]
@@ -26,6 +26,23 @@ pub struct Input {
     pub need: Need,
     /// Whether it is one side of an `or`, and so may well find nothing.
     pub is_alternative: bool,
+    /// For how much longer subqueries around it keep seeing a sample.
+    pub kept_ms: i64,
+    /// A label of its series reaches a result only through all these joins and aggregations.
+    ties: Vec<Grouping>,
+}
+
+impl Input {
+    /// Whether a result has this label in common with the series that it has come from, if both have it.
+    pub fn is_tied_by(&self, label: &str) -> bool {
+        self.ties.iter().all(|grouping| grouping.has(label))
+    }
+
+    /// Makes it an input of the series that `outer` selects.
+    pub fn nest_in(&mut self, outer: &Input) {
+        self.ties.extend(outer.ties.iter().cloned());
+        self.offset_ms += outer.offset_ms;
+    }
 }
 
 /// The samples that a series needs for a true result. The numbers are the length of the range, in ms.
@@ -39,55 +56,85 @@ pub enum Need {
     Two(i64),
     /// Samples near both ends of the range. Otherwise a rate is too low.
     Whole(i64),
+    /// No long gap anywhere in the range. Otherwise a sum or a count is too low.
+    Unbroken(i64),
 }
 
 /// What holds for all selectors below a part of the query.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 struct Around {
     offset_ms: i64,
+    kept_ms: i64,
     is_alternative: bool,
+    ties: Vec<Grouping>,
+}
+
+impl Around {
+    fn tied_by(&self, grouping: &Grouping) -> Around {
+        Around { ties: self.ties.iter().chain([grouping]).cloned().collect(), ..self.clone() }
+    }
+
+    fn earlier(&self, shift: Shift) -> Around {
+        Around { offset_ms: self.offset_ms + shift.offset_ms, ..self.clone() }
+    }
 }
 
 impl Inputs {
     pub(crate) fn of(expr: &Expr) -> Inputs {
         let mut inputs = Inputs::default();
         match expr {
-            Expr::Vector(vector) => inputs.add_vector(vector, Around::default()),
-            Expr::Scalar(scalar) => inputs.add_scalar(scalar, Around::default()),
+            Expr::Vector(vector) => inputs.add_vector(vector, &Around::default()),
+            Expr::Scalar(scalar) => inputs.add_scalar(scalar, &Around::default()),
             Expr::String(_) | Expr::Matrix(_) => {}
         }
         inputs
     }
 
-    fn add(&mut self, matchers: &[Matcher], need: Need, Around { offset_ms, is_alternative }: Around) {
-        self.selectors.push(Input { matchers: matchers.to_vec(), offset_ms, need, is_alternative });
+    fn add(
+        &mut self,
+        matchers: &[Matcher],
+        need: Need,
+        Around { offset_ms, kept_ms, is_alternative, ties }: Around,
+    ) {
+        self.selectors.push(Input {
+            matchers: matchers.to_vec(),
+            offset_ms,
+            need,
+            is_alternative,
+            kept_ms,
+            ties,
+        });
     }
 
-    fn add_scalar(&mut self, scalar: &Scalar, around: Around) {
+    fn add_scalar(&mut self, scalar: &Scalar, around: &Around) {
         match scalar {
             Scalar::Number(_) | Scalar::Time => {}
-            Scalar::Of(vector) => self.add_vector(vector, around),
+            Scalar::Of(vector) => self.add_vector(vector, &around.tied_by(&Grouping::Only(Vec::new()))),
             Scalar::Binary(_, left, right) => {
                 [left, right].into_iter().for_each(|it| self.add_scalar(it, around))
             }
         }
     }
 
-    fn add_vector(&mut self, vector: &Vector, around: Around) {
+    fn add_vector(&mut self, vector: &Vector, around: &Around) {
         match vector {
             // A selector for a fixed time always sees the same.
             Vector::Selector(Selector { shift, .. }) | Vector::SampleTimes(Selector { shift, .. })
                 if shift.at.is_some() => {}
             Vector::OverTime(_, range, _) if range.shift.at.is_some() => {}
             Vector::Selector(selector) | Vector::SampleTimes(selector) => {
-                let offset_ms = around.offset_ms + selector.shift.offset_ms;
-                self.add(&selector.matchers, Need::Latest, Around { offset_ms, ..around });
+                self.add(&selector.matchers, Need::Latest, around.earlier(selector.shift));
             }
             Vector::OverTime(function, range, _) => {
-                let around = Around { offset_ms: around.offset_ms + range.shift.offset_ms, ..around };
+                let around = around.earlier(range.shift);
                 match &range.source {
                     Source::Stored(matchers) => self.add(matchers, need(*function, range.length_ms), around),
-                    Source::Subquery { vector, .. } => self.add_vector(vector, around),
+                    Source::Subquery { vector, .. } => {
+                        self.add_vector(
+                            vector,
+                            &Around { kept_ms: around.kept_ms + range.length_ms, ..around },
+                        );
+                    }
                 }
             }
             Vector::Absent(..) => {}
@@ -97,12 +144,17 @@ impl Inputs {
                 self.add_scalar(scalar, around);
             }
             Vector::Join(join) => {
-                [&join.many, &join.one].into_iter().for_each(|it| self.add_vector(it, around))
+                self.add_vector(&join.many, around);
+                self.add_vector(&join.one, &around.tied_by(&join.matching));
             }
             Vector::Set(left, SetOp::Unless, ..) => self.add_vector(left, around),
-            Vector::Set(left, op, _, right) => {
-                let around = Around { is_alternative: around.is_alternative || *op == SetOp::Or, ..around };
-                [left, right].into_iter().for_each(|it| self.add_vector(it, around));
+            Vector::Set(left, SetOp::And, matching, right) => {
+                self.add_vector(left, around);
+                self.add_vector(right, &around.tied_by(matching));
+            }
+            Vector::Set(left, SetOp::Or, _, right) => {
+                let around = Around { is_alternative: true, ..around.clone() };
+                [left, right].into_iter().for_each(|it| self.add_vector(it, &around));
             }
             Vector::Relabel(inner, label, _)
             | Vector::Aggregate(inner, Aggregation::CountValues(label), _) => {
@@ -113,9 +165,10 @@ impl Inputs {
             | Vector::Map(inner, _)
             | Vector::Round(inner, _)
             | Vector::Clamp(inner, ..)
-            | Vector::Aggregate(inner, ..)
+            | Vector::Aggregate(inner, Aggregation::First(..), _)
             | Vector::Histogram(inner, _)
             | Vector::Sort(inner, _) => self.add_vector(inner, around),
+            Vector::Aggregate(inner, _, grouping) => self.add_vector(inner, &around.tied_by(grouping)),
         }
     }
 }
@@ -125,6 +178,7 @@ fn need(function: OverTime, length_ms: i64) -> Need {
     match function {
         F::Rate | F::Increase | F::Delta => Need::Whole(length_ms),
         F::Irate | F::Idelta | F::Deriv | F::PredictLinear => Need::Two(length_ms),
+        F::Sum | F::Count | F::Changes | F::Resets => Need::Unbroken(length_ms),
         _ => Need::One(length_ms),
     }
 }
@@ -134,6 +188,14 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
     use crate::Query;
+
+    #[test]
+    fn the_other_side_of_a_join_is_tied_only_by_what_it_is_joined_on() {
+        let inputs = Query::parse("max_over_time(a[1m:]) > 1 and on (node) b > scalar(c)").unwrap().inputs();
+        let found =
+            inputs.selectors.iter().map(|it| (it.is_tied_by("node"), it.is_tied_by("job"), it.kept_ms));
+        assert_eq!(found.collect::<Vec<_>>(), [(true, true, 60_000), (true, false, 0), (false, false, 0)]);
+    }
 
     #[test]
     fn the_inputs_are_what_a_result_cannot_do_without() {

@@ -108,6 +108,26 @@ impl Query {
         })
     }
 
+    /// Whether the query compares the results of a join with a number, and that join pairs no series at this time.
+    ///
+    /// # Errors
+    /// As for [`Query::instant`].
+    pub fn joins_nothing(&self, storage: &dyn Storage, at_ms: i64, options: &Options) -> Result<bool> {
+        let Expr::Vector(vector) = &*self.expr else { return Ok(false) };
+        let mut inner: &Vector = vector;
+        while let Vector::WithScalar(operand, ..) = inner {
+            inner = operand;
+        }
+        if !matches!(inner, Vector::Join(_)) || inner.filters() {
+            return Ok(false);
+        }
+        let grid = Grid { start_ms: at_ms, step_ms: 1, len: 1 };
+        let paired = answer(storage, at_ms, at_ms, options, |evaluator| {
+            Ok(Value::Scalar(at_ms, evaluator.table(inner, grid)?.drain().count() as f64))
+        })?;
+        Ok(paired.value == Value::Scalar(at_ms, 0.0))
+    }
+
     /// Evaluates the query at `start_ms` and then every `step_ms`, up to `end_ms`. The value is always a matrix.
     ///
     /// # Errors

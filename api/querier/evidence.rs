@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::ops::ControlFlow;
+use std::time::Duration;
 
 use rscaler_labels::{Labels, NAME, is_stale};
-use rscaler_model::{CounterSource, Name, SeriesId};
+use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesId};
 use rscaler_promql::{Input, Inputs, Need, Query, Samples, SeriesSet, Storage, StorageError};
 use rscaler_state::State;
 
@@ -18,6 +19,8 @@ const RULES_DEEP_MAX: usize = 4;
 const GAP_INTERVALS: i64 = 3;
 /// How long an agent or a peer may keep a sample before it is stored.
 const QUEUED_MS_MAX: i64 = 60_000;
+/// How long a reading and the result of a rule usually take to be stored.
+const STORED_MS_MAX: i64 = 3_000;
 
 /// A result that a query has had, and lacks now.
 pub struct Vanished {
@@ -36,17 +39,14 @@ struct Search<'a> {
 
 impl Search<'_> {
     /// The results that are not settled yet, and may have come from a series: none of their labels contradicts it.
-    fn related(&self, series: &Labels, made: &BTreeSet<String>) -> Vec<usize> {
+    fn related(&self, series: &Labels, input: &Input, made: &BTreeSet<String>) -> Vec<usize> {
+        let counts = |name: &str| name != NAME && !made.contains(name) && input.is_tied_by(name);
         let agrees = |at: &usize| {
-            let fits = |(name, value): (&str, &str)| {
-                name == NAME || made.contains(name) || ["", value].contains(&series.get(name))
-            };
+            let fits = |(name, value): (&str, &str)| ["", value].contains(&series.get(name)) || !counts(name);
             !self.is_unmeasured[*at] && self.vanished[*at].labels.iter().all(fits)
         };
         match series.get("node") {
-            node if node.is_empty() || made.contains("node") => {
-                (0..self.vanished.len()).filter(agrees).collect()
-            }
+            node if node.is_empty() || !counts("node") => (0..self.vanished.len()).filter(agrees).collect(),
             node => [node, ""]
                 .iter()
                 .filter_map(|it| self.by_node.get(it))
@@ -59,14 +59,15 @@ impl Search<'_> {
 }
 
 impl Querier {
-    /// For each result, whether a series behind it lacks the samples that would show its end at the time `at_ms`.
+    /// For each result, whether a series behind it lacks the samples that would show its end at the time `at_ms`. A gap that has ended
+    /// within `lag_ms` before may not have reached the result yet.
     ///
     /// # Errors
     /// The store fails, or the time is up.
     pub fn find_unmeasured(
         &self,
         inputs: &Inputs,
-        at_ms: i64,
+        (at_ms, lag_ms): (i64, i64),
         vanished: &[Vanished],
     ) -> Result<Vec<bool>, StorageError> {
         let mut by_node: HashMap<&str, Vec<usize>> = HashMap::new();
@@ -74,14 +75,16 @@ impl Querier {
             by_node.entry(result.labels.get("node")).or_default().push(at);
         }
         let mut search = Search { vanished, by_node, is_unmeasured: vec![false; vanished.len()] };
-        let mut level = vec![inputs.clone()];
+        let mut level = vec![(inputs.clone(), lag_ms)];
         let mut followed = BTreeSet::new();
         for _ in 0..=RULES_DEEP_MAX {
-            for inputs in std::mem::take(&mut level) {
+            for (inputs, lag_ms) in std::mem::take(&mut level) {
                 for input in &inputs.selectors {
-                    let counters = self.look_at(input, &inputs.made_labels, at_ms, &mut search)?;
+                    let counters = self.look_at(input, &inputs.made_labels, (at_ms, lag_ms), &mut search)?;
                     let new = counters.into_iter().filter(|counter| followed.insert(counter.clone()));
-                    level.extend(new.filter_map(|counter| self.inputs_of_rule(&counter, &inputs)));
+                    level.extend(
+                        new.filter_map(|counter| self.inputs_of_rule(&counter, (&inputs, input), lag_ms)),
+                    );
                 }
             }
         }
@@ -134,18 +137,26 @@ impl Querier {
         Ok(pairs)
     }
 
-    /// `None` unless the counter is a recording rule.
-    fn inputs_of_rule(&self, counter: &Name, outer: &Inputs) -> Option<Inputs> {
-        let (expr, labels) = self.handle.read(|state| {
-            let CounterSource::Record(record) = &state.counter(counter)?.source else { return None };
-            Some((
-                record.rule.expr.clone(),
-                state.object(rscaler_model::Kind::Counter, counter)?.meta.labels.clone(),
-            ))
-        })?;
-        let mut inputs = Query::parse(&expr).ok()?.inputs();
-        inputs.made_labels.extend(labels.into_keys().chain(outer.made_labels.iter().cloned()));
-        Some(inputs)
+    /// If the counter is a recording rule or a query: its inputs, and how long their samples may take to reach the outer query.
+    fn inputs_of_rule(
+        &self,
+        name: &Name,
+        (outer, selector): (&Inputs, &Input),
+        outer_lag_ms: i64,
+    ) -> Option<(Inputs, i64)> {
+        let object = self.handle.read(|state| state.object(Kind::Counter, name).cloned())?;
+        let counter = object.spec.get::<Counter>()?;
+        let (expr, offset, made) = match &counter.source {
+            CounterSource::Record(record) => {
+                (&record.rule.expr, record.rule.offset, object.meta.labels.keys().cloned().collect())
+            }
+            CounterSource::Query(query) => (&query.query, Duration::ZERO, vec!["instance".to_string()]),
+            _ => return None,
+        };
+        let mut inputs = Query::parse(expr).ok()?.inputs();
+        inputs.selectors.iter_mut().for_each(|input| input.nest_in(selector));
+        inputs.made_labels.extend(made.into_iter().chain(outer.made_labels.iter().cloned()));
+        Some((inputs, outer_lag_ms + (counter.interval * 2 + offset).as_millis() as i64 + STORED_MS_MAX))
     }
 
     /// Marks the results that lack samples of one selector. Returns the counters of the series that it has looked at.
@@ -153,20 +164,21 @@ impl Querier {
         &self,
         input: &Input,
         made: &BTreeSet<String>,
-        at_ms: i64,
+        (at_ms, lag_ms): (i64, i64),
         search: &mut Search<'_>,
     ) -> Result<BTreeSet<Name>, StorageError> {
         let reach_ms = reach_ms(input.need);
         let end_ms = at_ms - input.offset_ms;
-        let earliest_ms =
-            search.vanished.iter().map(|it| it.seen_ms).min().unwrap_or(at_ms) - input.offset_ms;
+        let earliest_ms = search.vanished.iter().map(|it| it.seen_ms).min().unwrap_or(at_ms)
+            - input.offset_ms
+            - input.kept_ms;
         let matchers = bounds::in_both_spellings(&input.matchers);
         let selection = Selection::new(self, &matchers, earliest_ms - reach_ms, end_ms);
         let mut found: Vec<(Labels, Part)> = Vec::new();
         (if input.need == Need::Latest { selection.of_latest() } else { selection }).visit_all(
             &mut |series| {
                 let labels = Labels::new(series.labels());
-                if !search.related(&labels, made).is_empty() {
+                if !search.related(&labels, input, made).is_empty() {
                     found.push((labels, Part { ended_ms: None, ..series.part() }));
                 }
                 Ok(ControlFlow::Continue(()))
@@ -175,7 +187,9 @@ impl Querier {
         let mut counters = BTreeSet::new();
         let mut samples = Samples::default();
         // A gap at the start of a range shows only beside the samples before it.
-        let from_ms = end_ms - if matches!(input.need, Need::Whole(_)) { 2 * reach_ms } else { reach_ms };
+        let from_ms = end_ms
+            - lag_ms
+            - if matches!(input.need, Need::Whole(_) | Need::Unbroken(_)) { 2 * reach_ms } else { reach_ms };
         for (labels, part) in &found {
             self.check_time()?;
             Selected::new(&self.handle, vec![(labels.clone(), *part)], from_ms, end_ms)
@@ -185,11 +199,12 @@ impl Querier {
                 samples: &samples,
                 start_ms: end_ms - reach_ms - part.longer_ms,
                 end_ms,
+                lag_ms,
                 facts: &facts,
             };
-            for at in search.related(labels, made) {
-                search.is_unmeasured[at] =
-                    window.hides_end(input.need, search.vanished[at].seen_ms - input.offset_ms);
+            for at in search.related(labels, input, made) {
+                search.is_unmeasured[at] = window
+                    .hides_end(input.need, search.vanished[at].seen_ms - input.offset_ms - input.kept_ms);
             }
             counters.insert(facts.counter);
         }
@@ -200,7 +215,9 @@ impl Querier {
 fn reach_ms(need: Need) -> i64 {
     match need {
         Need::Latest => LOOKBACK_MS,
-        Need::One(length_ms) | Need::Two(length_ms) | Need::Whole(length_ms) => length_ms,
+        Need::One(length_ms) | Need::Two(length_ms) | Need::Whole(length_ms) | Need::Unbroken(length_ms) => {
+            length_ms
+        }
     }
 }
 
@@ -214,6 +231,8 @@ struct Facts {
     last_ms: i64,
     /// See [`State::is_unmeasured`].
     may_be_unmeasured: bool,
+    /// Then even a current sample is from before the trouble.
+    is_target_down: bool,
 }
 
 impl Facts {
@@ -228,6 +247,7 @@ impl Facts {
             delay_ms,
             last_ms: state.series().latest(id)?.0,
             may_be_unmeasured: state.is_unmeasured(id),
+            is_target_down: state.is_target_down(id),
         })
     }
 }
@@ -237,6 +257,7 @@ struct Window<'a> {
     samples: &'a Samples,
     start_ms: i64,
     end_ms: i64,
+    lag_ms: i64,
     facts: &'a Facts,
 }
 
@@ -262,9 +283,23 @@ impl Window<'_> {
         let spacing_ms = real.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
         let gap_ms =
             (GAP_INTERVALS * spacing_ms.max(self.facts.interval_ms)).max((self.end_ms - self.start_ms) / 10);
+        let last_end = times.iter().zip(values).rfind(|(_, it)| is_stale(**it)).map(|(at, _)| *at);
+        let resumed = real.iter().find(|at| last_end.map_or(real[0] > seen_ms, |ended| **at > ended));
         has_ended
+            || self.facts.is_target_down
+            || resumed.is_some_and(|at| self.end_ms - at < self.lag_ms)
             || match (need, inside) {
                 (Need::Latest | Need::One(_), _) => inside.is_empty(),
+                (Need::Unbroken(_), []) => true,
+                (Need::Unbroken(_), _) => {
+                    // Only a marker shows a gap. What is pushed when something happens has none.
+                    let ends = times.iter().zip(values).filter(|(_, it)| is_stale(**it)).map(|(at, _)| *at);
+                    let length = |ended: i64| {
+                        real.get(real.partition_point(|at| *at < ended))
+                            .map(|next| next - ended.max(self.start_ms))
+                    };
+                    ends.filter_map(length).any(|length| length > gap_ms)
+                }
                 (Need::Whole(_), [first, .., last]) => {
                     let is_older = real.len() > inside.len() || seen_ms < *first;
                     self.end_ms - last > gap_ms
@@ -289,6 +324,15 @@ mod tests {
         seen: i64,
         may_be_unmeasured: bool,
     ) -> bool {
+        hides_end_with_lag(need, times, (seen, 0), may_be_unmeasured)
+    }
+
+    fn hides_end_with_lag(
+        need: Need,
+        times: impl IntoIterator<Item = i64>,
+        (seen, lag_ms): (i64, i64),
+        may_be_unmeasured: bool,
+    ) -> bool {
         let (times, values): (Vec<_>, _) =
             times.into_iter().map(|at| (at.abs() * 1000, if at < 0 { STALE } else { 1.0 })).unzip();
         let facts = Facts {
@@ -297,12 +341,14 @@ mod tests {
             delay_ms: 70_000,
             last_ms: times[times.len() - 1],
             may_be_unmeasured,
+            is_target_down: false,
         };
         let samples = Samples { times, values, rollups: Vec::new() };
         let window = Window {
             samples: &samples,
             start_ms: 1_000_000 - reach_ms(need),
             end_ms: 1_000_000,
+            lag_ms,
             facts: &facts,
         };
         window.hides_end(need, seen * 1000)
@@ -321,6 +367,21 @@ mod tests {
     fn a_series_that_the_result_has_outlived_does_not_hold_it() {
         assert!(!hides_end(Need::Latest, [500], 985, true));
         assert!(!hides_end(Need::Latest, [890, -900], 985, true));
+    }
+
+    #[test]
+    fn a_recorded_result_gets_time_to_come_back_after_a_gap() {
+        let hides =
+            |times: &[i64], seen| hides_end_with_lag(Need::Latest, times.to_vec(), (seen, 20_000), true);
+        assert!(hides(&[940, -950, 990], 945) && hides(&[990], 100));
+        assert!(!hides(&[940, -950, 970, 980, 990], 945) && !hides(&[970, 980, 990], 985));
+    }
+
+    #[test]
+    fn a_sum_needs_a_range_without_failed_readings() {
+        let sum = Need::Unbroken(200_000);
+        assert!(hides_end(sum, [810, 820, -830, 900, 910, 990, 1000], 985, true));
+        assert!(!hides_end(sum, [700, 710, -720, 810, 820, 990, 1000], 985, true));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, HashSet};
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_promql::{Error, Inputs, Query, SeriesSet, Storage, StorageError, Value};
+use rscaler_promql::{Error, Inputs, Options, Query, SeriesSet, Storage, StorageError, Value};
 
 use crate::{Context, Template};
 
@@ -91,6 +91,11 @@ impl Rule {
         inputs.selectors.iter_mut().for_each(|it| it.offset_ms += self.definition.offset_ms);
         inputs.made_labels.extend(self.definition.labels.keys().cloned().chain(["alertname".to_string()]));
         inputs
+    }
+
+    /// See [`Query::joins_nothing`].
+    pub fn joins_nothing(&self, storage: &dyn Storage, at_ms: i64, options: &Options) -> bool {
+        self.query.joins_nothing(storage, at_ms - self.definition.offset_ms, options).unwrap_or(false)
     }
 
     /// Evaluates the expression and the labels.

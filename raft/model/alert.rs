@@ -53,6 +53,11 @@ impl Alert {
         self.labels.get(name).map_or("", String::as_str)
     }
 
+    /// An alert without the label `severity` counts as critical.
+    pub fn severity(&self) -> Severity {
+        Severity::of(&self.labels).unwrap_or(Severity::Critical)
+    }
+
     /// The bytes of its labels and annotations.
     pub fn bytes(&self) -> usize {
         self.labels.iter().chain(&self.annotations).map(|(name, text)| name.len() + text.len()).sum()

@@ -10,7 +10,7 @@ use crate::{Acknowledgement, Alert, Elapsed, Name, RunId, RunState, Timestamp, s
 pub struct Incident {
     /// The trigger that fires.
     pub trigger: Name,
-    /// Its first alert, which has its place. Of the annotations, only the summary is kept.
+    /// The first of its worst alerts, which has its place. Of the annotations, only the summary is kept.
     pub alert: Alert,
     /// Since when the condition held.
     pub began: Timestamp,

@@ -89,6 +89,10 @@ impl Workload<'_> {
         let evaluation =
             self.driver.evaluation("rule", &rows.iter().map(|it| (it.as_str(), 1.0)).collect::<Vec<_>>());
         self.apply("many alerts begin", Command::Evaluated(vec![evaluation])).unwrap();
+        let id = self.driver.state.current_incidents_of(&name("rule")).next().unwrap().0;
+        let acknowledge = Command::AcknowledgeIncidents { ids: vec![id], note: String::new() };
+        self.apply("an incident is acknowledged", acknowledge).unwrap();
+        self.apply("an incident is closed", Command::CloseIncident { id, note: String::new() }).unwrap();
         self.configure("that trigger is deleted", vec![delete(Kind::Trigger, "rule")]);
         let from = rscaler_model::Timestamp(1);
         let to = rscaler_model::Timestamp(2);
@@ -314,10 +318,6 @@ impl Workload<'_> {
             Command::Acknowledge { trigger: trigger.clone(), note: String::new() },
         )
         .unwrap_err();
-        let acknowledge = Command::AcknowledgeIncidents { ids: vec![0], note: String::new() };
-        self.apply("incidents are acknowledged", acknowledge).unwrap_err();
-        self.apply("an incident is closed", Command::CloseIncident { id: 0, note: String::new() })
-            .unwrap_err();
         self.apply("a trigger is executed", Command::ExecuteTrigger { trigger, node }).unwrap();
     }
 

@@ -457,7 +457,11 @@ fn newest_samples<'a>(
 /// Whether a counter has not been read on a node since it was made or changed.
 fn awaits_first_reading(state: &State, node: &Name, counter: &Name) -> bool {
     let changed = state.object(Kind::Counter, counter).map(|it| it.meta.updated);
-    state.checks_of(node).find(|(of, _)| *of == counter).is_none_or(|(_, check)| Some(check.last) < changed)
+    let checked = state.checks_of(node).find(|(of, _)| *of == counter).map(|(_, check)| check.last);
+    checked.map_or_else(
+        || state.series().of_counter_on(counter.as_str(), node.as_str()).is_empty(),
+        |last| Some(last) < changed,
+    )
 }
 
 /// Combines a notice and all notices that wait behind it. `None` if there will be no more notices.

@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, STALE};
-use rscaler_model::{Name, QueryCounter, QueryScope, SeriesId, Timestamp, cluster_of_place, cluster_place};
+use rscaler_model::{
+    Name, QueryCounter, QueryScope, SeriesId, SeriesKey, Timestamp, cluster_of_place, cluster_place,
+};
 use rscaler_promql::{Error, Query, Value};
 use rscaler_querier::Querier;
 use rscaler_querier::evidence::Vanished;
@@ -145,9 +147,17 @@ pub(super) fn evaluate(
     let lost = lost_alerts(handle, job, cluster, &results.values);
     let (ids, vanished): (Vec<SeriesId>, Vec<Vanished>) = lost.into_iter().unzip();
     if let Some(query) = Query::parse(&counter.query).ok().filter(|_| !ids.is_empty()) {
-        let found =
-            querier.find_unmeasured(&query.inputs(), tick.0, &vanished).map_err(|it| it.to_string())?;
+        // A sample may have come since the evaluation.
+        let lag_ms = job.interval_ms().max(job.timeout.as_millis() as i64);
+        let found = querier
+            .find_unmeasured(&query.inputs(), (tick.0, lag_ms), &vanished)
+            .map_err(|it| it.to_string())?;
         results.unmeasured = ids.into_iter().zip(found).filter_map(|(id, is)| is.then_some(id)).collect();
+        // A sum over some of its series would pass for a recovery.
+        let keys: Vec<Key> = handle.read(|state| {
+            results.unmeasured.iter().filter_map(|id| Some(key_of(state.series().key(*id)?))).collect()
+        });
+        keys.iter().for_each(|key| _ = results.values.remove(key));
     }
     if let Some(default) = counter.default {
         fill_in(handle, job, cluster, tick, default, &mut results);
@@ -155,7 +165,11 @@ pub(super) fn evaluate(
     Ok(results)
 }
 
-/// The series of the counter that have alerts, and are not among `values`. Of their labels only the node is still known.
+fn key_of(key: &SeriesKey) -> Key {
+    (Arc::clone(&key.node), key.jvm.clone(), key.instance.clone())
+}
+
+/// The series of the counter whose alerts would end: they are not among `values`, or have a good one. Of their labels only the node is still known.
 fn lost_alerts(
     handle: &Handle,
     job: &Job,
@@ -167,7 +181,8 @@ fn lost_alerts(
     }
     let lost = |state: &State, id: SeriesId| {
         let key = state.series().key(id).filter(|_| state.has_alert_on(id))?;
-        let is_lost = !values.contains_key(&(Arc::clone(&key.node), key.jvm.clone(), key.instance.clone()));
+        let value = values.get(&key_of(key));
+        let is_lost = value.is_none_or(|value| state.would_clear(id, *value));
         let node = key.parts().owner().node().map(|node| ("node", node));
         is_lost.then_some((id, Vanished { labels: Labels::new(node), seen_ms: state.series().latest(id)?.0 }))
     };
@@ -201,10 +216,12 @@ fn fill_in(
     let own: Arc<str> = cluster_place(cluster.as_str()).into();
     let stand_in = KeyRef { counter: job.counter.as_str(), node: &own, jvm: None, instance: None };
     let last = handle.read(|state| state.series().id(stand_in).and_then(|id| state.series().latest(id)));
-    if values.is_empty() {
+    if values.is_empty() && unmeasured.is_empty() {
         values.insert((Arc::clone(&own), None, None), default);
-    } else if last
-        .is_some_and(|(at, value)| value == default && tick.since(Timestamp(at)) <= job.interval * ENDED_FOR)
+    } else if !values.is_empty()
+        && last.is_some_and(|(at, value)| {
+            value == default && tick.since(Timestamp(at)) <= job.interval * ENDED_FOR
+        })
     {
         // It gets no more samples now, and must not keep a trigger firing.
         values.entry((Arc::clone(&own), None, None)).or_insert(STALE);
@@ -219,9 +236,7 @@ fn fill_in(
             for key in
                 others.filter_map(|id| store.key(id)).filter(|key| !key.is_labelled() && !key.is_set_aside())
             {
-                values
-                    .entry((Arc::clone(&key.node), key.jvm.clone(), key.instance.clone()))
-                    .or_insert(default);
+                values.entry(key_of(key)).or_insert(default);
             }
         });
     }

@@ -24,9 +24,9 @@ pub struct Incident {
     pub cluster: Option<Name>,
     /// Whether it lasts, or how it has ended.
     pub state: IncidentState,
-    /// The label `severity` of its first alert.
+    /// The label `severity` of its worst alert.
     pub severity: Option<String>,
-    /// What its first alert said when it fired.
+    /// What that alert said when it fired.
     pub summary: String,
     /// The labels of that alert.
     pub labels: BTreeMap<String, String>,

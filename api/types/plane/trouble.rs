@@ -20,6 +20,9 @@ pub struct Trouble {
     /// The built-in trigger that fires if it lasts. Absent for standing advice, which sends no message.
     #[schema(value_type = Option<String>)]
     pub trigger: Option<Name>,
+    /// A stored trigger that tells of the same cause, in place of the built-in one.
+    #[schema(value_type = Option<String>)]
+    pub told_by: Option<Name>,
     /// The host that it is about.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,

@@ -92,6 +92,25 @@ impl Watch {
         if is_unproven { Verdict::NoData } else { verdict }
     }
 
+    /// Whether a condition of a firing has none of the series left that it has had since: they were removed, or have ended.
+    pub(super) fn has_lost_all_series(
+        &self,
+        condition: Option<u8>,
+        phase: Phase,
+        env: &impl Environment,
+    ) -> bool {
+        let (Phase::Firing { held_since, .. } | Phase::Recovering { held_since, .. }) = phase else {
+            return false;
+        };
+        let has_any = |position: usize| {
+            let has_counted =
+                |last: Sample| hold::is_fresh(last.at, held_since, self.plan.intervals[position]);
+            let mut read = self.members.iter().filter(|(_, member)| member.conditions & (1 << position) != 0);
+            read.any(|(id, member)| member.latest.is_some_and(has_counted) && env.awaits_evidence(*id))
+        };
+        self.plan.aggregate != Aggregate::Count && !self.positions(condition).all(has_any)
+    }
+
     /// The value of each condition at the time of the cluster's clock. Goes over the series once, in their order.
     pub(super) fn measures(&self) -> Vec<Option<Measure>> {
         let mut folds = vec![Fold::EMPTY; self.plan.conditions.len()];

@@ -157,6 +157,11 @@ impl Watch {
         self.forget_due = Timestamp(i64::MIN);
     }
 
+    /// Lets the next tick look for subjects to delete, as it does in a watch that was just built.
+    pub fn forget_soon(&mut self) {
+        self.forget_due = Timestamp(i64::MIN);
+    }
+
     /// Lets the next tick check everything. Without the removed series, data may be missing earlier than `silence_due` says.
     /// A watch that is built again checks everything at once, too.
     fn check_soon(&mut self) {

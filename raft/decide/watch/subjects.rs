@@ -64,7 +64,9 @@ impl Watch {
             self.tracked.remove(&subject);
         } else {
             self.tracked.insert(subject.clone(), now);
-            self.forget_due = self.forget_due.min(at + FORGET_AFTER);
+            let is_looked_at = matches!(subject, Subject::Cluster { .. }) && env.ends_only_on_evidence();
+            self.forget_due =
+                if is_looked_at { Timestamp(i64::MIN) } else { self.forget_due.min(at + FORGET_AFTER) };
         }
         if now.phase.is_active() {
             let unit = self.unit_of(&subject);
@@ -91,6 +93,13 @@ impl Watch {
                 continue;
             }
             if tracked.phase.is_active() && env.ends_only_on_evidence() {
+                if let Subject::Cluster { condition } = subject {
+                    // Nothing announces that its last series is gone, so each tick looks.
+                    next = wall;
+                    stale.extend(
+                        self.has_lost_all_series(*condition, tracked.phase, env).then(|| subject.clone()),
+                    );
+                }
                 continue;
             }
             let measured = self.measured_at(subject).unwrap_or(Timestamp(i64::MIN));

@@ -277,3 +277,91 @@ fn an_incident_is_kept_for_ninety_days_and_its_number_for_ever() {
     };
     assert_eq!([kept_after(89), kept_after(91)], [[true, true], [false, true]]);
 }
+
+#[test]
+fn a_value_of_the_cluster_ends_with_its_last_series() {
+    let mut driver = with_trigger(hot(|it| {
+        it.per = Per::Trigger;
+        it.conditions_mut().aggregate = Aggregate::Max;
+    }));
+    for _ in 0..3 {
+        driver.push_instances(&[("web01", "/a", 9.0)]);
+        driver.told(10);
+    }
+    driver.told(60);
+    assert_eq!(driver.end_of(1), None);
+    driver.try_delete(Kind::Node, "web01").unwrap();
+    driver.told(7);
+    assert!(driver.end_of(1).is_some());
+}
+
+fn by_expression() -> Driver {
+    with_trigger(expression(|it| it.notify.to = Some(vec![name("page")])))
+}
+
+#[test]
+fn a_warning_that_becomes_critical_pages_again() {
+    let mut driver = by_expression();
+    let mut with_severity = |severity: &str| {
+        driver.pass(1000);
+        let mut evaluation = driver.evaluation("hot", &[("node=web01", 1.0)]);
+        std::sync::Arc::make_mut(&mut evaluation.present[0].1)
+            .labels
+            .insert("severity".into(), severity.into());
+        driver.apply(Command::Evaluated(vec![evaluation])).unwrap();
+        let pages = driver.pages(7);
+        let incident = driver.state.incident(1).unwrap();
+        let seen = (pages.len(), incident.acknowledged.is_some(), incident.alert.severity());
+        driver.acknowledge(1);
+        seen
+    };
+    let expected =
+        [(1, false, Severity::Warning), (1, false, Severity::Critical), (0, true, Severity::Critical)];
+    assert_eq!(["warning", "critical", "warning"].map(&mut with_severity), expected);
+}
+
+#[test]
+fn an_incident_moves_with_its_host() {
+    let mut driver = by_expression();
+    driver.evaluate("hot", &[("node=web01", 1.0)]);
+    driver.put("db", cluster());
+    driver.put("web01", node("db"));
+    driver.evaluate("hot", &[("node=web01", 1.0)]);
+    driver.told(7);
+    assert_eq!(
+        (driver.end_of(1), &driver.state.incident(1).unwrap().alert.cluster),
+        (None, &Some(name("db")))
+    );
+}
+
+#[test]
+fn the_end_of_a_key_is_sent_until_the_pager_has_it() {
+    let mut driver = by_expression();
+    driver.evaluate("hot", &[("node=web01", 1.0)]);
+    driver.told(2);
+    driver.evaluate("hot", &[]);
+    driver.pass(70_000);
+    let task = driver.state.open_tasks().next().unwrap().id.0;
+    driver.carry_out(task, EndingResult::Refused);
+    let again = driver.pages(3);
+    assert!(matches!(&again[..], [only] if only.starts_with("page 1: hot no longer fires")), "{again:?}");
+    assert_eq!(driver.pages(30), NOTHING);
+}
+
+#[test]
+fn built_in_triggers_escalate_and_no_route_swallows_the_warning_of_itself() {
+    let mut driver = with_trigger(expression(|it| it.notify.to = Some(Vec::new())));
+    let escalate = Some(Escalation { after: secs(60), to: vec![name("boss")] });
+    let routes = [(name("tell"), "severity=critical".parse().unwrap())].into();
+    driver
+        .change_settings(|it| *it = Settings { notify: vec![name("tell")], escalate, routes, ..it.clone() })
+        .unwrap();
+    let mut report = driver.evaluation("hot", &[("severity=warning", 1.0)]);
+    report.rule.1 = name("rscaler.alert-untold");
+    for wait in [181_000, 0] {
+        driver.apply(Command::Evaluated(vec![report.clone()])).unwrap();
+        driver.pass(wait);
+    }
+    let told = Vec::from_iter(driver.deliver(100).into_iter().map(|(to, ..)| to.to_string()));
+    assert_eq!(told, ["tell", "boss", "tell"]);
+}

@@ -103,13 +103,11 @@ impl State {
 
     fn open_incident(&mut self, trigger: &Name, alert: &Alert, began: Timestamp, fired: Timestamp) -> u64 {
         let id = self.incidents.by_id.iter().next_back().map_or(1, |(last, _)| last + 1);
-        let mut first = alert.clone();
-        first.annotations = [("summary".to_string(), shorten(&alert.summary(), DETAIL_BYTES_MAX))].into();
         let releases = alert.cluster.iter().flat_map(|cluster| self.releases_of(cluster));
         let entries = releases.filter(|it| fired.since(it.at) < DAY).map(|it| it.as_entry()).collect();
         let incident = Incident {
             trigger: trigger.clone(),
-            alert: first,
+            alert: abridged(alert),
             began,
             fired,
             end: None,
@@ -140,7 +138,10 @@ impl State {
         if let Some(run) = entry.run.filter(|_| entry.outcome.is_none()) {
             self.incidents.awaiting.entry(run).or_default().insert(id);
         }
-        self.change_incident(id, |incident| incident.add(entry));
+        // The time of an evaluation may be a little ahead of the replicated clock.
+        self.change_incident(id, |incident| {
+            incident.add(IncidentEntry { at: entry.at.max(incident.fired), ..entry })
+        });
     }
 
     /// Adds a line to an incident, unless that is its last note already.
@@ -152,6 +153,26 @@ impl State {
         }
     }
 
+    /// Keeps an open incident with its worst alert, and in the cluster of its host.
+    pub(crate) fn follow_alert(&mut self, id: u64, worst: Option<&Alert>) {
+        let Some(own) = self.incident(id).map(|it| &it.alert) else { return };
+        let worse = worst.filter(|it| it.severity() > own.severity());
+        let moved = own
+            .node
+            .as_ref()
+            .and_then(|node| self.node(node))
+            .map(|it| &it.cluster)
+            .filter(|it| own.cluster.as_ref() != Some(it));
+        if worse.is_some() || moved.is_some() {
+            let mut alert = worse.map_or_else(|| own.clone(), abridged);
+            if let Some(cluster) = moved {
+                alert.labels.entry("cluster".to_string()).and_modify(|label| *label = cluster.to_string());
+                alert.cluster = Some(cluster.clone());
+            }
+            self.change_incident(id, |incident| incident.alert = alert);
+        }
+    }
+
     pub(crate) fn set_paging(&mut self, id: u64, paging: Paging) {
         self.change_incident(id, |incident| incident.paging = Some(paging));
     }
@@ -159,6 +180,7 @@ impl State {
     /// Notes that no alert of an incident fires any more. It is final once that `is_told`.
     pub(crate) fn end_incident(&mut self, id: u64, at: Timestamp, how: IncidentEnd, is_told: bool) {
         let Some(incident) = self.incident(id).map(Arc::clone) else { return };
+        let at = at.max(incident.fired);
         if incident.end.is_none() {
             self.change_incident(id, |incident| incident.end = Some((at, how)));
             if how == IncidentEnd::Removed {
@@ -207,4 +229,11 @@ impl State {
         }
         self.index_repairs();
     }
+}
+
+/// An alert with no annotation but a short summary.
+fn abridged(alert: &Alert) -> Alert {
+    let mut short = alert.clone();
+    short.annotations = [("summary".to_string(), shorten(&alert.summary(), DETAIL_BYTES_MAX))].into();
+    short
 }

@@ -18,8 +18,8 @@ use crate::triggers::windows::WindowTarget;
 use rscaler_decide::watch::AlarmKey;
 use rscaler_model::level::ALERTS;
 use rscaler_model::{
-    Alert, Detail, Elapsed, EntryKind, IncidentEntry, Name, Notify, Paging, Subject, Timestamp, WindowPart,
-    key_for, stored,
+    Alert, Detail, Elapsed, EntryKind, IncidentEntry, Kind, Name, Notify, Paging, Subject, Timestamp,
+    WindowPart, key_for, stored,
 };
 
 /// How often alerts are looked at without a reason. Maintenance windows end, and nodes and triggers are deleted, unannounced.
@@ -296,13 +296,22 @@ impl State {
         let time = self.globals.clock.elapsed.since(edited);
         let is_pending = || self.phases_of(name).any(|(_, phase)| !phase.is_active());
         let has_failed = trigger.expression().is_some() && !self.has_evaluated(name);
-        let reads_nothing = trigger.conditions().is_some()
-            && self.has_incidents()
-            && self.working_watch(name).is_some_and(|watch| watch.series_count() == 0);
         time < unevaluated_for
             || has_failed
-            || reads_nothing
+            || self.reads_nothing(name)
             || time < unevaluated_for + trigger.hold && is_pending()
+    }
+
+    fn reads_nothing(&self, name: &Name) -> bool {
+        let watch =
+            self.working_watch(name).filter(|_| self.has_incidents() && self.conditions_of(name).is_some());
+        watch.is_some_and(|watch| watch.series_count() == 0)
+    }
+
+    /// When a trigger with conditions was changed, if it has read no series since, and so keeps the incidents from before.
+    pub fn blind_since(&self, name: &Name) -> Option<Timestamp> {
+        self.messages.alerting.get(name)?.edited.filter(|_| self.reads_nothing(name))?;
+        Some(self.object(Kind::Trigger, name)?.meta.updated)
     }
 
     /// `None` if the alerts of the trigger need no rows: it has neither receivers nor incidents.
@@ -509,6 +518,15 @@ impl State {
                 let present = matches!(series.subject, Subject::Result { .. })
                     .then(|| self.identify(name, &series.subject));
                 if let Some(present) = present.flatten().filter(|it| it.labels != series.alert.labels) {
+                    // Whoever has heard of a warning has not heard of this.
+                    if self.has_incidents()
+                        && row.told == Phase::Firing
+                        && present.severity() > series.alert.severity()
+                    {
+                        row.told = Phase::Ok;
+                        row.has_fired = true;
+                        row.detail.at = clock.wall;
+                    }
                     series.alert = present;
                 }
             }

@@ -7,10 +7,11 @@ use super::conversation::{Conversation, Reminder, Thread};
 use crate::clock::in_words;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
-use crate::triggers::own_health::{RECEIVER_LABEL, TRIGGER_LABEL};
+use crate::triggers::own_health::{ALERT_UNTOLD, RECEIVER_LABEL, TRIGGER_LABEL};
 use crate::{Notice, State};
 use rscaler_model::{
-    Alert, Detail, Held, Kind, Name, Notification, Notify, Occasion, Per, RunAlert, RunAlerts, RunId, Status,
+    Alert, Detail, Held, Kind, Name, Notification, Notify, Occasion, Per, RunAlert, RunAlerts, RunId,
+    Settings, Status,
 };
 
 /// The most alerts that a message lists, and the most bytes that they take beyond those of its details.
@@ -49,12 +50,23 @@ impl State {
     /// Whether a receiver is to hear of an alert of the trigger `name`.
     pub(super) fn concerns(&self, receiver: &Name, name: &Name, alert: Option<&Alert>) -> bool {
         let Some(alert) = alert else { return true };
+        let Settings { notify, escalate, .. } = self.settings();
         let is_own = || {
-            self.settings().notify.contains(receiver) || self.receivers_of_failing(alert).contains(receiver)
+            let mut own = notify
+                .iter()
+                .chain(escalate.iter().flat_map(|it| &it.to))
+                .chain(self.receivers_of_failing(alert));
+            own.any(|it| it == receiver)
         };
         let is_meant =
             !self.is_built_in(name) || is_own() && alert.label(RECEIVER_LABEL) != receiver.as_str();
-        is_meant && self.is_routed(receiver, alert)
+        // The routes that it warns of must not swallow it.
+        let overrides = || {
+            name.as_str() == ALERT_UNTOLD
+                && self.is_built_in(name)
+                && !notify.iter().any(|it| self.is_routed(it, alert))
+        };
+        is_meant && (self.is_routed(receiver, alert) || overrides())
     }
 
     /// For the alert of a built-in trigger: the receivers of the trigger that fails.

@@ -76,6 +76,7 @@ impl State {
         self.note_run_ended(&run);
         if matches!(run.cause, Cause::Notification(_)) {
             self.start_next_message(&run);
+            self.keep_key_open(&run);
         } else if run.state == RunState::Failed {
             self.tell_of_failure(&run);
         }

@@ -212,6 +212,8 @@ impl State {
         for (id, own) in rows {
             let mut lasting = own.iter().filter(|it| it.row.phase != Phase::Ok).peekable();
             if lasting.peek().is_some() {
+                let worst = lasting.clone().filter_map(|it| it.row.alert()).max_by_key(|it| it.severity());
+                self.follow_alert(id, worst);
                 if lasting.all(|it| it.is_silenced && it.paging.is_none()) {
                     self.note_in_incident(
                         id,

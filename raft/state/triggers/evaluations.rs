@@ -163,7 +163,7 @@ impl State {
     }
 
     /// Whether the present version of a trigger has been evaluated without a failure.
-    pub(crate) fn has_evaluated(&self, name: &Name) -> bool {
+    pub fn has_evaluated(&self, name: &Name) -> bool {
         self.rule_progress(Kind::Trigger, name).is_some_and(|it| it.first.is_some())
     }
 

@@ -2,10 +2,12 @@
 
 use crate::State;
 use rscaler_decide::hold;
-use rscaler_labels::is_stale;
 use rscaler_model::{CounterSource, Name, SeriesId, Subject, Timestamp};
 use rscaler_series::labelled::write_set;
 use rscaler_series::{KeyRef, Owner};
+
+/// A little less than the five minutes for which PromQL sees a sample.
+const OUTLIVED_MS: i64 = 280_000;
 
 impl State {
     /// For a series without a current sample: whether it may still be in trouble. It is not if its counter or its host was
@@ -41,21 +43,38 @@ impl State {
         };
         // Another type of counter of the same name never ends the old series.
         counter.is_labelled() == key.is_labelled()
-            && (self.series.live_at(id).is_some() || has_failed || self.is_target_down(id, key.parts()))
+            && (self.series.live_at(id).is_some_and(|last| !self.is_outlived(id, last))
+                || has_failed
+                || self.lacks_good_up(id))
     }
 
-    /// Whether the series `up` of the same target does not show a good reading at or after the end of a series. For what an agent
-    /// sends, that is the only sign.
-    fn is_target_down(&self, id: SeriesId, key: KeyRef<'_>) -> bool {
-        let Some(target) = key.target() else { return false };
+    /// Whether the series `up` of the same target says that its last reading has failed.
+    pub fn is_target_down(&self, id: SeriesId) -> bool {
+        self.up_of(id).is_some_and(|(_, value)| value == 0.0)
+    }
+
+    /// Whether good readings have lacked a series for as long as its last sample counts. One with its own times gets no marker.
+    fn is_outlived(&self, id: SeriesId, last: i64) -> bool {
+        self.series.is_labelled(id)
+            && self.up_of(id).is_some_and(|(at, value)| value != 0.0 && at - last > OUTLIVED_MS)
+    }
+
+    /// Whether `up` shows no good reading at or after the end of a series. For what an agent sends, that is the only sign.
+    fn lacks_good_up(&self, id: SeriesId) -> bool {
+        let ended = self.series.latest(id).map_or(i64::MIN, |(at, _)| at);
+        self.up_of(id).is_some_and(|(at, value)| value == 0.0 || at < ended)
+    }
+
+    /// The last sample of the series `up` beside another one, unless that has ended.
+    fn up_of(&self, id: SeriesId) -> Option<(i64, f64)> {
+        let key = self.series.key(id)?.parts();
         let mut set = String::new();
         write_set("up", &mut [], &mut set);
-        let up = self
-            .series
-            .id(KeyRef::labelled(key.counter, key.node, target, &set))
-            .and_then(|up| self.series.latest(up));
-        let ended = self.series.latest(id).map_or(i64::MIN, |(at, _)| at);
-        up.is_some_and(|(at, value)| !is_stale(value) && (value == 0.0 || at < ended))
+        let of_up = key.target().map_or(KeyRef { counter: "up", ..key }, |target| {
+            KeyRef::labelled(key.counter, key.node, target, &set)
+        });
+        let up = self.series.id(of_up).filter(|up| *up != id && self.series.live_at(*up).is_some())?;
+        self.series.latest(up)
     }
 
     /// Whether a trigger with conditions waits for news of a series.
@@ -65,6 +84,19 @@ impl State {
             .into_iter()
             .flatten()
             .any(|name| self.working_watch(name).is_some_and(|watch| watch.fires_on(id)))
+    }
+
+    /// Whether this value of a series would end one of those alerts.
+    pub fn would_clear(&self, id: SeriesId, value: f64) -> bool {
+        let readers = self.series.key(id).and_then(|key| self.objects.triggers_reading().get(&*key.counter));
+        let clears = |name: &Name| {
+            let mut conditions = self.trigger(name).into_iter().flat_map(|it| it.when()).zip(0..);
+            conditions.any(|(it, condition)| {
+                self.phase_of(name, &Subject::Series { condition, series: id }).is_active()
+                    && !it.op.holds(value, it.recover.unwrap_or(it.threshold))
+            })
+        };
+        readers.into_iter().flatten().any(clears)
     }
 
     /// When the subject of a trigger with conditions had its last sample, if it has no fresh one.

@@ -537,7 +537,7 @@ impl State {
         name: &Name,
         report: impl Fn(&Watch, &Around<'_>) -> TriggerReport,
     ) -> Option<TriggerReport> {
-        let trigger = self.spec(Kind::Trigger, name)?.get::<Trigger>()?;
+        let trigger = self.trigger(name)?;
         let Some(watch) = self.working_watch(name) else {
             return Some(TriggerReport::unwatched(trigger.enabled));
         };

@@ -26,6 +26,9 @@ pub(crate) const TRIGGER_LABEL: &str = "trigger";
 /// The label that names the receiver that is down. It is not told.
 pub(crate) const RECEIVER_LABEL: &str = "receiver";
 
+/// The trigger that fires if no route takes an alert.
+pub(crate) const ALERT_UNTOLD: &str = "rscaler.alert-untold";
+
 /// One thing that is wrong.
 struct Trouble {
     labels: Vec<(&'static str, String)>,
@@ -53,7 +56,7 @@ const REPORTED: [(&str, u64); 7] = [
     ("rscaler.check-fails", 180),
     ("rscaler.certificate-ends", 180),
     ("rscaler.samples-lost", 180),
-    ("rscaler.alert-untold", 180),
+    (ALERT_UNTOLD, 180),
     ("rscaler.scaling-blocked", 300),
     ("rscaler.peer-unwell", 300),
     ("rscaler.needs-care", 300),

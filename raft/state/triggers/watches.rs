@@ -89,6 +89,7 @@ impl State {
             // What fires already gets its incident with the next look.
             let triggers: Vec<Name> = self.watching_triggers().cloned().collect();
             triggers.iter().for_each(|name| self.receivers_changed(name));
+            self.triggers.watching.watches.values_mut().for_each(Watch::forget_soon);
         }
         if before >= PUSHED_LABELS || level < PUSHED_LABELS {
             return;

@@ -5,4 +5,5 @@ mod drain;
 pub mod peers;
 pub(crate) mod settings;
 pub mod status;
+pub mod troubles;
 pub mod version;

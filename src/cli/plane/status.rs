@@ -61,7 +61,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let samples = samples.ok();
     let troubles = client.delivery_troubles().await.ok();
     let backups = client.backup_status().await.ok();
-    let list = client.troubles().await.unwrap_or_default();
+    let list = super::troubles::read(client).await.unwrap_or_default();
     let list: Vec<Trouble> = list.into_iter().filter(|it| it.status >= DiagnosisStatus::Warning).collect();
     let incidents = client.incidents(&json!({})).await.unwrap_or_default();
     let triggers = client.trigger_states().await?;

@@ -102,7 +102,7 @@ pub(super) fn compare(
         let since = unmeasured.get(id).copied();
         let phase = if since.is_some() || returned.contains(id) { *before } else { advance(*before, false) };
         news.absent.extend((phase != *before).then_some(*id));
-        if since.is_some() && alert.unmeasured_since.is_none() && may_mark {
+        if since.is_some() && alert.unmeasured_since != since && may_mark {
             let mut marked = Alert::clone(alert);
             marked.unmeasured_since = since;
             news.present.push((*id, Arc::new(marked)));

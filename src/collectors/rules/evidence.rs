@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use rscaler_handle::Handle;
 use rscaler_labels::Labels;
 use rscaler_model::{Expression, Kind, Name, Phase, Timestamp, alerts_counter};
+use rscaler_promql::Inputs;
 use rscaler_querier::Querier;
 use rscaler_querier::evidence::Vanished;
 use rscaler_rules::Rule;
@@ -31,10 +32,10 @@ impl Evidence<'_> {
         if firing.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let (evaluated, edited, may_mark) = self.handle.read(|state| {
+        let (evaluated, edited, is_first, may_mark) = self.handle.read(|state| {
             firing.retain(|(_, it)| self.is_still_watched(state, it));
-            let edited = state.object(Kind::Trigger, self.name).map(|it| it.meta.updated);
-            (self.last_evaluation(state), edited, state.has_incidents())
+            let edited = state.object(Kind::Trigger, self.name).map_or(self.at, |it| it.meta.updated);
+            (self.last_evaluation(state), edited, !state.has_evaluated(self.name), state.has_incidents())
         });
         let seen = |active: &ActiveAlert| match active.phase {
             // Without a mark, nothing says since when it has been kept.
@@ -49,16 +50,24 @@ impl Evidence<'_> {
         let inputs = self.rule.inputs();
         let vanished: Vec<Vanished> = firing.iter().map(vanished).collect();
         let is_unmeasured =
-            self.querier.find_unmeasured(&inputs, self.at.0, &vanished).map_err(|it| it.to_string())?;
-        let is_from_before_edit = |active: &ActiveAlert| Some(seen(active)) < edited;
+            self.querier.find_unmeasured(&inputs, (self.at.0, 0), &vanished).map_err(|it| it.to_string())?;
+        // An alert that an edit has left without its series is marked with the very time of that edit.
+        let may_be_lost =
+            |active: &ActiveAlert| is_first || seen(active) == edited || !may_mark && seen(active) < edited;
         let is_blind = has_no_results
-            && firing.iter().any(|(_, active)| is_from_before_edit(active))
-            && self.querier.lacks_input(&inputs, self.at.0).map_err(|it| it.to_string())?;
-        let kept = firing
-            .into_iter()
-            .zip(is_unmeasured)
-            .filter(|((_, active), is)| *is || is_blind && is_from_before_edit(active));
-        Ok(kept.map(|((id, active), _)| (*id, seen(active))).collect())
+            && firing.iter().any(|(_, active)| may_be_lost(active))
+            && self.matches_nothing(&inputs)?;
+        let kept = firing.into_iter().zip(is_unmeasured).filter_map(|((id, active), is_unmeasured)| {
+            let since =
+                is_unmeasured.then(|| seen(active)).or((is_blind && may_be_lost(active)).then_some(edited));
+            Some((*id, since?))
+        });
+        Ok(kept.collect())
+    }
+
+    fn matches_nothing(&self, inputs: &Inputs) -> Result<bool, String> {
+        let lacks_input = self.querier.lacks_input(inputs, self.at.0).map_err(|it| it.to_string())?;
+        Ok(lacks_input || self.rule.joins_nothing(self.querier, self.at.0, &self.querier.options()))
     }
 
     /// False if the host or the cluster of an alert was removed, or is no longer among the trigger's.

@@ -80,13 +80,12 @@ impl Incident {
 
     /// The lines that follow its first alert in the text of a message.
     pub(super) fn lines(&self, time_format: &str, has_own_link: bool) -> Vec<String> {
-        let time = |at: Time| at.to_jiff().strftime(time_format).to_string();
         let Incident { id, duration, .. } = self;
         let first = match self.ended {
             Some(ended) => {
-                format!("Incident {id}: from {} to {} ({duration})", time(self.began), time(ended))
+                format!("Incident {id} lasted {duration}, until {}", ended.to_jiff().strftime(time_format))
             }
-            None => format!("Incident {id}: since {} ({duration})", time(self.began)),
+            None => format!("Incident {id} has lasted {duration}"),
         };
         let first = self.remark.as_ref().map_or(first.clone(), |remark| format!("{first}, {}", cut(remark)));
         let repair = self.repair.iter().map(|repair| format!("Repair: {repair}"));

@@ -1,18 +1,25 @@
 //! A peer looks at its own machine once a minute, so that what `doctor` would find there becomes an alert.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
-use rscaler_types::DiagnosisStatus;
+use rscaler_types::{DiagnosisFinding, DiagnosisStatus};
 use tokio::time::sleep;
 
 use super::{Machine, check_certificate_files, storage};
+use crate::steadiness::Observer;
 
 const EVERY: Duration = Duration::from_secs(60);
 
 /// Runs until it is dropped. Java, Python and limits are standing advice, and a disk that only fills up has an alert of its own.
-pub(crate) async fn report_own_machine(handle: Handle, machine: Machine, forwarder: Forwarder) {
+pub(crate) async fn report_own_machine(
+    handle: Handle,
+    machine: Machine,
+    forwarder: Forwarder,
+    observer: Arc<Observer>,
+) {
     loop {
         sleep(EVERY).await;
         let machine = machine.clone();
@@ -24,7 +31,20 @@ pub(crate) async fn report_own_machine(handle: Handle, machine: Machine, forward
         });
         if let Ok(mut findings) = of_files.await {
             findings.extend(forwarder.findings());
+            findings.extend(unsteadiness(&handle, &observer).await);
             rscaler_server::report_findings(&handle, findings).await;
         }
     }
+}
+
+/// All peers know of it, so only the first that works says so. The leader may be another one each time.
+async fn unsteadiness(handle: &Handle, observer: &Observer) -> Option<DiagnosisFinding> {
+    handle
+        .read(|state| state.sessions().next().map(|(peer, _)| peer))
+        .filter(|first| *first == handle.local())?;
+    let steadiness = Some(observer.judge().await).filter(|it| it.unsteady)?;
+    let cause = steadiness.causes.first()?;
+    let message =
+        format!("the control plane is unsteady: {}; likely cause: {}", steadiness.message, cause.message);
+    Some(DiagnosisFinding::warning("steadiness", message, &cause.advice))
 }

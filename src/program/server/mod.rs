@@ -217,7 +217,8 @@ impl Running {
         let forwarding = forwarder.clone().run(Arc::new(open), stops.forwarding.clone());
         services.start_plain("forwarder", pause::after(&handle, &stops.forwarding, forwarding));
         if let Some(machine) = options.machine.clone() {
-            let reporting = report_own_machine(handle.clone(), machine, forwarder.clone());
+            let reporting =
+                report_own_machine(handle.clone(), machine, forwarder.clone(), Arc::clone(&observer));
             let stop = stops.forwarding.clone();
             services.start_plain(
                 "own report",

@@ -59,8 +59,11 @@ async fn objects_are_listed_described_and_suggested() {
     assert!(
         failure(&plane, "wait host/db01 --for zone=b --timeout 5s").1.contains("hosts have no field `zone`")
     );
-    assert!(failure(&plane, "delete hosts -l env!=a|b --dry-run").1.contains("no patterns"));
-    assert!(stderr(&plane.cli(&words("apply -f - --prune --dry-run -l env!=a|b"))).contains("no patterns"));
+    assert!(failure(&plane, "delete hosts -l env!=a|b --dry-run").1.contains("a regular expression follows"));
+    assert!(
+        stderr(&plane.cli(&words("apply -f - --prune --dry-run -l env!=a|b")))
+            .contains("a regular expression follows")
+    );
     ok("wait hosts -l env=none --for delete");
     assert_eq!(failure(&plane, "diff -f /no/such/file").0, 2);
     assert!(failure(&plane, "get host web1").1.contains("there is no host `web1`"));

@@ -147,7 +147,10 @@ async fn an_outage_of_a_hundred_hosts_is_one_message_to_each_receiver_and_its_en
     let html = mail["html"].as_str().unwrap();
     assert!(text.contains("web98, web99") && text.contains("web00: load is 7.5, > 4"), "{text}");
     assert!(
-        text.contains("https://rscaler.example.com/triggers/hot") && html.contains("height: 60px"),
+        ["alerts?trigger=hot", "incidents/1"]
+            .iter()
+            .all(|path| text.contains(&format!("https://rscaler.example.com/{path}")))
+            && html.contains("height: 60px"),
         "{text} {html}"
     );
     plane.cli_ok(&["trigger", "ack", "hot", "--note", "the switch"]);
@@ -166,7 +169,8 @@ async fn an_outage_of_a_hundred_hosts_is_one_message_to_each_receiver_and_its_en
         field("/slack", "/body/text")[1].as_str().unwrap().starts_with("*hot has recovered on 100 hosts*")
     );
     assert_eq!(field("/pagerduty/v2/enqueue", "/body/event_action"), ["trigger", "resolve"]);
-    let incident = field("/own", "/body/key").remove(0);
+    assert_eq!(field("/own", "/body/key"), ["rscaler-trigger-hot"; 2]);
+    let incident = json!("rscaler-trigger-hot-1");
     assert_eq!(field("/pagerduty", "/body/dedup_key"), [incident.clone(), incident.clone()]);
     let close = format!("/opsgenie/v2/alerts/{}/close?identifierType=alias", incident.as_str().unwrap());
     assert_eq!(field("/opsgenie", "/path"), ["/opsgenie/v2/alerts", &close]);

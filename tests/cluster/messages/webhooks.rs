@@ -235,8 +235,11 @@ async fn services_get_what_their_documents_ask_for_and_a_refusal_shows_in_the_st
     has_troubles(&plane, &[]).await;
     assert_eq!(services.received(2, "/picky", "/body/status").await, ["firing", "recovered"]);
     let opsgenie = services.received(2, "/opsgenie", "").await;
-    assert_eq!(opsgenie[0]["body"], json!({"message": "hot fires on web01", "alias": "rscaler-trigger-hot"}));
-    assert_eq!(opsgenie[1]["path"], "/opsgenie/v2/alerts/rscaler-trigger-hot/close?identifierType=alias");
+    assert_eq!(
+        opsgenie[0]["body"],
+        json!({"message": "hot fires on web01", "alias": "rscaler-trigger-hot-1"})
+    );
+    assert_eq!(opsgenie[1]["path"], "/opsgenie/v2/alerts/rscaler-trigger-hot-1/close?identifierType=alias");
     assert_eq!(opsgenie[1]["body"]["source"], "rscaler");
 
     push(&plane, 9.0).await;

@@ -79,12 +79,21 @@ async fn a_failed_scrape_and_a_typo_keep_an_alert_and_a_complete_reading_ends_it
         {"kind": "trigger", "name": "when", "cluster": "web", "when": [{"counter": "each", "op": ">", "threshold": 100}], "group_wait": "0s"},
         trigger("direct", "queue > 100"),
         trigger("recorded", "queue:sum > 100"),
+        {"kind": "counter", "name": "primary", "type": "push", "clusters": ["web"]},
+        trigger("joined", "primary == 1 and on (node) queue > 100"),
     ]);
     plane.apply(&documents.to_string());
-    let first = has_incidents(&plane, "direct recorded when").await;
+    plane
+        .post(
+            "samples",
+            json!({"samples": [{"counter": "primary", "node": "web01", "instance": "db", "v": 1}]}),
+        )
+        .await
+        .unwrap();
+    let first = has_incidents(&plane, "direct joined recorded when").await;
 
     exporter.serve(None);
-    has_incidents(&plane, "direct? recorded? when?").await;
+    has_incidents(&plane, "direct? joined? recorded? when?").await;
     until("the failing reading to have an alert", Duration::from_secs(60), || async {
         let alerts = plane.get("alerts?trigger=rscaler.check-fails").await.map_err(|error| error.1)?;
         if alerts["items"][0]["summary"].as_str().is_some_and(|it| it.contains("503")) {
@@ -95,16 +104,16 @@ async fn a_failed_scrape_and_a_typo_keep_an_alert_and_a_complete_reading_ends_it
     })
     .await;
     exporter.serve(full);
-    has_incidents(&plane, "direct recorded when").await;
+    has_incidents(&plane, "direct joined recorded when").await;
 
     plane.apply(&trigger("direct", "queeu > 100").to_string());
-    has_incidents(&plane, "direct? recorded when").await;
+    has_incidents(&plane, "direct? joined recorded when").await;
     assert!(plane.cli_ok(&["incidents"]).contains("not measured since"));
     plane.apply(&trigger("direct", "queue > 100").to_string());
-    assert_eq!(has_incidents(&plane, "direct recorded when").await, first);
+    assert_eq!(has_incidents(&plane, "direct joined recorded when").await, first);
 
     exporter.serve(None);
-    has_incidents(&plane, "direct? recorded? when?").await;
+    has_incidents(&plane, "direct? joined? recorded? when?").await;
     exporter.serve(Some("other 1\n"));
     has_incidents(&plane, "").await;
     let story = plane.cli_ok(&["incidents", "show", &first[0].to_string()]);

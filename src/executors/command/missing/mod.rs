@@ -220,6 +220,11 @@ mod tests {
             "[ -f /flag ] && dir=tmp",
             "case $1 in a) dir=tmp ;; esac",
             "fail() {\n exit 1\n}",
+            "fail(){ exit 1; }",
+            "fail ()\n{\n exit 1\n}",
+            "function fail {\n exit 1\n}",
+            "function log() { return 0; }",
+            "echo about to read dir",
             "cat > conf <<EOF\ndir=/opt\nEOF",
             "dir=/tmp true",
         ] {

@@ -37,6 +37,7 @@ pub(super) fn reads_unguarded(script: &str, name: &str) -> bool {
     let mut blocks: Vec<Block> = Vec::new();
     let mut last = Known::always(false);
     let mut joint = ";";
+    let mut is_function = false;
     for (mut command, separator) in split(script, &SEPARATORS) {
         // Where this command begins, and on the path that skips it.
         let (mut is_known, skipped) = match joint {
@@ -45,13 +46,18 @@ pub(super) fn reads_unguarded(script: &str, name: &str) -> bool {
             _ => (last.either_way(), Known::always(true)),
         };
         loop {
+            if let Some(body) = after_function_head(command) {
+                is_function = true;
+                command = body;
+            }
             let (word, rest) = command.split_once(char::is_whitespace).unwrap_or((command, ""));
             let rest = rest.trim_start();
             let begun = Block { if_skipped: is_known, after_branches: skipped.either_way() };
             match (word, blocks.last_mut()) {
                 ("if" | "while" | "until" | "for" | "case", _) => blocks.push(begun),
+                // The body of a function does not run where it stands.
+                ("{", _) if std::mem::take(&mut is_function) => blocks.push(begun),
                 ("{", _) => blocks.push(Block { if_skipped: true, ..begun }),
-                _ if rest.starts_with('{') && word.ends_with("()") => blocks.push(begun),
                 ("then" | "do", Some(block)) => {
                     block.if_skipped = last.on_failure;
                     is_known = last.on_success;
@@ -61,14 +67,14 @@ pub(super) fn reads_unguarded(script: &str, name: &str) -> bool {
                     is_known = std::mem::replace(&mut block.if_skipped, true);
                 }
                 ("fi" | "done" | "esac" | "}", _) => {
-                    is_known &= blocks.pop().is_none_or(|it| it.if_skipped && it.after_branches);
+                    is_known &= blocks.pop().is_some_and(|it| it.if_skipped && it.after_branches);
                 }
                 _ => break,
             }
             if word == "for" {
                 break;
             }
-            command = if word.ends_with("()") { &rest[1..] } else { rest }.trim_start();
+            command = rest;
         }
         let Some(after) = run(command, name, is_known) else { return true };
         last = Known {
@@ -82,6 +88,15 @@ pub(super) fn reads_unguarded(script: &str, name: &str) -> bool {
         joint = separator;
     }
     false
+}
+
+/// What follows `name()`, `function name` or `function name()`.
+fn after_function_head(command: &str) -> Option<&str> {
+    let named = command.strip_prefix("function ");
+    let head = named.unwrap_or(command).trim_start();
+    let rest = head.trim_start_matches(|c: char| c.is_alphanumeric() || "_-.:".contains(c)).trim_start();
+    let body = rest.strip_prefix('(').and_then(|it| it.trim_start().strip_prefix(')'));
+    body.filter(|_| rest.len() < head.len()).or(named.map(|_| rest)).map(str::trim_start)
 }
 
 /// `None` if a simple command reads the variable without knowing that it has a value.
@@ -104,7 +119,9 @@ fn run(command: &str, name: &str, is_known: bool) -> Option<Known> {
         ["exit" | "return" | "continue" | "break", ..] => Known::always(true),
         ["for", variable, ..] if variable == name => Known::always(true),
         ["export" | "local" | "readonly", ..] => Known::always(parts.iter().any(sets)),
-        _ if parts.contains(&"read") && parts.contains(&name) => Known::always(true),
+        _ if parts.iter().find(|part| !part.contains('=')) == Some(&"read") && parts.contains(&name) => {
+            Known::always(true)
+        }
         // Before a command, an assignment holds only for that.
         _ if parts.iter().all(|part| part.contains('=')) && parts.iter().any(sets) => Known::always(true),
         _ => Known::always(words(command, name).any(has_default)),

@@ -31,13 +31,7 @@ pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding>
 
 /// The list of troubles, without those that the peers have just told themselves.
 async fn check_troubles(client: &Client) -> Result<Vec<Finding>, Error> {
-    let mut troubles = match client.troubles().await {
-        Err(error) if error.status() == Some(404) => {
-            let skipped = |check| Finding::skipped(check, "not checked: the peer is of an earlier release");
-            return Ok(["receivers", "triggers", "checks"].map(skipped).into());
-        }
-        troubles => troubles?,
-    };
+    let mut troubles = rscaler_cli::plane::troubles::read(client).await?;
     troubles.retain(|it| it.peer.is_none() || it.check == "checks");
     let unwatched: Vec<Trouble> = troubles.extract_if(.., |it| it.cause == "unwatched").collect();
     let clusters: Vec<String> =

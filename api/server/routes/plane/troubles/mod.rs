@@ -1,6 +1,7 @@
 //! The one list of what the control plane knows to be wrong. `doctor`, `status` and the page show it, and [`report`] turns what
 //! lasts into the alerts of built-in triggers.
 
+mod own_triggers;
 mod plane;
 mod readings;
 mod receivers;
@@ -32,7 +33,7 @@ struct Found {
     severity: Severity,
     /// Tells it from other troubles of its trigger, place and object.
     key: String,
-    /// Whether a person's own trigger tells of the same cause.
+    /// Whether it needs no alert of its own, also if no trigger of a person tells of it.
     is_explained: bool,
 }
 
@@ -49,6 +50,7 @@ impl Found {
             peer: None,
             object: None,
             cause: String::new(),
+            told_by: None,
         };
         let severity = if status == DiagnosisStatus::Failed { Severity::Critical } else { Severity::Warning };
         Found { trouble, about: None, severity, key: String::new(), is_explained: false }

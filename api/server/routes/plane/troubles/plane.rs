@@ -25,6 +25,16 @@ pub(super) fn scaling(state: &State) -> Vec<Found> {
                 .failed_run
                 .map(|run| (Some("launch"), format!("Its last new machine failed in run {run}."))),
         );
+        let wanted = shown
+            .rules
+            .iter()
+            .filter_map(|rule| rule.nodes)
+            .max()
+            .zip(shown.max)
+            .filter(|(wanted, max)| wanted > max && !policy.dry_run);
+        notes.extend(wanted.map(|(wanted, max)| {
+            (Some("at-maximum"), format!("Its rules want {wanted} hosts, but its maximum is {max}."))
+        }));
         let causes: BTreeSet<&str> = notes.iter().filter_map(|(cause, _)| *cause).collect();
         for (cause, text) in notes {
             let one = Found::warning(

@@ -1,12 +1,11 @@
 //! Readings that fail, plugins that report a problem, lost samples, and certificates near their end.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rscaler_labels::NAME;
-use rscaler_model::{CheckStatus, Counter, CounterSource, FailureKind, Kind, Name, Severity, Subject};
+use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesId, Severity, cluster_of_place};
 use rscaler_state::State;
 use rscaler_types::Check;
 
+use super::own_triggers::{OwnAlerts, Source, watching_certificate};
 use super::{CERTIFICATE_ENDS, CHECK_FAILS, Found, SAMPLES_LOST};
 use crate::context::Context;
 use crate::lost_samples::Loss;
@@ -33,7 +32,7 @@ pub(super) fn failing(state: &State) -> Vec<Found> {
             (None, None) => continue,
         };
         let message = format!("{name} on {node}: {words}");
-        let cluster = state.node(node).map(|it| &it.cluster);
+        let Some(cluster) = state.node(node).map(|it| &it.cluster) else { continue };
         let mut one =
             Found::warning("checks", message, advice(&cause, node, name)).alerting(CHECK_FAILS, &cause);
         // It stays one alert if the reason changes.
@@ -43,9 +42,11 @@ pub(super) fn failing(state: &State) -> Vec<Found> {
         }
         let own_alerts: &OwnAlerts = own_alerts.get_or_insert_with(|| OwnAlerts::of(state));
         // A machine that is being set up or removed is not expected to answer.
-        one.is_explained = state.machine(node).is_some() && !state.is_in_service(node)
-            || own_alerts.explain(state, node, name, Some(status));
-        found.push(one.at(Some(node), cluster).about(Kind::Counter, name));
+        one.is_explained = state.machine(node).is_some() && !state.is_in_service(node);
+        one.trouble.told_by = own_alerts
+            .explaining(state, Source { counter: name, node: Some(node), cluster }, Some(status))
+            .cloned();
+        found.push(one.at(Some(node), Some(cluster)).about(Kind::Counter, name));
         if found.len() == FAILING_MAX {
             break;
         }
@@ -57,8 +58,9 @@ pub(super) fn failing(state: &State) -> Vec<Found> {
         let own_alerts = own_alerts.get_or_insert_with(|| OwnAlerts::of(state));
         let is_query = state.counter(name).is_some_and(|it| matches!(it.source, CounterSource::Query(_)));
         // `rscaler.rule-fails` tells of a query that triggers read.
-        one.is_explained = is_query && state.triggers_on(name).next().is_some()
-            || own_alerts.explain(state, cluster, name, None);
+        one.is_explained = is_query && state.triggers_on(name).next().is_some();
+        one.trouble.told_by =
+            own_alerts.explaining(state, Source { counter: name, node: None, cluster }, None).cloned();
         if state.counter(name).is_some_and(is_probe) {
             one.severity = Severity::Critical;
         }
@@ -105,110 +107,58 @@ fn advice(cause: &str, node: &Name, counter: &Name) -> String {
     }
 }
 
-/// The alerts of people's own triggers, so that one cause sends one message.
-struct OwnAlerts {
-    /// The triggers and subjects, by the name of their node, or else of their cluster, each with whether it is a node.
-    by_place: BTreeMap<(Name, bool), Vec<(Name, Subject)>>,
-    /// The metrics and counters that each of those triggers reads.
-    reads: BTreeMap<Name, BTreeSet<String>>,
-}
-
-impl OwnAlerts {
-    fn of(state: &State) -> OwnAlerts {
-        let mut all = OwnAlerts { by_place: BTreeMap::new(), reads: BTreeMap::new() };
-        for trigger in state.watching_triggers().filter(|name| !state.is_built_in(name)) {
-            for (subject, _) in state.phases_of(trigger) {
-                let of_cluster =
-                    || Some((state.active_alert(trigger, subject)?.alert.cluster.clone()?, false));
-                let Some(place) = state.node_of_subject(subject).map(|node| (node, true)).or_else(of_cluster)
-                else {
-                    continue;
-                };
-                all.by_place.entry(place).or_default().push((trigger.clone(), subject.clone()));
-                all.reads.entry(trigger.clone()).or_insert_with(|| metrics_of(state, trigger));
-            }
-        }
-        all
-    }
-
-    /// Whether an alert at a node, or without a `status` at a cluster, is about the failure of a counter there.
-    fn explain(&self, state: &State, place: &Name, counter: &Name, status: Option<&CheckStatus>) -> bool {
-        let kind = status.and_then(|it| it.failure.as_ref()).map(|(kind, _)| *kind);
-        let has_samples = status.is_some() && kind.is_none_or(FailureKind::has_samples);
-        let is_host_down = status.is_some() && state.has_unreachable_check(place);
-        let is_about_it = |(trigger, subject): &(Name, Subject)| {
-            let reads = |metric: &str| self.reads[trigger].contains(metric);
-            let Some(alert) = state.active_alert(trigger, subject).map(|it| it.alert) else { return false };
-            let is_of_counter = ["", counter.as_str()].contains(&alert.label("job"));
-            let is_silence = matches!(subject, Subject::Silence { .. });
-            let is_down = reads("up") && alert.value() == Some(0.0) && !reads("node_systemd_unit_state");
-            let shows_failure = ["probe_success", "rscaler_check_failure", "node_filesystem_device_error"]
-                .into_iter()
-                .any(reads);
-            alert.unmeasured_since.is_none()
-                && (is_host_down && (is_down || is_silence)
-                    || !has_samples && is_down && is_of_counter
-                    || is_of_counter && shows_failure
-                    || reads(counter.as_str()) && (is_silence || kind.is_none()))
-        };
-        self.by_place.get(&(place.clone(), status.is_some())).is_some_and(|all| all.iter().any(is_about_it))
-    }
-}
-
-fn metrics_of(state: &State, trigger: &Name) -> BTreeSet<String> {
-    let Some(trigger) = state.trigger(trigger) else { return BTreeSet::new() };
-    let selectors =
-        trigger.expression().and_then(|it| rscaler_promql::selectors(&it.rule.expr).ok()).unwrap_or_default();
-    let names = selectors.iter().flatten().filter(|it| it.name() == NAME).map(|it| it.value().to_string());
-    names.chain(trigger.when().iter().map(|it| it.counter.to_string())).collect()
-}
-
-/// One that has expired already makes its probe fail.
 pub(super) fn certificates(state: &State) -> Vec<Found> {
-    let store = state.series();
     let probes =
         state.objects_of(Kind::Counter).filter(|(_, object)| object.spec.get().is_some_and(is_probe));
-    let ending = probes
-        .flat_map(|(name, _)| store.of_counter(name.as_str()).into_iter().map(move |id| (name, id)))
-        .filter_map(|(name, id)| {
-            let key = store.key(id).filter(|_| !store.is_former(id))?.parts();
-            let label = |wanted: &str| {
-                key.labels().find(|(label, _)| *label == wanted).map_or("", |(_, value)| value)
-            };
-            // A failed probe has not seen a new certificate.
-            let last =
-                || store.window(id, i64::MIN, i64::MAX).into_iter().rfind(|(_, value)| !value.is_nan());
-            let latest = store.latest(id).filter(|_| label(NAME) == DAYS_LEFT && state.is_unmeasured(id))?;
-            let (_, days) = if latest.1.is_nan() { last()? } else { latest };
-            let node = key.owner().node().and_then(|node| Name::new(node).ok());
-            let cluster = match &node {
-                Some(node) => state.node(node)?.cluster.clone(),
-                None => Name::new(rscaler_model::cluster_of_place(key.node)?).ok()?,
-            };
-            (0.0..CERTIFICATE_DAYS_MIN)
-                .contains(&days)
-                .then(|| (name, node, cluster, label("instance").to_string(), days))
-        });
-    let found = |(name, node, cluster, site, days): (&Name, Option<Name>, Name, String, f64)| {
-        let left = if days < 2.0 {
-            format!("{:.0} hours", days * 24.0)
-        } else {
-            format!("{:.0} days", days.floor())
-        };
-        let advice = format!(
-            "renew it. If it is meant to be short-lived, add `{DAYS_LEFT}` to `drop` in counter {name}"
-        );
-        let mut one =
-            Found::warning("certificates", format!("the certificate of {site} ends in {left}"), advice)
-                .alerting(CERTIFICATE_ENDS, "certificate");
-        let watches_it = |trigger: &Name| {
-            let expression =
-                state.trigger(trigger).filter(|it| it.covers(&cluster)).and_then(|it| it.expression());
-            expression.is_some_and(|it| it.rule.expr.contains("probe_ssl_"))
-        };
-        one.is_explained = state.watching_triggers().any(watches_it);
-        one.key = site;
-        one.at(node.as_ref(), Some(&cluster)).about(Kind::Counter, name)
+    let series = probes
+        .flat_map(|(name, _)| state.series().of_counter(name.as_str()).into_iter().map(move |id| (name, id)));
+    series.filter_map(|(counter, id)| ending_certificate(state, counter, id)).collect()
+}
+
+/// The trouble, if this series of a probe has the days that a certificate has left, and they are few.
+fn ending_certificate(state: &State, counter: &Name, id: SeriesId) -> Option<Found> {
+    let store = state.series();
+    let key = store.key(id)?.parts();
+    let label =
+        |wanted: &str| key.labels().find(|(label, _)| *label == wanted).map_or("", |(_, value)| value);
+    let (_, latest) = store.latest(id).filter(|_| label(NAME) == DAYS_LEFT && state.is_unmeasured(id))?;
+    // A failed probe has not seen a new certificate.
+    let earlier = || {
+        store.window(id, i64::MIN, i64::MAX).into_iter().map(|(_, days)| days).rfind(|days| !days.is_nan())
     };
-    ending.map(found).collect()
+    let days = Some(latest)
+        .filter(|days| !days.is_nan())
+        .or_else(earlier)
+        .filter(|days| *days < CERTIFICATE_DAYS_MIN)?;
+    let node = key.owner().node().and_then(|node| Name::new(node).ok());
+    let cluster = match &node {
+        Some(node) => state.node(node)?.cluster.clone(),
+        None => Name::new(cluster_of_place(key.node)?).ok()?,
+    };
+    let has_failed = match &node {
+        Some(node) => state.checks_of(node).any(|(of, check)| of == counter && check.failure.is_some()),
+        None => state.cluster_reading_failure(counter, &cluster).is_some(),
+    };
+    // A site that is trusted may send an expired certificate of an authority besides.
+    let is_verified = matches!(&state.counter(counter)?.source, CounterSource::Scrape(it) if !it.insecure);
+    if days < 0.0 && is_verified && !has_failed {
+        return None;
+    }
+    let site = label("instance");
+    let time = if days.abs() < 2.0 {
+        format!("{:.0} hours", days.abs() * 24.0)
+    } else {
+        format!("{:.0} days", days.abs().floor())
+    };
+    let when = if days < 0.0 { format!("ended {time} ago") } else { format!("ends in {time}") };
+    let advice = format!(
+        "renew it. If it is meant to be short-lived, add `{DAYS_LEFT}` to `drop` in counter {counter}"
+    );
+    let mut one = Found::warning("certificates", format!("the certificate of {site} {when}"), advice)
+        .alerting(CERTIFICATE_ENDS, "certificate");
+    one.trouble.told_by =
+        watching_certificate(state, Source { counter, node: node.as_ref(), cluster: &cluster }).cloned();
+    one.is_explained = days < 0.0 && has_failed;
+    one.key = site.to_string();
+    Some(one.at(node.as_ref(), Some(&cluster)).about(Kind::Counter, counter))
 }

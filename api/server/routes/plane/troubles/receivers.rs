@@ -153,6 +153,12 @@ pub(super) fn blind_triggers(state: &State) -> Vec<Found> {
     let mut found = Vec::new();
     let mut unmatched = Vec::new();
     for (name, object) in state.objects_of(Kind::Trigger) {
+        if state.blind_since(name).is_some() && state.current_incidents_of(name).next().is_some() {
+            let message =
+                format!("{name} may miss alerts: since it was changed, its conditions match no series");
+            let one = Found::warning("triggers", message, format!("`rscaler triggers show {name}`"));
+            found.push(one.about(Kind::Trigger, name).alerting(NEEDS_CARE, "blind"));
+        }
         let Some((why, progress)) = problem_of(state, name).zip(state.rule_progress(Kind::Trigger, name))
         else {
             continue;

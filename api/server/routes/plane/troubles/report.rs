@@ -149,7 +149,9 @@ fn news(
         found.iter().rev().filter(|it| is_of(it, trigger)).map(|it| (id_of(it), it)).collect();
     for (id, one) in own {
         // An alert that has fired goes on, even if another trigger has begun to tell the same.
-        if one.is_explained && !known.get(&id).is_some_and(|it| it.phase.is_active()) {
+        if (one.is_explained || one.trouble.told_by.is_some())
+            && !known.get(&id).is_some_and(|it| it.phase.is_active())
+        {
             continue;
         }
         let alert = alert_of(trigger, one);

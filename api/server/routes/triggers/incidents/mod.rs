@@ -10,7 +10,7 @@ use rscaler_access::{Access, OPERATE, VIEW};
 use rscaler_command::Command;
 use rscaler_model::{
     ALERT_NAME, EntryKind, Incident as Stored, IncidentEnd, LabelCondition, LabelSelector, Name, Right,
-    RunState, Severity, Timestamp,
+    RunState, Timestamp,
 };
 use rscaler_state::{ActiveAlert, State};
 use rscaler_types::{Acknowledge, Incident, IncidentState, List, Problem};
@@ -74,7 +74,7 @@ async fn list(request: Request) -> Answer {
         state.current_incidents().chain(past).filter(is_chosen).map(|(id, it)| (id, Arc::clone(it))).collect()
     });
     found.sort_by_cached_key(|(id, it)| {
-        let severity = Severity::of(&it.alert.labels).unwrap_or(Severity::Critical);
+        let severity = it.alert.severity();
         Reverse((it.end.is_none().then_some((severity, it.acknowledged.is_none())), *id))
     });
     let page: Vec<_> = found.into_iter().skip(before).take(limit + 1).collect();
@@ -120,6 +120,7 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
         .entries_of(EntryKind::Message)
         .filter(|it| it.outcome.is_none_or(|it| it == RunState::Succeeded));
     let told: BTreeSet<Name> = sent.filter_map(|it| Name::new(&it.text).ok()).collect();
+    let blind = state.blind_since(trigger).filter(|_| end.is_none());
     let repair = stored.entries_of(EntryKind::Repair).next_back();
     Incident {
         id,
@@ -143,7 +144,7 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
             end.map_or(state.clock().wall, |(at, _)| at).since(*began).as_secs(),
         )
         .into(),
-        unmeasured_since: gaps.and_then(|all| all.into_iter().max()).map(Into::into),
+        unmeasured_since: gaps.and_then(|all| all.into_iter().max()).or(blind).map(Into::into),
         acknowledged: stored.acknowledged.as_ref().map(Into::into),
         muted_by: mutes.and_then(|mut all| all.pop()),
         told: told.into_iter().collect(),

@@ -99,7 +99,9 @@ fn shown(
         (EntryKind::Message, Some(_)) => ("message", format!("a message to {own} was not delivered")),
         (EntryKind::Note, _) => ("note", own.clone()),
         (EntryKind::Acknowledged, _) => ("acknowledged", own.clone()),
-        (EntryKind::Recovered, _) if own.is_empty() => ("recovered", "recovered".to_string()),
+        (EntryKind::Recovered, _) if own.is_empty() || incident.entries_of(EntryKind::Fired).count() == 1 => {
+            ("recovered", "recovered".to_string())
+        }
         (EntryKind::Recovered, _) => ("recovered", format!("recovered: {own}")),
         (EntryKind::Closed, _) => ("closed", own.clone()),
         (EntryKind::Removed, _) => ("removed", own.clone()),

@@ -188,7 +188,7 @@ export function resizeText(from: number, to: number): string {
 export const DELETED = "Removed machines are deleted with their disks, or go back to their pool.";
 
 /** How many hosts the rules want, if that is more than the policy allows. */
-export function wantedAboveMax({ rules = [], max }: Scaling): number | null {
+function wantedAboveMax({ rules = [], max }: Scaling): number | null {
   const wanted = Math.max(0, ...rules.map(({ nodes }) => nodes ?? 0));
   return typeof max === "number" && wanted > max ? wanted : null;
 }

@@ -43,6 +43,10 @@ it("lists disturbances of the control plane only if they repeat", () => {
   expect(texts({ steadiness: { ...steadiness, unsteady: true } })).toEqual([
     "Control plane unsteady: had 2 lost sessions in the last hour. Likely cause: p2 did not run for up to 5.0 s. What to do: find out why.",
   ]);
+  const troubles = [aTrouble({ check: "steadiness", node: null, object: null, peer: "p1", message: "is unsteady" })];
+  expect(texts({ steadiness: { ...steadiness, unsteady: true }, troubles })).toEqual([
+    expect.stringContaining("is unsteady"),
+  ]);
 });
 
 it("lists failing receivers, incidents, what may yet fire, and last what is muted", () => {
@@ -71,10 +75,10 @@ it("gives many incidents of a trigger one row, which is acknowledged only if all
 
 it.each([
   ["its built-in trigger", { trigger: "rscaler.check-fails" }],
-  ["the suggested trigger", { trigger: "host-down", labels: { suggestion: "host-down" } }],
+  ["a stored trigger", { trigger: "host-down" }],
 ])("tells of an unreachable host once, and leads to the incident of %s", (_, more) => {
   const troubles = ["load", "disk"].map((name) =>
-    aTrouble({ node: "web02", cause: "unreachable", object: `counter/${name}` }),
+    aTrouble({ node: "web02", cause: "unreachable", object: `counter/${name}`, told_by: "host-down" }),
   );
   const states = [trigger("busy", "no-data", "web02", null), trigger("full", "no-data", "web03", null)];
   const rows = concernsOf({ ...NOTHING, troubles, states, incidents: [anIncident(more)] });
@@ -219,10 +223,9 @@ it("counts hosts, not series, if a trigger is pending on many of both", () => {
 });
 
 it.each([
-  [{ rules: [{ nodes: 9 }] }, "warning: its rules want 9 hosts, but its maximum is 4"],
   [{ actual: 3, explanation: "It could not grow: no pool." }, "failing: lacks 1 host. It could not grow: no pool."],
   [{ actual: 3, coming: 1 }, undefined],
-  [{ rules: [{ nodes: 9 }], dry_run: true }, undefined],
+  [{ actual: 3, dry_run: true }, undefined],
 ])("lists a cluster that does not scale as it should: %j", (more, text) => {
   const scaling = { cluster: "web", desired: 4, actual: 4, coming: 0, max: 4, rules: [], ...more };
   expect(texts({ scalings: [scaling as never] })).toEqual(text ? [expect.stringContaining(`web ${text}`)] : []);

@@ -56,7 +56,7 @@ export function concernsOf(known: Known): Concern[] {
     ...known.held.map(ofHeld),
     ...ofTroubles(others, incidents),
     ...known.peers.filter(({ name }) => !troubles.some(({ peer }) => peer === name)).flatMap(ofPeer),
-    ...ofSteadiness(known.steadiness),
+    ...(troubles.some(({ check }) => check === "steadiness") ? [] : ofSteadiness(known.steadiness)),
     ...known.scalings
       .filter(({ cluster }) => !troubles.some((one) => one.check === "scaling" && one.cluster === cluster))
       .flatMap((one) => ofSize(one, now)),

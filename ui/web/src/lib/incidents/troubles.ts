@@ -48,17 +48,13 @@ export function pageOfTrouble(trouble: Trouble): string {
   return object?.startsWith("counter/") ? `/admin/counters/${name}` : (PAGES_OF_CHECKS[check] ?? "/peers");
 }
 
-/** Whether a trouble is the cause of an incident: of its own built-in trigger, or of a suggested one for the same fault. */
-export function explains(trouble: Trouble, { trigger, node, cluster, labels }: Incident): boolean {
+/** Whether a trouble is the cause of an incident: of its own built-in trigger, or of a stored one for the same fault. */
+export function explains(trouble: Trouble, { trigger, node, cluster }: Incident): boolean {
   if ((trouble.node ?? null) !== (node ?? null)) {
     return false;
   }
   if (trouble.trigger === trigger) {
     return Boolean(node) || !cluster || trouble.cluster === cluster;
   }
-  const suggestion = labels["suggestion"];
-  return (
-    (suggestion === "host-down" && isOfHost(trouble.cause)) ||
-    (suggestion === "jvm-down" && wordsOf(trouble).startsWith("jvm `"))
-  );
+  return trouble.told_by === trigger;
 }

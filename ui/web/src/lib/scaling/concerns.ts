@@ -1,6 +1,6 @@
 /** What Home lists about clusters that scale. */
 
-import { blockedText, renewalText, type Scaling, wantedAboveMax } from "../fleet/scaling";
+import { blockedText, renewalText, type Scaling } from "../fleet/scaling";
 import { plural } from "../graphs/value";
 import type { Concern } from "../home/concern";
 import { scalingPath } from "../navigation/paths";
@@ -13,7 +13,7 @@ function concern(kind: string, cluster: string, state: string, cause: string): C
 
 /** A cluster that has too few hosts. The warnings of its policy are in the list of troubles. */
 export function ofSize(scaling: Scaling, now: number): Concern[] {
-  const { cluster, desired, actual, coming, max } = scaling;
+  const { cluster, desired, actual, coming } = scaling;
   if (scaling.dry_run) {
     return [];
   }
@@ -23,13 +23,7 @@ export function ofSize(scaling: Scaling, now: number): Concern[] {
   if (blocked) {
     return concern("size", cluster, "failing", blocked);
   }
-  if (lacking > coming) {
-    return concern("size", cluster, "failing", `${lacks}. ${inPageWords(scaling.explanation)}`);
-  }
-  const wanted = wantedAboveMax(scaling);
-  return wanted === null
-    ? []
-    : concern("size", cluster, "warning", `its rules want ${plural(wanted, "host")}, but its maximum is ${max}`);
+  return lacking > coming ? concern("size", cluster, "failing", `${lacks}. ${inPageWords(scaling.explanation)}`) : [];
 }
 
 /** A paused renewal goes on only if a person resumes it. */

@@ -1,0 +1,78 @@
+//! The list of troubles, also from a peer that is not upgraded yet. `status` and `doctor` are needed most during an upgrade.
+
+use rscaler_client::{CheckFilter, Client, Error};
+use rscaler_types::{DiagnosisStatus, Name, Trouble};
+
+use crate::output::ago;
+
+const FAILING_MAX: usize = 1000;
+
+/// What is wrong now, standing advice, and what was found to be well.
+///
+/// # Errors
+/// The request has failed.
+pub async fn read(client: &Client) -> Result<Vec<Trouble>, Error> {
+    match client.troubles().await {
+        Err(error) if error.status() == Some(404) => of_older_peer(client).await,
+        troubles => troubles,
+    }
+}
+
+fn trouble(check: &str, status: DiagnosisStatus, message: String, advice: impl Into<String>) -> Trouble {
+    let check = check.to_string();
+    let advice = advice.into();
+    Trouble {
+        check,
+        status,
+        message,
+        advice,
+        trigger: None,
+        told_by: None,
+        node: None,
+        cluster: None,
+        peer: None,
+        object: None,
+        cause: String::new(),
+    }
+}
+
+/// What its other routes say. Still older peers lack some of these, too.
+async fn of_older_peer(client: &Client) -> Result<Vec<Trouble>, Error> {
+    let mut all = Vec::new();
+    for it in client.delivery_troubles().await.unwrap_or_default() {
+        let message = format!(
+            "messages of {} don't get through, first {} ago: {}",
+            it.action,
+            ago(&it.since),
+            it.reason
+        );
+        let advice =
+            format!("correct the action or its receiver, then try `rscaler actions test {}`", it.action);
+        all.push(Trouble {
+            trigger: Name::new("rscaler.receiver-fails").ok(),
+            ..trouble("receivers", DiagnosisStatus::Failed, message, advice)
+        });
+    }
+    let backups = client.backup_status().await.map(|it| it.problems).unwrap_or_default();
+    all.extend(
+        backups
+            .into_iter()
+            .map(|it| trouble(&it.check, it.status, it.message, it.advice.unwrap_or_default())),
+    );
+    let failing =
+        client.search_checks(&CheckFilter { failing: true, ..CheckFilter::default() }, FAILING_MAX).await?;
+    if let Some(first) = failing.first() {
+        let message = format!("{} failing, such as {} on {}", failing.len(), first.counter, first.node);
+        all.push(trouble("checks", DiagnosisStatus::Warning, message, "`rscaler checks --failing` says why"));
+    }
+    let unknown = |check| {
+        trouble(
+            check,
+            DiagnosisStatus::Skipped,
+            "not fully checked: the peer is of an earlier release".to_string(),
+            "",
+        )
+    };
+    all.extend(["receivers", "triggers", "scaling"].map(unknown));
+    Ok(all)
+}
