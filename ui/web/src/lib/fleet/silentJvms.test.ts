@@ -31,10 +31,16 @@ it("blames the JVM for a timeout only if several counters have it", () => {
 it("makes one concern of a dead JVM, which also stands for its incident", () => {
   const troubles = ["web01", "web02"].flatMap((node) =>
     ["heap", "threads"].map((name) =>
-      aTrouble({ node, cause: "jvm-unreachable", object: `counter/${name}`, message: `${name} on ${node}: ${DEAD}` }),
+      aTrouble({
+        node,
+        cause: "jvm-unreachable",
+        object: `counter/${name}`,
+        message: `${name} on ${node}: ${DEAD}`,
+        told_by: "down",
+      }),
     ),
   );
-  const incident = anIncident({ trigger: "down", labels: { suggestion: "jvm-down" } });
+  const incident = anIncident({ trigger: "down" });
   expect(ofTroubles(troubles, [incident])).toMatchObject([
     { what: "tomcat", cause: "does not answer on web01, web02: connection refused", to: "/incidents/41" },
   ]);

@@ -227,6 +227,6 @@ it.each([
   [{ actual: 3, coming: 1 }, undefined],
   [{ actual: 3, dry_run: true }, undefined],
 ])("lists a cluster that does not scale as it should: %j", (more, text) => {
-  const scaling = { cluster: "web", desired: 4, actual: 4, coming: 0, max: 4, rules: [], ...more };
+  const scaling = { cluster: "web", desired: 4, coming: 0, max: 4, rules: [], ...more };
   expect(texts({ scalings: [scaling as never] })).toEqual(text ? [expect.stringContaining(`web ${text}`)] : []);
 });
