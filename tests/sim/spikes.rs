@@ -1,11 +1,12 @@
 //! Pushes samples with spikes at known times. Each spike must make the trigger fire exactly once, at its own sample.
+//! It gets one run, unless the run of an earlier spike on that node is still open.
 
 use std::collections::BTreeMap;
 
 use rand::Rng;
 use rand::rngs::StdRng;
 use rscaler_command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
-use rscaler_model::{Cause, SeriesKey};
+use rscaler_model::{Cause, EventKind, Evidence, Run, SeriesKey};
 use rscaler_series::KeyRef;
 use rscaler_state::State;
 
@@ -19,6 +20,9 @@ const EVERY_MS: u64 = 250;
 /// The number of samples in a batch, and the time between them in ms.
 const BATCH: i64 = 8;
 const STEP_MS: i64 = 30;
+
+/// The node and the time of a sample.
+type Spike = (String, i64);
 
 /// The source of one node's samples.
 #[derive(Default)]
@@ -104,15 +108,8 @@ impl Spikes {
         if let Some(problem) = &self.problem {
             return Err(problem.clone());
         }
-        let mut fired: BTreeMap<(String, i64), usize> = BTreeMap::new();
-        for run in state.runs_before(None) {
-            if let Cause::Trigger { evidence, .. } = &run.cause {
-                for sample in evidence {
-                    *fired.entry((sample.series.node.to_string(), sample.at.0)).or_default() += 1;
-                }
-            }
-        }
-        let mut expected: BTreeMap<(String, i64), usize> = BTreeMap::new();
+        let fired = firings(state)?;
+        let mut expected: BTreeMap<Spike, usize> = BTreeMap::new();
         for (nth, source) in self.sources.iter().enumerate() {
             let node = node(nth as u64);
             let mut was_over = false;
@@ -147,5 +144,39 @@ impl Spikes {
             Some((spike, count)) => Err(format!("the trigger fired {count} times at {spike:?}")),
             None => Ok(fired.len()),
         }
+    }
+}
+
+fn spike_of(sample: &Evidence) -> Spike {
+    (sample.series.node.to_string(), sample.at.0)
+}
+
+/// How often the trigger has fired at each sample. It is an error if the runs don't fit these firings.
+fn firings(state: &State) -> Result<BTreeMap<Spike, usize>, String> {
+    let mut runs: BTreeMap<Spike, &Run> = BTreeMap::new();
+    for run in state.runs_before(None) {
+        let Cause::Trigger { evidence, .. } = &run.cause else { continue };
+        for spike in evidence.iter().map(spike_of) {
+            if runs.insert(spike.clone(), run).is_some() {
+                return Err(format!("the spike {spike:?} has two runs"));
+            }
+        }
+    }
+    let mut fired: BTreeMap<Spike, usize> = BTreeMap::new();
+    for event in state.events_before(None) {
+        let EventKind::TriggerFired { evidence, run, .. } = &event.kind else { continue };
+        for spike in evidence.iter().map(spike_of) {
+            let before = runs.range((spike.0.clone(), i64::MIN)..spike.clone()).next_back();
+            let had_to_wait = before.is_some_and(|(_, it)| it.finished.is_none_or(|end| end >= event.at));
+            let has_run = run.is_some() && runs.get(&spike).map(|it| it.id) == *run;
+            if !has_run && !had_to_wait {
+                return Err(format!("the spike {spike:?} got no run, although its node had none"));
+            }
+            *fired.entry(spike).or_default() += 1;
+        }
+    }
+    match runs.keys().find(|spike| !fired.contains_key(spike)) {
+        Some(spike) => Err(format!("the spike {spike:?} has a run, but no firing")),
+        None => Ok(fired),
     }
 }
