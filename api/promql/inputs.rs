@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use rscaler_labels::Matcher;
 
+use crate::Options;
 use crate::expr::{Aggregation, Expr, Grouping, OverTime, Scalar, Selector, SetOp, Shift, Source, Vector};
 
 /// The selectors without whose samples a query loses results. Those under `absent` and after `unless` are none of them.
@@ -28,6 +29,8 @@ pub struct Input {
     pub is_alternative: bool,
     /// For how much longer subqueries around it keep seeing a sample.
     pub kept_ms: i64,
+    /// How much later they may begin to see one, because they look only at their steps.
+    pub late_ms: i64,
     /// A label of its series reaches a result only through all these joins and aggregations.
     ties: Vec<Grouping>,
 }
@@ -65,6 +68,7 @@ pub enum Need {
 struct Around {
     offset_ms: i64,
     kept_ms: i64,
+    late_ms: i64,
     is_alternative: bool,
     ties: Vec<Grouping>,
 }
@@ -94,7 +98,7 @@ impl Inputs {
         &mut self,
         matchers: &[Matcher],
         need: Need,
-        Around { offset_ms, kept_ms, is_alternative, ties }: Around,
+        Around { offset_ms, kept_ms, late_ms, is_alternative, ties }: Around,
     ) {
         self.selectors.push(Input {
             matchers: matchers.to_vec(),
@@ -102,6 +106,7 @@ impl Inputs {
             need,
             is_alternative,
             kept_ms,
+            late_ms,
             ties,
         });
     }
@@ -129,11 +134,10 @@ impl Inputs {
                 let around = around.earlier(range.shift);
                 match &range.source {
                     Source::Stored(matchers) => self.add(matchers, need(*function, range.length_ms), around),
-                    Source::Subquery { vector, .. } => {
-                        self.add_vector(
-                            vector,
-                            &Around { kept_ms: around.kept_ms + range.length_ms, ..around },
-                        );
+                    Source::Subquery { vector, step_ms } => {
+                        let kept_ms = around.kept_ms + range.length_ms;
+                        let late_ms = around.late_ms + step_ms.unwrap_or(Options::default().subquery_step_ms);
+                        self.add_vector(vector, &Around { kept_ms, late_ms, ..around });
                     }
                 }
             }
@@ -195,6 +199,7 @@ mod tests {
         let found =
             inputs.selectors.iter().map(|it| (it.is_tied_by("node"), it.is_tied_by("job"), it.kept_ms));
         assert_eq!(found.collect::<Vec<_>>(), [(true, true, 60_000), (true, false, 0), (false, false, 0)]);
+        assert_eq!(Query::parse("max_over_time(a[1m:2s])").unwrap().inputs().selectors[0].late_ms, 2000);
     }
 
     #[test]

@@ -167,6 +167,7 @@ impl Querier {
         (at_ms, lag_ms): (i64, i64),
         search: &mut Search<'_>,
     ) -> Result<BTreeSet<Name>, StorageError> {
+        let lag_ms = lag_ms + input.late_ms;
         let reach_ms = reach_ms(input.need);
         let end_ms = at_ms - input.offset_ms;
         let earliest_ms = search.vanished.iter().map(|it| it.seen_ms).min().unwrap_or(at_ms)
@@ -281,8 +282,9 @@ impl Window<'_> {
             return false;
         }
         let spacing_ms = real.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
-        let gap_ms =
-            (GAP_INTERVALS * spacing_ms.max(self.facts.interval_ms)).max((self.end_ms - self.start_ms) / 10);
+        // A long range would never be whole if any gap counted.
+        let tolerated_ms = (self.end_ms - self.start_ms) / 10;
+        let gap_ms = (GAP_INTERVALS * spacing_ms.max(self.facts.interval_ms)).max(tolerated_ms);
         let last_end = times.iter().zip(values).rfind(|(_, it)| is_stale(**it)).map(|(at, _)| *at);
         let resumed = real.iter().find(|at| last_end.map_or(real[0] > seen_ms, |ended| **at > ended));
         has_ended
@@ -298,7 +300,7 @@ impl Window<'_> {
                         real.get(real.partition_point(|at| *at < ended))
                             .map(|next| next - ended.max(self.start_ms))
                     };
-                    ends.filter_map(length).any(|length| length > gap_ms)
+                    ends.filter_map(length).filter(|length| *length > 0).sum::<i64>() > tolerated_ms
                 }
                 (Need::Whole(_), [first, .., last]) => {
                     let is_older = real.len() > inside.len() || seen_ms < *first;
@@ -382,6 +384,10 @@ mod tests {
         let sum = Need::Unbroken(200_000);
         assert!(hides_end(sum, [810, 820, -830, 900, 910, 990, 1000], 985, true));
         assert!(!hides_end(sum, [700, 710, -720, 810, 820, 990, 1000], 985, true));
+        assert!(
+            hides_end(sum, [700, 710, -720, 830, 840, 990, 1000], 985, true),
+            "a gap is still leaving it"
+        );
     }
 
     #[test]

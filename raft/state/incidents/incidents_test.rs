@@ -264,6 +264,29 @@ fn a_second_repair_waits_for_the_first_on_its_host_and_holds_up_no_other() {
 }
 
 #[test]
+fn a_repair_that_has_waited_starts_no_cooldown_where_there_is_none() {
+    let mut driver = with_trigger(hot(|it| {
+        repairing(it);
+        it.cooldown = secs(0);
+    }));
+    let push = |driver: &mut Driver, seconds_ago: i64, value| {
+        let now = driver.state.clock().wall.0 / 1000 - BEGIN;
+        driver.push(&[("web01", now - seconds_ago, value)]);
+    };
+    for value in [9.0, 1.0, 9.0] {
+        driver.pass(1000);
+        push(&mut driver, 0, value);
+    }
+    driver.pass(10_000);
+    driver.finish_repair(driver.repairs()[0], "");
+    driver.pass(1000);
+    assert_eq!(driver.repairs().len(), 2);
+    push(&mut driver, 6, 1.0);
+    push(&mut driver, 5, 9.0);
+    assert_eq!(driver.events(|it| matches!(it, EventKind::TriggerFired { .. })).len(), 3);
+}
+
+#[test]
 fn an_incident_is_kept_for_ninety_days_and_its_number_for_ever() {
     let mut driver = with_trigger(hot(|it| it.notify.to = None));
     for value in [9.0, 1.0, 9.0, 1.0] {

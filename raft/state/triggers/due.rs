@@ -112,9 +112,12 @@ impl State {
     }
 
     fn record_late_run(&mut self, due: &DueRun, run: Result<RunId, Rejection>) {
+        // Even a cooldown of no length would hold back a sample from before its start.
+        let has_cooldown = self.trigger(&due.trigger).is_some_and(|it| !it.cooldown.is_zero());
+        let cooldown_start = (has_cooldown || !self.has_incidents()).then_some(self.globals.clock.wall);
         let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) else { return };
         match run {
-            Ok(run) => watch.record_late_run(&due.unit, run, self.globals.clock.wall),
+            Ok(run) => watch.record_late_run(&due.unit, run, cooldown_start),
             Err(why) => watch.record_run(&due.unit, Err(why.message)),
         }
     }

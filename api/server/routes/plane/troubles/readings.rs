@@ -145,7 +145,9 @@ fn ending_certificate(state: &State, counter: &Name, id: SeriesId) -> Option<Fou
         return None;
     }
     let site = label("instance");
-    let time = if days.abs() < 2.0 {
+    let time = if days.abs() * 24.0 < 2.0 {
+        format!("{:.0} minutes", days.abs() * 24.0 * 60.0)
+    } else if days.abs() < 2.0 {
         format!("{:.0} hours", days.abs() * 24.0)
     } else {
         format!("{:.0} days", days.abs().floor())
