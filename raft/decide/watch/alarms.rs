@@ -300,10 +300,10 @@ impl Watch {
         self.changed.alarms.insert(unit.clone());
     }
 
-    /// Records a run that began only now, because there was no room when its alarm was raised.
-    pub fn record_late_run(&mut self, unit: &AlarmKey, run: RunId, cooldown_start: Option<Timestamp>) {
+    /// Records a run that began only now, because there was no room when its alarm was raised. The cooldown counts from now.
+    pub fn record_late_run(&mut self, unit: &AlarmKey, run: RunId, now: Timestamp) {
         let Some(alarm) = self.alarms.get_mut(unit) else { return };
-        alarm.fired = alarm.fired.max(cooldown_start);
+        alarm.fired = alarm.fired.max(Some(now));
         alarm.run = Some(run);
         alarm.refused = None;
         self.changed.alarms.insert(unit.clone());

@@ -114,8 +114,10 @@ impl State {
     fn record_late_run(&mut self, due: &DueRun, run: Result<RunId, Rejection>) {
         // Even a cooldown of no length would hold back a sample from before its start.
         let has_cooldown = self.trigger(&due.trigger).is_some_and(|it| !it.cooldown.is_zero());
-        let cooldown_start = (has_cooldown || !self.has_incidents()).then_some(self.globals.clock.wall);
+        let keeps_start = !has_cooldown && self.has_incidents();
         let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) else { return };
+        let fired = watch.alarm(&due.unit).and_then(|alarm| alarm.fired);
+        let cooldown_start = fired.filter(|_| keeps_start).unwrap_or(self.globals.clock.wall);
         match run {
             Ok(run) => watch.record_late_run(&due.unit, run, cooldown_start),
             Err(why) => watch.record_run(&due.unit, Err(why.message)),
