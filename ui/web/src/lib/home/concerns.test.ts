@@ -49,6 +49,12 @@ it("lists disturbances of the control plane only if they repeat", () => {
   ]);
 });
 
+it("does not fold away as advice that the control plane is paused", () => {
+  const message = "this control plane was restored paused: it reads, runs, sends and backs up nothing";
+  const troubles = [aTrouble({ check: "backups", trigger: null, message })];
+  expect(texts({ troubles })).toEqual([expect.stringContaining(message)]);
+});
+
 it("lists failing receivers, incidents, what may yet fire, and last what is muted", () => {
   const known = {
     incidents: [anIncident({ id: 1, trigger: "full", muted_by: "move" }), anIncident({ repair: "failed" })],

@@ -27,9 +27,9 @@ export function wordsOf(trouble: Trouble): string {
   return message.slice(start?.length);
 }
 
-/** Whether it can wait for good. What has failed can't, even if no trigger tells of it. */
-export function isAdvice({ trigger, status }: Trouble): boolean {
-  return !trigger && status !== "failed";
+/** Whether it can wait for good. What has failed can't, nor can a paused control plane, in which no trigger fires. */
+export function isAdvice({ trigger, status, message }: Trouble): boolean {
+  return !trigger && status !== "failed" && !message.startsWith("this control plane was restored paused");
 }
 
 /** The page on which it can be looked into, or mended. */
