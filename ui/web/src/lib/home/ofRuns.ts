@@ -4,6 +4,7 @@ import type { Schemas } from "../../api/client";
 import { listText, plural } from "../graphs/value";
 import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
 import { awaited, doneText, identityOf, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "../runs/runs";
+import { groupsOf } from "../sort";
 import { mishapsOf } from "../triggers/triggers";
 import type { Concern } from "./concern";
 
@@ -18,25 +19,16 @@ export const CONCERN_MS = 86_400_000;
  */
 export function unmended(runs: readonly Run[], now: number): [Run, ...Run[]][] {
   const later = new Set<string | number>();
-  const groups = new Map<string, [Run, ...Run[]]>();
+  const failed: Run[] = [];
   for (const run of runs) {
     const identity = identityOf(run);
     const isFollowed = later.has(run.id) || later.has(identity ?? run.id);
     later.add(identity ?? run.id).add(run.retry_of ?? run.id);
-    if (isFollowed) {
-      continue;
-    }
-    if (run.state === "failed" && now - Date.parse(run.created) < CONCERN_MS) {
-      const cause = JSON.stringify([stepText(run), run.cause.trigger]);
-      const group = groups.get(cause);
-      if (group) {
-        group.push(run);
-      } else {
-        groups.set(cause, [run]);
-      }
+    if (!isFollowed && run.state === "failed" && now - Date.parse(run.created) < CONCERN_MS) {
+      failed.push(run);
     }
   }
-  return [...groups.values()];
+  return groupsOf(failed, (run) => [stepText(run), run.cause.trigger]);
 }
 
 export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
@@ -75,17 +67,10 @@ export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
 
 /** Runs that wait for an answer, each with what it asks first. */
 export function ofQuestions(asking: readonly AskingTask[]): Concern[] {
-  const runs = new Map<number, [AskingTask, ...AskingTask[]]>();
-  for (const task of [...asking].sort((a, b) => a.id - b.id)) {
-    const group = runs.get(task.run);
-    if (group) {
-      group.push(task);
-    } else {
-      runs.set(task.run, [task]);
-    }
-  }
-  return [...runs].map(([run, tasks]) => {
+  const inOrder = [...asking].sort((a, b) => a.id - b.id);
+  return groupsOf(inOrder, ({ run }) => run).map((tasks) => {
     const [first] = tasks;
+    const { run } = first;
     const places = tasks.flatMap(({ node }) => node ?? []);
     return {
       id: JSON.stringify(["question", run]),
