@@ -223,7 +223,7 @@ proptest! {
         driver.fleet(&["web01", "web02"]);
         driver.put("tell", webhook());
         driver.put("key", Spec::Secret(Secret { sealed: sealed() }));
-    driver.put("page", pager());
+        driver.put("page", pager());
         driver.use_level();
         driver.put("down", expression(|it| it.notify.to = Some(Vec::new())));
         driver.put("hot", hot(first));
