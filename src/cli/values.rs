@@ -60,7 +60,9 @@ pub(crate) fn slip_in_selector(text: &str) -> Option<String> {
             return None;
         } else if value.contains('=') && value.contains(' ') {
             "put commas between conditions"
-        } else if value.starts_with('~') || value.contains(['|', '*']) {
+        } else if value.starts_with('~') {
+            "a pattern follows `=~` or `!~`, and must be a valid regular expression"
+        } else if value.contains(['|', '*']) {
             "a regular expression follows `=~` or `!~`"
         } else {
             return None;

@@ -91,7 +91,7 @@ impl From<Grant> for rscaler_model::Grant {
             terminals: grant.terminals.unwrap_or(usual.terminals),
             secrets: grant.secrets.unwrap_or(usual.secrets),
             clusters: grant.clusters,
-            labels: grant.labels.0,
+            labels: grant.labels.0.without_patterns(),
             jobs: grant.jobs,
         }
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use regex::Regex;
 
-use super::LabelCondition;
+use super::{LabelCondition, LabelSelector};
 
 const MARK: &str = "=~";
 /// How many compiled patterns a thread keeps. A route is tried on thousands of alerts in a row.
@@ -16,6 +16,29 @@ const COMPILED_MAX: usize = 256;
 
 thread_local! {
     static COMPILED: RefCell<BTreeMap<String, Option<Regex>>> = const { RefCell::new(BTreeMap::new()) };
+}
+
+impl LabelSelector {
+    /// The same with each `key=~text` as the exact text `~text`, which is what it meant before there were patterns.
+    #[must_use]
+    pub fn without_patterns(mut self) -> LabelSelector {
+        for (_, condition) in &mut self.0 {
+            if let LabelCondition::Is(value) = condition
+                && value.starts_with(MARK)
+            {
+                value.remove(0);
+            }
+        }
+        self
+    }
+
+    /// The first key that is compared with an exact text that begins with `~`, and that text. A pattern may have been meant.
+    pub fn seeming_pattern(&self) -> Option<(&str, &str)> {
+        self.0.iter().find_map(|(key, condition)| match condition {
+            LabelCondition::Is(value) if value.starts_with('~') => Some((key.as_str(), value.as_str())),
+            _ => None,
+        })
+    }
 }
 
 impl LabelCondition {
@@ -58,8 +81,13 @@ pub(super) fn parse(part: &str) -> Option<Result<(String, LabelCondition), Strin
     let (key, rest) = part.split_at(part.find(['=', '!'])?);
     let key = key.trim();
     let pattern = rest[1..].strip_prefix('~').filter(|_| !key.is_empty() && !key.contains(' '))?.trim();
-    let pattern = pattern.strip_prefix('"').and_then(|it| it.strip_suffix('"')).unwrap_or(pattern);
+    let quoted = pattern.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
+    let pattern = quoted.unwrap_or(pattern);
     if let Err(why) = rscaler_labels::anchored(pattern) {
+        // Earlier releases took this as an exact text, so it stays one.
+        if quoted.is_none() && rest.starts_with('=') {
+            return None;
+        }
         return Some(Err(format!(
             "the pattern for `{key}` is wrong: {why}. Put it in quotes if it has commas, or write `{key}==~…` for an exact text"
         )));
@@ -106,8 +134,14 @@ mod tests {
             let selector: LabelSelector = text.parse().unwrap();
             assert_eq!((selector.to_string().as_str(), selector.feature_level()), (text, level));
         }
-        assert!(
-            "node=~web(".parse::<LabelSelector>().unwrap_err().contains("the pattern for `node` is wrong")
-        );
+    }
+
+    #[test]
+    fn a_wrong_pattern_is_refused_unless_earlier_releases_took_it_as_a_text() {
+        for wrong in [r#"node=~"web(""#, "node!~web("] {
+            assert!(wrong.parse::<LabelSelector>().unwrap_err().contains("the pattern for `node` is wrong"));
+        }
+        assert_eq!("node=~web(".parse::<LabelSelector>().unwrap().seeming_pattern(), Some(("node", "~web(")));
+        assert_eq!("a=~b".parse::<LabelSelector>().unwrap().without_patterns().to_string(), "a==~b");
     }
 }
