@@ -91,27 +91,21 @@ impl Querier {
         Ok(search.is_unmeasured)
     }
 
-    /// Whether a selector that a query can't do without finds no series at all.
+    /// The selectors of a query that find no series at all.
     ///
     /// # Errors
     /// The store fails, or the time is up.
-    pub fn lacks_input(&self, inputs: &Inputs, at_ms: i64) -> Result<bool, StorageError> {
-        let mut alternatives = Vec::new();
+    pub fn empty_inputs<'a>(&self, inputs: &'a Inputs, at_ms: i64) -> Result<Vec<&'a Input>, StorageError> {
+        let mut empty = Vec::new();
         for input in &inputs.selectors {
             let end_ms = at_ms - input.offset_ms;
-            let is_empty = match self.select_latest(&input.matchers, end_ms - reach_ms(input.need), end_ms, 0)
-            {
-                Ok(found) => found.labels().is_empty(),
-                Err(StorageError::TooManySeries) => false,
+            match self.select_latest(&input.matchers, end_ms - reach_ms(input.need), end_ms, 0) {
+                Ok(found) if found.labels().is_empty() => empty.push(input),
+                Ok(_) | Err(StorageError::TooManySeries) => {}
                 Err(error) => return Err(error),
-            };
-            match input.is_alternative {
-                true => alternatives.push(is_empty),
-                false if is_empty => return Ok(true),
-                false => {}
             }
         }
-        Ok(!alternatives.is_empty() && alternatives.iter().all(|is_empty| *is_empty))
+        Ok(empty)
     }
 
     /// The pairs of `instance` and `cluster` among the series that a query reads.

@@ -91,7 +91,8 @@ pub(super) fn compare(
     let unmeasured = evidence.find_unmeasured(&known, results.is_empty())?;
     // A sample may have come between the evaluation and the look at its inputs.
     let mut returned = BTreeSet::new();
-    if known.iter().any(|(id, it)| it.phase.is_active() && !unmeasured.contains_key(id)) {
+    let changes = |it: &ActiveAlert| it.phase.is_active() && advance(it.phase, false) != it.phase;
+    if known.iter().any(|(id, it)| changes(it) && !unmeasured.contains_key(id)) {
         let again = rule.evaluate(context, Alert::PER_TRIGGER_MAX)?.series;
         returned.extend(
             again.iter().zip(places_of(&again)?).filter_map(|(series, place)| Some(id_of(series, &place?))),

@@ -1,11 +1,11 @@
 //! Only evidence ends an alert. This finds the alerts that have lost their result without any.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_handle::Handle;
 use rscaler_labels::Labels;
-use rscaler_model::{Expression, Kind, Name, Phase, Timestamp, alerts_counter};
-use rscaler_promql::Inputs;
+use rscaler_model::{EventKind, Expression, Kind, Name, Phase, Revision, Timestamp, Trigger, alerts_counter};
+use rscaler_promql::{Input, Inputs, Query};
 use rscaler_querier::Querier;
 use rscaler_querier::evidence::Vanished;
 use rscaler_rules::Rule;
@@ -54,9 +54,8 @@ impl Evidence<'_> {
         // An alert that an edit has left without its series is marked with the very time of that edit.
         let may_be_lost =
             |active: &ActiveAlert| is_first || seen(active) == edited || !may_mark && seen(active) < edited;
-        let is_blind = has_no_results
-            && firing.iter().any(|(_, active)| may_be_lost(active))
-            && self.matches_nothing(&inputs)?;
+        let is_blind = firing.iter().any(|(_, active)| may_be_lost(active))
+            && self.is_blind(&inputs, has_no_results, is_first.then_some(edited))?;
         let kept = firing.into_iter().zip(is_unmeasured).filter_map(|((id, active), is_unmeasured)| {
             let since =
                 is_unmeasured.then(|| seen(active)).or((is_blind && may_be_lost(active)).then_some(edited));
@@ -65,9 +64,39 @@ impl Evidence<'_> {
         Ok(kept.collect())
     }
 
-    fn matches_nothing(&self, inputs: &Inputs) -> Result<bool, String> {
-        let lacks_input = self.querier.lacks_input(inputs, self.at.0).map_err(|it| it.to_string())?;
-        Ok(lacks_input || self.rule.joins_nothing(self.querier, self.at.0, &self.querier.options()))
+    /// Whether the expression, or a side of an `or` in it, matches nothing. `edited` is set at the first evaluation after an edit.
+    fn is_blind(
+        &self,
+        inputs: &Inputs,
+        has_no_results: bool,
+        edited: Option<Timestamp>,
+    ) -> Result<bool, String> {
+        let empty = self.querier.empty_inputs(inputs, self.at.0).map_err(|it| it.to_string())?;
+        // An alternative that found nothing before the edit, such as a metric of another exporter, is no slip.
+        let earlier = edited.map(|edited| self.handle.read(|state| self.selectors_before(state, edited)));
+        let is_new = |input: &&Input| match &earlier {
+            Some(known) => known.as_ref().is_some_and(|known| !known.contains(&text_of(input))),
+            None => true,
+        };
+        let alternatives = inputs.selectors.iter().filter(|it| it.is_alternative).count();
+        let lacks_input =
+            empty.iter().any(|it| !it.is_alternative) || alternatives > 0 && empty.len() == alternatives;
+        Ok(empty.iter().filter(|it| it.is_alternative).any(is_new)
+            || has_no_results
+                && (lacks_input || self.rule.joins_nothing(self.querier, self.at.0, &self.querier.options())))
+    }
+
+    /// The selectors that the trigger had before an edit, if the audit trail has that.
+    fn selectors_before(&self, state: &State, edited: Timestamp) -> Option<BTreeSet<String>> {
+        let edit = EventKind::Updated(Kind::Trigger, self.name.clone());
+        let mut since_edit = state.events_before(None).take_while(|event| event.at >= edited);
+        let Revision::Object(Some(before), _) =
+            since_edit.find(|event| event.kind == edit)?.revision.as_ref()?
+        else {
+            return None;
+        };
+        let query = Query::parse(&before.spec.get::<Trigger>()?.expression()?.rule.expr).ok()?;
+        Some(query.inputs().selectors.iter().map(text_of).collect())
     }
 
     /// False if the host or the cluster of an alert was removed, or is no longer among the trigger's.
@@ -84,4 +113,8 @@ impl Evidence<'_> {
             store.of_counter(&alerts_counter(self.name)).into_iter().filter_map(|id| store.live_at(id));
         times.max().map(|last| (Timestamp(last) + self.expression.rule.offset).min(self.at))
     }
+}
+
+fn text_of(input: &Input) -> String {
+    input.matchers.iter().map(|matcher| format!("{} {},", matcher.name(), matcher.value())).collect()
 }

@@ -110,6 +110,10 @@ async fn a_failed_scrape_and_a_typo_keep_an_alert_and_a_complete_reading_ends_it
     has_incidents(&plane, "direct? joined recorded when").await;
     assert!(plane.cli_ok(&["incidents"]).contains("not measured since"));
     plane.apply(&trigger("direct", "queue > 100").to_string());
+    has_incidents(&plane, "direct joined recorded when").await;
+    plane.apply(&trigger("direct", "other > 5 or queeu > 100").to_string());
+    has_incidents(&plane, "direct? joined recorded when").await;
+    plane.apply(&trigger("direct", "queue > 100").to_string());
     assert_eq!(has_incidents(&plane, "direct joined recorded when").await, first);
 
     exporter.serve(None);
