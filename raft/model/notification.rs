@@ -189,10 +189,12 @@ impl Named {
 
     /// ` on web01`, ` on 7 hosts`, or nothing for a whole cluster.
     fn place(&self) -> String {
-        match (self.count, &self.nodes[..]) {
-            (_, []) => String::new(),
-            (1, [node]) => format!(" on {node}"),
-            (count, _) => format!(" on {count} hosts"),
+        match &self.nodes[..] {
+            [] => String::new(),
+            [node] => format!(" on {node}"),
+            // The count also has the alerts of whole clusters.
+            nodes if nodes.len() < Named::NODES_MAX => format!(" on {} hosts", nodes.len()),
+            _ => format!(" on {} hosts", self.count),
         }
     }
 }

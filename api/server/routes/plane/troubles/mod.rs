@@ -71,8 +71,12 @@ impl Found {
     /// Lets a built-in trigger fire if it lasts. Without one it is standing advice.
     fn alerting(mut self, trigger: &str, cause: &str) -> Found {
         self.trouble.trigger = Name::new(trigger).ok();
-        self.trouble.cause = cause.to_string();
         self.key = cause.to_string();
+        self.caused_by(cause)
+    }
+
+    fn caused_by(mut self, cause: &str) -> Found {
+        self.trouble.cause = cause.to_string();
         self
     }
 

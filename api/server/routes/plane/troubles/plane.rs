@@ -62,12 +62,12 @@ fn has_unreachable(state: &State, cluster: &Name) -> bool {
 
 pub(super) fn backups(state: &State) -> Vec<Found> {
     let (status, keyring) = backup_status::apart_from_keyring(state);
-    let is_advice = status.paused || status.last.is_none() && status.plans.is_empty();
-    let others = status
-        .problems
-        .into_iter()
-        .map(Found::of_finding)
-        .map(|it| if is_advice { it } else { it.alerting("rscaler.backup-old", "backup") });
+    let is_advice = status.last.is_none() && status.plans.is_empty();
+    let others = status.problems.into_iter().map(Found::of_finding).map(|it| match it {
+        _ if status.paused => it.caused_by("paused"),
+        _ if is_advice => it,
+        _ => it.alerting("rscaler.backup-old", "backup"),
+    });
     others.chain(keyring.map(|it| Found::of_finding(it).alerting(NEEDS_CARE, "keyring"))).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_command::RuleHealth;
-use rscaler_model::{Action, Kind, LabelCondition, Name, Task, TaskState, Timestamp, Trigger};
+use rscaler_model::{Action, Kind, Name, Task, TaskState, Timestamp, Trigger};
 use rscaler_state::{DeliveryTrouble, State};
 use rscaler_types::{DiagnosisStatus, Span};
 
@@ -116,11 +116,15 @@ pub(super) fn silent_triggers(state: &State) -> Vec<Found> {
         ));
     }
     for (receiver, route) in &settings.routes {
-        if route.0.iter().any(|(_, it)| matches!(it, LabelCondition::Is(value) if value.starts_with('~'))) {
+        if route.seeming_pattern().is_some() {
             let message = format!(
                 "the route of {receiver} compares with an exact text that looks like a pattern: {route}"
             );
-            found.push(Found::warning(CHECK, message, "set it again with `=~`"));
+            found.push(Found::warning(
+                CHECK,
+                message,
+                "set it again, with a valid regular expression after `=~`",
+            ));
         }
     }
     found
@@ -198,9 +202,8 @@ pub(super) fn unwatched_clusters(state: &State) -> Vec<Found> {
     let unwatched = clusters.filter(|it| !triggers.iter().any(|trigger| trigger.covers(it)) && is_read(it));
     let found = |cluster: &Name| {
         let advice = "`rscaler hosts add HOST --cluster NAME --triggers` adds the usual triggers, even for a known host";
-        let mut one = Found::warning("triggers", format!("no trigger watches cluster {cluster}"), advice);
-        one.trouble.cause = "unwatched".to_string();
-        one.at(None, Some(cluster))
+        let one = Found::warning("triggers", format!("no trigger watches cluster {cluster}"), advice);
+        one.caused_by("unwatched").at(None, Some(cluster))
     };
     unwatched.map(found).collect()
 }

@@ -51,7 +51,7 @@ it("lists disturbances of the control plane only if they repeat", () => {
 
 it("does not fold away as advice that the control plane is paused", () => {
   const message = "this control plane was restored paused: it reads, runs, sends and backs up nothing";
-  const troubles = [aTrouble({ check: "backups", trigger: null, message })];
+  const troubles = [aTrouble({ check: "backups", trigger: null, cause: "paused", message })];
   expect(texts({ troubles })).toEqual([expect.stringContaining(message)]);
 });
 

@@ -87,7 +87,7 @@ function isEnabled({ enabled }: { enabled?: boolean | undefined }): boolean {
 
 /** Whether a gap tells of this advice already. */
 export function isGap(advice: Trouble): boolean {
-  return isUnheard(advice) || (advice.check === "triggers" && advice.message.startsWith("no trigger watches"));
+  return isUnheard(advice) || advice.cause === "unwatched";
 }
 
 /** Advice that is about receivers, but about none of them: some messages reach nobody. */

@@ -28,8 +28,8 @@ export function wordsOf(trouble: Trouble): string {
 }
 
 /** Whether it can wait for good. What has failed can't, nor can a paused control plane, in which no trigger fires. */
-export function isAdvice({ trigger, status, message }: Trouble): boolean {
-  return !trigger && status !== "failed" && !message.startsWith("this control plane was restored paused");
+export function isAdvice({ trigger, status, cause }: Trouble): boolean {
+  return !trigger && status !== "failed" && cause !== "paused";
 }
 
 /** The page on which it can be looked into, or mended. */
