@@ -193,7 +193,7 @@ impl State {
 
     /// The nodes in service that a selector chooses, in the order of their names.
     pub fn select(&self, selector: &NodeSelector) -> Vec<Name> {
-        self.select_among(selector, |node| self.is_in_service(node))
+        self.select_among(selector, |node| self.is_set_up(node))
     }
 
     pub(crate) fn select_among(&self, selector: &NodeSelector, serves: impl Fn(&Name) -> bool) -> Vec<Name> {

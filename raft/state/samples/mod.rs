@@ -375,7 +375,7 @@ impl State {
             full: old.as_ref().and_then(|old| old.full),
             failure,
         };
-        if unreachable && self.is_in_service(node) && self.is_new_failure(node, status.failure.as_ref()) {
+        if unreachable && self.is_set_up(node) && self.is_new_failure(node, status.failure.as_ref()) {
             let why = status.failure.as_ref().map_or("", |(_, why)| why.as_str());
             let message = format!("node `{node}` cannot be collected: {why}");
             self.record(Actor::System, EventKind::NodeReachability(node.clone()), message);

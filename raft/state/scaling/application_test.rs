@@ -163,7 +163,7 @@ fn a_paused_release_holds_back_no_machine_and_one_that_it_has_missed_catches_up_
         driver.apply(Command::PauseRun { run, paused: true }).unwrap();
         set_desired(&mut driver, 2);
         work(&mut driver, "install");
-        assert!(driver.state.is_in_service(&name("web-2")));
+        assert!(driver.state.is_set_up(&name("web-2")));
         driver.apply(Command::PauseRun { run, paused: false }).unwrap();
         work(&mut driver, "web-2: install");
         if succeeds {

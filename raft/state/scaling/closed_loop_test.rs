@@ -67,7 +67,7 @@ impl World {
     /// Spreads a load, in nodes, over those in service.
     fn measure(&mut self, load: f64, silent: f64) {
         let mut serving = nodes(&self.driver);
-        serving.retain(|node| self.driver.state.is_in_service(&name(node)));
+        serving.retain(|node| self.driver.state.is_set_up(&name(node)));
         let at = self.driver.state.clock().wall.0 / 1000 - BEGIN;
         let share = load * TARGET / serving.len() as f64;
         serving.retain(|_| !self.random.random_bool(silent));

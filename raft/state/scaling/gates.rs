@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::healing::is_given_up_for_dead;
-use super::releases::CatchUp;
+use super::releases::catch_up::CatchUp;
 use crate::State;
 use rscaler_model::{
     ActionKind, DeployPart, Machine, Name, RemovePart, ReplaceReason, Run, RunStep, StepState, Target,

@@ -80,9 +80,14 @@ impl State {
         size
     }
 
-    /// Whether a node takes part in the work of its cluster. Only machines that are being made or removed do not.
-    pub fn is_in_service(&self, node: &Name) -> bool {
+    /// False only for a node whose machine is being made or removed.
+    pub fn is_set_up(&self, node: &Name) -> bool {
         self.machine(node).is_none_or(|machine| machine.stage == MachineStage::InService)
+    }
+
+    /// Whether a node takes part in the work of its cluster.
+    pub fn is_in_service(&self, node: &Name) -> bool {
+        self.is_set_up(node)
     }
 
     /// Whether peers should collect the counters of a node.
@@ -425,7 +430,7 @@ impl State {
     pub(crate) fn serves_in(&self, run: RunId, node: &Name) -> bool {
         let is_held =
             |machine: &Arc<Machine>| machine.stage == MachineStage::Leaving && machine.run == Some(run);
-        self.is_in_service(node) && !self.is_left_out_of(run, node)
+        self.is_set_up(node) && !self.is_left_out_of(run, node)
             || self.machine(node).is_some_and(is_held) && self.has_skipped(run, node)
     }
 

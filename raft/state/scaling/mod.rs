@@ -5,7 +5,6 @@
 //! Each time, the actual nodes are compared with the desired number. So a node that failed to start, or whose machine is gone, is
 //! replaced in the same way as the cluster grows.
 
-pub(super) mod balancers;
 pub(super) mod gates;
 pub(super) mod healing;
 pub(super) mod machine_facts;
@@ -17,6 +16,7 @@ pub(super) mod releases;
 pub(super) mod removals;
 pub(super) mod renewal;
 pub(super) mod scaling_history;
+pub(super) mod service;
 pub(super) mod situation;
 pub(super) mod tables;
 pub(super) mod zones;

@@ -105,7 +105,7 @@ impl State {
     /// Lets a machine that has failed its deployment get the steps of its policy's removal. They undo what those of the deployment
     /// have done elsewhere, such as an entry in DNS.
     pub(super) fn owe_removal_steps(&mut self, node: &Name, machine: &Machine) {
-        let is_set_up =
+        let was_reached =
             self.scales_carefully() && machine.stage >= MachineStage::Reachable && !self.is_protected(node);
         let is_check = |run: RunId| {
             let mut actions =
@@ -116,7 +116,7 @@ impl State {
         };
         let named = self.policy_of(&machine.cluster).and_then(|(_, policy)| policy.remove.clone());
         if let Some(name) = named.filter(|name| self.action(name).is_some_and(has_steps_to_come))
-            && is_set_up
+            && was_reached
             && !is_check(machine.made_by)
         {
             self.change_facts(node, |facts| facts.unfinished = Some((name, Arguments::new())));

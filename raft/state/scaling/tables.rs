@@ -10,8 +10,8 @@ use rscaler_model::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::balancers::Balancing;
 use super::releases::Releases;
+use super::service::balancers::Balancing;
 use crate::storage::prefix;
 use crate::storage::table::Table;
 use crate::storage::topic::tables;

@@ -96,7 +96,7 @@ impl Job<'_> {
             let reach = Reach::of(state, &self.work.task);
             // A machine that is still being made, or is being removed, is no more a part of its cluster here than for a step.
             let is_other =
-                |name: &&Name| !own.contains(name) && state.is_in_service(name) && reach.allows(state, name);
+                |name: &&Name| !own.contains(name) && state.is_set_up(name) && reach.allows(state, name);
             state.objects_of(Kind::Node).map(|(name, _)| name).filter(is_other).cloned().collect()
         })
     }

@@ -73,7 +73,7 @@ pub(crate) fn notes(
             ),
         ));
     }
-    let mut serving = state.machines_of(cluster).filter(|(node, _)| state.is_in_service(node));
+    let mut serving = state.machines_of(cluster).filter(|(node, _)| state.is_set_up(node));
     if let Some(waiting) = serving.find_map(|(node, _)| state.machine_facts(node)?.waiting.as_ref()) {
         all.push((
             Some("provider"),
@@ -117,7 +117,7 @@ pub(crate) fn notes(
 
 fn unhealthy_nodes(state: &State, cluster: &Name) -> Option<String> {
     let results = state.fresh_readings(cluster)?.results.get(&Purpose::Unhealthy)?.as_ref().ok()?;
-    let nodes: Vec<_> = results.keys().flatten().filter(|node| state.is_in_service(node)).collect();
+    let nodes: Vec<_> = results.keys().flatten().filter(|node| state.is_set_up(node)).collect();
     let more = if nodes.len() > 1 { format!(" and {} more", nodes.len() - 1) } else { String::new() };
     let first = nodes.first()?;
     let fate =
@@ -151,9 +151,8 @@ fn has_only_node_results(state: &State, cluster: &Name, rule: usize) -> bool {
 }
 
 fn failing_nodes(state: &State, cluster: &Name) -> Option<String> {
-    let mut failing = state
-        .machines_of(cluster)
-        .filter(|(node, machine)| machine.is_failing() && state.is_in_service(node));
+    let mut failing =
+        state.machines_of(cluster).filter(|(node, machine)| machine.is_failing() && state.is_set_up(node));
     Some(match (failing.next()?, failing.count()) {
         ((node, _), 0) => format!("Host `{node}` does not work or can't be reached."),
         ((node, _), more) => format!("Host `{node}` and {more} more do not work or can't be reached."),

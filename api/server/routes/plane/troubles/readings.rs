@@ -42,7 +42,7 @@ pub(super) fn failing(state: &State) -> Vec<Found> {
         }
         let own_alerts: &OwnAlerts = own_alerts.get_or_insert_with(|| OwnAlerts::of(state));
         // A machine that is being set up or removed is not expected to answer.
-        one.is_explained = state.machine(node).is_some() && !state.is_in_service(node);
+        one.is_explained = state.machine(node).is_some() && !state.is_set_up(node);
         one.trouble.told_by = own_alerts
             .explaining(state, Source { counter: name, node: Some(node), cluster }, Some(status))
             .cloned();

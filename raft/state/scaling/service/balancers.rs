@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::healing::is_given_up_for_dead;
 use crate::runs::plans::Planned;
+use crate::scaling::healing::is_given_up_for_dead;
 use crate::tasks::shorten;
 use crate::{Notice, State};
 use rscaler_model::{
@@ -90,18 +90,18 @@ impl State {
     }
 
     /// Whether a balancer may still send requests to a node.
-    pub(super) fn is_listed(&self, cluster: &Name, node: &Name) -> bool {
+    pub(crate) fn is_listed(&self, cluster: &Name, node: &Name) -> bool {
         self.scaling.balancing.get(cluster).is_some_and(|row| row.listed.contains(node))
     }
 
     /// Whether a node gets no requests, because the balancers know only others.
-    pub(super) fn is_unlisted(&self, cluster: &Name, node: &Name) -> bool {
+    pub(crate) fn is_unlisted(&self, cluster: &Name, node: &Name) -> bool {
         let confirmed = self.scaling.balancing.get(cluster).and_then(|row| row.confirmed.as_ref());
         confirmed.is_some_and(|members| !members.contains(node))
     }
 
     /// Takes the result of the last run, and begins another if that is needed. Returns whether it has.
-    pub(super) fn tell_balancers(&mut self, cluster: &Name, balancers: &[Step]) -> bool {
+    pub(crate) fn tell_balancers(&mut self, cluster: &Name, balancers: &[Step]) -> bool {
         if balancers.is_empty() {
             return false;
         }
@@ -169,7 +169,7 @@ impl State {
         });
     }
 
-    pub(super) fn change_balancing(&mut self, cluster: &Name, change: impl FnOnce(&mut Balancing)) {
+    pub(crate) fn change_balancing(&mut self, cluster: &Name, change: impl FnOnce(&mut Balancing)) {
         let mut row = self.scaling.balancing.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         change(&mut row);
         self.scaling.balancing.insert(cluster.clone(), row);

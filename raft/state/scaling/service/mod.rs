@@ -1,0 +1,3 @@
+//! Which hosts of a cluster serve.
+
+pub(crate) mod balancers;
