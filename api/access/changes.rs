@@ -83,6 +83,10 @@ impl Caller {
                 places.extend(places::of_policy_steps(state, policy));
                 what += " and all hosts that its steps act on";
             }
+            Spec::Cluster(cluster) if !cluster.balancers.is_empty() => {
+                places.extend(places::of_steps(state, Some(name), &cluster.balancers, None));
+                what += " and all hosts that its steps act on";
+            }
             Spec::Schedule(_) | Spec::Job(_) => what += " and all hosts that its steps act on",
             Spec::Dashboard(_) => {
                 what += " (a dashboard belongs to the cluster that its field `cluster` names)"
@@ -138,7 +142,7 @@ impl Caller {
         before: Option<&Meta>,
         after: &Meta,
     ) -> Result<(), Problem> {
-        for (name, object) in [Kind::Trigger, Kind::Schedule, Kind::Job, Kind::ScalingPolicy]
+        for (name, object) in [Kind::Trigger, Kind::Schedule, Kind::Job, Kind::ScalingPolicy, Kind::Cluster]
             .into_iter()
             .flat_map(|kind| state.objects_of(kind))
         {

@@ -132,7 +132,7 @@ impl Querier {
     }
 
     /// If the counter is a recording rule or a query: its inputs, and how long their samples may take to reach the outer query.
-    fn inputs_of_rule(
+    pub(crate) fn inputs_of_rule(
         &self,
         name: &Name,
         (outer, selector): (&Inputs, &Input),

@@ -16,6 +16,7 @@ mod read;
 pub mod results;
 mod rollups;
 mod select;
+mod signs;
 mod unstored;
 
 use std::ops::ControlFlow;

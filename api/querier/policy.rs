@@ -1,34 +1,42 @@
-//! Evaluates the expressions of a scaling policy.
+//! Evaluates the expressions of a cluster and its scaling policy.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_command::PolicyReadings;
 use rscaler_handle::Handle;
 use rscaler_labels::Labels;
-use rscaler_model::{Measured, Name, Purpose, ScalingPolicy, Timestamp};
+use rscaler_model::{Measured, Name, Purpose, Sign, Timestamp};
 use rscaler_promql::{Query, Value};
 use rscaler_state::State;
 
 use crate::Querier;
 use crate::results::locate;
+use crate::signs::Question;
 
 /// How many results are looked up while the state is locked.
 const AT_ONCE: usize = 1024;
+/// The most silent nodes that are named for a rule. One is enough to keep the cluster from shrinking.
+const SILENT_MAX: usize = 100;
 const REASON_CHARS_MAX: usize = 300;
 
 /// Blocks until all expressions are evaluated, each with a querier of its own. The caller sets the `version`.
-pub fn read(
+pub fn read<'a>(
     handle: &Handle,
-    policy: &ScalingPolicy,
+    cluster: &Name,
+    expressions: impl Iterator<Item = (Purpose, &'a str)>,
     at: Timestamp,
     mut querier: impl FnMut() -> Querier,
 ) -> PolicyReadings {
     let mut results = BTreeMap::new();
     let mut unmatched = BTreeMap::new();
-    let cluster = &policy.cluster;
-    for (purpose, expression) in policy.expressions() {
+    let mut signs = BTreeMap::new();
+    for (purpose, expression) in expressions {
         let querier = querier().within(cluster);
-        let measured = measure(handle, &querier, cluster, (purpose, expression), at);
+        let measured = measure_with_signs(handle, &querier, cluster, (purpose, expression), at);
+        let measured = measured.map(|(values, found)| {
+            signs.extend((!found.is_empty()).then_some((purpose, found)));
+            values
+        });
         let short = |text: &str| text.chars().take(REASON_CHARS_MAX).collect::<String>();
         // `ALERTS` has series only while something fires.
         let metric = querier
@@ -37,7 +45,49 @@ pub fn read(
         unmatched.extend(metric.map(|metric| (purpose, short(metric))));
         results.insert(purpose, measured.map_err(|why| short(&why)));
     }
-    PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched }
+    PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched, signs }
+}
+
+type ByNode<T> = BTreeMap<Option<Name>, T>;
+
+fn measure_with_signs(
+    handle: &Handle,
+    querier: &Querier,
+    cluster: &Name,
+    (purpose, expression): (Purpose, &str),
+    at: Timestamp,
+) -> Result<(ByNode<Vec<f64>>, ByNode<Sign>), String> {
+    let (has_rotation, nodes) = handle.read(|state| {
+        let matters = |node: &&Name| match purpose {
+            Purpose::Rule(_) => state.is_in_service(node),
+            Purpose::Unhealthy => state.awaits_health(node),
+            Purpose::Busy => state.machine(node).is_some(),
+        };
+        (state.has_rotation(), state.nodes_of(cluster).filter(matters).cloned().collect::<BTreeSet<_>>())
+    });
+    let is_rule = matches!(purpose, Purpose::Rule(_));
+    let measure = || measure(handle, querier, cluster, (purpose, expression), at);
+    if !has_rotation || nodes.is_empty() && !is_rule {
+        return Ok((measure()?, ByNode::new()));
+    }
+    let inputs = Query::parse(expression).map_err(|error| error.to_string())?.inputs();
+    let question = Question { cluster, at, nodes: &nodes, is_strict: purpose == Purpose::Busy };
+    let look = || querier.signs(&inputs, &question).map_err(|error| error.to_string());
+    let before = look()?;
+    let values = measure()?;
+    if is_rule {
+        let silent =
+            before.of_nodes.into_iter().filter(|(_, sign)| sign.measured().is_none()).take(SILENT_MAX);
+        let sampled = before.sampled.map(|at| (None, Sign::Measured(at)));
+        return Ok((values, silent.map(|(node, sign)| (Some(node), sign)).chain(sampled).collect()));
+    }
+    // A reading may have come, or failed, during the evaluation.
+    let after = look()?.of_nodes;
+    let both = before
+        .of_nodes
+        .into_iter()
+        .filter_map(|(node, sign)| Some((Some(node.clone()), sign.weaker(*after.get(&node)?))));
+    Ok((values, both.collect()))
 }
 
 fn measure(

@@ -55,7 +55,7 @@ pub use monitoring::trigger_state::{
 };
 pub use objects::action::*;
 pub use objects::backup_plan::BackupPlan;
-pub use objects::cluster::Cluster;
+pub use objects::cluster::{Cluster, Follow};
 pub use objects::counter::exporters::{
     LINUX_GROUPS, LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter, Via,
 };
@@ -128,6 +128,7 @@ pub use runs::transcript::Transcript;
 pub use scaling::ec2_check::{
     Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Policy, Ec2Running,
 };
+pub use scaling::service::{Absence, Cordon, HostRelease};
 pub use scaling::trials::{CheckMachines, ClusterRelease, PreviewRequest, ScalingPreview};
 pub use scaling::{
     ClusterScaling, Desired, Forecast, Machine, MachineStage, MachineWait, Renewal, RenewalRequest,

@@ -30,7 +30,7 @@ pub use self::projects::{NewVersion, ProjectChange};
 pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource, UNMEASURED};
 pub use self::rules::{Evaluation, RuleHealth};
 pub use self::runs::{Delivery, DueTimes, RetryRun, StartJob, StartRun, StartStep, What};
-pub use self::scaling::{MachineSeen, MachineState, PolicyReadings, RenewalChange};
+pub use self::scaling::{Attachment, MachineSeen, MachineState, PolicyReadings, RenewalChange};
 pub use self::submit_error::{EngineError, SubmitError};
 use rscaler_model::{
     Capabilities, File, Fingerprint, HostPath, Kind, Leveled, LogPosition, MachineReport, Name, Origin,
@@ -449,6 +449,39 @@ pub enum Command {
         id: u64,
         /// What others should know.
         note: String,
+    },
+    /// Takes a node out of service, or changes its cordon.
+    #[since(level::ROTATION, fields = 3)]
+    Cordon {
+        /// The name of the node.
+        node: Name,
+        /// What others should know.
+        reason: String,
+        /// After this time the cordon ends by itself.
+        length: Option<Duration>,
+    },
+    /// Ends the cordon of this node, if it has one.
+    #[since(level::ROTATION)]
+    Uncordon(Name),
+    /// As [`Command::SetDesired`], but no rule or schedule changes the number for a time.
+    #[since(level::ROTATION, fields = 3)]
+    HoldDesired {
+        /// The name of the cluster.
+        cluster: Name,
+        /// How many nodes it should have.
+        nodes: u32,
+        /// For how long.
+        length: Duration,
+    },
+    /// The leader changes, or has changed, a machine's registration with the load balancers of its provider.
+    #[since(level::ROTATION, fields = 3)]
+    NoteAttachment {
+        /// The name of the machine's node.
+        node: Name,
+        /// The provider's id. The note is refused if the node has another machine by now.
+        instance: String,
+        /// How far that has come.
+        attachment: Attachment,
     },
 }
 

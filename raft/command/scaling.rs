@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::level::{MACHINE_FACTS, SCALING};
-use rscaler_model::{Measured, Name, Purpose, Timestamp, stored};
+use rscaler_model::level::{MACHINE_FACTS, ROTATION, SCALING};
+use rscaler_model::{Measured, Name, Purpose, Sign, Timestamp, stored};
 
 /// A change of [`super::Command::Renew`].
 #[stored(variants = 5, fields = 1)]
@@ -77,13 +77,13 @@ pub enum MachineState {
     Unseen,
 }
 
-/// The results of the expressions of a scaling policy.
+/// The results of the expressions of a cluster and its scaling policy.
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct PolicyReadings {
     /// The cluster of the policy.
     pub cluster: Name,
-    /// The uid and the version of the policy that was evaluated.
+    /// Identifies the expressions that were evaluated.
     pub version: (u64, u64),
     /// The time for which it was evaluated.
     pub at: Timestamp,
@@ -91,9 +91,31 @@ pub struct PolicyReadings {
     pub results: BTreeMap<Purpose, Measured>,
     /// For expressions without results: a metric of which they have found no series. Its name may be mistyped.
     pub unmatched: BTreeMap<Purpose, String>,
+    /// What the series behind each expression show of the nodes for which that matters. For a rule, these are the nodes that are not
+    /// measured, and `None` has the time of its samples.
+    #[since(ROTATION)]
+    pub signs: BTreeMap<Purpose, BTreeMap<Option<Name>, Sign>>,
 }
 
 impl PolicyReadings {
     /// The most results of one expression.
     pub const VALUES_MAX: usize = 20_000;
+
+    /// `None` if the node has no series that the expression reads.
+    pub fn sign(&self, purpose: Purpose, node: Option<&Name>) -> Option<Sign> {
+        self.signs.get(&purpose)?.get(&node.cloned()).copied()
+    }
+}
+
+/// How far the load balancers of a machine's provider have followed its service.
+#[stored(variants = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum Attachment {
+    /// They send it requests.
+    #[default]
+    Attached,
+    /// A change may have been made in part. With the reason, if it has failed.
+    Changing(Option<String>),
+    /// They send it none.
+    Detached,
 }

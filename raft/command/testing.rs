@@ -276,6 +276,10 @@ variants!(pub commands: Command {
     Command::ReplaceNode(_) => Command::ReplaceNode(name("web-1")),
     Command::AcknowledgeIncidents { .. } => Command::AcknowledgeIncidents { ids: vec![4, 7], note: "mine".to_string() },
     Command::CloseIncident { .. } => Command::CloseIncident { id: 4, note: "retired".to_string() },
+    Command::Cordon { .. } => Command::Cordon { node: name("web01"), reason: "new disk".to_string(), length: Some(std::time::Duration::from_secs(7200)) },
+    Command::Uncordon(_) => Command::Uncordon(name("web01")),
+    Command::HoldDesired { .. } => Command::HoldDesired { cluster: name("web"), nodes: 6, length: std::time::Duration::from_secs(60) },
+    Command::NoteAttachment { .. } => Command::NoteAttachment { node: name("web-1"), instance: "i-1".to_string(), attachment: crate::Attachment::Detached },
 });
 
 pub fn policy_readings() -> crate::PolicyReadings {
@@ -291,6 +295,7 @@ pub fn policy_readings() -> crate::PolicyReadings {
         at: Timestamp(1),
         results: results.into(),
         unmatched,
+        signs: Default::default(),
     }
 }
 

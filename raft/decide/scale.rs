@@ -2,7 +2,7 @@
 //!
 //! - A *target* wants as many as bring the value for each node to the target. It goes by the [`Load`] that is to be expected, not
 //!   by the last value. Nodes that are on their way count already, so it never asks for the same node twice.
-//!   At once it doubles the cluster at most, or adds `GROWTH_MIN` nodes.
+//!   At once it doubles the cluster at most, or adds `GROWTH_MIN` nodes. A saturated CPU hides how high the load is.
 //! - A *step* wants more or fewer nodes than now, once its condition has held for its `for`. After each change the condition
 //!   has to hold anew, and while new nodes are on their way or warm up, the step wants nothing.
 //! - A *schedule* wants nothing by itself. It sets bounds or the number of nodes when its time comes.
@@ -19,8 +19,8 @@
 use std::time::Duration;
 
 use rscaler_model::{
-    Aggregate, Load, RuleInput, Scaling, ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy,
-    ScalingRule, Timestamp, Want, level,
+    Aggregate, HostMeasure, Load, LoadReading, MeasureSource, RuleInput, Scaling, ScalingChange,
+    ScalingDecision, ScalingMeasure, ScalingPolicy, ScalingRule, Timestamp, Want, level,
 };
 
 /// How much load a target allows its nodes, in multiples of the target.
@@ -42,6 +42,10 @@ const WIDE: Tolerance = Tolerance { grow_above: 1.12, grow_to: 1.0, shrink_to: 1
 const BOOT_MAX: Duration = Duration::from_secs(300);
 /// A target may add this many nodes at once, even if that more than doubles the cluster.
 const GROWTH_MIN: u32 = 4;
+/// From this use of the CPU, in percent, the load may be any higher one.
+const SATURATED: f64 = 97.0;
+/// It is then taken to be so many times as high. Too many nodes cost a few minutes, and too few a further boot.
+const SATURATED_FACTOR: f64 = 2.0;
 
 /// What a decision is based on.
 #[derive(Clone, Debug)]
@@ -60,6 +64,10 @@ pub struct Situation<'a> {
     pub removable: u32,
     /// What each rule measures; `None` for a schedule, and if too few nodes have data.
     pub readings: Vec<Option<f64>>,
+    /// When the oldest sample behind each reading was taken, as far as that is known.
+    pub sampled: Vec<Option<Timestamp>>,
+    /// How many nodes that warm up have taken their share of the load for long enough that the readings show it.
+    pub sharing: u32,
 }
 
 /// Why the cluster does not change as its rules want.
@@ -111,16 +119,22 @@ pub struct Verdict {
     pub needed: Option<u32>,
 }
 
-/// The fewest and the most nodes, as the policy and its schedules say.
+/// The fewest and the most nodes, as the policy and its last schedule say, unless a person holds the size.
 pub fn bounds(policy: &ScalingPolicy, row: &Scaling) -> (u32, u32) {
+    if let Some((nodes, _)) = row.hold {
+        return (nodes, nodes);
+    }
     let max = row.max.unwrap_or(policy.max);
     (row.min.unwrap_or(policy.min).min(max), max)
 }
 
-/// Takes the bounds of the schedule at this position.
-pub fn set_bounds(policy: &ScalingPolicy, row: &mut Scaling, rule: usize) {
-    if let Some(ScalingRule::Schedule { min, max, .. }) = policy.rules.get(rule) {
-        (row.min, row.max) = (min.or(row.min), max.or(row.max));
+/// Takes the bounds of the schedules at these positions, which have had their time together. Earlier ones no longer count.
+pub fn set_bounds(policy: &ScalingPolicy, row: &mut Scaling, rules: &[usize]) {
+    (row.min, row.max) = (None, None);
+    for rule in rules {
+        if let Some(ScalingRule::Schedule { min, max, .. }) = policy.rules.get(*rule) {
+            (row.min, row.max) = (min.or(row.min), max.or(row.max));
+        }
     }
 }
 
@@ -130,15 +144,40 @@ pub fn decide(situation: &Situation<'_>) -> Verdict {
 }
 
 /// The loads of the targets after the readings of this situation, by the positions of their rules.
-pub fn observe(situation: &Situation<'_>, before: &[Option<Load>]) -> Vec<Option<Load>> {
-    let Situation { policy, now, is_changing, .. } = *situation;
+pub fn observe(situation: &Situation<'_>, before: &[Option<Load>], level: u16) -> Vec<Option<Load>> {
+    let Situation { policy, now, is_changing, serving, sharing, .. } = *situation;
     let next = |at: usize| {
         let known = before.get(at).copied().flatten();
-        let Some(value) = load_of(situation, at, situation.serving.max(1)) else { return known };
-        // Nodes that warm up take a part of the load, and their samples don't count yet.
-        Some(known.map_or(Load::new(value, now), |known| known.after(value, is_changing, now, policy)))
+        let is_saturated = level >= level::ROTATION && is_saturated(situation, at);
+        let (nodes, factor) =
+            if is_saturated { (serving + sharing, SATURATED_FACTOR) } else { (serving, 1.0) };
+        let Some(value) = load_of(situation, at, nodes.max(1)) else { return known };
+        let reading = LoadReading {
+            value: value * factor,
+            // Nodes that warm up take a part of the load, and their samples don't count yet.
+            is_partial: is_changing,
+            is_saturated,
+            sampled: situation.sampled.get(at).copied().flatten(),
+        };
+        Some(known.map_or(Load::new(value, now), |known| known.after(reading, now, policy)))
     };
     (0..policy.rules.len()).map(next).collect()
+}
+
+/// Whether a rule measures the CPU of each node, which can't exceed 100 %.
+pub(crate) fn has_ceiling(rule: &ScalingRule) -> bool {
+    rule.measure().is_some_and(|it| {
+        it.source == MeasureSource::Host(HostMeasure::Cpu)
+            && matches!(it.aggregate, Aggregate::Avg | Aggregate::Min)
+    })
+}
+
+fn is_saturated(situation: &Situation<'_>, at: usize) -> bool {
+    let Some(rule @ ScalingRule::Target { value: target, .. }) = situation.policy.rules.get(at) else {
+        return false;
+    };
+    let reading = situation.readings.get(at).copied().flatten();
+    has_ceiling(rule) && reading.is_some_and(|cpu| cpu >= SATURATED && cpu > *target)
 }
 
 /// Decides with the `loads` of [`observe`], as the peers of a feature level do. So entries of an older log still have the same result.
@@ -149,6 +188,8 @@ pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16
     // Without nodes, a reading is one of the whole cluster. It must not count for nothing.
     let serving = situation.serving.max(is_careful.into());
     let of_rule = |at: usize| match load_of(situation, at, serving) {
+        // An empty queue needs no room for its noise, which never quite decays.
+        Some(value) if value == 0.0 && level >= level::ROTATION => Want::Nodes(0),
         Some(value) => Want::Nodes(for_target(situation, value, loads.get(at).copied().flatten())),
         None => want(situation, at, holding[at]),
     };

@@ -86,14 +86,17 @@ impl Simulation {
         Simulation { policy, row, loads, new, last: None, done, shortage }
     }
 
-    /// Takes the bounds of the schedule at this position.
-    pub fn set_bounds(&mut self, rule: usize) {
-        scale::set_bounds(&self.policy, &mut self.row, rule);
+    /// Takes the bounds of the schedules at these positions.
+    pub fn set_bounds(&mut self, rules: &[usize]) {
+        scale::set_bounds(&self.policy, &mut self.row, rules);
     }
 
     /// Goes on to a later time. Returns how many nodes the cluster has from then on.
     pub fn step(&mut self, now: &Past) -> u32 {
         self.count_until(now);
+        if !now.due.is_empty() {
+            self.set_bounds(&now.due);
+        }
         now.due.iter().for_each(|rule| self.apply_schedule(*rule, now.at));
         self.new.retain(|serves| *serves + self.policy.warm_up > now.at);
         let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
@@ -104,7 +107,8 @@ impl Simulation {
             let is_for_each = !matches!(rule.measure()?.aggregate, Aggregate::Sum | Aggregate::Count);
             reading.map(|value| if is_for_each { value * share } else { value })
         });
-        let situation = Situation {
+        let is_sharing = |serves: &&Timestamp| **serves + self.policy.warm_up / 4 <= now.at;
+        let mut situation = Situation {
             policy: &self.policy,
             row: &self.row,
             now: now.at,
@@ -112,6 +116,8 @@ impl Simulation {
             is_changing: warm < in_service,
             removable: self.row.desired,
             readings: readings.collect(),
+            sampled: Vec::new(),
+            sharing: count(self.new.iter().filter(is_sharing).count()),
         };
         let loads =
             (0..now.readings.len()).filter_map(|at| scale::load_of(&situation, at, in_service.max(1)));
@@ -119,7 +125,12 @@ impl Simulation {
         let is_short = load > f64::from(in_service);
         let was_short = load > f64::from(now.nodes);
         self.last = Some(Moment { at: now.at, real_nodes: now.nodes, is_short, was_short });
-        self.loads = scale::observe(&situation, &self.loads);
+        for (_, cpu) in
+            self.policy.rules.iter().zip(&mut situation.readings).filter(|(rule, _)| scale::has_ceiling(rule))
+        {
+            *cpu = cpu.map(|cpu| cpu.min(100.0));
+        }
+        self.loads = scale::observe(&situation, &self.loads, level::FEATURE_LEVEL);
         let verdict = scale::decide_with(&situation, &self.loads, level::FEATURE_LEVEL);
         if let Some(decision) = verdict.decision(&situation) {
             if verdict.reason != Some(Reason::Bounds) {
@@ -151,7 +162,6 @@ impl Simulation {
     }
 
     fn apply_schedule(&mut self, rule: usize, at: Timestamp) {
-        self.set_bounds(rule);
         let Some(ScalingRule::Schedule { cron, desired, .. }) = self.policy.rules.get(rule) else { return };
         let (min, max) = scale::bounds(&self.policy, &self.row);
         let from = self.row.desired;

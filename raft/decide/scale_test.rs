@@ -55,6 +55,8 @@ fn decided(rules: &[(ScalingRule, Option<f64>)]) -> (Verdict, Option<ScalingDeci
         is_changing: false,
         removable: 10,
         readings,
+        sampled: Vec::new(),
+        sharing: 0,
     };
     let verdict = decide(&situation);
     let decision = verdict.decision(&situation);

@@ -64,7 +64,8 @@ pub use runs::job_run::{JobChoices, JobRun, OwnTags};
 pub use runs::needs::{Need, Needs};
 pub use runs::parameter::{Argument, Arguments, Parameter};
 pub use runs::run::{
-    Cause, LeftOut, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepApproval, StepState, StepTasks,
+    Cause, LeftOut, LeftOutFor, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepApproval, StepState,
+    StepTasks,
 };
 pub use runs::run_alerts::{RunAlert, RunAlerts};
 pub use runs::step::{Approval, OnFailure, STEPS_MAX, Step, StepOptions, Target, When};
@@ -73,11 +74,12 @@ pub use runs::task::{
     Attempt, Executor, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState,
 };
 pub use scaling::demand::Demand;
-pub use scaling::load::Load;
+pub use scaling::load::{Load, LoadReading};
 pub use scaling::machine::{Application, Machine, MachineReport, MachineSource, MachineStage, ReplaceReason};
 pub use scaling::machine_facts::{
     Balancer, FailedSubnet, MachineChoice, MachineFacts, MachineWait, OrderMiss, Registration,
 };
+pub use scaling::service::{Cordon, Service, Sign};
 pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, Want};
 pub use sealed::Sealed;
 pub use selector::{LabelCondition, LabelSelector, NodeSelector};

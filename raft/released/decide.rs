@@ -131,7 +131,18 @@ pub mod scale {
             let Situation { policy, row, now, serving, is_changing, removable, readings } = self.clone();
             let policy = &policy.to_current();
             let row = &row.to_current();
-            look(&current::Situation { policy, row, now, serving, is_changing, removable, readings })
+            let (sampled, sharing) = Default::default();
+            look(&current::Situation {
+                policy,
+                row,
+                now,
+                serving,
+                is_changing,
+                removable,
+                readings,
+                sampled,
+                sharing,
+            })
         }
     }
 

@@ -117,7 +117,15 @@ impl State {
             Command::OpenTerminal { node, command, peer, session } => {
                 self.open_terminal(origin, node, command.as_deref(), *peer, *session)
             }
-            Command::SetDesired { cluster, nodes } => self.set_desired(origin, cluster, *nodes),
+            Command::SetDesired { cluster, nodes } => self.set_desired(origin, cluster, *nodes, None),
+            Command::HoldDesired { cluster, nodes, length } => {
+                self.set_desired(origin, cluster, *nodes, Some(*length))
+            }
+            Command::Cordon { node, reason, length } => self.cordon_node(origin, node, reason, *length),
+            Command::Uncordon(node) => self.uncordon_node(origin, node),
+            Command::NoteAttachment { node, instance, attachment } => {
+                self.note_attachment(node, instance, attachment)
+            }
             Command::ReadPolicy(readings) => self.take_policy_readings(readings),
             Command::ReplaceNode(node) => self.replace_by_hand(origin, node),
             Command::Renew { cluster, change } => self.change_renewal(origin, cluster, *change),

@@ -17,7 +17,7 @@
 //! | `incidents` | the story of each firing: its alerts, repairs, messages, and what people did |
 //! | `runs` | runs, their steps and targets, approvals and schedules |
 //! | `tasks` | the reports of tasks, and which peer gets them |
-//! | `scaling` | clusters with a policy, and their machines |
+//! | `scaling` | which nodes of a cluster serve, with which release, how many it has, and their machines |
 //! | `peers` | the members of the control plane, their sessions, keys and feature levels |
 //! | `backups` | how far backup plans have come, and the pause after a restore |
 //! | `history` | what users can look up later |
@@ -89,8 +89,11 @@ pub use runs::schedules::ScheduleProgress;
 pub use samples::sample_room::SampleRoom;
 pub use scaling::machines::ClusterSize;
 pub use scaling::profiles::profile_check;
+pub use scaling::readings::Expressions;
 pub use scaling::releases::Release;
+pub use scaling::releases::versions::HostRelease;
 pub use scaling::scaling_history::{ACTUAL, DESIRED, SCALING_COUNTER, measure_instance, scaling_place};
+pub use scaling::service::Absence;
 pub use scaling::situation::fold as fold_values;
 pub use storage::digest::{StateDigest, Undigested, digests_differ};
 use storage::prefix;

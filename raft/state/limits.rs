@@ -15,6 +15,7 @@
 //! | runs with their tasks and actions | [`RUNS_BYTES`], and at most 10,000 finished runs |
 //! | fired triggers whose run can't start yet | [`DUE_RUNS_BYTES`]: triggers that fire beyond it start no run |
 //! | alerts of expressions | [`ALERTS_BYTES`]: a rule that finds more fails |
+//! | pinned files | [`PINS_BYTES`]: a release that pins more is refused |
 //! | incidents | [`INCIDENTS_BYTES`]: the oldest that are over are deleted |
 //! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
 //! | files that tasks leave behind | [`TASK_FILES_BYTES`], and 16 MiB for each task |
@@ -48,6 +49,8 @@ pub const DUE_RUNS_BYTES: u64 = 8 << 20;
 pub const ALERTS_BYTES: u64 = 64 << 20;
 /// Budget of incidents.
 pub const INCIDENTS_BYTES: u64 = 48 << 20;
+/// Budget of the files that releases pin.
+pub const PINS_BYTES: u64 = 64 << 20;
 /// Budget of the output of tasks.
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
 /// Budget of the files that tasks leave behind.
@@ -151,6 +154,10 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::SetDesired { .. }
         | Command::Renew { .. }
         | Command::ReplaceNode(_)
+        | Command::Cordon { .. }
+        | Command::Uncordon(_)
+        | Command::HoldDesired { .. }
+        | Command::NoteAttachment { .. }
         | Command::ScheduleScaling { .. }
         | Command::DecideStep { .. }
         | Command::PauseRun { .. }

@@ -105,6 +105,13 @@ pub enum FleetCommand {
     Schedules(runs::schedules::SchedulesCommand),
     /// Resize a cluster, and show why it grows or shrinks
     Scale(fleet::scale::ScaleArgs),
+    /// Take hosts out of service, such as for repairs
+    ///
+    /// They leave their balancers. They are not repaired, replaced or deleted, and runs on their cluster leave them out. Their alerts
+    /// still send messages, unless you mute them.
+    Cordon(fleet::cordon::CordonArgs),
+    /// Let cordoned hosts return to service
+    Uncordon(fleet::cordon::Hosts),
     /// Add hosts or running EC2 instances, and list hosts
     #[command(subcommand)]
     Hosts(fleet::nodes::NodesCommand),
@@ -193,6 +200,8 @@ impl FleetCommand {
                     monitoring::counters::run(&connect()?, format, command).await
                 }
                 FleetCommand::Hosts(command) => fleet::nodes::nodes(&connect()?, format, command).await,
+                FleetCommand::Cordon(args) => fleet::cordon::cordon(&connect()?, format, args).await,
+                FleetCommand::Uncordon(hosts) => fleet::cordon::uncordon(&connect()?, format, hosts).await,
                 FleetCommand::Machines(command) => {
                     fleet::machines::machines(&connect()?, format, command).await
                 }

@@ -1,4 +1,4 @@
-//! Evaluates the expressions of scaling policies. Each peer works out from the sessions which policies are its own.
+//! Evaluates the expressions of clusters and their scaling policies. Each peer works out from the sessions which are its own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use rscaler_command::Command;
 use rscaler_handle::Handle;
 use rscaler_lease::Lease;
-use rscaler_model::{Actor, Kind, Name, Object, ScalingPolicy, Timestamp};
+use rscaler_model::{Actor, Kind, Name, Timestamp};
 use rscaler_querier::Querier;
-use rscaler_state::State;
+use rscaler_state::{Expressions, State};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The last evaluation of a policy.
 struct Last {
-    version: u64,
+    version: (u64, u64),
     at: Timestamp,
     task: AbortHandle,
 }
@@ -43,44 +43,59 @@ pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
         let now = clock.now();
         let own = handle.read(|state| own_policies(state, &handle));
         last.retain(|name, _| own.contains_key(name));
-        for (name, object) in own.into_iter().filter(|_| lease.session().is_some() && clock.is_shared()) {
-            let interval = object.spec.get().map_or(Duration::MAX, ScalingPolicy::interval);
-            let version = object.meta.version;
+        for (name, expressions) in own.into_iter().filter(|_| lease.session().is_some() && clock.is_shared())
+        {
+            let Expressions { version, interval, .. } = expressions;
             let is_due = |last: &Last| {
                 last.task.is_finished()
                     && (last.version != version || now.since(last.at) + PERIOD / 2 >= interval)
             };
             if last.get(&name).is_none_or(is_due) {
-                let task = evaluations.spawn(evaluate(handle.clone(), Arc::clone(&turns), object, now));
+                let task = evaluations.spawn(evaluate(
+                    handle.clone(),
+                    Arc::clone(&turns),
+                    name.clone(),
+                    expressions,
+                    now,
+                ));
                 last.insert(name, Last { version, at: now, task });
             }
         }
     }
 }
 
-fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Arc<Object>> {
+fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
     let peers: Vec<_> = state.sessions().map(|(peer, _)| peer).collect();
-    let own = state.objects_of(Kind::ScalingPolicy).filter(|(name, object)| {
-        object.spec.get::<ScalingPolicy>().is_some_and(|policy| policy.expressions().next().is_some())
-            && responsible_peer(&peers, name.as_str()) == Some(handle.local())
+    let own = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
+        let expressions = state.expressions_of(cluster).filter(|it| !it.texts.is_empty())?;
+        // Peers of earlier releases share out policies by their names.
+        let name = state.policy_of(cluster).map_or(cluster, |(policy, _)| policy);
+        (responsible_peer(&peers, name.as_str()) == Some(handle.local()))
+            .then(|| (cluster.clone(), expressions))
     });
-    own.map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
+    own.collect()
 }
 
 /// If this fails, the state notices that its readings are old.
-async fn evaluate(handle: Handle, turns: Arc<Turns>, object: Arc<Object>, at: Timestamp) -> Option<()> {
-    let turn = turns.acquire(Some(&object.spec.get::<ScalingPolicy>()?.cluster)).await?;
+async fn evaluate(
+    handle: Handle,
+    turns: Arc<Turns>,
+    cluster: Name,
+    expressions: Expressions,
+    at: Timestamp,
+) -> Option<()> {
+    let turn = turns.acquire(Some(&cluster)).await?;
     let reader = handle.clone();
     let evaluated = tokio::task::spawn_blocking(move || {
-        let policy = object.spec.get::<ScalingPolicy>()?;
+        let texts = expressions.texts.iter().map(|(purpose, text)| (*purpose, text.as_str()));
         let deadline = Instant::now() + TIMEOUT;
         let _turn = turn;
         let querier = || Querier::new(reader.clone(), deadline, Arc::default(), |_, _| true);
-        let mut readings = rscaler_querier::policy::read(&reader, policy, at, querier);
-        readings.version = (object.meta.uid, object.meta.version);
-        Some(Command::ReadPolicy(Box::new(readings)))
+        let mut readings = rscaler_querier::policy::read(&reader, &cluster, texts, at, querier);
+        readings.version = expressions.version;
+        Command::ReadPolicy(Box::new(readings))
     });
-    let command = evaluated.await.ok()??;
+    let command = evaluated.await.ok()?;
     let answer = handle.submit_within(SUBMIT_TIMEOUT, None, Actor::Peer(handle.local()), command).await;
     answer
         .inspect_err(|error| debug!(%error, "the readings of a scaling policy were not taken"))

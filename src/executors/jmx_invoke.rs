@@ -50,7 +50,9 @@ impl JmxInvokeExecutor {
             labels.iter().find(|(name, _)| name == "RSCALER_LABEL_jvm").map(|(_, jvm)| jvm.as_str());
         let jvm = self.jvm(node, action, of_alert).map_err(wrong)?;
         let address = self.targets.address(node, &jvm).map_err(|error| wrong(error.to_string()))?;
-        let text = |arg| rscaler_inventory::text(&self.handle, arg, |secret| work.output.hide(secret));
+        let text = |arg| {
+            rscaler_inventory::text_in(&self.handle, work.task.run, arg, |secret| work.output.hide(secret))
+        };
         let args = action.args.iter().map(text).collect::<Result<_, _>>();
         let invocation = Invocation {
             mbean: action.mbean.clone(),

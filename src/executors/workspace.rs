@@ -15,7 +15,7 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, bail};
 use rscaler_handle::Handle;
-use rscaler_model::{Name, ProjectAction, ProjectVersion, Value};
+use rscaler_model::{Name, ProjectAction, ProjectVersion, RunId, Value};
 
 use super::installs::InUse;
 use super::kept_files::keep_files_if;
@@ -55,7 +55,8 @@ impl Workspace {
         let handle = handle.clone();
         let script = script.clone();
         let files = files.to_vec();
-        blocking(move || Workspace::write(&handle, project, &script, default_name, &files)).await
+        let run = work.task.run;
+        blocking(move || Workspace::write((&handle, run), project, &script, default_name, &files)).await
     }
 
     /// Unpacks the archives among `files`, each into a directory next to it.
@@ -82,7 +83,7 @@ impl Workspace {
     }
 
     fn write(
-        handle: &Handle,
+        (handle, run): (&Handle, RunId),
         project: Option<(ProjectAction, ProjectVersion)>,
         script: &Value,
         default_name: &str,
@@ -115,7 +116,7 @@ impl Workspace {
         allow(&workspace.work(), 0o711)?;
         let put = |path: &Path, value: &Value| -> anyhow::Result<()> {
             // Neither scripts nor files can be secrets.
-            std::fs::write(path, rscaler_inventory::bytes(handle, value, |_| ())?)?;
+            std::fs::write(path, rscaler_inventory::bytes_in(handle, run, value, |_| ())?)?;
             Ok(allow(path, 0o644)?)
         };
         match &workspace.project {

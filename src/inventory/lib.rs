@@ -22,5 +22,7 @@ pub use targets::Targets;
 pub use values::ValueError;
 pub use values::argument;
 pub use values::bytes;
+pub use values::bytes_in;
 pub use values::credential;
 pub use values::text;
+pub use values::text_in;

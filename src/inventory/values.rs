@@ -4,8 +4,11 @@ use std::sync::Arc;
 
 use rscaler_handle::Handle;
 use rscaler_model::secrets::Keyring;
-use rscaler_model::{Argument, Credential, Kind, Name, Parameter, Sealed, Secret, Spec, Value};
+use rscaler_model::{Argument, Credential, Kind, Name, Parameter, RunId, Sealed, Secret, Spec, Value};
 use rscaler_state::State;
+
+/// Runs are numbered from 1.
+const NO_RUN: RunId = RunId(0);
 
 /// Why a value can't be read. The text never contains a part of a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -62,6 +65,13 @@ pub(super) fn find(state: &State, value: &Value) -> Result<Found, ValueError> {
             _ => Err(ValueError::NoFile(name.clone())),
         },
     }
+}
+
+/// Finds a value as the steps of a run get it. A release may have pinned its files.
+fn find_in(state: &State, run: RunId, value: &Value) -> Result<Found, ValueError> {
+    let Value::File(name) = value else { return find(state, value) };
+    let file = state.file_for(run, name).ok_or_else(|| ValueError::NoFile(name.clone()))?;
+    Ok(Found::File(name.clone(), Arc::clone(&file.content)))
 }
 
 /// Finds a credential, which may be sealed for `path` ([`Spec::credential_path`]).
@@ -126,7 +136,20 @@ impl Found {
 /// # Errors
 /// [`ValueError`].
 pub fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<Vec<u8>, ValueError> {
-    let bytes = handle.read(|state| find(state, value))?.bytes(&handle.keyring())?;
+    bytes_in(handle, NO_RUN, value, hide)
+}
+
+/// The same in a run.
+///
+/// # Errors
+/// [`ValueError`].
+pub fn bytes_in(
+    handle: &Handle,
+    run: RunId,
+    value: &Value,
+    hide: impl FnOnce(&[u8]),
+) -> Result<Vec<u8>, ValueError> {
+    let bytes = handle.read(|state| find_in(state, run, value))?.bytes(&handle.keyring())?;
     if let Value::Secret(_) = value {
         hide(&bytes);
     }
@@ -176,7 +199,20 @@ pub fn argument(
 /// # Errors
 /// [`ValueError`].
 pub fn text(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<String, ValueError> {
-    let text = handle.read(|state| find(state, value))?.text(&handle.keyring())?;
+    text_in(handle, NO_RUN, value, hide)
+}
+
+/// The same in a run.
+///
+/// # Errors
+/// [`ValueError`].
+pub fn text_in(
+    handle: &Handle,
+    run: RunId,
+    value: &Value,
+    hide: impl FnOnce(&[u8]),
+) -> Result<String, ValueError> {
+    let text = handle.read(|state| find_in(state, run, value))?.text(&handle.keyring())?;
     if let Value::Secret(_) = value {
         hide(text.as_bytes());
     }

@@ -197,7 +197,7 @@ mod tests {
             value: "db".to_string(),
             ssh_profile: None,
         };
-        world.put("db", Spec::Cluster(Cluster { follow: Some(tag) })).await;
+        world.put("db", Spec::Cluster(Cluster { follow: Some(tag), ..Cluster::default() })).await;
         let launch = async |role: &str, called: &str| {
             let asked = [
                 ("Action", "RunInstances"),

@@ -4,6 +4,7 @@
 //! order of the work is that of `rscaler_executors`. To add a provider, add a crate that implements [`rscaler_cloud::Provider`], a variant of
 //! [`MachineSource`](rscaler_model::MachineSource) and a line in [`Providers::of`].
 
+mod attachments;
 #[cfg(feature = "aws")]
 mod ec2_profiles;
 mod follow;

@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::Providers;
+use super::attachments::{self, Attachments};
 use super::follow::follow_tags;
 use super::judge::{Doubts, Stored};
 use super::spot::{self, Notices};
@@ -80,10 +81,21 @@ impl Sweeper {
                     }
                 }
             };
+            let registrations = async {
+                let mut ticks = every(attachments::PERIOD);
+                let mut attachments = Attachments::default();
+                loop {
+                    ticks.tick().await;
+                    if leads() {
+                        attachments.follow(&handle, &providers).await;
+                    }
+                }
+            };
             tokio::select! {
                 biased;
                 () = stop.cancelled() => {}
                 () = notices => {}
+                () = registrations => {}
                 () = sweeps => {}
             }
         })

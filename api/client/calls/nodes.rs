@@ -8,7 +8,9 @@ use serde_json::json;
 use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
-use rscaler_types::{Check, ConnectionTest, HostKeys, HostTest, Kind, Mbean, Name, NodeState, Suggestion};
+use rscaler_types::{
+    Check, ConnectionTest, Cordon, HostKeys, HostTest, Kind, Mbean, Name, NodeState, Suggestion,
+};
 
 /// Which readings are searched for.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
@@ -27,6 +29,16 @@ impl Client {
     /// The state of every node.
     pub async fn node_states(&self) -> Result<Vec<NodeState>, Error> {
         self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
+    }
+
+    /// Takes a node out of service.
+    pub async fn cordon(&self, node: &str, request: &Cordon) -> Result<NodeState, Error> {
+        self.fetch(Call::post(node_path(node, "cordon")).json(request)?).await
+    }
+
+    /// Ends the cordon of a node.
+    pub async fn uncordon(&self, node: &str) -> Result<NodeState, Error> {
+        self.fetch(Call::post(node_path(node, "uncordon"))).await
     }
 
     /// Counters and triggers that most fleets want, for a cluster.

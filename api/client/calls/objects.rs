@@ -149,8 +149,17 @@ impl Client {
 
     /// Replaces the content of a file, or creates the file.
     pub async fn put_file_content(&self, name: &str, content: impl Into<Bytes>) -> Result<(), Error> {
+        self.put_file_content_with_warnings(name, content.into()).await.map(drop)
+    }
+
+    /// Like [`Client::put_file_content`], and returns what the peer warns of.
+    pub async fn put_file_content_with_warnings(
+        &self,
+        name: &str,
+        content: Bytes,
+    ) -> Result<Vec<String>, Error> {
         let call = Call::new(Method::PUT, format!("{}/content", object_path(Kind::File, name)));
-        self.tell(call.body("application/octet-stream", content.into())).await
+        Ok(self.read(call.body("application/octet-stream", content)).await?.warnings)
     }
 
     /// The tasks of a Fabric script.

@@ -41,7 +41,17 @@ impl Client {
 
     /// Adds a version to a project, or says which of its pieces have to be sent first.
     pub async fn push_project(&self, name: &str, push: &ProjectPush) -> Result<ProjectPushed, Error> {
-        self.fetch(Call::post(path(name, "versions")).json(push)?).await
+        Ok(self.push_project_with_warnings(name, push).await?.0)
+    }
+
+    /// Like [`Client::push_project`], and also returns what the peer warns of.
+    pub async fn push_project_with_warnings(
+        &self,
+        name: &str,
+        push: &ProjectPush,
+    ) -> Result<(ProjectPushed, Vec<String>), Error> {
+        let answer = self.read(Call::post(path(name, "versions")).json(push)?).await?;
+        Ok((answer.json()?, answer.warnings))
     }
 
     /// Stores a piece for [`Client::push_project`].

@@ -17,8 +17,12 @@ impl Client {
 
     /// Changes how many nodes a cluster should have.
     pub async fn scale(&self, cluster: &str, desired: u32) -> Result<ClusterScaling, Error> {
-        let call = Call::post(format!("{}/scale", object_path(Kind::Cluster, cluster)));
-        self.fetch(call.json(&Desired { desired })?).await
+        self.resize(cluster, &Desired { desired, hold: None }).await
+    }
+
+    /// Like [`Client::scale`], but the number can hold for a time.
+    pub async fn resize(&self, cluster: &str, request: &Desired) -> Result<ClusterScaling, Error> {
+        self.fetch(Call::post(format!("{}/scale", object_path(Kind::Cluster, cluster))).json(request)?).await
     }
 
     /// What a scaling policy would have done.

@@ -1,16 +1,29 @@
-//! Triggers, schedules, windows and policies as they were released.
+//! Clusters, triggers, schedules, windows and policies as they were released.
 
 use rscaler_raft::convert::Released;
 use rscaler_raft::model;
 use rscaler_types::{
-    self as current, Aggregate, Amount, Condition, Escalation, FieldError, Labels, Match, Missed, Name,
-    NoData, Operator, Overlap, Per, Span, Step, Time, WindowPart,
+    self as current, Aggregate, Amount, Condition, Escalation, FieldError, Follow, Labels, Match, Missed,
+    Name, NoData, Operator, Overlap, Per, Span, Step, Time, WindowPart,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::document::documents;
 use crate::convert::from_current;
+
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Cluster {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow: Option<Follow>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Desired {
+    pub desired: u32,
+}
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -182,7 +195,7 @@ pub enum ScalingRule {
     },
 }
 
-documents!(Trigger, Schedule, MaintenanceWindow, ScalingPolicy);
+documents!(Cluster, Trigger, Schedule, MaintenanceWindow, ScalingPolicy);
 
 impl TryFrom<Trigger> for model::Trigger {
     type Error = Vec<FieldError>;

@@ -119,6 +119,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         runs::task_files::endpoints(),
         runs::terminal_sessions::endpoints(),
         fleet::scaling::endpoints(),
+        fleet::service::endpoints(),
         triggers::endpoints(),
         triggers::alerts::endpoints(),
         triggers::incidents::endpoints(),

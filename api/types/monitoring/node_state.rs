@@ -2,7 +2,7 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{CheckFailure, MachineStage, Time};
+use crate::{Absence, CheckFailure, HostRelease, MachineStage, Time};
 
 /// The health of a host, judged by the last reading of each of its counters.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -30,4 +30,10 @@ pub struct NodeState {
     /// The stage of the host's machine. Absent unless rscaler has made the machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stage: Option<MachineStage>,
+    /// Why the host is out of service. Absent while it is in service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub out_of_service: Vec<Absence>,
+    /// What it has of each job that is a release, as far as that is known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub releases: Vec<HostRelease>,
 }

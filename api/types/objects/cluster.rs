@@ -1,8 +1,10 @@
-use rscaler_model::{Kind, Name, Spec};
+use rscaler_model::{Kind, Name, Purpose, Spec};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Document, FieldError, Fields};
+use super::scaling_policy::mistake;
+use crate::documents::read::null_as_empty;
+use crate::{Document, FieldError, Fields, Span, Step};
 
 /// A named group of hosts that do the same work.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
@@ -11,6 +13,18 @@ pub struct Cluster {
     /// Add and remove hosts automatically, following the EC2 instances that have a tag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
+    /// Steps that get all hosts in service in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
+    #[schema(default = json!([]))]
+    pub balancers: Vec<Step>,
+    /// PromQL whose results are the hosts that don't work. They are out of service until a reading shows them healthy, and a scaling
+    /// policy replaces them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "probe_success == 0")]
+    pub unhealthy: Option<String>,
+    /// How long a host must be among those results. Default: 1m.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unhealthy_for: Option<Span>,
 }
 
 /// Running instances with a tag become hosts of the cluster within a minute, and their hosts are deleted when they are terminated.
@@ -45,7 +59,17 @@ impl Document for Cluster {
                 Some(rscaler_model::FollowedTag { ec2_profile, key, value, ssh_profile })
             }
         };
-        Ok(Fields::Ready(Spec::Cluster(rscaler_model::Cluster { follow })))
+        let balancers = convert_balancers(self.balancers)?;
+        if let Some(error) = self.unhealthy.as_ref().and_then(|text| mistake(Purpose::Unhealthy, text)) {
+            return Err(vec![error]);
+        }
+        let unhealthy_for = self.unhealthy_for.map(Into::into);
+        Ok(Fields::Ready(Spec::Cluster(rscaler_model::Cluster {
+            follow,
+            balancers,
+            unhealthy: self.unhealthy,
+            unhealthy_for,
+        })))
     }
 
     fn show(cluster: &rscaler_model::Cluster) -> Self {
@@ -54,6 +78,17 @@ impl Document for Cluster {
             ec2_profile: follow.ec2_profile,
             ssh_profile: follow.ssh_profile,
         });
-        Cluster { follow }
+        Cluster {
+            follow,
+            balancers: Step::show_all(&cluster.balancers),
+            unhealthy: cluster.unhealthy.clone(),
+            unhealthy_for: cluster.unhealthy_for.map(Into::into),
+        }
     }
+}
+
+pub(super) fn convert_balancers(steps: Vec<Step>) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
+    let in_balancers =
+        |error: FieldError| FieldError::new(error.pointer.replacen("/steps", "/balancers", 1), error.detail);
+    Step::convert_all(steps).map_err(|errors| errors.into_iter().map(in_balancers).collect())
 }

@@ -39,6 +39,9 @@ pub struct Job {
     /// that run's steps for the cluster, with the same values.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub release: bool,
+    /// Lets a release keep its stored files and pushed projects as they were when it began. Otherwise new hosts get their current versions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pin_files: bool,
 }
 
 fn queue() -> Overlap {
@@ -76,7 +79,7 @@ impl Document for Job {
     type Content = rscaler_model::Job;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let Job { cluster, parameters, steps, overlap, refs, notify, webhook, release } = self;
+        let Job { cluster, parameters, steps, overlap, refs, notify, webhook, release, pin_files } = self;
         let steps = Step::convert_all(steps)?;
         let overlap = overlap.into();
         let parameters = parameters.into_iter().map(Into::into).collect();
@@ -89,6 +92,7 @@ impl Document for Job {
             notify,
             webhook: None,
             is_release: release,
+            pins_files: pin_files,
         };
         let Some(JobWebhook { secret, events, conditions, with, reference }) = webhook else {
             return Ok(Fields::Ready(Spec::Job(Box::new(job))));
@@ -128,6 +132,7 @@ impl Document for Job {
             notify: job.notify.clone(),
             webhook,
             release: job.is_release,
+            pin_files: job.pins_files,
         }
     }
 }

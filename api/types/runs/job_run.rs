@@ -1,6 +1,6 @@
 //! Starts of jobs, and what their runs show.
 
-use rscaler_model::{JobChoices, JobRun, MachineStage, Name};
+use rscaler_model::{JobChoices, JobRun, LeftOutFor, MachineStage, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -103,6 +103,10 @@ pub struct LeftOutNode {
 impl From<&rscaler_model::LeftOut> for LeftOutNode {
     fn from(it: &rscaler_model::LeftOut) -> LeftOutNode {
         let reason = match it.stage {
+            _ if it.reason == Some(LeftOutFor::Cordoned) => "it is cordoned",
+            _ if it.reason == Some(LeftOutFor::Unreachable) => {
+                "it does not answer, and gets this release before it serves again"
+            }
             MachineStage::Leaving => "it is being removed",
             MachineStage::InService => {
                 "it is being replaced, or came into service after this release had begun"

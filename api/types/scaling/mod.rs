@@ -1,12 +1,15 @@
 pub(super) mod ec2_check;
+pub(super) mod service;
 pub(super) mod trials;
+
+use std::collections::BTreeMap;
 
 use rscaler_model::{MachineSource, Name, Timestamp, Want};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::documents::variants::same_variants;
-use super::{ClusterRelease, Span, Time};
+use super::{Absence, ClusterRelease, Span, Time};
 
 /// How many hosts a cluster has and should have, and why.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -62,6 +65,13 @@ pub struct ClusterScaling {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub given_up: Vec<Name>,
+    /// Until when the number of hosts that a person has set holds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held_until: Option<Time>,
+    /// The hosts that are set up but out of service, each with its reasons; at most 100.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(value_type = BTreeMap<String, Vec<Absence>>)]
+    pub out_of_service: BTreeMap<Name, Vec<Absence>>,
 }
 
 /// What a rule of a scaling policy wants.
@@ -246,6 +256,9 @@ impl From<rscaler_model::RuleInput> for RuleWant {
 pub struct Desired {
     /// The number of hosts. Rules of the scaling policy may change it again.
     pub desired: u32,
+    /// For so long, neither rules nor schedules change it: at most 366d.
+    #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
+    pub hold: Option<Span>,
 }
 
 /// How all machines of a cluster are replaced.

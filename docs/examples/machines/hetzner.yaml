@@ -20,7 +20,7 @@ create: |
 list: |
   set -eu
   servers=$(hcloud server list --selector "rscaler-owner=$RSCALER_OWNER" --output json)
-  printf '%s' "$servers" | jq 'map({
+  printf '%s' "$servers" | jq '. // [] | map({
       id,
       token: .labels["rscaler-token"],
       state: ({initializing: "starting", starting: "starting", off: "stopped", deleting: "deleted"}[.status] // "running"),

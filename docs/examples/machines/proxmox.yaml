@@ -8,6 +8,7 @@ env:
   TEMPLATE: "local:vztmpl/debian-12-standard_12.7-1_amd64.tar.zst"     # one that `pveam list local` shows
   DISK: "local-lvm:8"
   PUBLIC_KEYS: /root/ops-key.pub
+  NETWORK: ""           # how the addresses for SSH begin, such as "10.0.", if the containers have others, such as Docker's
 create: |
   set -eu
   # The scripts take turns: two containers would get the same number, and a new one has no tags at first.
@@ -28,11 +29,12 @@ list: |
       jq -r '.[] | select(.tags // "" | contains(env.RSCALER_OWNER)) | "\(.vmid) \(.name) \(.status)"')
   while read -r number name state; do
       [ -n "$number" ] || continue
-      links=null
-      [ "$state" != running ] || links=$(pvesh get "$api/$number/interfaces" --output-format json)
-      jq -n --arg id "$name" --arg state "$state" --argjson links "${links:-null}" '{
+      # pvesh would take a second for each container.
+      addresses=
+      [ "$state" != running ] || addresses=$(lxc-info --name "$number" --ips --no-humanize) || true
+      jq -n --arg id "$name" --arg state "$state" --arg addresses "$addresses" '{
           id: $id, token: ($id | ltrimstr("rscaler-")), state: $state,
-          address: [$links[]? | select(.name == "eth0") | .inet // empty | split("/")[0]][0]
+          address: [$addresses | split("\n")[] | select(contains(".") and startswith(env.NETWORK // ""))][0]
       }'
   done <<<"$own" | jq --slurp .
 delete: |

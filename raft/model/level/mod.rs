@@ -78,3 +78,5 @@ pub const SCALING: u16 = 10;
 pub const FEWER_REFUSALS: u16 = 11;
 /// Incidents, alerts that end only on evidence, defaults for reminders, and selectors with patterns.
 pub const INCIDENTS: u16 = 11;
+/// A host is in service or out of it. Scaling deletes only on evidence, and each host's release is known.
+pub const ROTATION: u16 = 11;

@@ -1,8 +1,11 @@
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
-use crate::level::FIRST;
-use crate::{KIB, Name, References, ValidationErrors, stored};
+use crate::level::{FIRST, ROTATION};
+use crate::scaling::service::check_expression;
+use crate::{KIB, Name, References, Service, Step, ValidationErrors, stored};
 
 /// A named group of nodes that do the same work.
 #[stored(fields = 1)]
@@ -10,6 +13,26 @@ use crate::{KIB, Name, References, ValidationErrors, stored};
 pub struct Cluster {
     /// The instances of EC2 that become its nodes by themselves.
     pub follow: Option<FollowedTag>,
+    /// They get its members after each change.
+    #[since(ROTATION)]
+    pub balancers: Vec<Step>,
+    /// PromQL whose results are the nodes that don't work.
+    #[since(ROTATION)]
+    pub unhealthy: Option<String>,
+    /// How long a node must be among those results. `None` for the default.
+    #[since(ROTATION)]
+    pub unhealthy_for: Option<Duration>,
+}
+
+impl Cluster {
+    /// Its balancers and its test of health.
+    pub fn service(&self) -> Service<'_> {
+        Service {
+            balancers: &self.balancers,
+            unhealthy: self.unhealthy.as_deref(),
+            unhealthy_for: self.unhealthy_for,
+        }
+    }
 }
 
 /// Running instances of EC2 that have a tag.
@@ -33,10 +56,11 @@ impl FollowedTag {
 
 impl ObjectContent for Cluster {
     fn info() -> KindInfo {
-        KindInfo { names: &["cluster", "clusters"], level: FIRST, bytes_max: KIB, refers: true }
+        KindInfo { names: &["cluster", "clusters"], level: FIRST, bytes_max: 32 * KIB, refers: true }
     }
 
     fn refer(&self, references: &mut References) {
+        self.service().refer(references);
         let Some(follow) = &self.follow else { return };
         references.add("/follow/ec2_profile", Kind::Ec2Profile, &follow.ec2_profile);
         if let Some(profile) = &follow.ssh_profile {
@@ -45,6 +69,9 @@ impl ObjectContent for Cluster {
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
+        self.unhealthy.iter().for_each(|text| check_expression("/unhealthy", text, errors));
+        self.service().check_health_test(errors);
+        self.service().check_balancers(errors);
         let Some(FollowedTag { key, value, .. }) = &self.follow else { return };
         let fits = (1..=128).contains(&key.chars().count()) && value.chars().count() <= 256;
         errors.require(fits, "/follow/tag", "a key of 1 to 128 characters, and a value of up to 256");

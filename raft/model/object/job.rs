@@ -37,6 +37,9 @@ pub struct Job {
     /// Whether a cluster remembers its last successful run, and repeats that for new machines.
     #[since(crate::level::SCALING)]
     pub is_release: bool,
+    /// Whether a release keeps its stored files and pushed projects as they were when it began.
+    #[since(crate::level::ROTATION)]
+    pub pins_files: bool,
 }
 
 /// Which requests of other programs start a job, and with which values. A *path* names a field of a request's body.
@@ -151,6 +154,11 @@ impl ObjectContent for Job {
         errors.require(!self.is_release || self.steps.iter().any(is_for_members), "/release", detail);
         let detail = "of two releases at once, the older one could end last: write `queue` or `skip`";
         errors.require(!self.is_release || self.overlap != Overlap::Allow, "/overlap", detail);
+        errors.require(
+            self.is_release || !self.pins_files,
+            "/pin_files",
+            "this is for a job with `release: true`",
+        );
         check_texts(self.refs.iter().flatten(), "/refs", errors);
         if let Some(webhook) = &self.webhook {
             webhook.check(self, errors);

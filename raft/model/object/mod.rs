@@ -265,12 +265,13 @@ impl Spec {
         (self.content() as &dyn Any).downcast_ref()
     }
 
-    /// The steps of a trigger, a schedule or a job, or the balancers of a policy; and the job that is run in their place.
+    /// The steps of a trigger, a schedule or a job, or the balancers of a cluster or a policy; and the job that is run in their place.
     pub fn steps(&self) -> (&[Step], Option<&JobCall>) {
         match self {
             Spec::Trigger(trigger) => (&trigger.steps, trigger.job.as_ref()),
             Spec::Schedule(schedule) => (&schedule.steps, schedule.job.as_ref()),
             Spec::Job(job) => (&job.steps, None),
+            Spec::Cluster(cluster) => (&cluster.balancers, None),
             Spec::ScalingPolicy(policy) => (&policy.balancers, None),
             _ => (&[], None),
         }

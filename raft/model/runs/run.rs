@@ -102,6 +102,19 @@ pub struct LeftOut {
     pub node: Name,
     /// What was happening to its machine.
     pub stage: MachineStage,
+    /// Why, unless the stage says it.
+    #[since(crate::level::ROTATION)]
+    pub reason: Option<LeftOutFor>,
+}
+
+/// Why a run leaves out a node that is set up. The node stays out of its later steps, too.
+#[stored(variants = 2)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum LeftOutFor {
+    /// A person has taken it out of service.
+    Cordoned,
+    /// It does not answer, and would let a release fail.
+    Unreachable,
 }
 
 /// Why a run was started.

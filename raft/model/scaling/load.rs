@@ -24,6 +24,8 @@ const UPDATES_PER_UNIT: u32 = 24;
 /// An outlier is further from the level than this multiple of the noise, plus this share of the level.
 const OUTLIER_NOISES: f64 = 3.5;
 const OUTLIER_SHARE: f64 = 0.1;
+/// By so much the replicated clock may be behind the time of a sample that has just come.
+const CLOCK_LAG: Duration = Duration::from_secs(2);
 
 /// A load, in nodes that it would keep at their target.
 #[stored(fields = 5)]
@@ -39,14 +41,28 @@ pub struct Load {
     outliers: Option<(Timestamp, bool)>,
 }
 
+/// A value of a load.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct LoadReading {
+    /// In nodes that it would keep at their target.
+    pub value: f64,
+    /// Whether the true value may be higher.
+    pub is_partial: bool,
+    /// Whether all nodes are at their limit, so that each moment of waiting loses requests.
+    pub is_saturated: bool,
+    /// When its oldest sample was taken. `None` if each value counts as a new one.
+    pub sampled: Option<Timestamp>,
+}
+
 impl Load {
     /// A load of which one value is known.
     pub fn new(value: f64, now: Timestamp) -> Load {
         Load { at: now, level: value, trend: 0.0, noise: 0.0, outliers: None }
     }
 
-    /// The same after a further value. With `is_partial`, the true value may be higher.
-    pub fn after(self, value: f64, is_partial: bool, now: Timestamp, policy: &ScalingPolicy) -> Load {
+    /// The same after a further value.
+    pub fn after(self, reading: LoadReading, now: Timestamp, policy: &ScalingPolicy) -> Load {
+        let LoadReading { value, is_partial, is_saturated, sampled } = reading;
         let unit = policy.cooldown_in.min(UNIT_MAX);
         let passed = now.since(self.at);
         if passed >= unit * 2 || now < self.at {
@@ -76,8 +92,16 @@ impl Load {
             outliers,
         };
         // To wait a quarter of the time that a new node needs anyway costs little.
-        let has_shifted = outliers.is_some_and(|(since, _)| now.since(since) >= policy.warm_up / 4);
-        if has_shifted { smoothed.shifted_to(value, now) } else { smoothed }
+        let is_due =
+            |since: &Timestamp| now.since(*since) >= policy.warm_up / 4 || is_saturated && now > *since;
+        let Some(since) = outliers.map(|(since, _)| since).filter(is_due) else { return smoothed };
+        // One odd sample holds until the next one comes.
+        let is_single = is_above && sampled.is_some_and(|sampled| sampled <= since + CLOCK_LAG);
+        if is_single && now.since(since) < UNIT_MAX && !policy.warm_up.is_zero() {
+            Load { at: now, outliers, ..self }
+        } else {
+            smoothed.shifted_to(value, now)
+        }
     }
 
     /// How many nodes it needs by the time that new ones would serve, with room for the noise.

@@ -2,6 +2,7 @@ pub(super) mod demand;
 pub(super) mod load;
 pub(super) mod machine;
 pub(super) mod machine_facts;
+pub(crate) mod service;
 
 use std::collections::VecDeque;
 
@@ -43,6 +44,9 @@ pub struct Scaling {
     pub demand: Demand,
     /// The last decisions, oldest first; at most [`Scaling::DECISIONS_MAX`].
     pub decisions: VecDeque<ScalingDecision>,
+    /// The number of nodes that a person has set, and until when it holds.
+    #[since(crate::level::ROTATION)]
+    pub hold: Option<(u32, Timestamp)>,
 }
 
 impl Scaling {

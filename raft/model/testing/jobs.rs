@@ -66,6 +66,7 @@ pub(super) fn job() -> Job {
         notify: Some(vec![name("tell")]),
         webhook: Some(webhook),
         is_release: false,
+        pins_files: false,
     }
 }
 

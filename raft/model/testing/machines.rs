@@ -69,3 +69,18 @@ pub(super) fn policy_with_expressions() -> ScalingPolicy {
 pub fn release_job() -> Job {
     Job { is_release: true, ..super::jobs::job() }
 }
+
+pub(super) fn cluster_with_service() -> Cluster {
+    let ScalingPolicy { balancers, unhealthy, unhealthy_for, .. } = policy_with_expressions();
+    Cluster { follow: None, balancers, unhealthy, unhealthy_for }
+}
+
+pub(super) fn left_out() -> Vec<LeftOut> {
+    let left_out = |reason| LeftOut {
+        step: 1,
+        node: name("web01"),
+        stage: MachineStage::InService,
+        reason: Some(reason),
+    };
+    [LeftOutFor::Cordoned, LeftOutFor::Unreachable].map(left_out).into()
+}

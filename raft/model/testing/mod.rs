@@ -537,6 +537,7 @@ variants!(pub specs: Spec {
             value: "web".to_string(),
             ssh_profile: Some(name("ops")),
         }),
+        ..Cluster::default()
     }),
     Spec::Node(_) => Spec::Node(Node {
         cluster: name("web"),
@@ -812,6 +813,7 @@ pub fn scaling() -> Scaling {
         failure: Some(ScalingFailure { run: Some(RunId(4)), reason: "why".to_string() }),
         renewal: Some(Renewal { before: RunId(6), undoes: Some(RunId(5)), batch: 2, paused: true }),
         demand,
+        hold: None,
         decisions: [ScalingDecision {
             at: Timestamp(7),
             from: 2,
@@ -1075,6 +1077,10 @@ pub fn family() -> Vec<Entry> {
         entries("supply", machines::supplies()),
         entries("purpose", machines::purposes()),
         entries("release-job", vec![machines::release_job()]),
+        entries("pinning-job", vec![Job { pins_files: true, ..machines::release_job() }]),
+        entries("cluster-with-service", vec![machines::cluster_with_service()]),
+        entries("scaling-with-hold", vec![Scaling { hold: Some((6, Timestamp(9))), ..scaling() }]),
+        entries("left-out", machines::left_out()),
         entries("deploy-check", vec![DeployPart::Check]),
         entries("ec2-address", addresses()),
         entries("choose", choices()),

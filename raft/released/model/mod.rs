@@ -9,10 +9,10 @@ mod scaling;
 pub use rscaler_model::{
     ACTION_BYTES_MAX, Acknowledgement, Actor, AddNodeAction, Aggregate, Alarm, AlarmReport, Approval,
     Argument, Arguments, Assignment, Attempt, Balancer, Capabilities, Cause, ChainHash, ChainedFields,
-    CheckOutput, CheckStatus, Choose, Clock, Cluster, ClusterSelector, CommandAction, Commit, Condition,
-    CopyAction, Counter, CounterSource, Credential, DAY, Dashboard, Data, Demand, DeployPart, Detail, Digest,
-    Ec2Address, Ec2Disk, Ec2DiskOptions, Ec2Options, Ec2Profile, Elapsed, EmailAction, Escalation, EventId,
-    EventKind, EventSource, Evidence, Executor, FailedSubnet, FailureKind, FederatedLogin, File, Fingerprint,
+    CheckOutput, CheckStatus, Choose, Clock, ClusterSelector, CommandAction, Commit, Condition, CopyAction,
+    Counter, CounterSource, Credential, DAY, Dashboard, Data, Demand, DeployPart, Detail, Digest, Ec2Address,
+    Ec2Disk, Ec2DiskOptions, Ec2Options, Ec2Profile, Elapsed, EmailAction, Escalation, EventId, EventKind,
+    EventSource, Evidence, Executor, FailedSubnet, FailureKind, FederatedLogin, File, Fingerprint,
     FollowedTag, FormerNode, GitSource, Held, HostKeyPolicy, HostPath, IdentityProvider, InvalidName,
     JmxCounter, JmxInvokeAction, JoinToken, JvmProfile, JvmTransport, KIB, KeyInUse, Kind, KindInfo,
     LabelCondition, LabelSelector, LinuxCounter, LogPosition, MIB, MachineChoice, MachineFacts,
@@ -37,7 +37,7 @@ pub use self::action::{
 };
 pub(crate) use self::history::PlaneSettings;
 pub use self::history::{Event, Link, PlanId, Revision, Run, RunStep, Settings, StartedStep};
-pub use self::object::{MaintenanceWindow, Object, Schedule, Spec, Trigger};
+pub use self::object::{Cluster, MaintenanceWindow, Object, Schedule, Spec, Trigger};
 pub use self::rights::{Grant, Group, Place, Rights, Token, User};
 pub use self::scaling::{Machine, Renewal, Scaling, ScalingMeasure, ScalingPolicy, ScalingRule};
 

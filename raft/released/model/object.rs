@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_model::{
-    self as current, Aggregate, BackupPlan, Cluster, ClusterSelector, Condition, Counter, Credential,
-    Dashboard, Ec2Profile, File, GiveUp, IdentityProvider, Job, JvmProfile, Kind, KindInfo, Leveled,
+    self as current, Aggregate, BackupPlan, ClusterSelector, Condition, Counter, Credential, Dashboard,
+    Ec2Profile, File, FollowedTag, GiveUp, IdentityProvider, Job, JvmProfile, Kind, KindInfo, Leveled,
     MachineProfile, Matching, Meta, Missed, Name, NoData, Node, Notify, ObjectContent, Overlap, Per, Project,
     Purpose, References, RemoteStore, Rule, Sealed, Secret, SshProfile, Step, Times, Timestamp,
     ValidationErrors, WindowPart, WindowScope,
@@ -51,6 +51,11 @@ pub enum Spec {
     Job(Box<Job>),
     MachineProfile(Box<MachineProfile>),
     ExtendedPolicy(Box<ExtendedPolicy>),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Cluster {
+    pub follow: Option<FollowedTag>,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -143,7 +148,7 @@ pub struct Schedule {
     pub notify: Option<Vec<Name>>,
 }
 
-same_bytes!(current: Object, Spec, MaintenanceWindow, Schedule);
+same_bytes!(current: Cluster, Object, Spec, MaintenanceWindow, Schedule);
 
 impl Spec {
     pub fn kind(&self) -> Kind {
@@ -309,7 +314,7 @@ macro_rules! object_content {
 }
 
 object_content! {
-    Action of Action, Group of Group, Schedule of Schedule, Token of Token, User of User,
+    Action of Action, Cluster of Cluster, Group of Group, Schedule of Schedule, Token of Token, User of User,
     Trigger of Trigger, ExtendedTrigger of Trigger,
     MaintenanceWindow of MaintenanceWindow, RecurringWindow of MaintenanceWindow,
     ScalingPolicy of ScalingPolicy, ExtendedPolicy of ScalingPolicy

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::alerts::{AlertRow, Alerting, Phase, Seen};
 use super::conversation::{Conversation, Reminder, Thread};
 use crate::clock::in_words;
+use crate::scaling::service::cordons::window_in_words;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::triggers::own_health::{ALERT_UNTOLD, RECEIVER_LABEL, TRIGGER_LABEL};
@@ -328,7 +329,7 @@ impl State {
                 )
             }
             (Some(Held::Maintenance(window)), _) => {
-                format!("maintenance window `{window}` holds back its steps")
+                format!("{} holds back its steps", window_in_words(window))
             }
             (None, Some(why)) if alarm.run.is_none() => format!("its steps have not begun: {why}"),
             (None, _) if comes_later => {

@@ -7,6 +7,7 @@ use super::conversation::{Conversation, Reminder};
 use super::letters::{Letter, Mention, plain_alert};
 use crate::State;
 use crate::incidents::Place;
+use crate::scaling::service::cordons::window_in_words;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use rscaler_model::{
@@ -61,7 +62,7 @@ impl State {
             alarm.and_then(|alarm| match (alarm.held, alarm.refused.filter(|_| alarm.run.is_none())) {
                 (Some(Held::Cooldown), _) => Some("the cooldown holds back its steps".to_string()),
                 (Some(Held::Maintenance(window)), _) => {
-                    Some(format!("maintenance window `{window}` holds back its steps"))
+                    Some(format!("{} holds back its steps", window_in_words(&window)))
                 }
                 (None, why) => why.map(|why| format!("its steps have not begun: {why}")),
             });

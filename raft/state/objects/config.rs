@@ -6,8 +6,8 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use super::validate;
+use crate::State;
 use crate::limits;
-use crate::{Notice, State};
 use rscaler_command::{
     Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
 };
@@ -424,70 +424,6 @@ impl State {
         Ok(())
     }
 
-    fn put_object(&mut self, key: &(Kind, Name), before: Option<&Arc<Object>>, after: Option<&Arc<Object>>) {
-        let (kind, name) = key;
-        if let Some(before) = before {
-            self.unindex_object(name, before);
-        }
-        match after {
-            Some(object) => {
-                if before.is_none() {
-                    self.clear_name(*kind, name);
-                }
-                self.index_object(name, object);
-                self.objects.by_name.insert_shared(key.clone(), Arc::clone(object));
-                if let Some(before) = before {
-                    self.keep_file_version(name, before);
-                }
-            }
-            None => {
-                self.objects.by_name.remove(key);
-                self.forget_object(*kind, name);
-            }
-        }
-        if *kind == Kind::ScalingPolicy {
-            self.index_policies();
-            self.policy_changed(name, before, after);
-        }
-        if *kind == Kind::Ec2Profile {
-            self.ec2_profile_changed(name, before);
-        }
-        if *kind == Kind::Job {
-            self.forget_needless_releases(name);
-        }
-        if *kind == Kind::Schedule {
-            self.schedule_changed(name, before, after);
-        }
-        if *kind == Kind::BackupPlan {
-            self.backup_plan_changed(name, before, after);
-        }
-        if *kind == Kind::Counter {
-            self.forget_failures_of(name);
-        }
-        self.object_changed(key, before, after);
-        self.notify(Notice::Object(*kind, name.clone()));
-    }
-
-    /// Deletes the data of a deleted object, or has later entries delete it.
-    fn forget_object(&mut self, kind: Kind, name: &Name) {
-        match kind {
-            Kind::Node => self.leave_for_deletion(kind, name),
-            Kind::Counter => {
-                self.leave_for_deletion(kind, name);
-                self.forget_metadata(name);
-            }
-            Kind::File => self.forget_file_versions(name),
-            Kind::Project => self.forget_project(name),
-            Kind::Job => self.forget_deliveries(name),
-            Kind::Cluster => {
-                self.forget_cluster_readings(name);
-                self.scaling.forget_cluster(name);
-            }
-            Kind::MachineProfile => self.scaling.forget_profile(name),
-            _ => {}
-        }
-    }
-
     pub(crate) fn index_object(&mut self, name: &Name, object: &Object) {
         match &object.spec {
             Spec::Node(node) => {
@@ -515,7 +451,7 @@ impl State {
         }
     }
 
-    fn unindex_object(&mut self, name: &Name, object: &Object) {
+    pub(super) fn unindex_object(&mut self, name: &Name, object: &Object) {
         match &object.spec {
             Spec::Node(node) => {
                 if let Some(nodes) = self.objects.nodes.get_mut(&node.cluster) {

@@ -63,6 +63,7 @@ impl State {
         }
         let keys = vec![key.to_string()];
         self.put_host_keys(node, path.clone(), keys.clone());
+        self.keep_pool_keys(node);
         let message = format!("host key of node `{node}` recorded");
         self.record(Actor::System, EventKind::HostKey(node.clone()), message);
         self.notify(Notice::HostKeys(node.clone()));
@@ -84,6 +85,7 @@ impl State {
             self.put_host_keys(node, path, keys.to_vec());
             "set"
         };
+        self.keep_pool_keys(node);
         let message = format!("host key of node `{node}` {did}");
         self.record(origin.clone(), EventKind::HostKey(node.clone()), message);
         self.notify(Notice::HostKeys(node.clone()));
@@ -92,7 +94,7 @@ impl State {
 
     /// Stores keys with a node. A node holds the keys of only one host, so if it had those of another one, they move to
     /// another node.
-    fn put_host_keys(&mut self, node: &Name, path: HostPath, keys: Vec<String>) {
+    pub(crate) fn put_host_keys(&mut self, node: &Name, path: HostPath, keys: Vec<String>) {
         let left = self.hold_host_keys(node, path, keys);
         self.pass_on_host_keys(left);
     }

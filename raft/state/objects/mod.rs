@@ -7,6 +7,7 @@ pub(super) mod files;
 pub(super) mod host_keys;
 pub(super) mod logins;
 pub(super) mod pending_deletions;
+mod reactions;
 pub(super) mod settings;
 mod tables;
 pub(super) mod validate;

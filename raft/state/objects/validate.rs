@@ -9,6 +9,7 @@ mod node;
 pub(crate) mod receivers;
 mod remote_store;
 mod scaling_policy;
+mod service;
 mod steps;
 mod trigger;
 
@@ -57,6 +58,7 @@ pub(crate) fn object(
     }
     object.spec.content().check(&mut errors);
     match &object.spec {
+        Spec::Cluster(cluster) => service::check_cluster(draft, name, cluster, &mut errors),
         Spec::Node(node) => node::check(draft, name, node, &mut errors),
         Spec::SshProfile(profile) if profile.jump.is_some() => {
             if let Err(why) = follow_jumps(draft, None, name) {

@@ -209,11 +209,21 @@ impl State {
     fn use_project(&mut self, run: RunId, name: &Name, stale: Option<String>) -> bool {
         let key = (run, name.clone());
         if !self.projects.used_versions.contains(&key) {
-            let Some(version) = self.current_version(name).cloned() else { return false };
+            let Some(version) = self.pinned_project(run, name).or(self.current_version(name)).cloned() else {
+                return false;
+            };
             self.projects.contents.hold(version.content);
             self.projects.used_versions.insert(key, UsedVersion { version, stale });
         }
         true
+    }
+
+    pub(crate) fn hold_project_content(&mut self, version: &ProjectVersion) {
+        self.projects.contents.hold(version.content);
+    }
+
+    pub(crate) fn release_project_content(&mut self, version: &ProjectVersion) {
+        self.projects.contents.release(version.content);
     }
 
     /// Stops keeping the files for a run that has ended. Which versions it used is known until it is deleted.
@@ -237,6 +247,9 @@ impl State {
             if let [oldest, _, ..] = &history.versions[..] {
                 self.projects.by_oldest_version.insert((oldest.at, name.clone()));
             }
+        }
+        for content in self.pinned_projects().map(|version| version.content).collect::<Vec<_>>() {
+            self.projects.contents.hold(content);
         }
         for ((run, _), used) in self.projects.used_versions.iter() {
             if self.runs.open().contains(run) {

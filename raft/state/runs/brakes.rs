@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::scaling::gates::Gate;
+use crate::scaling::service::cordons::window_in_words;
 use crate::triggers::windows::OpenWindows;
 use crate::{Notice, State};
 use rscaler_model::{
@@ -32,7 +33,7 @@ pub(crate) enum Hold {
 impl Hold {
     fn in_words(&self) -> String {
         match self {
-            Hold::Mute(window) => format!("for the end of maintenance window `{window}`"),
+            Hold::Mute(window) => format!("for the end of {}", window_in_words(window)),
             Hold::Job(job) => format!("for an earlier run of job `{job}`"),
             Hold::Machine(why) => format!("because {why}"),
             Hold::Parallelism => {
@@ -83,7 +84,8 @@ impl State {
             } else {
                 // So it keeps no other host waiting.
                 let reason = format!(
-                    "maintenance window `{window}` has begun. A new run follows it, if the alert still fires"
+                    "{} has begun. A new run follows it, if the alert still fires",
+                    window_in_words(&window)
                 );
                 self.drop_repair(run, &reason);
                 self.hold_steps(trigger, &unit, window);

@@ -143,6 +143,7 @@ impl State {
         let results = steps.first().map(Planned::results).cloned().unwrap_or_default();
         job.iter()
             .try_for_each(|job| self.check_overlap(job).and(self.check_release_size(&job.name, &steps)))?;
+        let pins = self.pins_for(&cause, &steps, retry_of)?;
         let (mut steps, places) = self.unfold(&cause, &scope, steps)?;
         if self.has_jobs() {
             steps = steps.into_iter().map(Planned::careful).collect();
@@ -168,6 +169,7 @@ impl State {
         self.runs.insert_run(Run { steps, retry_of, alerts, job, results, own_tags, ..begun });
         self.index_job_run(id);
         self.runs.open.insert(id);
+        pins.into_iter().for_each(|pins| self.pin(id, pins));
         self.use_projects(id);
         self.runs.shares.add(&owner, Budget::Runs, 1);
         self.record_revision(&origin, event, message, || details);
@@ -457,7 +459,7 @@ impl State {
     }
 
     /// Cancels a run that has not begun.
-    pub(super) fn drop_run(&mut self, id: RunId, reason: &str) {
+    pub(crate) fn drop_run(&mut self, id: RunId, reason: &str) {
         if let Some(run) = self.runs.by_id.get_mut(&id) {
             (run.cancel_requested, run.reason) = (true, Some(reason.to_string()));
         }

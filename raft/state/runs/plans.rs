@@ -99,7 +99,7 @@ impl Planned {
     }
 
     /// The job that it is a step of.
-    pub(super) fn job(&self) -> Option<&Arc<JobRun>> {
+    pub(crate) fn job(&self) -> Option<&Arc<JobRun>> {
         self.job.as_ref()
     }
 

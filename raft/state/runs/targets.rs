@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::State;
 use rscaler_model::{
-    Action, ActionKind, Cause, DeployPart, Kind, LeftOut, Name, NodeSelector, Order, Run, RunId, RunStep,
-    Target, Task,
+    Action, ActionKind, Cause, DeployPart, Kind, LeftOut, LeftOutFor, MachineStage, Name, NodeSelector,
+    Order, Run, RunId, RunStep, Target, Task,
 };
 
 /// The most nodes that a run names as left out.
@@ -81,13 +81,32 @@ impl State {
             (Target::Cluster | Target::OtherNodes, Some(cluster)) => {
                 self.nodes_of(cluster).filter(|node| is_out(node)).cloned().collect()
             }
-            (Target::Selected(selector), _) => self.select_among(selector, is_out),
+            (Target::Selected(selector), _) => {
+                self.select_among(selector, |node| !self.is_target_of(run.id, selector, node))
+            }
             _ => Vec::new(),
         };
-        nodes
-            .into_iter()
-            .filter_map(|node| Some(LeftOut { step: index, stage: self.machine(&node)?.stage, node }))
-            .collect()
+        let left_out = |node: Name| {
+            let stage = self.machine(&node).map_or(MachineStage::InService, |machine| machine.stage);
+            let reason = self.why_left_out(run.id, &node).filter(|_| stage == MachineStage::InService);
+            LeftOut { step: index, node, stage, reason }
+        };
+        nodes.into_iter().map(left_out).collect()
+    }
+
+    /// Why the steps of a run that act on a cluster leave out a node, whatever its machine does.
+    pub(crate) fn why_left_out(&self, run: RunId, node: &Name) -> Option<LeftOutFor> {
+        // It must not get only the later steps.
+        let earlier = self.run(run).and_then(|run| run.left_out.iter().find(|it| it.node == *node)?.reason);
+        let cordoned = self.cordon(node).map(|_| LeftOutFor::Cordoned);
+        earlier.or(cordoned).or_else(|| self.is_unreachable_for(run, node).then_some(LeftOutFor::Unreachable))
+    }
+
+    /// Whether a step acts on a node that its selector chooses. One that it names is meant, even if it is cordoned.
+    fn is_target_of(&self, run: RunId, selector: &NodeSelector, node: &Name) -> bool {
+        let is_named = || selector.names.iter().any(|name| name == node.as_str());
+        self.serves_in(run, node)
+            || self.is_set_up(node) && self.why_left_out(run, node).is_some() && is_named()
     }
 
     /// The nodes that a task acts on. If it acts on all nodes of its step, these are the present ones. Empty if its script chooses them.
@@ -150,7 +169,12 @@ impl State {
                 let cluster = cluster()?;
                 let nodes: Vec<_> =
                     self.nodes_of(cluster).filter(|node| self.serves_in(run.id, node)).cloned().collect();
-                if nodes.is_empty() { Err(format!("cluster `{cluster}` has no nodes")) } else { Ok(nodes) }
+                let but = || but_cordoned(self.nodes_of(cluster).find(|node| self.cordon(node).is_some()));
+                if nodes.is_empty() {
+                    Err(format!("cluster `{cluster}` has no nodes{}", but()))
+                } else {
+                    Ok(nodes)
+                }
             }
             Target::OtherNodes => {
                 let mut nodes = self.nodes_at(&Target::Cluster, run)?;
@@ -162,8 +186,10 @@ impl State {
                 }
             }
             Target::Selected(selector) => {
-                let nodes = self.select_among(selector, |node| self.serves_in(run.id, node));
-                if nodes.is_empty() { Err(format!("there are no {selector}")) } else { Ok(nodes) }
+                let nodes = self.select_among(selector, |node| self.is_target_of(run.id, selector, node));
+                let but =
+                    || but_cordoned(self.select_among(selector, |node| self.cordon(node).is_some()).first());
+                if nodes.is_empty() { Err(format!("there are no {selector}{}", but())) } else { Ok(nodes) }
             }
             Target::LastNode => {
                 // Never another node instead: what follows may set up a new machine.
@@ -191,9 +217,9 @@ impl State {
         }
     }
 
-    /// The nodes in service that a selector chooses, in the order of their names.
+    /// The nodes on which a step with this selector would run, in the order of their names.
     pub fn select(&self, selector: &NodeSelector) -> Vec<Name> {
-        self.select_among(selector, |node| self.is_set_up(node))
+        self.select_among(selector, |node| self.is_target_of(RunId(0), selector, node))
     }
 
     pub(crate) fn select_among(&self, selector: &NodeSelector, serves: impl Fn(&Name) -> bool) -> Vec<Name> {
@@ -237,4 +263,9 @@ impl State {
             nodes.sort_by_cached_key(|node| key(node).map_or((true, None), |key| (false, Some(key))));
         }
     }
+}
+
+fn but_cordoned(node: Option<&Name>) -> String {
+    node.map(|node| format!(" but cordoned ones, such as `{node}`: name a node to run there"))
+        .unwrap_or_default()
 }

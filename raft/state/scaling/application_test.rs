@@ -10,7 +10,7 @@ use rscaler_command::{Command, EndingResult, MachineSeen, MachineState, PolicyRe
 use rscaler_model::*;
 
 /// An action whose summary is its name.
-fn put_command(driver: &mut Driver, action: &str, parameter: Option<&str>) {
+pub(super) fn put_command(driver: &mut Driver, action: &str, parameter: Option<&str>) {
     let spec = command(|it| {
         if let ActionKind::Command(command) = &mut it.kind {
             command.script = Value::Inline(action.to_string());
@@ -22,7 +22,7 @@ fn put_command(driver: &mut Driver, action: &str, parameter: Option<&str>) {
     driver.put(action, Spec::Action(Arc::new(spec)));
 }
 
-fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPolicy)) {
+pub(super) fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPolicy)) {
     let policy = policy(|it| {
         (it.min, it.rules) = (0, Vec::new());
         change(it);
@@ -31,7 +31,7 @@ fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPolicy)) {
 }
 
 /// A cluster of machines, the node `lb` beside it, and the job `release`, which migrates on `lb` and installs on the cluster.
-fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
+pub(super) fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
     let mut driver = driver();
     driver.use_level();
     driver.put("edge", cluster());
@@ -51,11 +51,23 @@ fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver 
     driver
 }
 
-fn balanced(policy: &mut ScalingPolicy) {
+/// Lets the action `add` take its machines from these hosts.
+pub(super) fn use_pool(driver: &mut Driver, hosts: Vec<String>) {
+    let supply = Supply::Pool { hosts, start: None, stop: None };
+    let profile = MachineProfile { supply, node: None, sudo: false, env: BTreeMap::new(), timeout: secs(5) };
+    driver.put("spare", Spec::MachineProfile(Box::new(profile)));
+    let mut action = Action { timeout: secs(3600), ..deploy(&[]).get::<Action>().unwrap().clone() };
+    if let ActionKind::DeployNode(deploy) = &mut action.kind {
+        deploy.source = MachineSource::Profile(name("spare"));
+    }
+    driver.put("add", Spec::Action(Arc::new(action)));
+}
+
+pub(super) fn balanced(policy: &mut ScalingPolicy) {
     policy.balancers = vec![step("balance", Target::Named(name("lb")), |_| ())];
 }
 
-fn start_release(driver: &mut Driver, version: &str) -> RunId {
+pub(super) fn start_release(driver: &mut Driver, version: &str) -> RunId {
     let with = [("version".to_string(), Argument::Text(version.to_string()))].into();
     let Ok(Reply::Run(run)) = driver.apply(start_job("release", |start| start.with = with)) else {
         panic!("it is refused")
@@ -64,7 +76,7 @@ fn start_release(driver: &mut Driver, version: &str) -> RunId {
 }
 
 /// A task with its node, its values, and what it is told about machines.
-fn describe(driver: &Driver, (task, what, node): &(u64, String, String)) -> String {
+pub(super) fn describe(driver: &Driver, (task, what, node): &(u64, String, String)) -> String {
     let task = driver.task(*task);
     let values = driver
         .state
@@ -79,7 +91,7 @@ fn describe(driver: &Driver, (task, what, node): &(u64, String, String)) -> Stri
 }
 
 /// Does all tasks of five seconds, except those whose description has the words `left`. Returns the descriptions.
-fn work(driver: &mut Driver, left: &str) -> Vec<String> {
+pub(super) fn work(driver: &mut Driver, left: &str) -> Vec<String> {
     let mut done = Vec::new();
     for _ in 0..5 {
         while let Some(task) = open(driver).into_iter().find(|task| !describe(driver, task).contains(left)) {
@@ -92,31 +104,43 @@ fn work(driver: &mut Driver, left: &str) -> Vec<String> {
     done
 }
 
-fn fail(driver: &mut Driver, words: &str) {
+pub(super) fn fail(driver: &mut Driver, words: &str) {
     let (task, ..) = open(driver).into_iter().find(|task| describe(driver, task).contains(words)).unwrap();
     driver.carry_out(task, EndingResult::Failed);
 }
 
-fn only(done: &[String], words: &str) -> Vec<String> {
+pub(super) fn only(done: &[String], words: &str) -> Vec<String> {
     done.iter().filter(|line| line.contains(words)).cloned().collect()
 }
 
-/// Reports that an expression has these results. An empty name stands for the cluster.
-fn read(driver: &mut Driver, purpose: Purpose, values: &[(&str, f64)]) {
+/// Reports that an expression has these results, and that all nodes were just measured. An empty name stands for the cluster.
+pub(super) fn read(driver: &mut Driver, purpose: Purpose, values: &[(&str, f64)]) {
+    read_with(driver, purpose, values, |_, now| Sign::Measured(now));
+}
+
+pub(super) fn read_with(
+    driver: &mut Driver,
+    purpose: Purpose,
+    values: &[(&str, f64)],
+    sign: impl Fn(&str, Timestamp) -> Sign,
+) {
     driver.pass(1000);
-    let meta = &driver.state.object(Kind::ScalingPolicy, &name("web")).unwrap().meta;
     let values = values.iter().map(|(node, value)| (Name::new(node).ok(), vec![*value])).collect();
+    let at = driver.state.clock().wall;
+    let measured = nodes(driver).into_iter().filter(|_| !matches!(purpose, Purpose::Rule(_)));
+    let signs = measured.map(|node| (Some(name(&node)), sign(&node, at)));
     let readings = PolicyReadings {
         cluster: name("web"),
-        version: (meta.uid, meta.version),
-        at: driver.state.clock().wall,
+        version: driver.state.expressions_of(&name("web")).unwrap().version,
+        at,
         results: [(purpose, Ok(values))].into(),
         unmatched: BTreeMap::new(),
+        signs: [(purpose, signs.collect())].into(),
     };
     driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
 }
 
-fn see(driver: &mut Driver, node: &str, state: MachineState) {
+pub(super) fn see(driver: &mut Driver, node: &str, state: MachineState) {
     let seen = MachineSeen { node: name(node), instance: format!("i-{node}"), state, reason: String::new() };
     driver.apply(Command::SeeMachines(vec![seen])).unwrap();
 }
@@ -274,6 +298,9 @@ fn a_machine_that_stays_unhealthy_is_replaced_unless_all_are() {
     assert!(open(&driver).is_empty());
     read(&mut driver, Purpose::Unhealthy, &[("web-2", 0.0)]);
     work(&mut driver, "nothing");
+    assert_eq!(nodes(&driver).len(), 3, "its successor may share the fault");
+    read(&mut driver, Purpose::Unhealthy, &[("web-2", 0.0)]);
+    work(&mut driver, "nothing");
     assert_eq!(nodes(&driver), ["web-1", "web-3"]);
 }
 
@@ -335,18 +362,10 @@ fn a_total_of_the_cluster_is_not_taken_for_the_value_of_each_node() {
 fn each_host_of_a_pool_is_given_to_one_machine_and_none_that_is_a_node() {
     let mut driver = cluster_of(0, |_| ());
     let taken = driver.state.node(&name("lb")).unwrap().hostname.clone();
-    let supply = Supply::Pool {
-        hosts: vec![format!("{}:22", taken.to_uppercase()), "a".to_string(), "b:2222".to_string()],
-        start: None,
-        stop: None,
-    };
-    let profile = MachineProfile { supply, node: None, sudo: false, env: BTreeMap::new(), timeout: secs(5) };
-    driver.put("spare", Spec::MachineProfile(Box::new(profile)));
-    let mut action = deploy(&[]).get::<Action>().unwrap().clone();
-    if let ActionKind::DeployNode(deploy) = &mut action.kind {
-        deploy.source = MachineSource::Profile(name("spare"));
-    }
-    driver.put("add", Spec::Action(Arc::new(action)));
+    use_pool(
+        &mut driver,
+        vec![format!("{}:22", taken.to_uppercase()), "a".to_string(), "b:2222".to_string()],
+    );
     set_desired(&mut driver, 3);
     for (task, ..) in open(&driver) {
         driver.begin(task);
@@ -478,7 +497,7 @@ fn an_unhealthy_machine_leaves_the_balancers_and_replacements_that_never_work_co
     let mut launches = 0;
     for _ in 0..20 {
         launches += only(&work(&mut driver, "nothing"), "start").len();
-        read(&mut driver, Purpose::Unhealthy, &[("web-2", 0.0), ("web-3", 0.0)]);
+        read(&mut driver, Purpose::Unhealthy, &[("web-2", 0.0), ("web-3", 0.0), ("web-4", 0.0)]);
     }
     assert_eq!(launches, 3, "after pauses of 30 and 60 s");
 }
@@ -523,7 +542,11 @@ fn no_machine_is_deleted_by_an_expression_without_series_or_behind_the_back_of_i
     let mut driver = cluster_of(2, |policy| policy.busy = Some("jbos > 0".to_string()));
     read(&mut driver, Purpose::Busy, &[]);
     let unmatched = [(Purpose::Busy, "jbos".to_string())].into();
-    let readings = PolicyReadings { unmatched, ..driver.state.fresh_readings(&name("web")).unwrap().clone() };
+    let readings = PolicyReadings {
+        unmatched,
+        signs: BTreeMap::new(),
+        ..driver.state.fresh_readings(&name("web")).unwrap().clone()
+    };
     driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
     set_desired(&mut driver, 1);
     assert!(open(&driver).is_empty());

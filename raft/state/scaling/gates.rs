@@ -12,6 +12,9 @@ use rscaler_model::{
 
 /// How long a new machine waits for the end of a release. Then it serves with the one before, and catches up later.
 const RELEASE_WAIT: Duration = Duration::from_secs(300);
+/// How long a machine lives after its provider's notice, and after how much of that its removal steps must begin.
+const NOTICE: Duration = Duration::from_secs(120);
+const NOTICE_FOR_STEPS: Duration = Duration::from_secs(90);
 
 /// Whether a step may begin.
 pub(crate) enum Gate {
@@ -41,17 +44,29 @@ impl State {
         let first = first_part(run, index).and_then(kind_of);
         let own = kind_of(&run.steps[index as usize]);
         let since = self.due_since(run, index);
+        let is_deletion = matches!(own, Some(ActionKind::RemoveNode(it)) if it.part == RemovePart::Terminate);
         let gate = match (first, own) {
+            (Some(ActionKind::RemoveNode(_)), _) | (_, Some(ActionKind::RemoveNode(_)))
+                if self.cordon(node).is_some() =>
+            {
+                Gate::Closed("it is cordoned".to_string())
+            }
             (_, Some(ActionKind::DeployNode(deploy))) if deploy.part == DeployPart::EnterService => {
                 self.gate_to_service(node, &machine.cluster, since)
             }
             (_, Some(ActionKind::RemoveNode(remove))) if remove.part == RemovePart::LeaveService => {
                 return Gate::Open;
             }
-            (_, Some(ActionKind::RemoveNode(_))) => self.gate_to_deletion(node, &machine, Some(since)),
+            (_, Some(ActionKind::RemoveNode(_))) => {
+                self.gate_to_deletion(node, &machine, Some((since, self.has_run_steps(run, index))))
+            }
             (Some(ActionKind::RemoveNode(_)), _) => self.gate_to_deletion(node, &machine, None),
             _ => return Gate::Open,
         };
+        if is_deletion && matches!(gate, Gate::Open) && self.has_rotation() && self.node(node).is_some() {
+            // If the deletion has to be repeated, no further sample may come.
+            self.scaling.change_host(node, |host| host.leaving.is_idle = true);
+        }
         match &gate {
             Gate::Closed(why) => self.set_waiting(node, Some(why)),
             Gate::Open if self.why_held(run.id).is_some() => self.set_waiting(node, None),
@@ -66,6 +81,14 @@ impl State {
             run.steps[..index as usize].iter().rev().find(|step| step.tasks.count > 0).map(|step| step.tasks);
         let ends = tasks.iter().flat_map(|tasks| tasks.iter()).filter_map(|id| self.task(id)?.finished);
         ends.max().unwrap_or(run.created)
+    }
+
+    /// Whether the removal whose last step is at `index` has steps of its own, and all have succeeded.
+    fn has_run_steps(&self, run: &Run, index: u32) -> bool {
+        let mut steps = run.steps[..index as usize].iter().rev().take_while(|step| step.is_inner).peekable();
+        run.steps[index as usize].is_inner
+            && steps.peek().is_some()
+            && steps.all(|step| step.state == StepState::Succeeded)
     }
 
     fn gate_to_service(&mut self, node: &Name, cluster: &Name, since: Timestamp) -> Gate {
@@ -83,10 +106,14 @@ impl State {
         }
     }
 
-    /// With `idle_since`, the machine must also have been found idle after that time.
-    fn gate_to_deletion(&self, node: &Name, machine: &Machine, idle_since: Option<Timestamp>) -> Gate {
+    /// With `idle`, the machine must also have been found idle after that time; see [`State::why_busy`].
+    fn gate_to_deletion(&self, node: &Name, machine: &Machine, idle: Option<(Timestamp, bool)>) -> Gate {
         use ReplaceReason::{Interrupted, Unhealthy};
-        if machine.impaired || is_given_up_for_dead(machine) || machine.replace == Some(Interrupted) {
+        let host = self.scaling.host(node);
+        let grace = if idle.is_some() { NOTICE } else { NOTICE_FOR_STEPS };
+        let is_taken_back = machine.replace == Some(Interrupted)
+            && host.notice.is_none_or(|at| self.globals.clock.wall.since(at) >= grace);
+        if machine.impaired || is_given_up_for_dead(machine) || is_taken_back {
             return Gate::Open;
         }
         if self.is_listed(&machine.cluster, node) {
@@ -98,9 +125,16 @@ impl State {
         // An application that hangs may look busy for ever.
         let has_worked = machine.replace != Some(Unhealthy) || self.scaling.application(node).is_retiring;
         let has_served = self.machine_facts(node).is_none_or(|facts| !facts.never_served);
-        let why = idle_since
-            .filter(|_| has_worked && has_served)
-            .and_then(|since| self.why_busy(&machine.cluster, node, since));
+        let why = idle.filter(|_| has_worked && has_served && !host.leaving.is_idle).and_then(
+            |(since, may_have_stopped)| {
+                self.why_busy(
+                    &machine.cluster,
+                    node,
+                    since.max(host.leaving.unlisted_at.unwrap_or(since)),
+                    may_have_stopped,
+                )
+            },
+        );
         why.map_or(Gate::Open, |why| Gate::Closed(why.to_string()))
     }
 }

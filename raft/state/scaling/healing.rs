@@ -1,16 +1,22 @@
 //! Replaces machines that fail. A machine is first marked, so that it no longer counts and its cluster gets another one. It is
 //! removed when that one is in service. If it recovers before, it loses its mark.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::State;
 use crate::tasks::shorten;
 use rscaler_command::{MachineSeen, MachineState, Outcome, Reply};
 use rscaler_model::{
     Actor, Cause, Elapsed, EventKind, FailureKind, Machine, MachineStage, Name, RemovePart, ReplaceReason,
-    Scaling, ScalingPolicy,
+    Scaling, ScalingPolicy, Supply,
 };
+
+/// How long the last member of a cluster serves after its provider's notice of two minutes. The rest is for draining.
+const LAST_MEMBER_STAYS: Duration = Duration::from_secs(60);
+const TAKEN_BACK: &str = "its provider takes it back";
 
 impl State {
     /// Whether the checks of a node show that it answers.
@@ -37,19 +43,8 @@ impl State {
         }
     }
 
-    /// If all of several machines are unhealthy, the cause is probably something that they share, or the health check. A notice of
-    /// retirement is no such guess.
-    pub fn is_all_unhealthy(&self, cluster: &Name) -> bool {
-        let serving =
-            || self.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::InService);
-        serving().count() > 1
-            && serving().all(|(node, _)| {
-                let application = self.scaling.application(node);
-                (self.is_unhealthy(node) || application.ailing.is_some()) && !application.is_retiring
-            })
-    }
-
     /// Marks machines that fail: at most a quarter of a cluster at once, because many failures usually have one cause that passes.
+    /// For those that the test of health has taken out of service, the quarter limits only deletions.
     pub(crate) fn mark_failing(&mut self, cluster: &Name, policy: &ScalingPolicy) {
         let now = self.globals.clock.wall;
         let size = self.size_of(cluster);
@@ -82,7 +77,11 @@ impl State {
                 if stays || self.is_protected(&node) {
                     kept.push(node);
                 }
-            } else if left > 0 && !self.is_protected(&node) {
+            } else if self.is_protected(&node) || self.cordon(&node).is_some() {
+                continue;
+            } else if machine.application.is_unhealthy && !is_all_unhealthy && self.has_rotation() {
+                self.replace(&node, ReplaceReason::Unhealthy, "is replaced: it is unhealthy");
+            } else if left > 0 {
                 let lost = machine.unreachable.zip(policy.replace_unreachable);
                 let is_lost = lost.is_some_and(|(since, after)| now.since(since) >= after);
                 if machine.impaired {
@@ -119,7 +118,8 @@ impl State {
             return;
         }
         let others = self.machines_of(cluster).filter(|(node, machine)| {
-            machine.replace.is_none() && machine.stage != MachineStage::Leaving && !self.is_protected(node)
+            let stays = machine.replace.is_none() && machine.stage != MachineStage::Leaving;
+            stays && !self.is_protected(node) && !self.is_set_aside(node) && !nodes.contains(*node)
         });
         let mut others: Vec<_> = others.map(|(node, machine)| (machine.made_by, node.clone())).collect();
         others.sort();
@@ -130,6 +130,16 @@ impl State {
         let surplus = self.size_of(cluster).staying().saturating_sub(desired) as usize;
         for (_, node) in others.iter().rev().take(surplus.min(nodes.len())) {
             self.replace(node, ReplaceReason::Surplus, "leaves again: the node that it was to replace stays");
+            // It might wait for a machine until its time is over.
+            let order = self
+                .machine(node)
+                .filter(|it| it.instance.is_none() && self.has_rotation())
+                .and_then(|it| it.run);
+            if let Some(run) =
+                order.filter(|run| self.run(*run).is_some_and(|it| matches!(it.cause, Cause::Scaling { .. })))
+            {
+                let _ = self.cancel_run(run);
+            }
         }
     }
 
@@ -188,7 +198,6 @@ impl State {
 
     /// Removes nodes whose place others have taken.
     pub(crate) fn remove_replaced(&mut self, cluster: &Name) -> bool {
-        const WHY: &str = "another node has taken its place";
         let replaced = self.machines_of(cluster).filter_map(|(node, machine)| {
             (machine.stage == MachineStage::InService).then_some((node.clone(), machine.replace?))
         });
@@ -198,31 +207,98 @@ impl State {
         let is_in_doubt = self.machines_of(cluster).any(|(node, machine)| {
             machine.stage == MachineStage::InService
                 && machine.replace.is_none()
+                && !self.is_set_aside(node)
                 && self.is_in_doubt(cluster, node)
         });
+        let size = self.size_of(cluster);
+        let leaving = self
+            .machines_of(cluster)
+            .filter(|(_, it)| it.stage == MachineStage::Leaving && it.application.is_unhealthy);
+        let mut left = (size.serving as usize / 4).max(1).saturating_sub(leaving.count());
         let mut begun = false;
         for (node, reason) in replaced.collect::<Vec<_>>() {
-            let part = match reason {
+            let application = self.scaling.application(&node);
+            match reason {
                 ReplaceReason::Renewed if is_gated => continue,
                 ReplaceReason::Requested if is_in_doubt => continue,
-                // Nothing can be run there any more.
-                ReplaceReason::Unreachable | ReplaceReason::Impaired => RemovePart::Terminate,
-                _ => RemovePart::LeaveService,
-            };
-            self.avoid_failed_host(&node);
-            if part == RemovePart::Terminate {
-                if self.remove_dead(&node, WHY).is_some() {
-                    begun = true;
-                    continue;
+                ReplaceReason::Unhealthy if application.is_unhealthy && self.has_rotation() => {
+                    // The fault may be one that its successor shares. One that never worked must not pile up for that.
+                    if left == 0 || is_in_doubt && application.is_proven {
+                        continue;
+                    }
+                    left -= 1;
                 }
-                let now = self.globals.clock.wall;
-                self.change_machine(&node, |machine| {
-                    (machine.stage, machine.since) = (MachineStage::Leaving, now);
-                });
+                _ => {}
             }
-            begun |= self.begin_removal(&node, part, WHY).is_some();
+            begun |= self.remove_marked(&node, "another node has taken its place");
         }
         begun
+    }
+
+    fn remove_marked(&mut self, node: &Name, why: &str) -> bool {
+        self.avoid_failed_host(node);
+        if !self.machine(node).is_some_and(|machine| is_given_up_for_dead(machine)) {
+            return self.begin_removal(node, RemovePart::LeaveService, why).is_some();
+        }
+        // Nothing can be run there any more.
+        if self.remove_dead(node, why).is_some() {
+            return true;
+        }
+        let now = self.globals.clock.wall;
+        self.change_machine(node, |machine| (machine.stage, machine.since) = (MachineStage::Leaving, now));
+        self.begin_removal(node, RemovePart::Terminate, why).is_some()
+    }
+
+    /// If the cluster lacks a machine and its pool has none, returns a failed one to the pool, so that it is set up again. Returns
+    /// whether a host is about to become free.
+    pub(crate) fn make_room_in_pool(&mut self, cluster: &Name, policy: &ScalingPolicy, missing: u32) -> bool {
+        let size = self.size_of(cluster);
+        let has_order = |(node, machine): (&Name, &Arc<Machine>)| {
+            machine.stage < MachineStage::Started && self.standby_host(node).is_none()
+        };
+        let lacks =
+            size.replaced + size.leaving > 0 && (missing > 0 || self.machines_of(cluster).any(has_order));
+        let Some(pool) = (lacks && self.has_rotation()).then(|| self.full_pool_of(policy)).flatten() else {
+            return false;
+        };
+        let may_restart = matches!(pool, Supply::Pool { start: Some(_), .. });
+        let is_curable = |(node, machine): &(&Name, &Arc<Machine>)| {
+            let is_failed = match machine.replace {
+                Some(ReplaceReason::Unhealthy | ReplaceReason::Outdated) => true,
+                Some(ReplaceReason::Unreachable) => may_restart,
+                _ => false,
+            };
+            is_failed && self.standby_host(node).is_some()
+        };
+        let failed: Vec<_> =
+            self.machines_of(cluster).filter(is_curable).map(|(node, it)| (node.clone(), it.stage)).collect();
+        if failed.iter().any(|(_, stage)| *stage == MachineStage::Leaving) {
+            return true;
+        }
+        let first = failed.first().filter(|_| !self.is_all_unhealthy(cluster));
+        first.is_some_and(|(node, _)| {
+            self.remove_marked(node, "its pool has no other host, so it is set up again")
+        })
+    }
+
+    /// Drains the machines that their provider takes back. The last member serves on for a while, in case its successor is quick.
+    pub(crate) fn drain_interrupted(&mut self, cluster: &Name) -> bool {
+        let now = self.globals.clock.wall;
+        let is_interrupted =
+            |node: &Name| self.machine(node).is_some_and(|it| it.replace == Some(ReplaceReason::Interrupted));
+        let has_others =
+            LazyCell::new(|| self.members_of(cluster).into_iter().any(|node| !is_interrupted(node)));
+        let is_due = |node: &&Name| {
+            let notice =
+                self.scaling.host(node).notice.filter(|_| is_interrupted(node) && self.is_set_up(node));
+            notice.is_some_and(|at| now.since(at) >= LAST_MEMBER_STAYS || *has_others)
+        };
+        let due: Vec<Name> =
+            self.machines_of(cluster).map(|(node, _)| node).filter(is_due).cloned().collect();
+        due.iter()
+            .filter(|node| self.begin_removal(node, RemovePart::LeaveService, TAKEN_BACK).is_some())
+            .count()
+            > 0
     }
 
     /// Takes over what providers say about machines.
@@ -243,6 +319,8 @@ impl State {
             let reason = shorten(&seen.reason, Scaling::REASON_BYTES_MAX);
             let node = &seen.node;
             match seen.state {
+                // A provider may not list a machine that people have stopped.
+                MachineState::Gone if self.cordon(node).is_some() => {}
                 MachineState::Gone if self.remove_dead(node, "its machine is gone").is_some() => {
                     self.change_machine(node, |machine| machine.impaired = true);
                     self.tell_of_machine(node, &format!("is gone: {reason}"));
@@ -292,14 +370,21 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Drains and removes a machine that has only two minutes left. No brake applies: it goes in any case.
+    /// Replaces a machine that has only two minutes left. No brake applies: it goes in any case.
     fn interrupt(&mut self, node: &Name, cluster: &Name, reason: &str) {
         self.tell_of_machine(node, &format!("is taken back by its provider: {reason}"));
-        if self.is_protected(node) || self.policy_of(cluster).is_some_and(|(_, policy)| policy.dry_run) {
+        let is_kept = self.is_protected(node) || self.cordon(node).is_some();
+        if is_kept || self.policy_of(cluster).is_some_and(|(_, policy)| policy.dry_run) {
             return;
         }
         self.change_machine(node, |machine| machine.replace = Some(ReplaceReason::Interrupted));
-        self.begin_removal(node, RemovePart::LeaveService, "its provider takes it back");
+        if self.has_rotation() {
+            let now = self.globals.clock.wall;
+            self.scaling.change_host(node, |host| _ = host.notice.get_or_insert(now));
+        }
+        if !self.has_rotation() || self.policy_of(cluster).is_none() {
+            self.begin_removal(node, RemovePart::LeaveService, TAKEN_BACK);
+        }
         self.change_scaling(cluster, |row| row.not_before = Elapsed(0));
     }
 
@@ -310,7 +395,7 @@ impl State {
 }
 
 /// Whether a machine is being replaced because nothing can run there any more.
-pub(super) fn is_given_up_for_dead(machine: &Machine) -> bool {
+pub(crate) fn is_given_up_for_dead(machine: &Machine) -> bool {
     matches!(machine.replace, Some(ReplaceReason::Unreachable | ReplaceReason::Impaired))
 }
 

@@ -17,7 +17,7 @@ use rscaler_model::{
 /// How many nodes a cluster has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ClusterSize {
-    /// In service, without those that are being replaced.
+    /// Set up, without those that are being replaced or are set aside.
     pub serving: u32,
     /// On their way into service.
     pub coming: u32,
@@ -64,7 +64,7 @@ impl State {
             with_machine += usize::from(self.node(node).is_some_and(|node| node.cluster == *cluster));
             match machine.stage {
                 MachineStage::InService if machine.replace.is_some() => size.replaced += 1,
-                MachineStage::InService => size.serving += 1,
+                MachineStage::InService => size.serving += u32::from(!self.is_set_aside(node)),
                 MachineStage::Leaving => {
                     size.leaving += 1;
                     let is_kept = self.balancing_failure(cluster).is_some() && self.is_listed(cluster, node);
@@ -76,18 +76,27 @@ impl State {
                 }
             }
         }
-        size.serving += u32::try_from(nodes.saturating_sub(with_machine)).unwrap_or(u32::MAX);
+        let may_have_any = nodes > with_machine && (self.has_cordons() || !self.scaling.hosts.is_empty());
+        let of_people =
+            self.nodes_of(cluster).take_while(|_| may_have_any).filter(|node| self.machine(node).is_none());
+        let aside = of_people.filter(|node| self.is_set_aside(node)).count();
+        size.serving += u32::try_from(nodes.saturating_sub(with_machine + aside)).unwrap_or(u32::MAX);
         size
+    }
+
+    /// How many nodes of a cluster get requests.
+    pub fn actual_size(&self, cluster: &Name) -> u32 {
+        if !self.has_rotation() {
+            let size = self.size_of(cluster);
+            return size.serving + size.replaced;
+        }
+        let members = self.members_of(cluster).into_iter().filter(|node| self.is_set_up(node));
+        u32::try_from(members.count()).unwrap_or(u32::MAX)
     }
 
     /// False only for a node whose machine is being made or removed.
     pub fn is_set_up(&self, node: &Name) -> bool {
         self.machine(node).is_none_or(|machine| machine.stage == MachineStage::InService)
-    }
-
-    /// Whether a node takes part in the work of its cluster.
-    pub fn is_in_service(&self, node: &Name) -> bool {
-        self.is_set_up(node)
     }
 
     /// Whether peers should collect the counters of a node.
@@ -226,6 +235,7 @@ impl State {
                 if !self.create_node_of(index, task, &machine.cluster, hostname, *port) {
                     return false;
                 }
+                self.use_pool_keys(node);
                 reached(MachineStage::Started, &mut machine);
             }
             MachineReport::Reached(stage) => reached(*stage, &mut machine),
@@ -276,6 +286,7 @@ impl State {
                 self.scaling
                     .change_application(node, |application| _ = application.serves_after.get_or_insert(last));
             }
+            self.await_first_reading(&cluster, node);
             // With a health check, a machine has not worked until it has passed that.
             if !self.checks_health(&cluster) {
                 self.node_came(&cluster);
@@ -339,6 +350,7 @@ impl State {
 
     /// Deletes a machine's row and its node, because the machine no longer exists.
     pub(crate) fn forget_machine(&mut self, node: &Name, why: &str) {
+        self.remember_removal(node);
         self.put_machine(node, None);
         let mut message = format!("the machine of node `{node}` {why}");
         if self.node(node).is_some() {
@@ -430,7 +442,7 @@ impl State {
     pub(crate) fn serves_in(&self, run: RunId, node: &Name) -> bool {
         let is_held =
             |machine: &Arc<Machine>| machine.stage == MachineStage::Leaving && machine.run == Some(run);
-        self.is_set_up(node) && !self.is_left_out_of(run, node)
+        self.is_set_up(node) && !self.is_left_out_of(run, node) && self.why_left_out(run, node).is_none()
             || self.machine(node).is_some_and(is_held) && self.has_skipped(run, node)
     }
 

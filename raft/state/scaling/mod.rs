@@ -10,12 +10,14 @@ pub(super) mod healing;
 pub(super) mod machine_facts;
 pub(super) mod machines;
 pub(super) mod places;
+mod pools;
 pub(super) mod profiles;
-mod readings;
+pub(super) mod readings;
 pub(super) mod releases;
 pub(super) mod removals;
 pub(super) mod renewal;
 pub(super) mod scaling_history;
+mod schedules;
 pub(super) mod service;
 pub(super) mod situation;
 pub(super) mod tables;
@@ -38,8 +40,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use schedules::{edited_bound, is_schedule};
 pub(super) use tables::Tables;
 
+use super::clock::in_words;
 use super::tasks::shorten;
 use super::{Notice, State};
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
@@ -93,6 +97,7 @@ impl State {
         scale::observe(
             situation,
             self.scaling.loads.get(&situation.policy.cluster).map_or(&[], |loads| loads),
+            self.level_in_log(),
         )
     }
 
@@ -123,21 +128,38 @@ impl State {
         begun
     }
 
-    /// Looks at all clusters with policies if a new second has begun since `before`.
+    /// Looks at all clusters with a policy or balancers if a new second has begun since `before`.
     pub(super) fn scale_by_time(&mut self, before: Timestamp) {
         if before.0.div_euclid(1000) == self.globals.clock.wall.0.div_euclid(1000) {
             return;
         }
-        for cluster in self.scaling.policies.keys().cloned().collect::<Vec<_>>() {
+        self.expire_cordons();
+        let balanced = self
+            .objects_of(Kind::Cluster)
+            .filter(|(_, it)| !it.spec.steps().0.is_empty())
+            .map(|(name, _)| name);
+        for cluster in self.scaling.policies.keys().chain(balanced).cloned().collect::<BTreeSet<_>>() {
             self.scale(&cluster);
         }
+        self.count_candidates();
         self.catch_up_in_service();
     }
 
-    /// Decides how many nodes a cluster should have, and begins what is missing for that. Returns whether any run has begun.
+    /// Lets a cluster follow its policy, and its balancers its members. Returns whether any run has begun.
     pub(super) fn scale(&mut self, cluster: &Name) -> bool {
-        if self.is_plane_paused() {
-            return false;
+        !self.is_plane_paused() && self.follow_policy(cluster) | self.tell_balancers(cluster)
+    }
+
+    /// Decides how many nodes a cluster should have, and begins what is missing for that.
+    fn follow_policy(&mut self, cluster: &Name) -> bool {
+        let now = self.globals.clock.wall;
+        if self.scaling(cluster).and_then(|row| row.hold).is_some_and(|(_, until)| until <= now) {
+            self.change_scaling(cluster, |row| row.hold = None);
+            self.record(
+                Actor::System,
+                EventKind::Scaled(cluster.clone()),
+                format!("cluster `{cluster}` follows its rules again"),
+            );
         }
         let Some(name) = self.scaling.policies.get(cluster).cloned() else { return false };
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
@@ -164,7 +186,7 @@ impl State {
             }
             self.scaling.clusters.insert(cluster.clone(), row);
         }
-        !policy.dry_run && self.meet(cluster, policy) | self.tell_balancers(cluster, &policy.balancers)
+        !policy.dry_run && self.meet(cluster, policy)
     }
 
     /// Records a decision of a person or a schedule.
@@ -216,12 +238,14 @@ impl State {
         self.renew_some(cluster);
         let Some(row) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
         self.use_surplus(cluster, row.desired);
+        self.take_back_leaving(cluster, row.desired);
+        let mut begun = self.drain_interrupted(cluster);
         self.withdraw_orders(cluster, row.desired);
         let size = self.size_of(cluster);
         let now = self.globals.clock.elapsed;
         let missing = row.desired.saturating_sub(size.staying());
-        let mut begun = false;
-        if missing > 0 && row.not_before <= now {
+        let may_order = row.not_before <= now && !self.make_room_in_pool(cluster, policy, missing);
+        if missing > 0 && may_order {
             let reason =
                 row.decisions.back().filter(|last| last.to > last.from).map(|last| last.reason.clone());
             let reason = reason.filter(|_| size.replaced == 0 && row.failures == 0);
@@ -315,19 +339,29 @@ impl State {
         self.change_scaling(cluster, |row| row.desired = row.desired.saturating_add_signed(by));
     }
 
-    pub(super) fn set_desired(&mut self, origin: &Origin, cluster: &Name, nodes: u32) -> Outcome {
+    /// With `hold`, neither rules nor schedules change the number for that time.
+    pub(super) fn set_desired(
+        &mut self,
+        origin: &Origin,
+        cluster: &Name,
+        nodes: u32,
+        hold: Option<Duration>,
+    ) -> Outcome {
         let (name, policy) = self.acting_policy(cluster)?;
         let row = self.scaling.clusters.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        // The person may have mended why new nodes failed, and should not have to wait for the next try.
+        let mut row = Scaling { low: None, not_before: Elapsed(0), hold: None, ..row };
         let (min, max) = scale::bounds(policy, &row);
+        let (min, max) = if hold.is_some() { (min.min(policy.min), max.max(policy.max)) } else { (min, max) };
         if !(min..=max).contains(&nodes) {
             let message = format!("scaling-policy `{name}` allows {min} to {max} nodes");
             return Err(Rejection::new(RejectionKind::Invalid, message));
         }
-        // The person may have mended why new nodes failed, and should not have to wait for the next try.
-        let mut row = Scaling { low: None, not_before: Elapsed(0), ..row };
+        row.hold = hold.map(|length| (nodes, self.globals.clock.wall + length));
         let by = format!("{} asked for it", origin.actor.in_words());
         let policy = policy.clone();
-        let message = format!("cluster `{cluster}` was asked to have {nodes} nodes");
+        let long = hold.map(|length| format!(" for {}", in_words(length))).unwrap_or_default();
+        let message = format!("cluster `{cluster}` was asked to have {nodes} nodes{long}");
         self.record(origin.clone(), EventKind::Scaled(cluster.clone()), message);
         self.decide_without_rules(cluster, &mut row, nodes, by, false);
         self.scaling.clusters.insert(cluster.clone(), row);
@@ -353,66 +387,6 @@ impl State {
             return Err(Rejection::conflict(message));
         }
         Ok((name, policy))
-    }
-
-    /// Applies a time of a schedule that has come. Refused if the policy has changed since the leader computed it.
-    pub(super) fn apply_schedule(
-        &mut self,
-        cluster: &Name,
-        version: u64,
-        rule: u8,
-        at: Timestamp,
-    ) -> Outcome {
-        let (name, _) = self.policy_or_reject(cluster)?;
-        let object = self.object(Kind::ScalingPolicy, name).map(Arc::clone);
-        let object = object.filter(|object| object.meta.version == version);
-        let Some(object) = object else { return Err(Rejection::stale("the policy has changed")) };
-        let Some(policy) = object.spec.get::<ScalingPolicy>() else { return Ok(Reply::Done) };
-        let Some(ScalingRule::Schedule { cron, min, max, desired, .. }) = policy.rules.get(usize::from(rule))
-        else {
-            return Err(Rejection::stale("the policy has no such schedule"));
-        };
-        let Some(mut row) = self.scaling.clusters.get(cluster).map(|row| (**row).clone()) else {
-            return Ok(Reply::Done);
-        };
-        row.scheduled.resize(policy.rules.len(), None);
-        let last = &mut row.scheduled[usize::from(rule)];
-        if last.is_some_and(|last| last >= at) {
-            return Ok(Reply::Done);
-        }
-        *last = Some(at);
-        let mut min = *min;
-        let mut max = *max;
-        let mut desired = *desired;
-        if self.scales_carefully() {
-            // Times that have passed come newest first, so that none of the older ones holds even for a moment.
-            for (other, _) in policy.rules.iter().zip(&row.scheduled).filter(|(_, last)| **last > Some(at)) {
-                let ScalingRule::Schedule { min: low, max: high, desired: size, .. } = other else {
-                    continue;
-                };
-                (min, max) = (min.filter(|_| low.is_none()), max.filter(|_| high.is_none()));
-                desired = desired.filter(|_| size.is_none());
-            }
-            // Bounds hold until the next schedule, but a size is meant for its moment.
-            desired = desired.filter(|_| at >= object.meta.updated);
-        }
-        (row.min, row.max) = (min.or(row.min), max.or(row.max));
-        let bounds = scale::bounds(policy, &row);
-        if let Some(desired) = desired {
-            let reason = format!("the schedule `{cron}` wants {desired}");
-            self.decide_without_rules(
-                cluster,
-                &mut row,
-                desired.clamp(bounds.0, bounds.1),
-                reason,
-                policy.dry_run,
-            );
-        }
-        self.scaling.clusters.insert(cluster.clone(), row);
-        self.notify(Notice::Scaling(cluster.clone()));
-        self.scale(cluster);
-        self.dispatch();
-        Ok(Reply::Done)
     }
 
     /// Begins or ends to scale a cluster after its policy has changed.
@@ -448,7 +422,10 @@ impl State {
             let last = |rule| *row.scheduled.get(old.iter().position(|old| old == rule)?)?;
             let since = self.globals.clock.wall
                 - if self.scales_carefully() { SCHEDULE_PAST } else { Duration::ZERO };
-            row.scheduled = new.iter().map(|rule| last(rule).or(Some(since))).collect();
+            // If the last schedule is gone, the one before it holds.
+            let has_lost =
+                self.has_rotation() && old.iter().any(|rule| is_schedule(rule) && !new.contains(rule));
+            row.scheduled = new.iter().map(|rule| last(rule).filter(|_| !has_lost).or(Some(since))).collect();
             (row.holding, row.low) = (Vec::new(), None);
         }
         row.min = edited_bound(row.min, &old, &after.rules, |(min, _)| min);
@@ -468,18 +445,7 @@ impl State {
         if !has_same_expressions || after.is_none_or(|new| new.rules != old.rules) {
             self.scaling.loads.remove(cluster);
         }
-        if after.and_then(|new| new.unhealthy.as_ref()) != old.unhealthy.as_ref() {
-            for node in self.machines_of(cluster).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-                self.scaling.change_application(&node, |it| (it.ailing, it.is_unhealthy) = (None, false));
-            }
-        }
-        match after.filter(|new| !new.dry_run && !new.balancers.is_empty()) {
-            None => drop(self.scaling.balancing.remove(cluster)),
-            Some(new) if new.balancers != old.balancers => {
-                self.change_balancing(cluster, |row| row.sent = None)
-            }
-            Some(_) => {}
-        }
+        self.service_changed(cluster, old.service(), after.map(ScalingPolicy::service).unwrap_or_default());
     }
 
     /// There are few policies, and for a moment a renamed one has the cluster of its predecessor. So all are indexed anew.
@@ -494,27 +460,4 @@ impl State {
         }
         (self.scaling.policies, self.scaling.scaled_by) = indexed;
     }
-}
-
-/// What becomes of a bound that a schedule has set when the rules are edited. It stays as long as any schedule has it, and else
-/// follows the schedule with the same times. `pick` takes the bound from a schedule's `min` and `max`.
-fn edited_bound(
-    set: Option<u32>,
-    old: &[ScalingRule],
-    new: &[ScalingRule],
-    pick: impl Fn((Option<u32>, Option<u32>)) -> Option<u32>,
-) -> Option<u32> {
-    let bound = |rule: &ScalingRule| match rule {
-        ScalingRule::Schedule { cron, time_zone, min, max, .. } => {
-            Some(((cron.clone(), time_zone.clone()), pick((*min, *max))?))
-        }
-        _ => None,
-    };
-    let new = || new.iter().filter_map(bound);
-    if new().any(|(_, bound)| Some(bound) == set) {
-        return set;
-    }
-    let setters: Vec<_> = old.iter().filter_map(bound).filter(|(_, bound)| Some(*bound) == set).collect();
-    // If several could have set it, the greatest one removes no node by mistake.
-    new().filter(|(times, _)| setters.iter().any(|(old, _)| old == times)).map(|(_, bound)| bound).max()
 }

@@ -240,6 +240,9 @@ impl State {
         if machine.stage != MachineStage::InService || places.leaving.contains(node) {
             return Err(Rejection::conflict(format!("node `{node}` is not in service")));
         }
+        if self.cordon(node).is_some() {
+            return Err(Rejection::conflict(format!("node `{node}` is cordoned: uncordon it first")));
+        }
         if self.is_protected(node) {
             return Err(Rejection::conflict(format!("node `{node}` has the label `protected: \"true\"`")));
         }

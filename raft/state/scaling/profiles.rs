@@ -1,4 +1,4 @@
-//! What the state knows about the machines of machine profiles: which hosts of a pool are in use, and which orders are over.
+//! What the state knows about the machines of machine profiles, and which of their orders are over.
 
 use std::collections::BTreeSet;
 
@@ -51,43 +51,6 @@ impl State {
                 "the machine of node `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the node first"
             ))),
             None => Ok(()),
-        }
-    }
-
-    /// The host of a pool that a machine has got.
-    pub fn standby_host(&self, node: &Name) -> Option<&String> {
-        self.machine_profile_of(self.machine(node)?).filter(|profile| profile.is_pool())?;
-        self.machine_facts(node)?.choice.as_ref()?.subnet.as_ref()
-    }
-
-    /// Those of a pool's hosts that no other machine has got, from any pool, and that are no nodes already.
-    pub(super) fn free_hosts<'a>(&self, hosts: &'a [String], node: &Name) -> Vec<&'a String> {
-        let others = self.machines().filter(|(other, _)| *other != node);
-        let held: Vec<_> = others
-            .filter_map(|(other, _)| self.standby_host(other))
-            .map(|it| MachineProfile::address(it))
-            .collect();
-        let address_of = |other: &Name| {
-            let other = self.node(other)?;
-            let usual = other.ssh_profile.as_ref().and_then(|profile| Some(self.ssh_profile(profile)?.port));
-            Some((other.hostname.as_str(), other.port.or(usual)))
-        };
-        let is_free = |host: &&String| {
-            let address = MachineProfile::address(host);
-            let lower = address.0.to_lowercase();
-            let nodes =
-                self.nodes_at_host(address.0).chain(self.nodes_at_host(&lower)).filter_map(address_of);
-            !nodes.chain(held.iter().copied()).any(|other| MachineProfile::may_be_same(address, other))
-        };
-        hosts.iter().filter(is_free).collect()
-    }
-
-    /// A standby host that has failed goes back to its pool, but others come first.
-    pub(super) fn avoid_failed_host(&mut self, node: &Name) {
-        let failed =
-            self.machine(node).filter(|it| self.standby_host(node).is_some() && self.fails(node, it));
-        if let Some(machine) = failed.cloned() {
-            self.subnet_failed(node, &machine);
         }
     }
 

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use crate::State;
 use crate::runs::plans::Planned;
+use rscaler_command::Attachment;
 use rscaler_model::{
-    Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, DeployPart, EventKind, Machine,
-    MachineSource, MachineStage, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, Retry,
-    RetryOn, RunId, RunStep, Scope, Spread, StepState, Target,
+    Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, EventKind, Machine, MachineSource,
+    MachineStage, Name, Node, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, ReplaceReason, Retry,
+    RetryOn, Run, RunId, RunStep, Scope, Spread, StepState, Target,
 };
 use rscaler_util::backoff;
 
@@ -17,8 +18,74 @@ const REMOVAL_PAUSE: Duration = Duration::from_secs(10);
 const REMOVAL_PAUSE_MAX: Duration = Duration::from_secs(900);
 /// The most removals that one tick begins.
 const REMOVALS_MAX: usize = 100;
+/// How many removed nodes of a cluster are remembered.
+const REMEMBERED_MAX: usize = 500;
 
 impl State {
+    /// Whether this was a node that went with its machine, and is not there again. An old export may still have it.
+    pub fn was_removed(&self, name: &Name, node: &Node) -> bool {
+        let is_other = |present: &Node| self.machine(name).is_some() && present.hostname != node.hostname;
+        let mut removed = self.scaling.removed.get(&node.cluster).into_iter().flat_map(|all| all.iter());
+        self.node(name).is_none_or(is_other)
+            && removed.any(|(old, hostname)| old == name && *hostname == node.hostname)
+    }
+
+    pub(super) fn remember_removal(&mut self, name: &Name) {
+        let Some(Node { cluster, hostname, .. }) = self.node(name).filter(|_| self.has_rotation()).cloned()
+        else {
+            return;
+        };
+        let entry = (name.clone(), hostname);
+        let mut all = self.scaling.removed.get(&cluster).map(|all| (**all).clone()).unwrap_or_default();
+        all.retain(|it| *it != entry);
+        all.truncate(REMEMBERED_MAX - 1);
+        all.push_front(entry);
+        self.scaling.removed.insert(cluster, all);
+    }
+
+    /// A person has given the name to a node.
+    pub(super) fn forget_removal(&mut self, cluster: &Name, name: &Name) {
+        if self.scaling.removed.get(cluster).is_some_and(|all| all.iter().any(|(old, _)| old == name))
+            && let Some(all) = self.scaling.removed.get_mut(cluster)
+        {
+            all.retain(|(old, _)| old != name);
+        }
+    }
+
+    /// Lets machines serve again that the cluster lacks, and whose removal has not got past a balancer that is down.
+    pub(super) fn take_back_leaving(&mut self, cluster: &Name, desired: u32) {
+        if !self.has_rotation() || self.balancing_failure(cluster).is_none() {
+            return;
+        }
+        let is_untouched = |run: &Arc<Run>| {
+            matches!(run.cause, Cause::Scaling { .. }) && run.current == 1 && self.why_held(run.id).is_some()
+        };
+        let held = self.machines_of(cluster).filter_map(|(node, machine)| {
+            let is_wanted = machine.stage == MachineStage::Leaving
+                && machine.failures == 0
+                && self.is_listed(cluster, node);
+            let is_sound =
+                matches!(machine.replace, None | Some(ReplaceReason::Surplus)) && self.cordon(node).is_none();
+            Some((
+                node.clone(),
+                self.run(machine.run?).filter(|run| is_wanted && is_sound && is_untouched(run))?.id,
+            ))
+        });
+        let missing = desired.saturating_sub(self.size_of(cluster).staying());
+        let now = self.globals.clock.wall;
+        for (node, run) in held.take(missing as usize).collect::<Vec<_>>() {
+            self.change_machine(&node, |it| {
+                (it.stage, it.since, it.run, it.replace) = (MachineStage::InService, now, None, None)
+            });
+            self.set_waiting(&node, None);
+            let attachment = if self.may_drain(&node) { Attachment::Detached } else { Attachment::Attached };
+            self.scaling.change_host(&node, |host| {
+                (host.attachment, host.leaving) = (attachment, Default::default())
+            });
+            self.drop_run(run, "its cluster needs the node again");
+        }
+    }
+
     /// Notes that a run has ended without deleting the machine that it was to remove.
     pub(crate) fn removal_failed(&mut self, run: RunId, node: &Name, reason: &str) {
         let now = self.globals.clock.elapsed;
@@ -107,17 +174,10 @@ impl State {
     pub(super) fn owe_removal_steps(&mut self, node: &Name, machine: &Machine) {
         let was_reached =
             self.scales_carefully() && machine.stage >= MachineStage::Reachable && !self.is_protected(node);
-        let is_check = |run: RunId| {
-            let mut actions =
-                self.run(run).into_iter().flat_map(|run| &run.steps).filter_map(|step| self.plan(&step.plan));
-            actions.any(
-                |action| matches!(&action.kind, ActionKind::DeployNode(it) if it.part == DeployPart::Check),
-            )
-        };
         let named = self.policy_of(&machine.cluster).and_then(|(_, policy)| policy.remove.clone());
         if let Some(name) = named.filter(|name| self.action(name).is_some_and(has_steps_to_come))
             && was_reached
-            && !is_check(machine.made_by)
+            && !self.is_check(machine)
         {
             self.change_facts(node, |facts| facts.unfinished = Some((name, Arguments::new())));
         }

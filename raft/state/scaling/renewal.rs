@@ -28,8 +28,10 @@ impl State {
     pub fn renewal_waits_for(&self, cluster: &Name) -> Option<&Name> {
         let renewal = self.scaling.clusters.get(cluster)?.renewal?;
         let (_, policy) = self.policy_of(cluster)?;
-        let mut new = self.machines_of(cluster).filter(|(_, machine)| {
-            machine.made_by >= renewal.before && machine.stage == MachineStage::InService
+        let mut new = self.machines_of(cluster).filter(|(node, machine)| {
+            machine.made_by >= renewal.before
+                && machine.stage == MachineStage::InService
+                && self.cordon(node).is_none()
         });
         // A counter that no old machine has, such as one that is pushed for another node, says nothing about the new ones.
         let old = self.left_to_renew(cluster);
@@ -71,7 +73,8 @@ impl State {
             );
             self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
         }
-        for node in old.into_iter().take(renewal.batch as usize) {
+        let free: Vec<Name> = old.into_iter().filter(|node| self.cordon(node).is_none()).collect();
+        for node in free.into_iter().take(renewal.batch as usize) {
             self.replace(&node, ReplaceReason::Renewed, "is being replaced by a new one");
         }
     }
@@ -82,6 +85,17 @@ impl State {
         self.acting_policy(&cluster)?;
         let why = match self.machine(node) {
             None => "has no machine that rscaler has made",
+            Some(_) if self.cordon(node).is_some() => "is cordoned",
+            Some(machine)
+                if machine.stage == MachineStage::Leaving
+                    && self.has_rotation()
+                    && self.lacks_sign_of_work(&cluster, node) =>
+            {
+                self.scaling.change_host(node, |host| host.leaving.is_idle = true);
+                let message = format!("node `{node}` is deleted although nothing shows that it is idle");
+                self.record(origin.clone(), EventKind::Machine(node.clone()), message);
+                return Ok(Reply::Done);
+            }
             Some(machine) if machine.stage != MachineStage::InService => "is not in service",
             Some(_) if self.is_protected(node) => "has the label `protected: \"true\"`",
             Some(_) => {

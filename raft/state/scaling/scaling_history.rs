@@ -60,9 +60,8 @@ impl State {
         else {
             return BTreeMap::new();
         };
-        let size = self.size_of(cluster);
         let mut values = BTreeMap::from([
-            (ACTUAL.to_string(), f64::from(size.serving + size.replaced)),
+            (ACTUAL.to_string(), f64::from(self.actual_size(cluster))),
             (DESIRED.to_string(), f64::from(row.desired)),
         ]);
         let measured = policy.rules.iter().zip(self.situation(policy, row).readings);

@@ -1,12 +1,12 @@
 //! What the decision for a cluster is based on: its nodes, and what the rules measure on them.
 
 use super::readings::Values;
-use crate::State;
+use crate::{Absence, State};
 use rscaler_command::PolicyReadings;
 use rscaler_decide::hold;
 use rscaler_decide::scale::{self, Situation, Verdict};
 use rscaler_model::{
-    Aggregate, CounterSource, MachineStage, MeasureSource, Name, Operator, Purpose, RuleInput, Scaling,
+    Aggregate, CounterSource, DAY, MachineStage, MeasureSource, Name, Operator, Purpose, RuleInput, Scaling,
     ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy, ScalingRule, SeriesId, Timestamp,
     cluster_place, is_share, level,
 };
@@ -42,7 +42,7 @@ impl State {
     }
 
     /// What a policy that is not stored would decide at once, with these results of its expressions. `schedules` are the
-    /// positions of those whose bounds hold, oldest first.
+    /// positions of those whose bounds hold.
     pub fn preview_policy(
         &self,
         policy: &ScalingPolicy,
@@ -52,9 +52,13 @@ impl State {
         let stored = self.scaling(&policy.cluster);
         let desired = stored.map_or_else(|| self.size_of(&policy.cluster).staying(), |row| row.desired);
         let mut row = Scaling { desired, ..Scaling::default() };
-        schedules.iter().for_each(|rule| scale::set_bounds(policy, &mut row, *rule));
+        scale::set_bounds(policy, &mut row, schedules);
         let situation = self.situation_with(policy, &row, Some(readings));
-        let verdict = scale::decide_with(&situation, &scale::observe(&situation, &[]), level::FEATURE_LEVEL);
+        let verdict = scale::decide_with(
+            &situation,
+            &scale::observe(&situation, &[], level::FEATURE_LEVEL),
+            level::FEATURE_LEVEL,
+        );
         let inputs = verdict.inputs(&situation);
         let decision = verdict.decision(&situation);
         (verdict, inputs, decision)
@@ -73,18 +77,38 @@ impl State {
         let cluster = &policy.cluster;
         let now = self.globals.clock.wall;
         let size = self.size_of(cluster);
-        let warm: Vec<&Name> = self.nodes_of(cluster).filter(|node| self.is_warm(node, policy)).collect();
+        let warm = self.warm_nodes(policy);
         let removable = self.machines_of(cluster).filter(|(node, machine)| {
             machine.stage == MachineStage::InService
                 && machine.replace.is_none()
                 && self.may_go(cluster, node)
         });
         // Such a node takes load from the others already, so their readings are too low for the whole cluster.
-        let is_warming = self
-            .machines_of(cluster)
-            .any(|(node, machine)| machine.stage == MachineStage::InService && !self.is_warm(node, policy));
+        let warming = self.machines_of(cluster).filter(|(node, machine)| {
+            let may_serve =
+                || self.absences(node).iter().all(|it| *it == Absence::Untried) || !self.has_rotation();
+            machine.stage == MachineStage::InService && !self.is_warm(node, policy) && may_serve()
+        });
+        let warming: Vec<_> = warming.collect();
+        let is_warming = !warming.is_empty();
+        let sharing = warming.iter().filter(|(node, machine)| {
+            now.since(machine.since) >= policy.warm_up / 4
+                && self.is_in_service(node)
+                && !self.is_unlisted(cluster, node)
+        });
+        let is_blind = self.has_rotation()
+            && (self.is_all_unhealthy(cluster) || self.silent_among(policy, &warm, readings).is_some());
+        let sampled = |(at, rule): (usize, &ScalingRule)| {
+            // Without nodes, the first sample is worth one.
+            let measure = rule.measure().filter(|_| self.has_rotation() && row.desired > 0)?;
+            match measure.source.counter() {
+                Some(_) => self.sampled_at(measure, cluster, &warm),
+                None => readings?.sign(Purpose::of_rule(at), None)?.measured(),
+            }
+        };
         let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
         let is_careful = self.scales_carefully();
+        let unfilled = if is_careful { row.desired.saturating_sub(size.serving) } else { 0 };
         let reading = |(at, rule): (usize, &ScalingRule)| {
             let measure = rule.measure()?;
             let source = Source::of(at, measure, readings);
@@ -102,13 +126,63 @@ impl State {
             now,
             serving: count(warm.len()),
             is_changing: is_warming || !is_careful && size.coming + size.leaving > 0,
-            removable: count(removable.count())
-                + if is_careful { row.desired.saturating_sub(size.serving) } else { 0 },
+            removable: if is_blind { 0 } else { count(removable.count()) + unfilled },
+            sampled: policy.rules.iter().enumerate().map(sampled).collect(),
+            sharing: count(sharing.count()),
             readings: policy.rules.iter().enumerate().map(reading).collect(),
         }
     }
 
-    /// Whether the samples of a node count.
+    /// The nodes whose samples count.
+    fn warm_nodes<'a>(&'a self, policy: &'a ScalingPolicy) -> Vec<&'a Name> {
+        let mut nodes: Vec<&Name> = if self.has_rotation() {
+            self.members_of(&policy.cluster).into_iter().collect()
+        } else {
+            self.nodes_of(&policy.cluster).collect()
+        };
+        nodes.retain(|node| self.is_warm(node, policy));
+        nodes
+    }
+
+    /// A node in service that has had values for a rule, and has none now. It may be too busy to answer, so its cluster does not shrink.
+    pub fn silent_node(&self, cluster: &Name) -> Option<&Name> {
+        let (_, policy) = self.policy_of(cluster).filter(|_| self.has_rotation())?;
+        self.silent_among(policy, &self.warm_nodes(policy), self.fresh_readings(cluster))
+    }
+
+    fn silent_among<'a>(
+        &self,
+        policy: &ScalingPolicy,
+        nodes: &[&'a Name],
+        readings: Option<&PolicyReadings>,
+    ) -> Option<&'a Name> {
+        let measures = policy.rules.iter().enumerate().filter_map(|(at, rule)| Some((at, rule.measure()?)));
+        measures.filter(|(_, measure)| measure.aggregate != Aggregate::Count).find_map(|(at, measure)| {
+            let is_silent = |node: &&Name| match measure.source.counter() {
+                Some(_) => {
+                    self.value_at(measure, node.as_str()).is_none()
+                        && self.series_at(measure, node.as_str()).any(|id| self.was_lately_measured(id))
+                }
+                None => readings.is_some_and(|it| it.sign(Purpose::of_rule(at), Some(node)).is_some()),
+            };
+            nodes.iter().copied().find(is_silent)
+        })
+    }
+
+    /// Whether a series has had a sample within a day, and no complete reading has ended it.
+    fn was_lately_measured(&self, id: SeriesId) -> bool {
+        self.series.latest(id).is_some_and(|(at, _)| self.globals.clock.wall.since(Timestamp(at)) < DAY)
+            && self.is_unmeasured(id)
+    }
+
+    /// The time of the oldest sample that counts.
+    fn sampled_at(&self, measure: &ScalingMeasure, cluster: &Name, nodes: &[&Name]) -> Option<Timestamp> {
+        let whole = cluster_place(cluster.as_str());
+        let places = nodes.iter().map(|node| node.as_str()).chain([whole.as_str()]);
+        places.flat_map(|place| self.samples_at(measure, place)).map(|(at, _)| at).min()
+    }
+
+    /// Whether a node is past its warm-up.
     pub(super) fn is_warm(&self, node: &Name, policy: &ScalingPolicy) -> bool {
         self.machine(node).is_none_or(|machine| {
             machine.stage == MachineStage::InService
@@ -119,7 +193,7 @@ impl State {
 
     /// Whether a node may be chosen when its cluster shrinks.
     pub(super) fn may_go(&self, cluster: &Name, node: &Name) -> bool {
-        !self.is_protected(node) && !self.is_busy(cluster, node)
+        !self.is_protected(node) && !self.is_set_aside(node) && !self.is_busy(cluster, node)
     }
 
     /// The value of the whole cluster, unless its nodes have values.
@@ -213,25 +287,41 @@ impl State {
     }
 
     fn value_at(&self, measure: &ScalingMeasure, place: &str) -> Option<f64> {
-        let now = self.globals.clock.wall;
-        let counter = measure.source.counter()?;
-        let interval = self.counter(counter)?.interval;
-        let is_meant = |id: &SeriesId| match measure.source.instance() {
+        let values: Vec<f64> = self.samples_at(measure, place).map(|(_, value)| value).collect();
+        (!values.is_empty()).then(|| fold(&values, measure.aggregate))
+    }
+
+    fn series_at<'a>(
+        &'a self,
+        measure: &'a ScalingMeasure,
+        place: &str,
+    ) -> impl Iterator<Item = SeriesId> + use<'a> {
+        let is_meant = move |id: &SeriesId| match measure.source.instance() {
             None => true,
             Some(instance) => self
                 .series
                 .key(*id)
                 .is_some_and(|key| key.parts().instance_text().is_some_and(|it| it == instance)),
         };
-        let series = self.series.of_counter_on(counter.as_str(), place);
-        let fresh = series.into_iter().filter(is_meant).filter_map(|id| {
+        let series =
+            measure.source.counter().map(|counter| self.series.of_counter_on(counter.as_str(), place));
+        series.into_iter().flatten().filter(is_meant)
+    }
+
+    /// The last sample of each live series, if it is fresh.
+    fn samples_at<'a>(
+        &'a self,
+        measure: &'a ScalingMeasure,
+        place: &str,
+    ) -> impl Iterator<Item = (Timestamp, f64)> + use<'a> {
+        let now = self.globals.clock.wall;
+        let interval = measure.source.counter().and_then(|counter| Some(self.counter(counter)?.interval));
+        self.series_at(measure, place).filter_map(move |id| {
             let (at, value) = self.series.live_at(id).and_then(|_| self.series.latest(id))?;
             // A query that divides by zero has measured nothing. Its infinity is stored as the largest value.
             let is_number = value.abs() < VALUE_MAX || !self.scales_carefully();
-            (is_number && hold::is_fresh(Timestamp(at), now, interval)).then_some(value)
-        });
-        let values: Vec<f64> = fresh.collect();
-        (!values.is_empty()).then(|| fold(&values, measure.aggregate))
+            (is_number && hold::is_fresh(Timestamp(at), now, interval?)).then_some((Timestamp(at), value))
+        })
     }
 
     /// The last value of a counter on a node.

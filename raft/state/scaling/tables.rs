@@ -1,16 +1,19 @@
 //! The tables and indexes of scaling. Only this folder can change them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use rscaler_command::PolicyReadings;
 use rscaler_model::level::{SCALING, TAGS};
 use rscaler_model::{
-    Application, Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RunId, Scaling, stored,
+    Application, Cordon, Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RecordedKeys, RunId,
+    Scaling, stored,
 };
 use serde::{Deserialize, Serialize};
 
 use super::releases::Releases;
+use super::releases::pins::Pins;
+use super::service::Host;
 use super::service::balancers::Balancing;
 use crate::storage::prefix;
 use crate::storage::table::Table;
@@ -43,13 +46,22 @@ tables! {
         clusters: Table<Name, Scaling> = Table::new(prefix::SCALING),
         /// What the targets of each cluster remember, by the positions of their rules. It changes too often for the row above.
         loads: Table<Name, Vec<Option<Load>>> = Table::new(prefix::LOADS),
-        /// The last results of the expressions of each cluster's policy.
+        /// The last results of the expressions of each cluster and its policy.
         readings: Table<Name, PolicyReadings> = Table::new(prefix::POLICY_READINGS),
         releases: Table<Name, Releases> = Table::new(prefix::RELEASES),
-        /// Clusters whose policy has balancers.
+        /// Clusters that have balancers.
         balancing: Table<Name, Balancing> = Table::new(prefix::BALANCING),
         /// For each machine profile, the last tokens that no machine should have any more, with the names of their nodes.
         retired_tokens: Table<Name, VecDeque<(String, Name)>> = Table::new(prefix::RETIRED_TOKENS),
+        /// Nodes about whose service something is known.
+        hosts: Table<Name, Host> = Table::new(prefix::HOSTS),
+        cordons: Table<Name, Cordon> = Table::new(prefix::CORDONS),
+        /// By the run of a release that is open or remembered.
+        pins: Table<RunId, Pins> = Table::new(prefix::PINS),
+        /// For each machine profile, the SSH keys of the hosts of its pool.
+        pool_keys: Table<Name, BTreeMap<String, RecordedKeys>> = Table::new(prefix::POOL_KEYS),
+        /// For each cluster, the names and addresses of the last nodes that went with their machines.
+        removed: Table<Name, VecDeque<(Name, String)>> = Table::new(prefix::REMOVED_MACHINES),
     }
     derived {
         /// Nodes with a machine, by cluster.
@@ -102,24 +114,45 @@ impl Tables {
     }
 
     pub(super) fn application(&self, node: &Name) -> Application {
-        self.machines.get(node).map(|row| row.machine.application).unwrap_or_default()
+        let of_machine = self.machines.get(node).map(|row| row.machine.application);
+        of_machine.unwrap_or_else(|| self.host(node).application)
+    }
+
+    pub(super) fn host(&self, node: &Name) -> &Host {
+        static UNKNOWN: LazyLock<Host> = LazyLock::new(Host::default);
+        self.hosts.get(node).map_or(&UNKNOWN, |row| row)
+    }
+
+    /// Only for [`rscaler_model::level::ROTATION`], unless it changes nothing.
+    pub(super) fn change_host(&mut self, node: &Name, change: impl FnOnce(&mut Host)) {
+        let mut host = self.host(node).clone();
+        change(&mut host);
+        if host == Host::default() {
+            self.hosts.remove(node);
+        } else if host != *self.host(node) {
+            self.hosts.insert(node.clone(), host);
+        }
     }
 
     /// Only for [`rscaler_model::level::SCALING`].
     pub(super) fn change_application(&mut self, node: &Name, change: impl FnOnce(&mut Application)) {
         let mut application = self.application(node);
         change(&mut application);
-        if application != self.application(node)
-            && let Some(row) = self.machines.get_mut(node)
-        {
-            row.application = application;
-            Arc::make_mut(&mut row.machine).application = application;
+        if application == self.application(node) {
+            return;
+        }
+        match self.machines.get_mut(node) {
+            Some(row) => {
+                (row.application, Arc::make_mut(&mut row.machine).application) = (application, application)
+            }
+            None => self.change_host(node, |host| host.application = application),
         }
     }
 
     pub(crate) fn forget_cluster(&mut self, cluster: &Name) {
         self.failed_subnets.remove(cluster);
         self.releases.remove(cluster);
+        self.removed.remove(cluster);
     }
 
     pub(crate) fn forget_profile(&mut self, profile: &Name) {

@@ -207,7 +207,7 @@ impl State {
             &[true]
         };
         let open =
-            if offer.is_pool { self.free_hosts(offer.subnets, node) } else { offer.subnets.iter().collect() };
+            if offer.is_pool { self.hosts_for(offer.subnets, node) } else { offer.subnets.iter().collect() };
         let mut subnets: Vec<Option<&String>> = open.into_iter().map(Some).collect();
         if offer.subnets.is_empty() {
             subnets.push(None);

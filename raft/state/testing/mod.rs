@@ -547,6 +547,7 @@ pub fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
 pub fn job(change: impl FnOnce(&mut rscaler_model::Job)) -> Spec {
     let mut job = rscaler_model::Job {
         is_release: false,
+        pins_files: false,
         cluster: Some(name("web")),
         parameters: Vec::new(),
         steps: vec![step("tidy", Target::Cluster, |_| ())],

@@ -38,6 +38,7 @@ use std::time::Duration;
 pub(super) use tables::Tables;
 
 use super::{Notice, State};
+use crate::scaling::service::cordons::window_in_words;
 use crate::tasks::shorten;
 use due::DueRun;
 use forget::{ALL_CONDITIONS, AlarmsLeft};
@@ -451,7 +452,7 @@ impl State {
         let run = (has_steps && window.is_none()).then(|| self.begin_run_of(&due));
         let followed = match &run {
             None => match &window {
-                Some(window) => format!("maintenance window `{window}` holds back its steps"),
+                Some(window) => format!("{} holds back its steps", window_in_words(window)),
                 None if is_repaired => "its steps ran before it was changed".to_string(),
                 None => "it has no steps".to_string(),
             },

@@ -52,12 +52,14 @@ const CHECKS: [Check; 6] = [
 ];
 
 /// The built-in triggers whose results peers report, each with its `for` in seconds.
-const REPORTED: [(&str, u64); 7] = [
+const REPORTED: [(&str, u64); 9] = [
     ("rscaler.check-fails", 180),
     ("rscaler.certificate-ends", 180),
     ("rscaler.samples-lost", 180),
     (ALERT_UNTOLD, 180),
     ("rscaler.scaling-blocked", 300),
+    ("rscaler.out-of-service", 300),
+    ("rscaler.releases-differ", 600),
     ("rscaler.peer-unwell", 300),
     ("rscaler.needs-care", 300),
 ];

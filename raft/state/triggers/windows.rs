@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use crate::scaling::service::cordons::CORDON;
 use crate::{Notice, State};
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::{
@@ -62,6 +63,7 @@ impl<'a> OpenWindows<'a> {
     /// A window that holds back `part`, alone or with the whole firing.
     pub(crate) fn of_part(&self, part: WindowPart, about: WindowTarget<'_>) -> Option<&'a Name> {
         self.find(about, |only| only.is_none_or(|only| only == part))
+            .or_else(|| self.of_cordon(Some(part), about.node))
     }
 
     /// A window that holds back `part` for a subject of a trigger or, without a part, its whole firing.
@@ -72,9 +74,17 @@ impl<'a> OpenWindows<'a> {
         subject: &Subject,
     ) -> Option<&'a Name> {
         // Most of the time none is open, and the labels need not be looked up.
-        self.open.first()?;
+        if self.open.is_empty() && !self.state.has_cordons() {
+            return None;
+        }
         let alert = self.state.identify(trigger, subject)?;
-        self.find(WindowTarget::of_alert(trigger, &alert), |only| only.is_none() || only == part)
+        let window =
+            self.find(WindowTarget::of_alert(trigger, &alert), |only| only.is_none() || only == part);
+        window.or_else(|| self.of_cordon(part, alert.node.as_ref()))
+    }
+
+    fn of_cordon(&self, part: Option<WindowPart>, node: Option<&Name>) -> Option<&'a Name> {
+        self.state.cordon(node?).filter(|_| part == Some(WindowPart::Steps)).map(|_| &*CORDON)
     }
 
     /// Whether a window holds back the messages, and lets the steps run.
@@ -123,6 +133,11 @@ impl State {
             self.notify(Notice::Object(Kind::MaintenanceWindow, name.clone()));
         }
         Ok(Reply::Done)
+    }
+
+    /// Lets the triggers begin the steps that nothing holds back any more.
+    pub(crate) fn release_held_steps(&mut self) {
+        self.triggers.watching.windows_changed = true;
     }
 
     /// The labels by which windows and routes choose an alert: its own, those of its node, and its place.

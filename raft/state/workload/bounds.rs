@@ -48,6 +48,10 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::SetDesired { .. }
         | Command::Renew { .. }
         | Command::ReplaceNode(_)
+        | Command::Cordon { .. }
+        | Command::Uncordon(_)
+        | Command::HoldDesired { .. }
+        | Command::NoteAttachment { .. }
         | Command::ReadPolicy(_)
         | Command::ScheduleScaling { .. }
         | Command::SeeMachines(_) => left_work + 30 * nodes,

@@ -58,12 +58,25 @@ impl Workload<'_> {
         let meta = &state.object(Kind::ScalingPolicy, &name("web")).unwrap().meta;
         let version = (meta.uid, meta.version);
         let at = state.clock().wall;
-        let (results, unmatched) = Default::default();
+        let (results, unmatched, signs) = Default::default();
         let readings =
-            rscaler_command::PolicyReadings { cluster: name("web"), version, at, results, unmatched };
+            rscaler_command::PolicyReadings { cluster: name("web"), version, at, results, unmatched, signs };
         self.apply("the readings of a policy", Command::ReadPolicy(Box::new(readings))).unwrap();
         let replace = Command::ReplaceNode(name(&self.node(0)));
         self.apply("a node of people is not replaced", replace).unwrap_err();
+        let node = name(&self.node(0));
+        let hold = Command::HoldDesired {
+            cluster: name("web"),
+            nodes: self.fleet.nodes as u32 - 1,
+            length: secs(60),
+        };
+        self.apply("a size that holds", hold).unwrap();
+        self.apply("a cordon", Command::Cordon { node: node.clone(), reason: String::new(), length: None })
+            .unwrap();
+        self.apply("its end", Command::Uncordon(node.clone())).unwrap();
+        let attachment = rscaler_command::Attachment::Detached;
+        let note = Command::NoteAttachment { node, instance: "i-1".to_string(), attachment };
+        self.apply("a node of people is not registered", note).unwrap_err();
         self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
     }
 

@@ -13,6 +13,8 @@ use crate::{complete, runs, values};
 #[derive(Subcommand, Debug)]
 pub enum MachinesCommand {
     /// Check a machine profile: make one machine, log in to it, and delete it
+    ///
+    /// With `host_key: strict`, it logs in to each free host of a pool whose key is not known yet, and records that key.
     Check {
         /// The machine profile
         #[arg(value_parser = values::name_of(Kind::MachineProfile), add = complete::names(Kind::MachineProfile))]

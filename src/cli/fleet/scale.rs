@@ -3,8 +3,8 @@
 use clap::{Args, Subcommand};
 use rscaler_client::Client;
 use rscaler_types::{
-    ClusterScaling, Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant, ScalingDecision,
-    ScalingTest, Span, TestScaling, TestedSize,
+    ClusterScaling, Desired, Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant,
+    ScalingDecision, ScalingTest, Span, TestScaling, TestedSize,
 };
 
 use crate::complete;
@@ -30,6 +30,9 @@ pub struct ScaleArgs {
     /// The same number as an option
     #[arg(long, alias = "hosts", alias = "nodes", value_name = "COUNT", value_parser = node_count, conflicts_with = "nodes")]
     replicas: Option<u32>,
+    /// Keep this number for a time, such as 3h, whatever the rules and schedules want
+    #[arg(long = "for", value_name = "DURATION", value_parser = values::duration)]
+    hold: Option<Span>,
     #[command(subcommand)]
     command: Option<ScaleCommand>,
 }
@@ -56,7 +59,7 @@ enum ScaleCommand {
         /// The cluster
         #[arg(value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
         cluster: Name,
-        /// Replace only the machine of this host
+        /// Replace only the machine of this host, or delete it if it waits in vain for a sample that shows it idle
         #[arg(long, group = "change", conflicts_with = "batch", value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
         node: Option<Name>,
         /// How many machines to replace at once
@@ -106,6 +109,11 @@ const MACHINES: &[Column<Machine>] = &[
 
 pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> Done {
     let shown = match (args.command, args.cluster, args.nodes.or(args.replicas)) {
+        (None, Some(_), None) if args.hold.is_some() => {
+            return Err(Failure::Usage(
+                "say how many hosts the cluster should have for that time".to_string(),
+            ));
+        }
         (Some(ScaleCommand::Explain { cluster }), ..) | (None, Some(cluster), None) => {
             client.scaling(cluster.as_str()).await?
         }
@@ -135,7 +143,11 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
             with_notes(client, client.renew(cluster.as_str(), &RenewalRequest { change, batch }).await?).await
         }
         (None, Some(cluster), Some(nodes)) => {
-            with_notes(client, client.scale(cluster.as_str(), nodes).await?).await
+            with_notes(
+                client,
+                client.resize(cluster.as_str(), &Desired { desired: nodes, hold: args.hold }).await?,
+            )
+            .await
         }
         (None, None, _) => {
             return Err(Failure::Usage("name the cluster, and how many hosts it should have".to_string()));
@@ -157,7 +169,10 @@ async fn with_notes(client: &Client, changed: ClusterScaling) -> ClusterScaling 
 pub(crate) fn summary(scaling: &ClusterScaling) -> String {
     let mut text = format!("{}: {} in service", scaling.cluster, nodes(scaling.actual));
     if let (Some(desired), Some(min), Some(max)) = (scaling.desired, scaling.min, scaling.max) {
-        text += &format!(", {desired} wanted, {min} to {max} allowed");
+        text += &match &scaling.held_until {
+            Some(until) => format!(", {desired} wanted until {}", moment(until)),
+            None => format!(", {desired} wanted, {min} to {max} allowed"),
+        };
     }
     text += &format!("\n{}", scaling.explanation);
     if let Some(until) = &scaling.cooldown_until {
@@ -185,6 +200,9 @@ pub(crate) fn summary(scaling: &ClusterScaling) -> String {
             release.run,
             values.collect::<String>()
         );
+    }
+    for (host, absences) in &scaling.out_of_service {
+        text += &format!("\n{host} is {}", super::cordon::service(absences));
     }
     for machine in &scaling.machines {
         if let Some(waiting) = &machine.waiting {

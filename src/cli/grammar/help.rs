@@ -45,7 +45,7 @@ pub const GROUPS: &[(&str, &[&str])] = &[
         ],
     ),
     ("Reach hosts", &["ssh", "cp", "ssh-config", "sessions", "test-connection", "host-keys"]),
-    ("Scale", &["scale", "machines", "ec2"]),
+    ("Serve and scale", &["scale", "cordon", "uncordon", "machines", "ec2"]),
     (
         "Log in and give access",
         &["login", "logout", "whoami", "contexts", "users", "tokens", "secrets", "admin-token"],
@@ -144,7 +144,8 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
         "mute",
         &["mute web-busy 2h", "mute host/web01 30m --reason 'new disk'", "mute zone=b 1d --only messages"],
     ),
-    ("scale", &["scale web 6", "scale explain web", "scale replace web --batch 2"]),
+    ("cordon", &["cordon web02 --reason 'new disk' --for 2h"]),
+    ("scale", &["scale web 6", "scale web 6 --for 3h", "scale explain web", "scale replace web --batch 2"]),
     ("ssh", &["ssh web01", "ssh web01 -- df -h", "ssh web01 -N -L 8080:localhost:80"]),
     ("cp", &["cp app.conf web01:/tmp/", "cp -r web01:/var/log/app ."]),
     ("tokens", &["tokens create ci --job release --expires 90d", "tokens create grafana --role viewer"]),

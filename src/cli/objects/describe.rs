@@ -14,6 +14,7 @@ use super::selection::{Selection, Subject, SubjectParser};
 use super::{live, with_kind};
 use crate::complete;
 use crate::failure::{Done, Failure};
+use crate::fleet::cordon;
 use crate::monitoring::alerts;
 use crate::monitoring::{checks, triggers};
 use crate::output::{self, Column, Format, ago, cell, coloured, counted, moment, printable, shortened};
@@ -180,6 +181,10 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
             if let Some(health) = &health {
                 let contact = health.last_contact.map(|at| format!(", last contact {} ago", ago(&at)));
                 lines.push(format!("{}{}", state_of_host(health), contact.unwrap_or_default()));
+                lines.extend(
+                    (!health.out_of_service.is_empty()).then(|| cordon::service(&health.out_of_service)),
+                );
+                lines.extend(health.releases.iter().map(|has| format!("has {}", cordon::release(has))));
             }
             lines.extend(table(&readings, &checks::COLUMNS[1..]));
             (json!({"health": health, "checks": readings}), lines)
@@ -245,7 +250,7 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
 }
 
 fn state_of_host(state: &NodeState) -> String {
-    cell(&state.state) + &live::remark(&json!(state.stage))
+    cell(&state.state) + &live::remark(&json!(state))
 }
 
 /// The lines of a table without its margin, and none if it has no rows.

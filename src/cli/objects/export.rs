@@ -27,13 +27,11 @@ pub(crate) async fn print(
 ) -> Done {
     let mut objects = Vec::new();
     for (kind, items) in lists {
-        let launched = if kind == Kind::Node { live::launched_hosts(client).await? } else { BTreeSet::new() };
-        if !omits_launched && items.iter().any(|host| launched.contains(&field(host, "name"))) {
-            eprintln!(
-                "warning: the export has hosts that rscaler has launched. Applied here later, it brings back those that scaling \
-                 has removed: add --omit-launched to leave them out"
-            );
-        }
+        let launched = if kind == Kind::Node && omits_launched {
+            live::launched_hosts(client).await?
+        } else {
+            BTreeSet::new()
+        };
         for mut object in items {
             let name = field(&object, "name");
             if kind == Kind::Token && is_made_by_rscaler(&object) {
@@ -43,7 +41,7 @@ pub(crate) async fn print(
                 eprintln!("left out: token/{name}, which has expired");
                 continue;
             }
-            if omits_launched && launched.contains(&name) {
+            if launched.contains(&name) {
                 continue;
             }
             if kind::is_shortened_in_lists(kind) {

@@ -83,6 +83,6 @@ async fn put(client: &Client, name: Option<Name>, path: &Path) -> Done {
         )));
     }
     let bytes = content.len();
-    client.put_file_content(name.as_str(), content).await?;
+    super::warn(&client.put_file_content_with_warnings(name.as_str(), content.into()).await?);
     output::say(&format!("file/{name} stored, {bytes} bytes"))
 }

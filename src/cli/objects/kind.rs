@@ -1,6 +1,6 @@
 //! Kinds of configuration objects: their names on the command line, the columns of their tables, and their documents.
 
-use rscaler_types::Kind;
+use rscaler_types::{HostRelease, Kind};
 use serde_json::Value;
 
 use super::live;
@@ -223,7 +223,7 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
 pub(crate) fn wide_columns(kind: Kind) -> impl Iterator<Item = Column<Value>> {
     const OF_ALL: &[Column<Value>] = &[("age", age), ("description", |i| field(i, "description"))];
     let own: &[Column<Value>] = match kind {
-        Kind::Node => &[("port", |i| field(i, "port"))],
+        Kind::Node => &[("port", |i| field(i, "port")), ("release", releases)],
         Kind::Trigger => &[("enabled", |i| field(i, "enabled")), ("notify", |i| field(i, "notify"))],
         Kind::Schedule => &[("time zone", |i| field(i, "time_zone")), ("job", |i| field(i, "job"))],
         Kind::Project => &[
@@ -235,6 +235,12 @@ pub(crate) fn wide_columns(kind: Kind) -> impl Iterator<Item = Column<Value>> {
     };
     let is_new = move |(title, _): &Column<Value>| columns(kind).iter().all(|(other, _)| other != title);
     own.iter().chain(OF_ALL).copied().filter(is_new)
+}
+
+fn releases(host: &Value) -> String {
+    let all: Vec<HostRelease> =
+        serde_json::from_value(host["status"]["releases"].clone()).unwrap_or_default();
+    cell(&(!all.is_empty()).then(|| Vec::from_iter(all.iter().map(crate::fleet::cordon::release))))
 }
 
 fn newest_version(project: &Value) -> &Value {
@@ -262,7 +268,7 @@ fn node_state(node: &Value) -> String {
         "failing" => coloured(&state, 33),
         _ => state,
     };
-    let shown = shown + &live::remark(&node["status"]["stage"]);
+    let shown = shown + &live::remark(&node["status"]);
     match node["status"]["failure"]["detail"].as_str() {
         // `rscaler checks` shows the whole reason.
         Some(why) => format!("{shown}: {}", shortened(&printable(why), REASON_SHOWN_MAX)),

@@ -47,9 +47,17 @@ pub(crate) fn transition(stage: &Value) -> Option<&'static str> {
     }
 }
 
-/// The same as an addition to the state of the host.
-pub(crate) fn remark(stage: &Value) -> String {
-    transition(stage).map(|it| format!(" ({it})")).unwrap_or_default()
+/// Why a host with this status is out of service, as an addition to its state.
+pub(crate) fn remark(status: &Value) -> String {
+    let reasons =
+        status["out_of_service"].as_array().into_iter().flatten().filter_map(|it| it["reason"].as_str());
+    let reasons = reasons.filter_map(|reason| match reason {
+        "setting-up" | "leaving" if transition(&status["stage"]).is_some() => None,
+        "setting-up" => Some("being added"),
+        other => Some(other),
+    });
+    let all: Vec<&str> = transition(&status["stage"]).into_iter().chain(reasons).collect();
+    if all.is_empty() { String::new() } else { format!(" ({})", all.join(", ")) }
 }
 
 /// The hosts whose machines rscaler has made.

@@ -38,7 +38,7 @@ const USAGES: [(&str, &str); 3] = [
 const COLUMNS: &[Column<Value>] = &[
     ("name", |it| field(it, "name")),
     ("cluster", |it| field(it, "cluster")),
-    ("state", |it| field(it, "state") + &live::remark(&it["stage"])),
+    ("state", |it| field(it, "state") + &live::remark(it)),
     ("cpu", |it| percent(&it["cpu"])),
     ("memory", |it| percent(&it["memory"])),
     ("disk", |it| percent(&it["disk"])),
@@ -77,7 +77,7 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         let mut hosts = args.selection.list(client, Kind::Node).await?;
         hosts.retain(|host| named.is_empty() || named.iter().any(|(_, name)| host["name"] == name.as_str()));
         live::add(client, Kind::Node, &mut hosts).await?;
-        let row = |it: &Value| json!({"name": it["name"], "cluster": it["cluster"], "state": it["state"], "stage": it["status"]["stage"]});
+        let row = |it: &Value| json!({"name": it["name"], "cluster": it["cluster"], "state": it["state"], "stage": it["status"]["stage"], "out_of_service": it["status"]["out_of_service"]});
         let mut rows: Vec<Value> = hosts.iter().map(row).collect();
         for (usage, expression) in USAGES {
             let values = by_host(client, expression).await?;

@@ -32,7 +32,7 @@ impl Job<'_> {
     pub(super) fn describe(&self, handle: &Handle, targets: &Targets) -> Result<serde_json::Value, String> {
         let Job { action, work, tree, .. } = self;
         let text = |value: &Value| {
-            rscaler_inventory::text(handle, value, |secret| work.output.hide(secret))
+            rscaler_inventory::text_in(handle, work.task.run, value, |secret| work.output.hide(secret))
                 .map_err(|error| error.to_string())
         };
         // A secret may have `{{` by chance, and people who may only run the playbook give the parameters.

@@ -43,7 +43,8 @@ impl CommandExecutor {
     async fn check(&self, node: &Name, script: &Value, work: &Work) -> Result<(), String> {
         let text = |error: &dyn std::error::Error| error.to_string();
         let mut request = Request::new(
-            rscaler_inventory::text(&self.handle, script, |_| ()).map_err(|error| text(&error))?,
+            rscaler_inventory::text_in(&self.handle, work.task.run, script, |_| ())
+                .map_err(|error| text(&error))?,
         );
         let (variables, missing) = self.variables(work)?;
         request.env = variables.into_iter().collect();

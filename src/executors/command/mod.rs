@@ -116,7 +116,7 @@ impl CommandExecutor {
         let targets = self.targets.for_action(&work.action);
         let first = targets.endpoint(node).map_err(|error| error.to_string())?;
         let (variables, missing) = self.variables(work)?;
-        let mut request = resolve::request(&self.handle, &targets, node, action, variables, &work.output)
+        let mut request = resolve::request(&self.handle, &targets, node, action, variables, work)
             .map_err(|error| error.to_string())?;
         let mut warnings = Vec::new();
         // The scripts that copy files and run Puppet are our own, and use no results.

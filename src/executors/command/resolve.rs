@@ -6,7 +6,7 @@ use bytes::Bytes;
 use rscaler_handle::Handle;
 use rscaler_model::{CommandAction, Name};
 
-use crate::OutputSink;
+use crate::Work;
 use rscaler_inventory::{TargetError, Targets, ValueError};
 use rscaler_ssh::exec::{Request, Sudo};
 
@@ -38,11 +38,12 @@ pub(super) fn request(
     node: &Name,
     action: &CommandAction,
     variables: BTreeMap<String, String>,
-    output: &OutputSink,
+    work: &Work,
 ) -> Result<Request, ResolveError> {
+    let Work { output, task, .. } = work;
     // Only the secrets that the script receives are masked in its output. Output that could be the beginning of a secret is
     // held back for a moment. If other secrets were masked, too, the author of a script could find out how they begin.
-    let text = |value| rscaler_inventory::text(handle, value, |secret| output.hide(secret));
+    let text = |value| rscaler_inventory::text_in(handle, task.run, value, |secret| output.hide(secret));
     let mut request = Request::new(text(&action.script)?);
     for arg in &action.args {
         request.args.push(text(arg)?);
@@ -52,7 +53,10 @@ pub(super) fn request(
         request.env.push((name.clone(), text(value)?));
     }
     if let Some(stdin) = &action.stdin {
-        give_input(&mut request, rscaler_inventory::bytes(handle, stdin, |secret| output.hide(secret))?);
+        give_input(
+            &mut request,
+            rscaler_inventory::bytes_in(handle, task.run, stdin, |secret| output.hide(secret))?,
+        );
     }
     if action.sudo {
         request.sudo = Some(Sudo { password: targets.sudo_password(node)? });

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
-use rscaler_model::{FabricAction, Kind, Name, ProjectAction, Value};
+use rscaler_model::{FabricAction, Kind, Name, ProjectAction, RunId, Value};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -37,6 +37,8 @@ pub(super) struct Source {
     fabfile: Value,
     /// Each file with its id and version.
     files: Vec<(Name, Option<(u64, u64)>)>,
+    /// The release whose versions of the files count instead.
+    pinned_by: Option<RunId>,
     network: bool,
     /// The content of its project, and where the script is in it.
     project: Option<([u8; 32], ProjectAction)>,
@@ -48,12 +50,13 @@ impl Source {
         let project = projects::content_of(handle, work)?.zip(work.action.kind.in_project());
         let project = project.map(|(content, place)| (content, place.clone()));
         let script = if let Value::File(name) = &action.fabfile { Some(name) } else { None };
+        let pinned_by = handle.read(|state| state.pinning_run(work.task.run));
         let files = handle.read(|state| {
             let version =
                 |name| state.object(Kind::File, name).map(|file| (file.meta.uid, file.meta.version));
             script.into_iter().chain(&action.files).map(|name| (name.clone(), version(name))).collect()
         });
-        Ok(Source { fabfile: action.fabfile.clone(), files, network: action.network, project })
+        Ok(Source { fabfile: action.fabfile.clone(), files, pinned_by, network: action.network, project })
     }
 }
 

@@ -1,12 +1,15 @@
 //! Makes a machine for a new node, and puts it into service.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_model::{
-    DeployNodeAction, DeployPart, MachineReport, MachineSource, MachineStage, Name, OrderMiss, Stream,
+    ActionKind, DeployNodeAction, DeployPart, MachineReport, MachineSource, MachineStage, Name, OrderMiss,
+    Stream,
 };
+use rscaler_state::State;
 use rscaler_util::backoff::varied_pause;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -15,7 +18,7 @@ use super::polling::{Looks, pause, until};
 use super::{Job, MachineExecutor, reached, report};
 use crate::{Executor, Work, ending};
 use rscaler_cloud::InstanceState;
-use rscaler_ssh::{Connection, HostKeyPolicy};
+use rscaler_ssh::{Connection, HostKeyError, HostKeyPolicy};
 
 /// The pauses after logins that failed.
 const LOGIN_PAUSE: Duration = Duration::from_secs(1);
@@ -126,13 +129,35 @@ impl MachineExecutor {
         let mut failures = 0;
         let mut seen_alive = Instant::now();
         loop {
-            let endpoint = self.targets.endpoint(&job.node).map_err(|error| error.to_string())?;
+            let mut endpoint = self.targets.endpoint(&job.node).map_err(|error| error.to_string())?;
+            let is_first_meeting = self.records_key(job, work);
+            if is_first_meeting {
+                Arc::make_mut(&mut endpoint).host_key = HostKeyPolicy::AcceptNew;
+            }
             let why = match self.pool.dedicated(&endpoint).await {
-                Ok(connection) => return Ok(connection),
-                Err(error @ rscaler_ssh::Error::HostKey { .. }) if job.provider.is_pool() => {
+                Ok(connection) => {
+                    if is_first_meeting {
+                        work.output.note(&format!("the key of {instance} is recorded for its pool"));
+                    }
+                    return Ok(connection);
+                }
+                Err(rscaler_ssh::Error::HostKey(HostKeyError::Unknown { offered, .. }))
+                    if job.provider.is_pool() =>
+                {
+                    let profile = job.machine.source.profile().map_or("", |(_, name)| name.as_str());
                     return Err(format!(
-                        "{error}. For a pool, the SSH profile needs `host_key: accept-new` or `host_authorities`"
+                        "its host key {offered} is not recorded: `rscaler machines check {profile}` records the keys of a pool"
                     ));
+                }
+                Err(error @ rscaler_ssh::Error::HostKey(HostKeyError::Changed { .. }))
+                    if job.provider.is_pool() =>
+                {
+                    return Err(format!(
+                        "{error}. For a standby host that was reinstalled: take it out of its pool, put it back, and run `rscaler machines check`"
+                    ));
+                }
+                Err(error @ rscaler_ssh::Error::HostKey { .. }) if job.provider.is_pool() => {
+                    return Err(error.to_string());
                 }
                 Err(error) => login_trouble(&error, &job.machine.source),
             };
@@ -152,6 +177,15 @@ impl MachineExecutor {
             let time = varied_pause(failures, LOGIN_PAUSE, LOGIN_PAUSE_MAX);
             pause(work, time).await.map_err(|over| format!("{over}: {why}"))?;
         }
+    }
+
+    /// Whether this is the check of a pool, by which a person trusts the key of a host that has none recorded.
+    fn records_key(&self, job: &Job, work: &Work) -> bool {
+        let ActionKind::DeployNode(deploy) = &work.action.kind else { return false };
+        let is_unknown = |state: &State| {
+            state.needs_recorded_keys(&deploy.ssh_profile) && state.host_keys(&job.node).is_empty()
+        };
+        deploy.part == DeployPart::Check && job.provider.is_pool() && self.handle.read(is_unknown)
     }
 
     async fn enter_service(&self, work: &Work) -> Result<Name, String> {

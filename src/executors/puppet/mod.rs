@@ -85,7 +85,7 @@ impl PuppetExecutor {
             Some(project) => Some(&packed.get_or_try_init(|| self.pack(action, project, work)).await?[..]),
             None => None,
         };
-        input(handle, action, project).map(Some).map_err(|error| error.to_string())
+        input(handle, work.task.run, action, project).map(Some).map_err(|error| error.to_string())
     }
 
     async fn pack(
@@ -145,11 +145,16 @@ impl Executor<PuppetAction> for PuppetExecutor {
 }
 
 /// The archive for `apply.sh`, which describes it.
-fn input(handle: &Handle, action: &PuppetAction, project: Option<&[u8]>) -> anyhow::Result<Vec<u8>> {
+fn input(
+    handle: &Handle,
+    run: RunId,
+    action: &PuppetAction,
+    project: Option<&[u8]>,
+) -> anyhow::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
     let mut put = |path: String, content: &[u8]| append(&mut archive, &path, content);
     // Neither manifests nor files can be secrets.
-    let content = |value: &Value| rscaler_inventory::bytes(handle, value, |_| ());
+    let content = |value: &Value| rscaler_inventory::bytes_in(handle, run, value, |_| ());
     for (path, program) in PROGRAMS {
         put((*path).to_string(), program.as_bytes())?;
     }

@@ -1,33 +1,55 @@
-//! What the script `list` prints.
+//! What the script `list` prints. It is read as leniently as a document. Errors never quote it, because it may have secrets.
 
 use std::collections::BTreeSet;
 
-use rscaler_model::MachineProfile;
-use serde::{Deserialize, Deserializer};
-use serde_json::Value;
+use rscaler_model::{MachineProfile, Name, Node, ObjectContent, ValidationErrors};
+use serde_json::{Deserializer, Map, Value};
 
 use rscaler_cloud::InstanceState;
 
 const ID_BYTES_MAX: usize = 200;
+/// So many lines of other text may come before the JSON.
+const TEXT_LINES_MAX: usize = 100;
+
+/// The words of common providers for each state.
+const STATES: [(ListedState, &[&str]); 4] = [
+    (ListedState::Running, &["running", "active", "up", "on", "online", "ready", "started"]),
+    (
+        ListedState::Starting,
+        &[
+            "starting",
+            "pending",
+            "new",
+            "creating",
+            "build",
+            "building",
+            "provisioning",
+            "initializing",
+            "staging",
+            "booting",
+        ],
+    ),
+    (
+        ListedState::Stopped,
+        &["stopped", "stopping", "off", "offline", "shutoff", "shut off", "halted", "paused", "suspended"],
+    ),
+    (ListedState::Deleted, &["deleted", "deleting", "destroyed"]),
+];
 
 /// One machine. Further fields are allowed, so that a script can pass on what its tool prints.
-#[derive(Deserialize)]
+#[derive(Clone)]
 pub(super) struct Listed {
-    #[serde(deserialize_with = "text_or_number")]
     pub(super) id: String,
     /// Empty for a machine that rscaler has not ordered.
-    #[serde(deserialize_with = "text_or_null")]
     pub(super) token: String,
     state: Option<ListedState>,
     address: Option<String>,
     port: Option<u16>,
     host_keys: Option<Vec<String>>,
-    #[serde(skip)]
     is_standby: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum ListedState {
     Starting,
     Running,
@@ -59,12 +81,23 @@ impl Listed {
         }
     }
 
+    /// Whether its token has the form of those that rscaler makes.
+    pub(super) fn has_valid_token(&self) -> bool {
+        self.token.len() == 32 && self.token.bytes().all(|byte| byte.is_ascii_hexdigit())
+    }
+
     pub(super) fn is_deleted(&self) -> bool {
         self.state == Some(ListedState::Deleted)
     }
 
     pub(super) fn state(&self) -> InstanceState {
         match (self.state.unwrap_or(ListedState::Running), self.address.clone().filter(|it| !it.is_empty())) {
+            (ListedState::Running, Some(hostname)) if !is_address(&hostname) => {
+                InstanceState::Stopped(format!(
+                    "`list` gives machine {} an `address` that is neither a host name nor an IP address",
+                    self.id.trim()
+                ))
+            }
             (ListedState::Running, Some(hostname)) => {
                 InstanceState::Running { hostname, port: self.port, impaired: None }
             }
@@ -87,30 +120,112 @@ pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, String> {
     if printed.trim_ascii().is_empty() {
         return Err("`list` has printed nothing: print `[]` if there are no machines".to_string());
     }
-    let all: Vec<Listed> = serde_json::from_slice(printed).map_err(|error| {
-        // The other errors quote the output, which may have secrets.
-        let why = if error.to_string().starts_with("missing field") { error.to_string() } else { format!("see line {}, column {}", error.line(), error.column()) };
-        format!(
-            "`list` must print one JSON array of objects with `id`, `token`, `address`, and a `state` of starting, running, stopped or deleted: {why}"
-        )
-    })?;
     let mut ids = BTreeSet::new();
-    if all.iter().any(|it| !(1..=ID_BYTES_MAX).contains(&it.id.len()) || !ids.insert(&it.id)) {
-        return Err("`list` must give each machine an `id` of its own, of 1 to 200 bytes".to_string());
-    }
-    Ok(all)
+    let read = |(entry, number): (Value, usize)| {
+        let machine = machine(&entry).map_err(|why| format!("entry {number} of `list`: {why}"))?;
+        let is_first = ids.insert(machine.id.clone());
+        is_first
+            .then_some(machine)
+            .ok_or_else(|| format!("entry {number} of `list`: each machine needs an `id` of its own"))
+    };
+    entries(&String::from_utf8_lossy(printed))?.into_iter().zip(1..).map(read).collect()
 }
 
-fn text_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
-    match Value::deserialize(deserializer)? {
-        Value::String(text) => Ok(text),
-        Value::Number(number) => Ok(number.to_string()),
-        _ => Err(serde::de::Error::custom("neither a text nor a number")),
+/// The items of an array, or the objects that follow each other. A tool may print a notice first.
+fn entries(printed: &str) -> Result<Vec<Value>, String> {
+    const NEEDED: &str =
+        "`list` must print one JSON array of objects with `id`, `token`, `address` and `state`";
+    let printed = printed.trim_start_matches('\u{feff}');
+    let is_json = |line: &str| match line.trim().strip_prefix('[') {
+        Some(rest) => rest.trim_start().is_empty() || rest.trim_start().starts_with(['{', ']']),
+        None => line.trim_start().starts_with('{') || line.trim() == "null",
+    };
+    let text: Vec<&str> =
+        printed.split_inclusive('\n').take(TEXT_LINES_MAX).take_while(|line| !is_json(line)).collect();
+    let json = &printed[text.iter().map(|line| line.len()).sum()..];
+    let values: Vec<Value> =
+        Deserializer::from_str(json).into_iter().collect::<Result<_, _>>().map_err(|error| {
+            format!("{NEEDED}: see line {}, column {}", error.line() + text.len(), error.column())
+        })?;
+    match <[Value; 1]>::try_from(values) {
+        Ok([Value::Array(entries)]) => Ok(entries),
+        Ok([Value::Null]) => Ok(Vec::new()),
+        Ok([one]) => Ok(vec![one]),
+        Err(none) if none.is_empty() => Err(format!("{NEEDED}: it has printed only text")),
+        Err(several) => Ok(several),
     }
 }
 
-fn text_or_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
-    Ok(Option::deserialize(deserializer)?.unwrap_or_default())
+fn machine(entry: &Value) -> Result<Listed, String> {
+    let fields = entry.as_object().ok_or("it must be an object")?;
+    let id = text(fields, &["id"])?
+        .filter(|id| (1..=ID_BYTES_MAX).contains(&id.len()))
+        .ok_or("it needs an `id` of 1 to 200 bytes")?;
+    field(fields, &["token"])
+        .ok_or("the field `token` is missing: give `null` for a machine that has none")?;
+    let word = |names: &[&str]| {
+        Ok::<_, String>(text(fields, names)?.map(|it| bare(&it).to_string()).filter(|it| !it.is_empty()))
+    };
+    let named = |word: &str| {
+        STATES
+            .iter()
+            .find(|(_, words)| words.contains(&word.to_lowercase().as_str()))
+            .map(|(state, _)| *state)
+    };
+    let state = word(&["state"])?
+        .map(|it| named(&it).ok_or("`state` must be starting, running, stopped or deleted"))
+        .transpose()?;
+    let port = word(&["port"])?
+        .map(|it| it.parse().map_err(|_| "`port` must be a number up to 65535"))
+        .transpose()?;
+    // Earlier releases passed over other names, so what these hold is no error.
+    let address = word(&["address"])?.or_else(|| word(&["ip", "ip_address", "ipv4"]).ok().flatten());
+    let host_keys = match field(fields, &["host_keys"]) {
+        None | Some(Value::Null) => None,
+        Some(Value::String(lines)) => Some(vec![lines.trim().to_string()]),
+        Some(list) => {
+            Some(serde_json::from_value(list.clone()).map_err(|_| "`host_keys` must be a list of texts")?)
+        }
+    };
+    Ok(Listed {
+        id,
+        token: word(&["token"])?.unwrap_or_default().to_lowercase(),
+        state,
+        address: address.map(|it| it.split('/').next().unwrap_or_default().to_string()),
+        port,
+        host_keys,
+        is_standby: false,
+    })
+}
+
+/// The field with the first of these names, in any case.
+fn field<'a>(fields: &'a Map<String, Value>, names: &[&str]) -> Option<&'a Value> {
+    let in_any_case =
+        |name: &str| fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value);
+    names.iter().find_map(|name| fields.get(*name).or_else(|| in_any_case(name)))
+}
+
+fn text(fields: &Map<String, Value>, names: &[&str]) -> Result<Option<String>, String> {
+    match field(fields, names) {
+        None | Some(Value::Null) => Ok(None),
+        Some(Value::String(text)) => Ok(Some(text.clone())),
+        Some(Value::Number(number)) => Ok(Some(number.to_string())),
+        Some(_) => Err(format!("`{}` must be a text or a number", names[0])),
+    }
+}
+
+/// Without the white space and the quotes that shell scripts leave around a value.
+fn bare(text: &str) -> &str {
+    text.trim_matches(|c: char| c.is_whitespace() || c == '"' || c == '\'')
+}
+
+fn is_address(hostname: &str) -> bool {
+    let (port, ssh_profile, jvms, peer_labels) = Default::default();
+    let node =
+        Node { cluster: Name::first(), hostname: hostname.to_string(), port, ssh_profile, jvms, peer_labels };
+    let mut errors = ValidationErrors::default();
+    node.check(&mut errors);
+    errors.found.is_empty()
 }
 
 #[cfg(test)]
@@ -127,14 +242,33 @@ mod tests {
     }
 
     #[test]
-    fn only_an_empty_array_means_no_machines() {
-        assert!(read(b" []\n").unwrap().is_empty());
+    fn the_ordinary_forms_of_scripts_mean_the_same() {
+        for printed in [
+            r#"[{"id": 7, "token": "ab\n", "address": "10.0.0.7/24", "port": "22", "state": "RUNNING"}]"#,
+            r#"[{"ID": "7", "Token": "\"AB\"", "ip": " 10.0.0.7\n", "port": 22, "state": "active"}]"#,
+            "[WARN] a new version is out\r\n[\r\n{\"id\": 7, \"token\": \"ab\", \"address\": \"10.0.0.7\", \"port\": 22}]\r\n",
+            "\u{feff}{\"id\": 7, \"token\": \"ab\", \"address\": \"10.0.0.7\", \"port\": 22, \"state\": null}\n{\"id\": 8, \"token\": null}",
+        ] {
+            let first = read(printed.as_bytes()).unwrap().remove(0);
+            let running =
+                InstanceState::Running { hostname: "10.0.0.7".to_string(), port: Some(22), impaired: None };
+            assert_eq!((first.instance().as_str(), first.state()), ("7/ab", running), "{printed}");
+        }
+    }
+
+    #[test]
+    fn an_error_names_the_entry_and_the_field_but_no_value() {
+        assert!(read(b" []\n").unwrap().is_empty() && read(b"null\n").unwrap().is_empty());
         for (printed, why) in [
             ("\n", "print `[]`"),
-            ("null", "one JSON array"),
-            (r#"[{"id": 1, "token": "a"}"#, "one JSON array"),
-            (r#"[{"id": 1}]"#, "missing field `token`"),
-            (r#"[{"id": 1, "token": "a", "state": "hunter2"}]"#, "column 43"),
+            ("wrong password hunter2", "only text"),
+            (r#"[{"id": 1, "token": "a"}"#, "line 1, column 24"),
+            (r#"[{"id": 1}]"#, "entry 1 of `list`: the field `token`"),
+            (
+                r#"[{"id": 1, "token": "a"}, {"id": 2, "token": "a", "state": "hunter2"}]"#,
+                "entry 2 of `list`: `state`",
+            ),
+            (r#"[{"id": 1, "token": "a", "address": ["hunter2"]}]"#, "`address`"),
             (r#"[{"id": 1, "token": "a"}, {"id": "1", "token": "b"}]"#, "of its own"),
         ] {
             let error = read(printed.as_bytes()).err().unwrap();

@@ -2,6 +2,7 @@
 
 mod listing;
 mod runner;
+mod shared;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -60,9 +61,10 @@ impl Profile {
         let Supply::Scripts { list, .. } = &self.profile.supply else {
             return Ok(self.runner.handle.read(|state| self.held_hosts(state)));
         };
-        let printed = self.run("list", list, Vec::new(), None).await;
-        listing::read(&printed.map_err(|failure| ProviderError::Busy(failure.why))?)
-            .map_err(ProviderError::Busy)
+        let ask = async {
+            listing::read(&self.run("list", list, Vec::new(), None).await.map_err(|failure| failure.why)?)
+        };
+        self.runner.lists.get(&self.name, ask).await.map_err(ProviderError::Busy)
     }
 
     fn machines<'a>(
@@ -97,21 +99,27 @@ impl Profile {
     }
 
     async fn create(&self, order: &Order, create: &Value) -> Result<LaunchResult, ProviderError> {
-        let made = |found: Launched| {
+        let made = |found: &Listed| {
             let kind = order.choice.instance_type.as_deref().unwrap_or("machine");
             let details =
                 order.choice.subnet.as_ref().map_or(kind.to_string(), |zone| format!("{kind}, {zone}"));
-            Ok(LaunchResult::Made(Launched { details, ..found }))
+            Ok(LaunchResult::Made(Launched { instance: found.instance(), details }))
         };
         // A list that fails before the first order shows a wrong profile while no machine can be lost yet.
-        let known = match self.find(&order.token).await {
+        let before = match self.list().await {
             Err(error) if !order.is_repeated && self.is_unproven() => {
                 return Err(ProviderError::Refused(error.to_string()));
             }
             known => known?,
         };
-        if let Some(found) = known {
+        if let Some(found) = with_token(&before, &order.token) {
             return made(found);
+        }
+        // Each further order would leave a machine behind. The cluster keeps the reason of its last failure, on all peers.
+        let failure = self.runner.handle.read(|state| state.scaling(&order.cluster)?.failure.clone());
+        let is_blamed = |why: &String| failure.as_ref().is_some_and(|it| it.reason.contains(why.as_str()));
+        if let Some(why) = self.strays(&before).into_iter().map(stray_reason).find(is_blamed) {
+            return Err(ProviderError::Refused(why));
         }
         let mut variables = of_order(order);
         variables.extend(order.choice.subnet.clone().map(|zone| ("RSCALER_ZONE", zone)));
@@ -119,9 +127,21 @@ impl Profile {
         if let Err(failure) = self.run("create", create, variables, Some(&order.token)).await {
             return not_made(failure);
         }
-        for _ in 0..LOOKS_AFTER_CREATE {
-            if let Some(found) = self.find(&order.token).await? {
+        for left in (0..LOOKS_AFTER_CREATE).rev() {
+            let all = self.list().await?;
+            if let Some(found) = with_token(&all, &order.token) {
                 return made(found);
+            }
+            // The order of another peer is stored before its machine appears, and a tag may follow its machine.
+            self.runner
+                .handle
+                .linearize()
+                .await
+                .map_err(|error| ProviderError::Unknown(error.to_string()))?;
+            let is_new = |it: &&Listed| before.iter().all(|old| old.id != it.id);
+            let is_sure = |it: &&Listed| left == 0 || !it.token.is_empty() && !it.has_valid_token();
+            if let Some(stray) = self.strays(&all).into_iter().filter(is_new).find(is_sure) {
+                return Err(ProviderError::Refused(stray_reason(stray)));
             }
             tokio::time::sleep(LOOK_PAUSE).await;
         }
@@ -129,6 +149,14 @@ impl Profile {
             "`create` has succeeded, but `list` prints no machine with the token {}",
             order.token
         )))
+    }
+
+    /// The machines that no known order has made.
+    fn strays<'a>(&self, all: &'a [Listed]) -> Vec<&'a Listed> {
+        let is_ordered = |it: &Listed| {
+            self.runner.handle.read(|state| state.node_of_token(&self.name, &it.token).is_some())
+        };
+        all.iter().filter(|it| !it.is_deleted() && !is_ordered(it)).collect()
     }
 
     /// Whether no machine shows that the scripts have worked before.
@@ -177,6 +205,18 @@ impl Profile {
     }
 }
 
+fn with_token<'a>(all: &'a [Listed], token: &str) -> Option<&'a Listed> {
+    all.iter().find(|it| it.token == token && !it.is_deleted())
+}
+
+fn stray_reason(stray: &Listed) -> String {
+    format!(
+        "`list` shows the new machine {} without the token that `create` got. No further one is ordered until the scripts are \
+         mended, or that machine is deleted",
+        stray.id.trim()
+    )
+}
+
 fn of_order(order: &Order) -> Vec<(&'static str, String)> {
     vec![
         ("RSCALER_TOKEN", order.token.clone()),
@@ -211,8 +251,8 @@ impl Provider for Profile {
     }
 
     async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError> {
-        let found = self.list().await?.into_iter().find(|it| it.token == token && !it.is_deleted());
-        Ok(found.map(|it| Launched { instance: it.instance(), details: String::new() }))
+        Ok(with_token(&self.list().await?, token)
+            .map(|it| Launched { instance: it.instance(), details: String::new() }))
     }
 
     async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
@@ -235,7 +275,7 @@ impl Provider for Profile {
                         self.run(
                             "delete",
                             delete,
-                            vec![("RSCALER_ID", it.id), ("RSCALER_TOKEN", it.token)],
+                            vec![("RSCALER_ID", it.id.trim().to_string()), ("RSCALER_TOKEN", it.token)],
                             None,
                         )
                         .await

@@ -10,6 +10,8 @@ use rscaler_handle::Handle;
 use rscaler_model::{MIB, MachineProfile, Name, Value};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 
+use super::listing::Listed;
+use super::shared::Shared;
 use rscaler_inventory::Targets;
 use rscaler_sandbox::{Confinement, Process, Script};
 use rscaler_ssh::exec::{CommandEnd, Fence, Request, Sudo};
@@ -27,6 +29,7 @@ pub(crate) struct Runner {
     control_plane: String,
     targets: Arc<Targets>,
     pool: Pool,
+    pub(super) lists: Shared<Result<Vec<Listed>, String>>,
 }
 
 /// One run of a script.
@@ -55,7 +58,7 @@ impl Runner {
         control_plane: String,
         (targets, pool): (Arc<Targets>, Pool),
     ) -> Runner {
-        Runner { handle, control_plane, targets, pool }
+        Runner { handle, control_plane, targets, pool, lists: Shared::default() }
     }
 
     /// Returns what the script has printed.

@@ -4,6 +4,7 @@
 pub(super) mod aws;
 pub(super) mod machine_life;
 pub(super) mod profiles;
+mod service;
 pub(super) mod spot;
 mod story;
 
@@ -213,6 +214,30 @@ def deploy():
     let real = tested.lines().find(|line| line.starts_with("as it was")).unwrap_or_default();
     assert!(real.contains(['▆', '█']) && tested.contains("with the policy"), "{tested}");
     println!("{said}\n{tested}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs moto, venv, puppet, clients"]
+async fn a_cordoned_instance_leaves_the_load_balancers_of_ec2_and_returns() {
+    let world = World::start(1).await;
+    world.scale(2, &[], json!([]));
+    world.settled(1).await;
+    let first = world.expected().await;
+    let becomes = async |running: usize, is_listed: bool| {
+        until("the target group to follow", TIMEOUT, || async {
+            let now = world.instances().await;
+            let is_right = now.0.len() == running && now.1.len() == 1 && (now.1 == first) == is_listed;
+            if is_right { Ok(()) } else { Err(now) }
+        })
+        .await;
+    };
+    world.plane.cli_ok(&["cordon", "web-1", "--reason", "new disk"]);
+    becomes(2, false).await;
+    let shown = world.plane.cli_ok(&["get", "nodes"]);
+    assert!(shown.contains("cordoned"), "{shown}");
+    world.plane.cli_ok(&["uncordon", "web-1"]);
+    becomes(1, true).await;
+    world.assert_consistent("after it has returned").await;
 }
 
 /// The real cloud-init would configure this machine, so a script gives its answers.

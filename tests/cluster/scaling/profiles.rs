@@ -18,7 +18,7 @@ echo "{\"id\": $$, \"token\": \"$RSCALER_TOKEN\", \"address\": \"127.0.9.$(wc -l
 const LIST: &str = r#"cd "$RSCALER_DIR"; echo "[$(awk 1 machines/* 2>/dev/null | paste -sd,)]""#;
 
 /// The cluster `web` without nodes, and the node `lb` beside it.
-async fn start(peers: usize) -> (Plane, Host) {
+pub(super) async fn start(peers: usize) -> (Plane, Host) {
     let host = Host::start_as(Setup { address: Some("0.0.0.0".to_string()), ..Setup::default() });
     let plane = Plane::start(peers).await;
     let port = format!("port: {}\nkey: {{secret: key}}", host.port());
@@ -34,13 +34,13 @@ async fn start(peers: usize) -> (Plane, Host) {
     (plane, host)
 }
 
-fn apply(plane: &Plane, documents: Value) {
+pub(super) fn apply(plane: &Plane, documents: Value) {
     plane.apply(
         &documents.as_array().unwrap().iter().map(Value::to_string).collect::<Vec<_>>().join("\n---\n"),
     );
 }
 
-async fn settled(plane: &Plane, nodes: &[&str]) {
+pub(super) async fn settled(plane: &Plane, nodes: &[&str]) {
     until("the cluster to have these nodes", TIMEOUT, || async {
         let now = plane.get("clusters/web/scaling").await.map_err(|(_, error)| error)?;
         let names: Vec<_> =
@@ -50,7 +50,7 @@ async fn settled(plane: &Plane, nodes: &[&str]) {
     .await;
 }
 
-async fn file_has(host: &Host, name: &str, text: &str) {
+pub(super) async fn file_has(host: &Host, name: &str, text: &str) {
     until(name, TIMEOUT, || async { host.read(name).filter(|it| it == text).ok_or_else(|| host.read(name)) })
         .await;
 }
@@ -141,7 +141,6 @@ async fn the_command_line_tells_a_host_in_service_from_one_that_is_being_set_up(
     assert!(refusal("delete host web-1 --dry-run").contains("has a machine"));
     let whole = plane.cli(&["get", "all", "-o", "yaml"]);
     assert!(String::from_utf8_lossy(&whole.stdout).contains("name: web-1"), "{whole:?}");
-    assert!(String::from_utf8_lossy(&whole.stderr).contains("--omit-launched"), "{whole:?}");
     let export = plane.cli_ok(&["get", "all", "-o", "yaml", "--omit-launched"]);
     assert!(export.contains("name: lb") && !export.contains("web-1"), "{export}");
 

@@ -17,6 +17,7 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use crate::puts::SMALL_BYTES_MAX;
 use crate::request::{Request, missing};
+use crate::routes::resources::consequences;
 use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{FabricTasks, FileVersion, List, ListedTasks, Subject, sha256_hex};
@@ -98,7 +99,9 @@ async fn put(mut request: Request) -> Answer {
     let seen =
         |state: &State| state.object(Kind::File, &name).filter(|file| file.meta.version >= version).map(drop);
     request.ctx.wait_for(seen).await;
-    let mut response = reply::tagged(reply::no_content()?, version);
+    let unreleased = |state: &State| consequences::unreleased(state, Kind::File, &name);
+    let warning = (effect == Effect::Updated).then(|| request.ctx.handle().read(unreleased)).flatten();
+    let mut response = reply::warning(reply::tagged(reply::no_content()?, version), warning.as_slice());
     if effect == Effect::Created {
         *response.status_mut() = StatusCode::CREATED;
         response = reply::located(response, &format!("/api/v1/files/{name}"));

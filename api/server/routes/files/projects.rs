@@ -19,6 +19,7 @@ use super::project_scripts;
 use crate::blocking;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::resources::consequences;
 use crate::routes::runs::act;
 use crate::routes::{ask, reply};
 use rscaler_access::Access;
@@ -267,7 +268,13 @@ async fn push(mut request: Request) -> Answer {
         |state: &State| state.current_version(&project).filter(|it| it.number >= stored.version).map(drop);
     request.ctx.wait_for(seen).await;
     let changed = stored.effect != Effect::Unchanged;
-    reply::ok(&ProjectPushed { missing: Vec::new(), version: Some(stored.version), changed })
+    let warning = request
+        .ctx
+        .handle()
+        .read(|state| consequences::unreleased(state, Kind::Project, &project))
+        .filter(|_| changed);
+    let pushed = ProjectPushed { missing: Vec::new(), version: Some(stored.version), changed };
+    Ok(reply::warning(reply::ok(&pushed)?, warning.as_slice()))
 }
 
 async fn sync(request: Request) -> Answer {

@@ -15,4 +15,5 @@ pub(crate) mod scaling_explanation;
 pub(super) mod scaling_notes;
 mod scaling_preview;
 mod scaling_replay;
+pub(super) mod service;
 pub(super) mod suggestions;

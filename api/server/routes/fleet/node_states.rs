@@ -58,7 +58,7 @@ async fn states(request: Request) -> Answer {
     reply::page(items.collect(), limit, |last| last.node.to_string())
 }
 
-fn stand(state: &State, name: Name) -> Option<NodeState> {
+pub(super) fn stand(state: &State, name: Name) -> Option<NodeState> {
     let node = state.node(&name)?;
     let now = state.clock().wall;
     let checks: Vec<&CheckStatus> = state.checks_of(&name).map(|(_, status)| &**status).collect();
@@ -91,6 +91,8 @@ fn stand(state: &State, name: Name) -> Option<NodeState> {
         last_contact: answered.chain(samples).max().map(Into::into),
         failure: refused.or(failures.first()).cloned().or(worst.filter(|_| stands == "failing")),
         stage: state.machine(&name).map(|machine| machine.stage.into()),
+        out_of_service: super::service::absences(state, &name),
+        releases: super::service::releases(state, &node.cluster, &name),
         node: name,
     })
 }

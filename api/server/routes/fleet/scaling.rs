@@ -10,7 +10,7 @@ use utoipa::openapi::Required;
 use warp::http::StatusCode;
 
 use super::scaling_explanation::explain_scaling;
-use super::scaling_notes;
+use super::{scaling_notes, service};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -21,6 +21,10 @@ use rscaler_types::{
     Problem, Renewal, RenewalRequest, RenewalStep, ResourceRef, RunStarted, ScalingPreview, ScalingTest,
     TestScaling, show_arguments,
 };
+
+const ABSENT_SHOWN_MAX: usize = 100;
+/// The most hosts of a pool that one check logs in to. Each takes two steps of its run.
+const CHECKED_MAX: usize = 32;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -73,7 +77,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .body::<PreviewRequest>()
         .answers::<ScalingPreview>(200, "Its first decision, and what it would have done in the past."),
         Endpoint::post("/api/v1/nodes/{name}/replace", Access::OPERATOR.of(Kind::Node), "Replaces the machine of one host", replace)
-            .describe("It is removed when another one is in service. Its cluster needs a scaling policy.")
+            .describe("It is removed when another one is in service. Its cluster needs a scaling policy. A leaving host that waits for a sample which shows it idle is deleted without one.")
             .answers::<ClusterScaling>(202, "The replacement begins."),
         Endpoint::post(
             "/api/v1/machine-profiles/{name}/check",
@@ -81,6 +85,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Checks a machine profile: makes a machine, logs in to it, and deletes it",
             check,
         )
+        .describe("With `host_key: strict`, it logs in to each free host of a pool whose key is not known yet, and records that key.")
         .body::<CheckMachines>()
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
     ]
@@ -97,7 +102,11 @@ async fn set_desired(mut request: Request) -> Answer {
     let cluster = request.name(0, Kind::Cluster)?;
     request.query()?.finish()?;
     let body: Desired = request.json().await?;
-    changed(&request, cluster.clone(), Command::SetDesired { cluster, nodes: body.desired }).await
+    let command = match body.hold.map(service::checked_length).transpose()? {
+        Some(length) => Command::HoldDesired { cluster: cluster.clone(), nodes: body.desired, length },
+        None => Command::SetDesired { cluster: cluster.clone(), nodes: body.desired },
+    };
+    changed(&request, cluster, command).await
 }
 
 async fn renew(mut request: Request) -> Answer {
@@ -137,13 +146,13 @@ async fn check(mut request: Request) -> Answer {
             .ok_or_else(|| missing(Kind::SshProfile, &ssh_profile))
     };
     request.referred(is_there).await?;
+    let unknown = |state: &State| {
+        if state.needs_recorded_keys(&ssh_profile) { state.unknown_hosts(&profile) } else { 0 }
+    };
+    let count = request.ctx.handle().read(unknown).clamp(1, CHECKED_MAX);
     let what = What::Inline(Arc::new(rscaler_state::profile_check(profile, ssh_profile)));
-    let steps = vec![StartStep {
-        what,
-        target: Target::Cluster,
-        on_failure: OnFailure::Stop,
-        with: Arguments::new(),
-    }];
+    let on_failure = if count > 1 { OnFailure::Continue } else { OnFailure::Stop };
+    let steps = vec![StartStep { what, target: Target::Cluster, on_failure, with: Arguments::new() }; count];
     let start = StartRun { scope: Scope { cluster: Some(cluster), node: None }, steps };
     let caller = request.caller()?;
     request.ctx.handle().read(|state| caller.may_start(state, &start))?;
@@ -207,12 +216,16 @@ pub(crate) fn size_and_rules(state: &State, cluster: &Name) -> Option<ClusterSca
         ..Machine::new(node, machine)
     });
     let machines = machines.collect();
+    let absent = state
+        .nodes_of(cluster)
+        .filter(|node| state.is_set_up(node))
+        .map(|node| (node.clone(), service::absences(state, node)));
     let mut earlier_releases = Vec::from_iter(state.releases_of(cluster).iter().map(show_release));
     let mut shown = ClusterScaling {
         cluster: cluster.clone(),
         policy: None,
         desired: None,
-        actual: size.serving + size.replaced,
+        actual: state.actual_size(cluster),
         min: None,
         max: None,
         coming: size.coming,
@@ -231,6 +244,8 @@ pub(crate) fn size_and_rules(state: &State, cluster: &Name) -> Option<ClusterSca
         earlier_releases,
         warnings: Vec::new(),
         given_up: scaling_notes::given_up(state, cluster),
+        held_until: None,
+        out_of_service: absent.filter(|(_, why)| !why.is_empty()).take(ABSENT_SHOWN_MAX).collect(),
     };
     let (Some((name, policy)), Some(row)) =
         (state.policy_of(cluster), state.scaling(cluster).map(Arc::clone))
@@ -257,6 +272,16 @@ pub(crate) fn size_and_rules(state: &State, cluster: &Name) -> Option<ClusterSca
     if is_steady && is_warned && matches!(verdict.held, Some(scale::Held::NoData(_))) {
         // The warning that follows gives the reason.
         shown.explanation = "It keeps its size.".to_string();
+    }
+    let is_blind =
+        state.silent_node(cluster).is_some() || state.has_rotation() && state.is_all_unhealthy(cluster);
+    if is_steady && is_blind && verdict.held == Some(scale::Held::Fixed) {
+        // The warning that follows gives the reason.
+        shown.explanation = "It keeps its size.".to_string();
+    }
+    shown.held_until = row.hold.map(|(_, until)| until.into());
+    if is_steady && row.hold.is_some() && size.serving <= row.desired {
+        shown.explanation = "It keeps the size that a person has set.".to_string();
     }
     shown.forecast = Forecast::next_day(&row.demand, clock.wall);
     shown.renewal = row.renewal.map(|renewal| Renewal {

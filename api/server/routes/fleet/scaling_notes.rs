@@ -1,14 +1,21 @@
-//! Sentences about what the numbers of a scaled cluster hide.
+//! Sentences about what the numbers of a cluster hide.
 
+use std::time::Duration;
+
+use rscaler_command::Attachment;
+use rscaler_decide::scale;
 use rscaler_model::{
     Cause, Counter, CounterSource, Kind, MachineStage, MachineStep, Name, Purpose, Run, RunState,
     ScalingPolicy, ScalingRule, Target,
 };
-use rscaler_state::{Release, State};
+use rscaler_state::{Absence, HostRelease, State};
 use rscaler_types::RuleWant;
 
-/// How many of the newest runs are looked at, because the state is locked meanwhile.
-const RUNS_SEARCHED: usize = 2000;
+/// How long a machine may wait for the same thing before that is trouble: for its provider to make it, and for anything later.
+const ORDER: Duration = Duration::from_secs(30);
+const BOOT: Duration = Duration::from_secs(180);
+/// The most releases that a sentence names.
+const GROUPS_MAX: usize = 4;
 
 /// The position of the first rule that has no data, although all machines have warmed up.
 pub(super) fn rule_without_data(state: &State, cluster: &Name, rules: &[RuleWant]) -> Option<usize> {
@@ -18,7 +25,7 @@ pub(super) fn rule_without_data(state: &State, cluster: &Name, rules: &[RuleWant
     rules.iter().position(|rule| rule.no_data).filter(|_| is_settled)
 }
 
-/// What keeps the policy of a cluster from doing its work. `rules` are its rules as they are now.
+/// What is wrong with the service of a cluster, or keeps its policy from doing its work. `rules` are its rules as they are now.
 pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec<String> {
     let notes = notes(state, cluster, rules);
     notes.into_iter().map(|(_, text)| text).collect()
@@ -30,9 +37,6 @@ pub(crate) fn notes(
     cluster: &Name,
     rules: &[RuleWant],
 ) -> Vec<(Option<&'static str>, String)> {
-    let Some((_, policy)) = state.policy_of(cluster) else {
-        return Vec::new();
-    };
     let mut all = Vec::from_iter(failing_nodes(state, cluster).map(|text| (Some("hosts"), text)));
     let size = state.size_of(cluster);
     let field = |purpose: &Purpose| match purpose {
@@ -45,7 +49,11 @@ pub(crate) fn notes(
         all.extend(
             failed.map(|(purpose, why)| (Some("expression"), format!("{} fails: {why}.", field(purpose)))),
         );
-        let unmatched = readings.unmatched.iter().filter(|_| size.serving > 0);
+        // A series may exist only while there is work, and then other readings show that the hosts are measured.
+        let is_unknown =
+            |purpose: &Purpose| matches!(purpose, Purpose::Rule(_)) || !readings.signs.contains_key(purpose);
+        let unmatched =
+            readings.unmatched.iter().filter(|(purpose, _)| size.serving > 0 && is_unknown(purpose));
         all.extend(unmatched.map(|(purpose, metric)| {
             let hint =
                 if metric.starts_with("node_") { ": does it have a counter of type linux?" } else { "." };
@@ -73,6 +81,15 @@ pub(crate) fn notes(
             ),
         ));
     }
+    let mut refused = state.machines_of(cluster).map(|(node, _)| (node, state.attachment(node)));
+    if let Some((node, Attachment::Changing(Some(why)))) =
+        refused.find(|(_, it)| matches!(it, Attachment::Changing(Some(_))))
+    {
+        all.push((
+            Some("balancers"),
+            format!("The load balancers of host `{node}` can't be changed ({why}); this is repeated."),
+        ));
+    }
     let mut serving = state.machines_of(cluster).filter(|(node, _)| state.is_set_up(node));
     if let Some(waiting) = serving.find_map(|(node, _)| state.machine_facts(node)?.waiting.as_ref()) {
         all.push((
@@ -80,12 +97,32 @@ pub(crate) fn notes(
             format!("rscaler can't check whether its machines still exist: {}.", waiting.reason),
         ));
     }
-    all.extend(unhealthy_nodes(state, cluster).map(|text| (Some("unhealthy"), text)));
-    let half_releases =
-        state.releases_of(cluster).iter().filter_map(|release| half_release(state, cluster, release));
-    all.extend(half_releases.map(|text| (Some("release"), text)));
+    all.extend(absent_nodes(state, cluster));
+    all.extend(differing_releases(state, cluster).map(|text| (Some("release"), text)));
     if state.is_all_unhealthy(cluster) {
-        all.push((Some("unhealthy"), "All its machines are unhealthy, so none is replaced: the cause is probably something that they share.".to_string()));
+        let text = "All its hosts are unhealthy, so all stay in the balancers and none is replaced: the cause is probably something that they share.";
+        all.push((Some("unhealthy"), text.to_string()));
+    }
+    let Some((_, policy)) = state.policy_of(cluster) else { return all };
+    all.extend(waiting_machine(state, cluster).map(|text| (Some("waiting"), text)));
+    let desired = state.scaling(cluster).map_or(0, |row| row.desired);
+    let wants_fewer = rules.iter().filter_map(|rule| rule.nodes).max().is_some_and(|wanted| wanted < desired);
+    let may_shrink = state.scaling(cluster).is_some_and(|row| scale::bounds(policy, row).0 < desired);
+    if let Some(node) = state.silent_node(cluster).filter(|_| wants_fewer && may_shrink) {
+        all.push((
+            Some("silent"),
+            format!("It does not shrink while host `{node}` has no values: mend its readings, or cordon it."),
+        ));
+    }
+    let unmeasured = |node: &&Name| state.is_in_service(node) && state.lacks_sign_of_work(cluster, node);
+    let is_too_large = size.serving > desired || wants_fewer && may_shrink;
+    if let Some(node) =
+        state.machines_of(cluster).map(|(node, _)| node).find(unmeasured).filter(|_| is_too_large)
+    {
+        all.push((
+            Some("silent"),
+            format!("Host `{node}` can't be removed, because no sample shows that it is idle."),
+        ));
     }
     let mut counters = state.objects_of(Kind::Counter).filter_map(|(_, object)| object.spec.get::<Counter>());
     let logs_in = |it: &Counter| {
@@ -115,33 +152,78 @@ pub(crate) fn notes(
     all
 }
 
-fn unhealthy_nodes(state: &State, cluster: &Name) -> Option<String> {
-    let results = state.fresh_readings(cluster)?.results.get(&Purpose::Unhealthy)?.as_ref().ok()?;
-    let nodes: Vec<_> = results.keys().flatten().filter(|node| state.is_set_up(node)).collect();
-    let more = if nodes.len() > 1 { format!(" and {} more", nodes.len() - 1) } else { String::new() };
-    let first = nodes.first()?;
-    let fate =
-        if state.machine(first).is_none() { " rscaler replaces only machines that it has made." } else { "" };
-    Some(format!("`unhealthy` names host `{first}`{more}.{fate}"))
+/// The hosts that are out of service although no person wants that.
+fn absent_nodes(state: &State, cluster: &Name) -> Vec<(Option<&'static str>, String)> {
+    let mut found = Vec::new();
+    let results =
+        state.fresh_readings(cluster).and_then(|it| it.results.get(&Purpose::Unhealthy)?.as_ref().ok());
+    let is_named = |node: &Name| results.is_some_and(|it| it.contains_key(&Some(node.clone())));
+    let nodes =
+        || state.nodes_of(cluster).filter(|node| state.is_set_up(node) && state.cordon(node).is_none());
+    let has = |node: &Name, wanted: fn(&Absence<'_>) -> bool| state.absences(node).iter().any(wanted);
+    let some = |mut nodes: Vec<&Name>| {
+        let more = if nodes.len() > 1 { format!(" and {} more", nodes.len() - 1) } else { String::new() };
+        nodes.truncate(1);
+        nodes.pop().map(|first| (first.clone(), format!("host `{first}`{more}")))
+    };
+    if let Some((first, hosts)) = some(nodes().filter(|node| is_named(node)).collect()) {
+        let is_kept = state.machine(&first).is_none() && state.policy_of(cluster).is_some();
+        let fate = if is_kept { " rscaler replaces only machines that it has made." } else { "" };
+        found.push((Some("unhealthy"), format!("`unhealthy` names {hosts}.{fate}")));
+    }
+    let is_waiting = |node: &&Name| {
+        !is_named(node) && has(node, |it| matches!(it, Absence::Unhealthy | Absence::Unproven))
+    };
+    if let Some((_, hosts)) = some(nodes().filter(is_waiting).collect()) {
+        found.push((Some("unhealthy"), format!("Only a healthy reading brings {hosts} back into service.")));
+    }
+    if let Some((first, hosts)) =
+        some(nodes().filter(|node| has(node, |it| matches!(it, Absence::Outdated(_)))).collect())
+    {
+        let why = state
+            .absences(&first)
+            .into_iter()
+            .find_map(|it| if let Absence::Outdated(why) = it { why } else { None });
+        let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
+        found.push((
+            Some("outdated"),
+            format!("The last release has not reached {hosts}{why}, so it does not serve."),
+        ));
+    }
+    found
 }
 
-/// A later run of a release's job that has changed some nodes, and then failed.
-fn half_release(state: &State, cluster: &Name, release: &Release) -> Option<String> {
-    let runs = state.runs_before(None).take_while(|run| run.id > release.run).take(RUNS_SEARCHED);
-    let mut failed = runs.filter(|run| matches!(run.state, RunState::Failed | RunState::Cancelled));
-    let has_changed = |run: &Run| {
-        let tasks = run.steps.iter().filter(|step| step.target.is_many()).flat_map(|step| step.tasks.iter());
-        tasks.filter_map(|id| state.task(id)).any(|task| task.has_begun())
-    };
-    let run = failed.find(|run| {
-        state.job_of(run.id).is_some_and(|job| job.name == release.job)
-            && state.cluster_released_by(run) == Some(cluster)
-            && has_changed(run)
-    })?;
-    Some(format!(
-        "Run {} of job `{}` has ended halfway, so its hosts may differ. New ones get run {}.",
-        run.id, release.job, release.run
-    ))
+/// A machine that has waited for too long: for its provider, for its boot, or for a sample that shows it idle.
+fn waiting_machine(state: &State, cluster: &Name) -> Option<String> {
+    state.machines_of(cluster).find_map(|(node, machine)| {
+        let wait = state.machine_facts(node)?.waiting.as_ref()?;
+        let long = state.clock().wall.since(wait.since);
+        let why = wait.reason.trim_start_matches("no choice of its profile can be launched: ").trim_end_matches('.');
+        match machine.stage {
+            MachineStage::InService => None,
+            MachineStage::Leaving if machine.failures > 0 => Some(format!("Host `{node}` can't be deleted: {why}.")),
+            MachineStage::Leaving => (long >= BOOT && state.lacks_sign_of_work(cluster, node) && state.cordon(node).is_none()).then(|| {
+                format!("Host `{node}` is not deleted, because {why}. If it is idle, run `rscaler scale replace {cluster} --host {node}`.")
+            }),
+            _ => (long >= if machine.instance.is_some() { BOOT } else { ORDER }).then(|| format!("It can't add host `{node}`: {why}.")),
+        }
+    })
+}
+
+/// A sentence for each job of which the members have several releases, or another one than new hosts get.
+fn differing_releases<'a>(state: &'a State, cluster: &'a Name) -> impl Iterator<Item = String> + 'a {
+    state.differing_releases(cluster).into_iter().map(move |(job, groups)| {
+        let group = |(has, nodes): &(&HostRelease, Vec<&Name>)| {
+            let more = if nodes.len() > 1 { format!(" and {} more", nodes.len() - 1) } else { String::new() };
+            let part = if has.is_whole { "" } else { "a part of " };
+            let values = if has.values.is_empty() { String::new() } else { format!(" ({})", has.values) };
+            format!("{part}run {}{values} on `{}`{more}", has.run, nodes[0])
+        };
+        let groups: Vec<String> = groups.iter().take(GROUPS_MAX).map(group).collect();
+        let wanted = state.releases_of(cluster).iter().find(|it| it.job == *job);
+        let new = wanted.map_or("none".to_string(), |release| format!("run {}", release.run));
+        format!("Its hosts differ in the release of job `{job}`: {}. New ones get {new}.", groups.join("; "))
+    })
 }
 
 fn has_only_node_results(state: &State, cluster: &Name, rule: usize) -> bool {
@@ -151,8 +233,9 @@ fn has_only_node_results(state: &State, cluster: &Name, rule: usize) -> bool {
 }
 
 fn failing_nodes(state: &State, cluster: &Name) -> Option<String> {
-    let mut failing =
-        state.machines_of(cluster).filter(|(node, machine)| machine.is_failing() && state.is_set_up(node));
+    let mut failing = state.machines_of(cluster).filter(|(node, machine)| {
+        machine.is_failing() && state.is_set_up(node) && state.cordon(node).is_none()
+    });
     Some(match (failing.next()?, failing.count()) {
         ((node, _), 0) => format!("Host `{node}` does not work or can't be reached."),
         ((node, _), more) => format!("Host `{node}` and {more} more do not work or can't be reached."),
@@ -176,7 +259,7 @@ pub(super) fn remarks(state: &State, cluster: &Name) -> Vec<String> {
     };
     let bounds = [("min", row.min, policy.min), ("max", row.max, policy.max)].into_iter();
     let scheduled = bounds.filter_map(|(field, set, own)| {
-        let set = set.filter(|set| *set != own)?;
+        let set = set.filter(|set| *set != own && row.hold.is_none())?;
         Some(format!(
             "{} has set `{field}` to {set}, in place of the policy's {own}.",
             setter(policy, field, set)
@@ -202,15 +285,28 @@ fn setter(policy: &ScalingPolicy, field: &str, value: u32) -> String {
 
 /// Whether the new machines of a cluster get what a run has done, if a person may wonder about that.
 pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
-    let cluster = run.scope.cluster.as_ref().filter(|_| run.state == RunState::Succeeded)?;
-    if state.releases_of(cluster).iter().any(|release| release.run == run.id) {
+    let released =
+        run.scope.cluster.iter().find(|cluster| state.releases_of(cluster).iter().any(|it| it.run == run.id));
+    if let Some(cluster) = released {
+        let but = if run.state == RunState::Succeeded {
+            ""
+        } else {
+            ", which has failed only on dead or cordoned hosts"
+        };
         return Some(format!(
-            "cluster `{cluster}` remembers this release: new hosts get it, and so do those that were left out"
+            "cluster `{cluster}` remembers this release{but}: new hosts get it, and so do those that were left out"
         ));
     }
-    if state.cluster_released_by(run).is_some() || matches!(run.cause, Cause::Scaling { .. }) {
+    if run.state != RunState::Succeeded
+        || state.cluster_released_by(run).is_some()
+        || matches!(run.cause, Cause::Scaling { .. })
+    {
         return None;
     }
+    if let Some(warning) = beside_release(state, run) {
+        return Some(warning);
+    }
+    let cluster = run.scope.cluster.as_ref()?;
     let deploy = state.action(&state.policy_of(cluster)?.1.deploy)?;
     let has_missed = run.left_out.iter().any(|it| it.stage < MachineStage::InService);
     let mut steps = run
@@ -229,4 +325,18 @@ pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
     Some(format!(
         "new hosts of cluster `{cluster}` don't get `{action}` as in this run: for that, run it in a job with `release: true`"
     ))
+}
+
+/// A warning if a run has given an action of a release other values than the release has.
+fn beside_release(state: &State, run: &Run) -> Option<String> {
+    run.steps.iter().filter(|step| !step.is_inner && step.tasks.count > 0).find_map(|step| {
+        let action = step.action.as_ref()?;
+        let first = state.task(step.tasks.first).and_then(|task| state.node(task.node.as_ref()?));
+        let cluster = first.map(|node| &node.cluster).or(run.scope.cluster.as_ref())?;
+        let release = state.releases_of(cluster).iter().find(|it| it.values_for(action).is_some_and(|with| *with != step.with))?;
+        Some(format!(
+            "new hosts of cluster `{cluster}` still get `{action}` with the values of run {}: to change that, run job `{}`",
+            release.run, release.job
+        ))
+    })
 }

@@ -37,7 +37,9 @@ pub(super) async fn preview(mut request: Request) -> Answer {
     let now = request.ctx.now();
     let readings = blocking::spawn(move || {
         let _turn = turn;
-        rscaler_querier::policy::read(&reader, &measured, now, || queriers.remove(0))
+        rscaler_querier::policy::read(&reader, &measured.cluster, measured.expressions(), now, || {
+            queriers.remove(0)
+        })
     });
     let readings = readings.await.map_err(|error| Problem::internal(&error))?;
     let bounds = scaling_replay::last_schedules(policy, now);

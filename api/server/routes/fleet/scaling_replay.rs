@@ -156,14 +156,14 @@ impl Reader<'_> {
         counter: &str,
         nodes: Vec<String>,
         instance: Option<String>,
-        across: Agg,
+        (across, step): (Agg, i64),
     ) -> Result<Values, Problem> {
         let selector = Selector { counter: counter.to_string(), nodes: Some(nodes), jvm: None, instance };
         let query = Query {
             selector,
             from: self.from,
             to: self.to,
-            step: Some(STEP_MS),
+            step: Some(step),
             agg: Agg::Avg,
             across: Some(across),
         };
@@ -172,8 +172,26 @@ impl Reader<'_> {
         Ok(rows.into_iter().flat_map(|row| row.points).filter(|(at, _)| *at >= self.from).collect())
     }
 
+    /// Series are read at different times, so they are added up over whole intervals. One that has just missed an interval
+    /// has its share of the sum, as for the policy.
+    async fn sums(
+        &self,
+        counter: &str,
+        places: Vec<String>,
+        instance: Option<String>,
+        interval: Duration,
+    ) -> Result<Values, Problem> {
+        let step = (interval.as_millis() as u64).div_ceil(STEP_MS.unsigned_abs()).max(1) as i64 * STEP_MS;
+        let mut values = self.series(counter, places.clone(), instance.clone(), (Agg::Avg, step)).await?;
+        let counts = self.series(counter, places, instance, (Agg::Count, step)).await?;
+        for (at, value) in &mut values {
+            *value *= counts.range(at - step..=*at).map(|(_, count)| *count).fold(1.0, f64::max);
+        }
+        Ok(values)
+    }
+
     async fn recorded(&self, cluster: &Name, instance: String) -> Result<Values, Problem> {
-        self.series(SCALING_COUNTER, vec![scaling_place(cluster)], Some(instance), Agg::Avg).await
+        self.series(SCALING_COUNTER, vec![scaling_place(cluster)], Some(instance), (Agg::Avg, STEP_MS)).await
     }
 
     async fn counter(
@@ -185,21 +203,18 @@ impl Reader<'_> {
         let counter = measure.source.counter().map_or("", Name::as_str);
         let instance = || measure.source.instance().map(str::to_string);
         let cluster = &history.policy.cluster;
-        let is_sum = measure.aggregate == Aggregate::Sum;
         let across = match measure.aggregate {
             Aggregate::Min => Agg::Min,
             Aggregate::Max => Agg::Max,
             Aggregate::Count => Agg::Count,
-            // Nodes are read at different times, so a sum is the average of those that were, for all.
             Aggregate::Avg | Aggregate::Each | Aggregate::Sum => Agg::Avg,
         };
-        let mut of_nodes = self.series(counter, history.nodes.clone(), instance(), across).await?;
-        of_nodes
-            .iter_mut()
-            .filter(|_| is_sum)
-            .for_each(|(at, value)| *value *= f64::from(history.nodes_at(*at)));
-        let own = vec![scaling_place(cluster)];
-        let whole = self.series(counter, own, instance(), if is_sum { Agg::Sum } else { across }).await?;
+        let read = async |places: Vec<String>| match measure.aggregate {
+            Aggregate::Sum => self.sums(counter, places, instance(), history.rules[rule].interval).await,
+            _ => self.series(counter, places, instance(), (across, STEP_MS)).await,
+        };
+        let of_nodes = read(history.nodes.clone()).await?;
+        let whole = read(vec![scaling_place(cluster)]).await?;
         let mut values = history.join(rule, of_nodes, whole);
         // Samples do not tell which nodes were in service. So what was recorded for the whole cluster is better.
         values.extend(self.recorded(cluster, measure_instance(measure)).await?);
@@ -306,7 +321,7 @@ fn simulate(name: Name, history: &History, to: Timestamp) -> Option<ScalingTest>
     let last = history.rules.iter().filter_map(|track| track.values.last()).map(|(at, _)| *at).max()?;
     let policy = &history.policy;
     let mut simulation = Simulation::new(policy.clone());
-    last_schedules(policy, Timestamp(first)).into_iter().for_each(|rule| simulation.set_bounds(rule));
+    simulation.set_bounds(&last_schedules(policy, Timestamp(first)));
     let after = |calendar: &Calendar, at: i64| calendar.after(Timestamp(at)).next();
     let mut schedules: Vec<_> =
         calendars(policy).map(|(rule, calendar)| (rule, after(&calendar, first), calendar)).collect();
@@ -359,11 +374,11 @@ fn calendars(policy: &ScalingPolicy) -> impl Iterator<Item = (usize, Calendar)> 
     })
 }
 
-/// The positions of the schedules that have had their time in the year before `at`, in the order of their last times.
+/// The positions of the schedules that have had their time last, within the year before `at`.
 pub(super) fn last_schedules(policy: &ScalingPolicy, at: Timestamp) -> Vec<usize> {
     let last = calendars(policy)
         .filter_map(|(rule, calendar)| Some((calendar.latest(at - SINCE_MAX, at, 1).pop()?, rule)));
-    let mut last: Vec<_> = last.collect();
-    last.sort_unstable();
-    last.into_iter().map(|(_, rule)| rule).collect()
+    let last: Vec<_> = last.collect();
+    let newest = last.iter().map(|(at, _)| *at).max();
+    last.into_iter().filter(|(at, _)| Some(*at) == newest).map(|(_, rule)| rule).collect()
 }

@@ -9,12 +9,13 @@ use rscaler_model::{Kind, LabelSelector, MaintenanceWindow, Name, Object, Spec};
 use serde_json::Value;
 use utoipa::openapi::Required;
 
-use super::convert;
 use super::difference::difference;
 use super::documents::{self, Documents, Wanted};
+use super::removed_hosts::RemovedHosts;
 use super::reply;
 use super::ssh_keys;
 use super::write::{at_document, present};
+use super::{consequences, convert};
 use crate::blocking;
 use crate::request::{Request, labels};
 use crate::routes::endpoint::{Answer, Endpoint};
@@ -66,22 +67,34 @@ async fn apply(mut request: Request) -> Answer {
         let _place = place;
         documents::read(media.as_deref(), &body)
     });
-    let wanted = read.await.map_err(|error| Problem::internal(&error))??;
+    let mut wanted = read.await.map_err(|error| Problem::internal(&error))??;
     if prune {
         // Otherwise objects that this peer does not know yet would be missing from the comparison.
         request.ctx.handle().linearize().await.map_err(Problem::from)?;
     }
+    let removed = RemovedHosts::take_from(&request, &mut wanted)?;
+    let applied =
+        apply_documents(&request, &wanted, prune.then(|| selector.unwrap_or_default()), dry_run).await;
+    reply::ok(&ApplyAnswer { dry_run, changes: removed.put_back(applied)? })
+}
+
+async fn apply_documents(
+    request: &Request,
+    wanted: &[Wanted],
+    prune: Option<LabelSelector>,
+    dry_run: bool,
+) -> Result<Vec<Applied>, Problem> {
     let mut tried = 0;
     loop {
-        let plan = plan(&request, &wanted, prune.then(|| selector.clone().unwrap_or_default())).await?;
-        let answer = match refuse_outdated(&request, &plan) {
+        let plan = plan(request, wanted, prune.clone()).await?;
+        let answer = match refuse_outdated(request, &plan) {
             Err(problem) => Err(problem),
-            Ok(()) if dry_run => preview(&request, &plan),
-            Ok(()) => carry_out(&request, &plan, tried).await,
+            Ok(()) if dry_run => preview(request, &plan),
+            Ok(()) => carry_out(request, &plan, tried).await,
         };
         match answer {
             Err(problem) if problem.is_version_moved() && tried + 1 < TRIES_MAX => tried += 1,
-            other => return plan.answer(dry_run, other?),
+            other => return Ok(plan.with_warnings(other?)),
         }
     }
 }
@@ -104,16 +117,16 @@ struct Plan {
     tokens: BTreeMap<usize, String>,
     /// For documents with an outdated `version`: that version, by the index of the document.
     outdated: BTreeMap<usize, u64>,
-    /// The warnings of each document.
+    /// The warnings of each change.
     warnings: Vec<Vec<String>>,
 }
 
 impl Plan {
-    fn answer(&self, dry_run: bool, mut changes: Vec<Applied>) -> Answer {
+    fn with_warnings(&self, mut changes: Vec<Applied>) -> Vec<Applied> {
         for (applied, warnings) in changes.iter_mut().zip(&self.warnings) {
             applied.warnings.clone_from(warnings);
         }
-        reply::ok(&ApplyAnswer { dry_run, changes })
+        changes
     }
 }
 
@@ -182,6 +195,9 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
     for (position, error) in ssh_keys::errors(&request.ctx, &plan.changes) {
         errors.extend(at_document(position, vec![error]));
     }
+    plan.warnings.resize(plan.changes.len(), Vec::new());
+    let further = request.ctx.handle().read(|state| consequences::warnings(state, &plan.changes));
+    plan.warnings.iter_mut().zip(further).for_each(|(own, further)| own.extend(further));
     if errors.is_empty() { Ok(plan) } else { Err(Problem::invalid(errors)) }
 }
 

@@ -1,6 +1,7 @@
 //! Configuration objects. All kinds have the same routes.
 
 mod apply;
+pub(crate) mod consequences;
 mod convert;
 mod credentials;
 mod dashboard_level;
@@ -14,6 +15,7 @@ mod kinds;
 mod mbean_names;
 mod overlap;
 mod references;
+mod removed_hosts;
 mod secret;
 mod ssh_keys;
 mod surprises;

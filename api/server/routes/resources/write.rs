@@ -9,7 +9,7 @@ use warp::http::StatusCode;
 use warp::reply::Response;
 
 use super::convert::{self, Prepared};
-use super::{Detail, reply, ssh_keys};
+use super::{Detail, consequences, reply, ssh_keys};
 use crate::request::{Guard, Request, labels, missing};
 use crate::routes::endpoint::Answer;
 use rscaler_types::Problem;
@@ -29,10 +29,10 @@ pub(super) async fn create(kind: Kind, mut request: Request) -> Answer {
     let draft = convert::read(kind, body.to_document_of(kind)).map_err(Problem::invalid)?;
     let name = draft.name.clone().ok_or_else(|| Problem::field("/name", "this field is needed"))?;
     let seed = request.seed(0)?;
-    let prepared = convert::prepare(&request.ctx, kind, &name, draft.spec, None, seed, &[]).await?;
+    let mut prepared = convert::prepare(&request.ctx, kind, &name, draft.spec, None, seed, &[]).await?;
     let labels = labels(draft.labels, None).map_err(|error| Problem::invalid(vec![error]))?;
     let meta = Carried { labels, description: draft.description };
-    let changed = propose(&request, 0, &name, meta, &prepared, Expect::Absent).await?;
+    let changed = propose(&request, 0, &name, meta, &mut prepared, Expect::Absent).await?;
     let response = respond(&request, kind, &name, &changed, &prepared, StatusCode::CREATED).await?;
     Ok(reply::located(response, &format!("/api/v1/{}/{name}", kind.plural())))
 }
@@ -152,7 +152,7 @@ async fn replace(
     tried: u32,
 ) -> Answer {
     let seed = request.seed(tried)?;
-    let prepared =
+    let mut prepared =
         convert::prepare(&request.ctx, kind, name, draft.spec, existing.as_deref(), seed, &[]).await?;
     let expect = match (guard, &existing) {
         (Guard::None, Some(existing)) if prepared.keeps => Expect::Version(existing.meta.version),
@@ -163,7 +163,7 @@ async fn replace(
     };
     let labels = labels(draft.labels, existing.as_deref()).map_err(|error| Problem::invalid(vec![error]))?;
     let meta = Carried { labels, description: draft.description };
-    let changed = propose(request, tried, name, meta, &prepared, expect).await?;
+    let changed = propose(request, tried, name, meta, &mut prepared, expect).await?;
     let status = if changed.effect == Effect::Created { StatusCode::CREATED } else { StatusCode::OK };
     let response = respond(request, kind, name, &changed, &prepared, status).await?;
     Ok(match status {
@@ -183,7 +183,7 @@ async fn propose(
     part: u32,
     name: &Name,
     carried: Carried,
-    prepared: &Prepared,
+    prepared: &mut Prepared,
     expect: Expect,
 ) -> Result<Changed, Problem> {
     let change = Change::Put {
@@ -199,6 +199,9 @@ async fn propose(
     if !errors.is_empty() {
         return Err(Problem::invalid(errors.into_iter().map(|(_, error)| error).collect()));
     }
+    prepared
+        .warnings
+        .extend(request.ctx.handle().read(|state| consequences::warnings(state, &changes)).concat());
     match request.submit(part, Command::Configure(changes)).await? {
         Reply::Configured(changed) => {
             changed.into_iter().next().ok_or_else(|| Problem::internal(&"a change without an effect"))

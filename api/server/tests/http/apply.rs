@@ -215,3 +215,40 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
     let newer = format!("{{{playbook}, max_failures: 50%, extra_vars: {{workers: 4}}}}");
     assert_eq!(apply(&fixture, "", &newer).await.status, 422);
 }
+
+#[tokio::test]
+async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let counter = "{kind: counter, name: all, type: ssh, script: uptime, clusters: [CLUSTER]}";
+    let trigger = "{kind: trigger, name: hot, cluster: CLUSTER, when: [{counter: all, op: '>', threshold: 1}], notify: []}";
+    let policy = "{kind: scaling-policy, name: web, cluster: web, min: 0, max: 2, deploy: add, rules: [{type: target, value: 9, RULE}]}";
+    let before = format!(
+        "- {{kind: cluster, name: db}}\n- {}\n- {}
+- {{kind: machine-profile, name: spare, pool: [10.0.0.21, 10.0.0.22]}}
+- {{kind: action, name: add, type: deploy-node, machine_profile: spare, ssh_profile: ops}}",
+        counter.replace("CLUSTER", "'*'"),
+        trigger.replace("CLUSTER", "web"),
+    );
+    effects(&apply(&fixture, "", &before).await);
+    for (document, warning) in [
+        (trigger.replace("CLUSTER", "db"), Some("no longer watches the hosts of these clusters: web")),
+        (
+            format!("- {}\n- {}", counter.replace("CLUSTER", "db"), trigger.replace("CLUSTER", "db")),
+            Some("no longer read"),
+        ),
+        (counter.replace("CLUSTER", "web"), None),
+        (policy.replace("RULE", "expr: sum(queue)"), Some("guesses")),
+        (policy.replace("RULE", "expr: sum(queue), aggregate: sum"), None),
+        (policy.replace("RULE", "expr: sum by (node) (queue)"), None),
+    ] {
+        let answer = apply(&fixture, "?dry_run=true", &document).await;
+        assert_eq!(answer.status, 200, "{document}: {}", answer.text());
+        let given = answer.json()["changes"][0]["warnings"].to_string();
+        let is_about_this = |words| given.contains(words);
+        assert!(
+            warning.map_or(!["no longer", "guesses"].into_iter().any(is_about_this), is_about_this),
+            "{document}: {given}"
+        );
+    }
+}

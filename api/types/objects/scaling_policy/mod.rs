@@ -53,11 +53,11 @@ pub struct ScalingPolicy {
     /// Only record the decisions, without adding or removing hosts.
     #[serde(default)]
     pub dry_run: bool,
-    /// Steps that get all members of the cluster in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
+    /// The `balancers` of the cluster, if that has none of its own.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
     #[schema(default = json!([]))]
     pub balancers: Vec<Step>,
-    /// PromQL whose results are the hosts that don't work. They are replaced.
+    /// The test of health of the cluster, if that has no `unhealthy` of its own.
     #[schema(example = "probe_success == 0")]
     pub unhealthy: Option<String>,
     /// How long a host must be among those results. Default: 1m.
@@ -128,11 +128,7 @@ impl ScalingPolicy {
         if !errors.is_empty() {
             return Err(errors);
         }
-        let in_balancers = |error: FieldError| {
-            FieldError::new(error.pointer.replacen("/steps", "/balancers", 1), error.detail)
-        };
-        let balancers = Step::convert_all(self.balancers)
-            .map_err(|errors| Vec::from_iter(errors.into_iter().map(in_balancers)))?;
+        let balancers = super::cluster::convert_balancers(self.balancers)?;
         let policy = rscaler_model::ScalingPolicy {
             cluster: self.cluster,
             min: self.min,
@@ -156,7 +152,7 @@ impl ScalingPolicy {
     }
 }
 
-fn mistake(purpose: Purpose, text: &str) -> Option<FieldError> {
+pub(super) fn mistake(purpose: Purpose, text: &str) -> Option<FieldError> {
     let pointer = purpose.pointer();
     let detail = if matches!(purpose, Purpose::Rule(_)) || Query::parse(text).is_ok_and(|it| it.filters()) {
         None

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Aggregate, Kind, KindInfo, MeasureSource, ObjectContent, Operator, Purpose, ScalingMeasure};
 use crate::level::{FIRST, SCALING};
-use crate::{DAY, KIB, Name, References, Step, Target, ValidationErrors, stored};
+use crate::scaling::service::check_expression;
+use crate::{DAY, KIB, Name, References, Service, Step, ValidationErrors, stored};
 
 /// The most nodes of a cluster that is scaled.
 const NODES_MAX: u32 = 10_000;
@@ -89,9 +90,9 @@ pub enum ScalingRule {
         cron: String,
         /// The time zone, such as `Europe/Madrid`.
         time_zone: String,
-        /// Replaces the policy's `min` until another schedule replaces it.
+        /// Replaces the policy's `min` until the time of another schedule.
         min: Option<u32>,
-        /// Replaces the policy's `max` until another schedule replaces it.
+        /// Replaces the policy's `max` until the time of another schedule.
         max: Option<u32>,
         /// The number of nodes from then on. The other rules may change it.
         desired: Option<u32>,
@@ -162,11 +163,7 @@ impl ObjectContent for ScalingPolicy {
                 references.add(format!("/rules/{position}/counter"), Kind::Counter, counter);
             }
         }
-        let mut steps = References::default();
-        Step::refer_all(&self.balancers, &mut steps);
-        references
-            .found
-            .extend(steps.found.into_iter().map(|(object, pointer)| (object, in_balancers(&pointer))));
+        self.service().refer(references);
     }
 
     /// `state/objects/validate/scaling_policy.rs` validates the rules together with their counters and actions.
@@ -198,19 +195,7 @@ impl ObjectContent for ScalingPolicy {
             check_rule(&format!("/rules/{position}"), rule, errors);
         }
         self.check_expressions(errors);
-        ScalingPolicy::check_balancers(errors, |errors| {
-            Step::check_all(&self.balancers, errors);
-            for (position, Step { target, options, .. }) in self.balancers.iter().enumerate() {
-                let is_named = !target.needs_run_node() && !matches!(target, Target::LastNode | Target::Job);
-                errors.require(
-                    is_named,
-                    &format!("/steps/{position}/target"),
-                    "name the hosts, as in `{node: lb}`",
-                );
-                let detail = "balancers are told without an approval";
-                errors.require(options.approval.is_none(), &format!("/steps/{position}/approve"), detail);
-            }
-        });
+        self.service().check_balancers(errors);
     }
 }
 
@@ -220,9 +205,13 @@ impl ScalingPolicy {
         self.interval.unwrap_or(Duration::from_secs(15))
     }
 
-    /// How long a node must be unhealthy before it is replaced.
-    pub fn unhealthy_for(&self) -> Duration {
-        self.unhealthy_for.unwrap_or(Duration::from_secs(60))
+    /// The balancers and the test of health that it has in place of its cluster.
+    pub fn service(&self) -> Service<'_> {
+        Service {
+            balancers: &self.balancers,
+            unhealthy: self.unhealthy.as_deref(),
+            unhealthy_for: self.unhealthy_for,
+        }
     }
 
     /// All PromQL that a peer evaluates for it.
@@ -234,32 +223,15 @@ impl ScalingPolicy {
         of_rules.chain(others.into_iter().filter_map(|(purpose, text)| Some((purpose, text.as_deref()?))))
     }
 
-    /// Adds the errors that a check of steps finds to the field `balancers`.
-    pub fn check_balancers(errors: &mut ValidationErrors, check: impl FnOnce(&mut ValidationErrors)) {
-        let mut of_steps = ValidationErrors::default();
-        check(&mut of_steps);
-        of_steps.found.into_iter().for_each(|(pointer, detail)| errors.fail(&in_balancers(&pointer), detail));
-    }
-
     fn check_expressions(&self, errors: &mut ValidationErrors) {
         for (purpose, text) in self.expressions() {
-            errors.require((1..=8 * KIB).contains(&text.len()), &purpose.pointer(), "1 byte to 8 KiB");
+            check_expression(&purpose.pointer(), text, errors);
         }
         let detail = "this is for `expr`, `measure`, `unhealthy` and `busy`; a counter has its own interval";
         errors.require(self.interval.is_none() || self.expressions().next().is_some(), "/interval", detail);
         errors.duration("/interval", self.interval(), Duration::from_secs(1), Duration::from_secs(300));
-        let has_condition = self.unhealthy.is_some();
-        errors.require(
-            self.unhealthy_for.is_none() || has_condition,
-            "/unhealthy_for",
-            "this needs `unhealthy`",
-        );
-        errors.duration("/unhealthy_for", self.unhealthy_for(), Duration::ZERO, DAY);
+        self.service().check_health_test(errors);
     }
-}
-
-fn in_balancers(pointer: &str) -> String {
-    pointer.replacen("/steps", "/balancers", 1)
 }
 
 fn check_rule(at: &str, rule: &ScalingRule, errors: &mut ValidationErrors) {

@@ -224,6 +224,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
             let (events, conditions, with) = Default::default();
             Spec::Job(Box::new(Job {
                 is_release: false,
+                pins_files: false,
                 cluster: Some(name("web")),
                 parameters: Vec::new(),
                 steps: vec![step],

@@ -109,8 +109,10 @@ impl Autoscaler for Ours {
             is_changing: seen.warming > 0,
             removable: seen.serving + seen.coming,
             readings: vec![seen.used],
+            sampled: Vec::new(),
+            sharing: 0,
         };
-        self.loads = scale::observe(&situation, &self.loads);
+        self.loads = scale::observe(&situation, &self.loads, rscaler_model::level::FEATURE_LEVEL);
         let verdict = scale::decide_with(&situation, &self.loads, rscaler_model::level::FEATURE_LEVEL);
         let before = self.row.desired;
         assert!((MIN..=MAX).contains(&verdict.desired), "the bounds hold: {verdict:?}");

@@ -1,6 +1,6 @@
 use super::super::config::Draft;
 use super::why_unreadable;
-use rscaler_model::{Action, ActionKind, Kind, Name, ScalingPolicy, Spec, ValidationErrors};
+use rscaler_model::{Action, ActionKind, Cluster, Kind, Name, ScalingPolicy, Spec, ValidationErrors};
 
 /// Checks a scaling policy together with its actions and counters, and with the policies of other clusters.
 pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
@@ -15,6 +15,12 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
         errors.require(removes, "/remove", "this action has another type: name one of type remove-node");
     }
     check_parameters(draft, policy, errors);
+    let own = draft
+        .spec(Kind::Cluster, &policy.cluster)
+        .and_then(Spec::get)
+        .map(Cluster::service)
+        .unwrap_or_default();
+    super::service::check_once(policy.service(), own, &format!("cluster `{}`", policy.cluster), errors);
     for (position, rule) in policy.rules.iter().enumerate() {
         if let Some(counter) = rule.measure().and_then(|measure| measure.source.counter())
             && let Some(why) = why_unreadable(draft, counter, &policy.cluster)
@@ -36,18 +42,7 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
 
 /// Checks that the actions of a policy have the values that they need.
 pub(super) fn check_parameters(draft: &Draft<'_>, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
-    ScalingPolicy::check_balancers(errors, |errors| {
-        super::steps::check(draft, &policy.balancers, &[], errors);
-        for (position, step) in policy.balancers.iter().enumerate() {
-            let action = draft.spec(Kind::Action, &step.action).and_then(Spec::get::<Action>);
-            let detail = "this action adds or removes a node, which would change the members again";
-            errors.require(
-                action.is_none_or(|it| !it.kind.changes_nodes()),
-                &format!("/steps/{position}/action"),
-                detail,
-            );
-        }
-    });
+    super::service::check_balancers(draft, policy.service(), errors);
     let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
     for (pointer, name) in [("/deploy", Some(&policy.deploy)), ("/remove", policy.remove.as_ref())] {
         let parameters =

@@ -75,7 +75,7 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
         let inner = action.map_or(&[][..], |action| action.kind.content().inner_steps());
         inner.iter().map(|step| &step.action).chain([name]).any(|name| changed.contains(&name))
     };
-    let users = [Kind::Job, Kind::Trigger, Kind::Schedule, Kind::ScalingPolicy]
+    let users = [Kind::Job, Kind::Trigger, Kind::Schedule, Kind::ScalingPolicy, Kind::Cluster]
         .into_iter()
         .flat_map(|kind| draft.of_kind(kind));
     for (name, object) in users {
@@ -92,6 +92,9 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
                 }
                 _ if !steps.iter().any(|step| is_changed(&step.action)) => {}
                 (Spec::Job(job), _) => super::job::check(draft, job, &mut errors),
+                (Spec::Cluster(cluster), _) => {
+                    super::service::check_balancers(draft, cluster.service(), &mut errors)
+                }
                 _ => check(draft, steps, &[], &mut errors),
             }
         }

@@ -1,16 +1,26 @@
-//! A host that lacks a release *catches up*: it gets the steps of that job in a run of its own. A new machine does that before it
-//! serves, and so does a host that was dead or cordoned during the release.
+//! A node that lacks a release *catches up*: it gets the steps of that job in a run of its own. A new machine does that before it
+//! serves, and so does a node that was dead or cordoned during the release.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use super::versions::has_not_reached;
 use super::{Release, ReleasedStep};
 use crate::State;
 use crate::runs::plans::Planned;
+use crate::scaling::service::Doubt;
+use crate::tasks::shorten;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Actor, Cause, EventKind, JobChoices, JobRun, MachineStage, Name, Overlap, ReplaceReason, Run, RunId,
-    RunState, Scope, SyncPolicy, Target,
+    Actor, Cause, EventKind, JobChoices, JobRun, Name, Overlap, ReplaceReason, Run, RunId, RunState, Scaling,
+    Scope, SyncPolicy, Target,
 };
+use rscaler_util::backoff;
+
+/// The pause before a node that is out of service tries again. It doubles each time, but less far if the node did not answer.
+const PAUSE: Duration = Duration::from_secs(5);
+const PAUSE_MAX: Duration = Duration::from_secs(900);
+const AWAY_PAUSE_MAX: Duration = Duration::from_secs(120);
 
 /// Whether a machine has the releases of its cluster.
 pub(crate) enum CatchUp {
@@ -22,42 +32,96 @@ pub(crate) enum CatchUp {
 }
 
 impl State {
-    /// Whether a release has to wait, because a machine in service catches up with an earlier one.
+    /// Whether a release has to wait, because a node that is set up catches up with an earlier one.
     pub(crate) fn waits_for_catch_up(&self, run: &Run) -> Option<Name> {
-        let mut machines = self.machines_of(self.cluster_released_by(run)?);
-        let (node, _) = machines
-            .find(|(node, machine)| machine.stage == MachineStage::InService && self.is_catching_up(node))?;
-        Some(node.clone())
+        self.nodes_of(self.cluster_released_by(run)?)
+            .find(|node| self.is_set_up(node) && self.is_catching_up(node))
+            .cloned()
     }
 
-    fn is_catching_up(&self, node: &Name) -> bool {
+    pub(crate) fn is_catching_up(&self, node: &Name) -> bool {
         self.scaling.application(node).catch_up.is_some_and(|(run, _)| self.runs.open().contains(&run))
     }
 
-    /// Lets the machines in service catch up that a release has missed: one at a time, so that the others serve.
+    /// Lets the nodes catch up that a release has missed: one at a time, so that the others serve.
     pub(crate) fn catch_up_in_service(&mut self) {
         for cluster in self.scaling.releases.iter().map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
-            let behind = self.machines_of(&cluster).filter(|(node, machine)| {
-                machine.stage == MachineStage::InService
-                    && machine.replace.is_none()
-                    && self.next_release(node, &cluster).is_some()
-            });
-            let first = behind
-                .map(|(node, _)| node)
-                .min_by_key(|node| self.scaling.application(node).catch_up.is_none());
+            let behind = self
+                .nodes_of(&cluster)
+                .filter(|node| self.is_set_up(node) && self.may_catch_up(node, &cluster));
+            let first = behind.min_by_key(|node| self.scaling.application(node).catch_up.is_none());
             let Some(node) = first.cloned() else { continue };
             let may_begin = self.open_releases(&cluster).next().is_none();
-            if let CatchUp::Failed(why) = self.catch_up(&node, &cluster, may_begin) {
-                // Another try would probably fail again, and keep the others waiting.
-                let count = self.scaling.releases.get(&cluster).map_or(0, |row| row.count);
-                self.scaling.change_application(&node, |application| application.release = count);
-                if self.acting_policy(&cluster).is_ok() && !self.is_protected(&node) {
-                    self.replace(&node, ReplaceReason::Outdated, &format!("is replaced: {why}"));
-                } else {
-                    let message = format!("node `{node}` has an older release than its cluster: {why}");
-                    self.record(Actor::System, EventKind::Machine(node), message);
-                }
+            let tasks = self
+                .scaling
+                .application(&node)
+                .catch_up
+                .map(|(run, _)| self.tasks_of(run))
+                .unwrap_or_default();
+            let was_away = self.has_rotation()
+                && tasks.iter().filter_map(|id| self.task(*id)).any(|task| has_not_reached(task));
+            match self.catch_up(&node, &cluster, may_begin) {
+                CatchUp::Failed(why) => self.catching_up_failed(&node, &cluster, &why, was_away),
+                CatchUp::Done => self.caught_up(&node, &cluster),
+                CatchUp::Running(_) => {}
             }
+        }
+    }
+
+    fn may_catch_up(&self, node: &Name, cluster: &Name) -> bool {
+        let backlog = self.scaling.host(node).backlog.as_ref();
+        let is_behind = match self.machine(node) {
+            Some(machine) if machine.replace.is_some() => return false,
+            Some(_) => backlog.is_some() || self.next_release(node, cluster).is_some(),
+            None => backlog.is_some(),
+        };
+        let must_wait = || {
+            self.cordon(node).is_some()
+                || self.has_rotation() && self.is_silent(node)
+                || backlog.is_some_and(|it| it.not_before > self.globals.clock.elapsed)
+        };
+        is_behind && (self.scaling.application(node).catch_up.is_some() || !must_wait())
+    }
+
+    fn caught_up(&mut self, node: &Name, cluster: &Name) {
+        if self.scaling.host(node).backlog.is_none() {
+            return;
+        }
+        let doubt = self.acts_on_health(cluster).then_some((Doubt::Returning, self.globals.clock.wall));
+        self.change_service(node, |tables| {
+            tables.change_host(node, |host| (host.backlog, host.doubt) = (None, doubt));
+            // What was found before is of another version.
+            tables.change_application(node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+        });
+    }
+
+    fn catching_up_failed(&mut self, node: &Name, cluster: &Name, why: &str, was_away: bool) {
+        let now = self.globals.clock.elapsed;
+        if self.scaling.host(node).backlog.is_some() || was_away {
+            self.change_service(node, |tables| {
+                tables.change_host(node, |host| {
+                    let backlog = host.backlog.get_or_insert_default();
+                    backlog.failure = Some(shorten(why, Scaling::REASON_BYTES_MAX));
+                    backlog.failures = backlog.failures.saturating_add(1);
+                    backlog.not_before = now
+                        + backoff::pause(
+                            backlog.failures,
+                            PAUSE,
+                            if was_away { AWAY_PAUSE_MAX } else { PAUSE_MAX },
+                        );
+                });
+            });
+        } else {
+            // Another try would probably fail again, and keep the others waiting.
+            let count = self.scaling.releases.get(cluster).map_or(0, |row| row.count);
+            self.scaling.change_application(node, |application| application.release = count);
+        }
+        let is_kept = self.machine(node).is_none() || self.is_protected(node) || self.cordon(node).is_some();
+        if self.acting_policy(cluster).is_ok() && !is_kept && !was_away {
+            self.replace(node, ReplaceReason::Outdated, &format!("is replaced: {why}"));
+        } else {
+            let message = format!("node `{node}` has an older release than its cluster: {why}");
+            self.record(Actor::System, EventKind::Machine(node.clone()), message);
         }
     }
 
@@ -75,6 +139,16 @@ impl State {
                     return CatchUp::Running(format!("it gets the release of its cluster in run {run}"));
                 }
                 self.scaling.change_application(node, |application| application.catch_up = None);
+                let has_run = self
+                    .tasks_of(run)
+                    .iter()
+                    .filter_map(|id| self.task(*id))
+                    .any(|it| it.has_begun() && !has_not_reached(it));
+                if let Some(release) =
+                    self.releases_of(cluster).iter().find(|it| it.number == number && has_run).cloned()
+                {
+                    self.note_release(node, &release, state == Some(RunState::Succeeded));
+                }
                 if state != Some(RunState::Succeeded) {
                     return CatchUp::Failed(format!(
                         "it did not get the release in run {run}: {}",

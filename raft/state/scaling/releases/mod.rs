@@ -1,12 +1,15 @@
 //! A cluster remembers the last successful run of each job that is a release.
 
 pub(crate) mod catch_up;
+pub(crate) mod pins;
+pub(crate) mod versions;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use self::versions::Candidate;
 use crate::runs::plans::Planned;
 use crate::scaling::healing::is_given_up_for_dead;
 use crate::tasks::shorten;
@@ -14,9 +17,9 @@ use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::{Notice, State};
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Actor, Argument, Arguments, Credential, EntryKind, EventKind, IncidentEntry, JobRun, Kind, MIB,
-    MachineStage, Name, ObjectContent, OnFailure, OwnTags, References, Run, RunId, RunState, RunStep, Target,
-    TaskId, Timestamp, When, stored,
+    Action, Actor, Argument, Arguments, Credential, EntryKind, EventKind, FailureKind, IncidentEntry, JobRun,
+    Kind, MIB, MachineStage, Name, ObjectContent, OnFailure, OwnTags, References, Run, RunId, RunState,
+    RunStep, Target, TaskId, Timestamp, When, stored,
 };
 
 /// The releases of a cluster.
@@ -27,6 +30,8 @@ pub(crate) struct Releases {
     pub(crate) count: u64,
     /// The last one of each job, oldest first.
     pub(crate) last: Vec<Release>,
+    #[since(rscaler_model::level::ROTATION)]
+    pub(crate) candidate: Option<Candidate>,
 }
 
 /// A successful run of a job that is a release.
@@ -53,14 +58,24 @@ pub struct Release {
 }
 
 impl Release {
-    /// How an incident tells of it.
-    pub(crate) fn as_entry(&self) -> IncidentEntry {
+    /// Its values and its ref, each after a space.
+    fn values(&self) -> String {
         let values = self.with.iter().filter_map(|(name, value)| match value {
             Argument::Text(text) => Some(format!(" {name}={text}")),
             Argument::Hidden(_) | Argument::Erased => None,
         });
         let reference = self.reference.iter().map(|reference| format!(" at {reference}"));
-        let text = format!("release of {}{}", self.job, values.chain(reference).collect::<String>());
+        values.chain(reference).collect()
+    }
+
+    /// The values with which its steps have run an action. `None` if none has.
+    pub fn values_for(&self, action: &Name) -> Option<&Arguments> {
+        self.steps.iter().find(|step| step.name.as_ref() == Some(action)).map(|step| &step.with)
+    }
+
+    /// How an incident tells of it.
+    pub(crate) fn as_entry(&self) -> IncidentEntry {
+        let text = format!("release of {}{}", self.job, self.values());
         let entry = IncidentEntry::new(self.at, EntryKind::Release, shorten(&text, DETAIL_BYTES_MAX));
         IncidentEntry { run: Some(self.run), outcome: Some(RunState::Succeeded), ..entry }
     }
@@ -80,6 +95,8 @@ pub(crate) struct ReleasedStep {
 
 /// The most bytes of the actions that a release remembers.
 const STEPS_BYTES_MAX: usize = 2 * MIB;
+/// Among so many nodes, one that answers is looked for.
+const WITNESSES_MAX: usize = 256;
 
 impl State {
     /// What the new machines of a cluster get, oldest first.
@@ -114,6 +131,30 @@ impl State {
         is_given_up_for_dead(machine) || self.first_task_on_members(run).is_some_and(is_late)
     }
 
+    /// Whether a run is a release, and a node does not answer while others do. If none does, the fault is probably not theirs.
+    pub(crate) fn is_unreachable_for(&self, run: RunId, node: &Name) -> bool {
+        let cluster =
+            self.run(run).filter(|_| self.has_rotation()).and_then(|run| self.cluster_released_by(run));
+        cluster.is_some_and(|cluster| {
+            self.node(node).is_some_and(|it| it.cluster == *cluster)
+                && self.is_silent(node)
+                && self
+                    .nodes_of(cluster)
+                    .take(WITNESSES_MAX)
+                    .any(|other| self.is_reached(other) && self.serves_now(other))
+        })
+    }
+
+    /// Whether a node has given no answer at all to its last readings.
+    fn is_silent(&self, node: &Name) -> bool {
+        let kinds = || self.checks_of(node).map(|(_, check)| check.failure.as_ref().map(|(kind, _)| *kind));
+        kinds().any(|kind| kind == Some(FailureKind::Unreachable))
+    }
+
+    fn serves_now(&self, node: &Name) -> bool {
+        self.is_set_up(node) && self.cordon(node).is_none()
+    }
+
     /// A retry continues the run that it repeats, so that one counts first.
     fn first_task_on_members(&self, run: &Run) -> Option<TaskId> {
         let mut steps = self.first_run(run).steps.iter().chain(&run.steps);
@@ -139,50 +180,76 @@ impl State {
 
     /// Called when a run has ended.
     pub(crate) fn remember_release(&mut self, id: RunId) {
-        let Some(run) = self.run(id).filter(|run| run.state == RunState::Succeeded) else { return };
-        let (Some(cluster), Some(job)) = (self.cluster_released_by(run).cloned(), self.job_of(id)) else {
-            return;
-        };
-        if self.object(Kind::Cluster, &cluster).is_none() {
-            return;
+        let Some(run) = self.run(id).cloned() else { return };
+        let cluster =
+            self.cluster_released_by(&run).filter(|it| self.object(Kind::Cluster, it).is_some()).cloned();
+        if let Some((cluster, job)) = cluster.zip(run.job.as_ref()) {
+            if self.has_rotation() {
+                self.judge_release(&cluster, &run, self.release_of(&run, job));
+            } else if run.state == RunState::Succeeded {
+                self.count_for_older_peers(&cluster, &run, self.release_of(&run, job));
+            }
         }
-        let mut releases = self.scaling.releases.get(&cluster).map(|row| (**row).clone()).unwrap_or_default();
+        if run.job.is_some() {
+            self.forget_needless_pins();
+        }
+    }
+
+    /// It gets its number when it counts.
+    fn release_of(&self, run: &Run, job: &JobRun) -> Release {
         // A branch moves on, and so may the project's own ref.
-        let commits: Vec<_> =
-            self.used_versions(id).into_iter().filter_map(|(_, used)| used.version.commit.clone()).collect();
+        let commits: Vec<_> = self
+            .used_versions(run.id)
+            .into_iter()
+            .filter_map(|(_, used)| used.version.commit.clone())
+            .collect();
         let reference =
             if let [only] = &commits[..] { Some(only.hash.clone()) } else { job.choices.reference.clone() };
-        let release = Release {
-            number: releases.count + 1,
+        Release {
+            number: 0,
             job: job.name.clone(),
-            run: id,
+            run: run.id,
             at: self.globals.clock.wall,
             with: job.with.clone(),
             reference,
             results: self.agreed_results(run),
             steps: self.released_steps(run),
-        };
+        }
+    }
+
+    /// Makes a release the one that new machines get. Returns its number.
+    fn add_release(&mut self, cluster: &Name, release: Release) -> u64 {
+        let message = format!(
+            "new machines of cluster `{cluster}` get job `{}` as in run {}",
+            release.job, release.run
+        );
+        let mut releases = self.scaling.releases.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        let number = releases.count + 1;
+        releases.last.retain(|earlier| earlier.job != release.job);
+        releases.count = number;
+        releases.last.push(Release { number, ..release });
+        self.scaling.releases.insert(cluster.clone(), releases);
+        self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
+        self.notify(Notice::Scaling(cluster.clone()));
+        number
+    }
+
+    fn count_for_older_peers(&mut self, cluster: &Name, run: &Run, release: Release) {
         let began = self.first_task_on_members(run);
-        let newest = releases.last.last().map_or(0, |release| release.number);
-        let served = self.machines_of(&cluster).filter(|(node, machine)| {
+        let newest = self.releases_of(cluster).last().map_or(0, |release| release.number);
+        let served = self.machines_of(cluster).filter(|(node, machine)| {
             let application = self.scaling.application(node);
-            let is_named = |run: &Arc<Run>| run.left_out.iter().any(|it| it.node == **node);
             let was_left_out =
-                [id, self.first_run(run).id].iter().any(|run| self.run(*run).is_some_and(is_named));
+                [run, self.first_run(run)].iter().any(|run| run.left_out.iter().any(|it| it.node == **node));
             let was_target =
                 began.is_some_and(|first| application.serves_after < Some(first)) && !was_left_out;
             machine.stage == MachineStage::InService && was_target && application.release >= newest
         });
-        for node in served.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-            self.scaling.change_application(&node, |application| application.release = release.number);
+        let served: Vec<Name> = served.map(|(node, _)| node.clone()).collect();
+        let number = self.add_release(cluster, release);
+        for node in served {
+            self.scaling.change_application(&node, |application| application.release = number);
         }
-        let message = format!("new machines of cluster `{cluster}` get job `{}` as in run {id}", release.job);
-        releases.last.retain(|earlier| earlier.job != release.job);
-        releases.count = release.number;
-        releases.last.push(release);
-        self.scaling.releases.insert(cluster.clone(), releases);
-        self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
-        self.notify(Notice::Scaling(cluster));
     }
 
     /// A retry has only a part of the steps, so they are those of the first run.
@@ -270,6 +337,15 @@ impl State {
         })
     }
 
+    /// The first cluster whose new machines would get an edit of this file or project without a release, with the job.
+    pub fn unpinned_user(&self, kind: Kind, name: &Name) -> Option<(&Name, &Name)> {
+        let is_pinned = |cluster: &Name, job: &Name| {
+            self.releases_of(cluster).iter().any(|it| it.job == *job && self.scaling.pins.contains(&it.run))
+        };
+        let mut users = self.needed_by_releases().filter(|((of, needed), ..)| *of == kind && needed == name);
+        users.find(|(_, cluster, job)| !is_pinned(cluster, job)).map(|(_, cluster, job)| (cluster, job))
+    }
+
     /// Whether a release has not finished its present step on a node. It would fail if that were deleted.
     pub(crate) fn release_at_work_on(&self, cluster: &Name, node: &Name) -> Option<RunId> {
         let works_there = |run: &&Arc<Run>| {
@@ -286,6 +362,7 @@ impl State {
         if self.job(job).is_some_and(|job| job.is_release) {
             return;
         }
+        self.forget_versions(job);
         let rows = self.scaling.releases.iter().filter(|(_, row)| row.last.iter().any(|it| it.job == *job));
         for cluster in rows.map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
             if let Some(row) = self.scaling.releases.get_mut(&cluster) {
@@ -294,6 +371,7 @@ impl State {
             let message = format!("new machines of cluster `{cluster}` no longer get job `{job}`");
             self.record(Actor::System, EventKind::Scaled(cluster), message);
         }
+        self.forget_needless_pins();
     }
 }
 

@@ -1,4 +1,4 @@
-//! Gives the members of a cluster to the `balancers` of its policy. They always get the whole list, one run at a time, until a run
+//! Gives the members of a cluster to its `balancers`. They always get the whole list, one run at a time, until a run
 //! with the present list has succeeded. So no kind of change can get lost, and none has to be undone.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,12 +7,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::runs::plans::Planned;
-use crate::scaling::healing::is_given_up_for_dead;
 use crate::tasks::shorten;
 use crate::{Notice, State};
 use rscaler_model::{
-    Cause, Elapsed, Machine, MachineStage, Name, PlanId, ReplaceReason, Run, RunId, RunState, Scaling,
-    ScalingFailure, Scope, Step, Target, stored,
+    Cause, Elapsed, MachineStage, Name, OnFailure, PlanId, Run, RunId, RunState, Scaling, ScalingFailure,
+    Scope, Step, Target, TaskState, stored,
 };
 use rscaler_util::backoff;
 
@@ -28,7 +27,7 @@ pub(crate) struct Balancing {
     pub(crate) sent: Option<Sending>,
     /// That run, until its result is taken.
     pub(crate) run: Option<RunId>,
-    /// The members in the last run that has succeeded.
+    /// The members in the last run that has succeeded, and those that any balancer has taken since.
     pub(crate) confirmed: Option<BTreeSet<Name>>,
     /// These, and those of all runs since. A balancer may send requests to any of them.
     pub(crate) listed: BTreeSet<Name>,
@@ -55,23 +54,9 @@ impl State {
         self.scaling.balancing.get(cluster)?.failure.as_ref()
     }
 
-    /// The nodes that should get requests.
-    fn members_of(&self, cluster: &Name) -> BTreeMap<Name, String> {
-        // A machine is marked only within the brakes of healing, so no fault that all share takes all out.
-        let is_marked = |machine: &Machine, node: &Name| {
-            machine.replace == Some(ReplaceReason::Unhealthy) && self.scaling.application(node).is_unhealthy
-        };
-        let has_others = self.size_of(cluster).serving > 0;
-        let is_member = |node: &&Name| {
-            self.machine(node).is_none_or(|machine| match machine.stage {
-                MachineStage::InService => {
-                    !(is_given_up_for_dead(machine) || has_others && is_marked(machine, node))
-                }
-                MachineStage::Leaving => machine.run.is_some_and(|run| self.has_skipped(run, node)),
-                _ => false,
-            })
-        };
-        let members = self.nodes_of(cluster).filter(is_member);
+    /// The members with their host names.
+    fn addresses_of(&self, cluster: &Name) -> BTreeMap<Name, String> {
+        let members = self.members_of(cluster).into_iter();
         members.filter_map(|name| Some((name.clone(), self.node(name)?.hostname.clone()))).collect()
     }
 
@@ -85,8 +70,10 @@ impl State {
         if let Some(sent) = own.and_then(|row| row.sent.as_ref()) {
             return Some(lines(&sent.members));
         }
-        let is_balancer = self.policy_of(cluster)?.1.balancers.iter().any(|step| step.action == *action);
-        is_balancer.then(|| lines(&self.members_of(cluster)))
+        let of_policy = self.policy_of(cluster).into_iter().flat_map(|(_, policy)| &policy.balancers);
+        let is_balancer =
+            self.service_of(cluster).balancers.iter().chain(of_policy).any(|step| step.action == *action);
+        is_balancer.then(|| lines(&self.addresses_of(cluster)))
     }
 
     /// Whether a balancer may still send requests to a node.
@@ -101,8 +88,8 @@ impl State {
     }
 
     /// Takes the result of the last run, and begins another if that is needed. Returns whether it has.
-    pub(crate) fn tell_balancers(&mut self, cluster: &Name, balancers: &[Step]) -> bool {
-        if balancers.is_empty() {
+    pub(crate) fn tell_balancers(&mut self, cluster: &Name) -> bool {
+        if self.service_of(cluster).balancers.is_empty() {
             return false;
         }
         if let Some(run) = self.scaling.balancing.get(cluster).and_then(|row| row.run) {
@@ -115,8 +102,8 @@ impl State {
                 ),
             }
         }
-        let members = self.members_of(cluster);
-        let mut steps = self.plan_steps(balancers, None).unwrap_or_default();
+        let members = self.addresses_of(cluster);
+        let mut steps = self.plan_steps(&self.steps_of_balancers(cluster), None).unwrap_or_default();
         steps.retain(|step| *step.target() != Target::Cluster || !members.is_empty());
         let wanted = Sending { members, steps: steps.iter().map(|step| self.reach_of(step)).collect() };
         let is_sent = self.scaling.balancing.get(cluster).is_some_and(|row| {
@@ -144,6 +131,17 @@ impl State {
         false
     }
 
+    /// A balancer that is down must not keep the list from the others. Steps on the same nodes may depend on each other.
+    fn steps_of_balancers(&self, cluster: &Name) -> Vec<Step> {
+        let mut steps = self.service_of(cluster).balancers.to_vec();
+        for next in (1..steps.len()).filter(|_| self.has_rotation()) {
+            if steps[next - 1].target != steps[next].target {
+                steps[next - 1].on_failure = OnFailure::Continue;
+            }
+        }
+        steps
+    }
+
     fn why_balancing_failed(&self, run: RunId) -> String {
         let reason = self.run(run).and_then(|run| run.reason.as_deref());
         shorten(reason.unwrap_or("it was cancelled"), Scaling::REASON_BYTES_MAX)
@@ -157,16 +155,38 @@ impl State {
 
     fn balancing_ended(&mut self, cluster: &Name, failure: Option<ScalingFailure>) {
         let now = self.globals.clock.elapsed;
+        let tasks = failure.iter().filter_map(|it| it.run).flat_map(|run| self.tasks_of(run));
+        let has_some = self.has_rotation()
+            && tasks.filter_map(|id| self.task(id)).any(|it| it.state == TaskState::Succeeded);
+        if failure.is_none() && self.has_rotation() {
+            self.note_unlisted(cluster);
+        }
         self.change_balancing(cluster, |row| {
             row.failures = if failure.is_some() { row.failures.saturating_add(1) } else { 0 };
             if failure.is_some() {
                 row.not_before = now + backoff::pause(row.failures, PAUSE, PAUSE_MAX);
+                if let (Some(confirmed), Some(sent), true) = (&mut row.confirmed, &row.sent, has_some) {
+                    confirmed.extend(sent.members.keys().cloned());
+                }
             } else if let Some(sent) = &row.sent {
                 row.listed = sent.members.keys().cloned().collect();
                 row.confirmed = Some(row.listed.clone());
             }
             (row.run, row.failure) = (None, failure);
         });
+    }
+
+    /// Until now, a leaving node that the last list has dropped may have got work.
+    fn note_unlisted(&mut self, cluster: &Name) {
+        let now = self.globals.clock.wall;
+        let Some(row) = self.scaling.balancing.get(cluster).cloned() else { return };
+        let is_dropped =
+            |node: &&Name| row.sent.as_ref().is_some_and(|sent| !sent.members.contains_key(*node));
+        for node in row.listed.iter().filter(is_dropped) {
+            if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::Leaving) {
+                self.scaling.change_host(node, |host| host.leaving.unlisted_at = Some(now));
+            }
+        }
     }
 
     pub(crate) fn change_balancing(&mut self, cluster: &Name, change: impl FnOnce(&mut Balancing)) {

@@ -1,3 +1,269 @@
-//! Which hosts of a cluster serve.
+//! Which nodes of a cluster serve. A node is in service unless it has an [`Absence`], and the balancers get those that are.
+//! Whether a machine is replaced is decided apart from that, in [`super::healing`].
 
+mod attachments;
 pub(crate) mod balancers;
+pub(crate) mod cordons;
+mod health;
+#[cfg(test)]
+mod service_test;
+#[cfg(test)]
+mod storm_test;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::healing::is_given_up_for_dead;
+use super::releases::versions::{Backlog, HostRelease};
+use crate::{Notice, State};
+use rscaler_command::Attachment;
+use rscaler_model::{
+    Application, Cluster, Cordon, Kind, MachineStage, Name, Node, Object, ReplaceReason, Service, Timestamp,
+    level, stored,
+};
+
+/// What is known about the service of a node.
+#[stored(fields = 7)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Host {
+    /// Only for a node without a machine. A machine has it in its own row.
+    pub(crate) application: Application,
+    /// Why it needs a healthy reading before it serves, and since when.
+    pub(crate) doubt: Option<(Doubt, Timestamp)>,
+    /// What it has of each job that is a release.
+    pub(crate) releases: BTreeMap<Name, HostRelease>,
+    /// Set if it has missed a release, and does not serve until it has that.
+    pub(crate) backlog: Option<Backlog>,
+    pub(crate) attachment: Attachment,
+    /// When its provider announced that it takes the machine back.
+    pub(crate) notice: Option<Timestamp>,
+    pub(crate) leaving: Leaving,
+}
+
+/// Why a node needs a healthy reading.
+#[stored(variants = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Doubt {
+    New,
+    /// It was cordoned, or has caught up with a release.
+    Returning,
+    Unhealthy,
+}
+
+/// What is known about the work of a node that is being removed.
+#[stored(fields = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Leaving {
+    /// When its balancers stopped sending it work.
+    pub(crate) unlisted_at: Option<Timestamp>,
+    /// The time of its last sample that showed work.
+    pub(crate) busy_at: Option<Timestamp>,
+    /// Whether it has been shown to be idle, or a person has said so.
+    pub(crate) is_idle: bool,
+}
+
+/// Why a node is out of service.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Absence<'a> {
+    /// A person has taken it out.
+    Cordoned(&'a Cordon),
+    /// Its machine is being made or set up.
+    SettingUp,
+    /// Its machine is being removed.
+    Leaving,
+    /// It has missed a release. With the reason, if it has failed to get that.
+    Outdated(Option<&'a str>),
+    /// Its provider or its provider's load balancer finds that it does not work, or no peer can reach it.
+    Failed,
+    /// The cluster's test of health has failed, and no healthy reading has followed.
+    Unhealthy,
+    /// It returns with its next healthy reading.
+    Unproven,
+    /// It is new, and serves from its first healthy reading.
+    Untried,
+}
+
+impl State {
+    /// Whether all peers know the rules of [`level::ROTATION`].
+    pub fn has_rotation(&self) -> bool {
+        self.level_in_log() >= level::ROTATION
+    }
+
+    /// The balancers and the test of health of a cluster: its own, or else those of its policy. A policy with `dry_run` tells no balancer.
+    pub fn service_of(&self, cluster: &Name) -> Service<'_> {
+        let own = self.own_service_of(cluster);
+        let Some((_, policy)) = self.policy_of(cluster) else { return own };
+        let test = if own.unhealthy.is_some() { own } else { policy.service() };
+        let balancers =
+            if own.balancers.is_empty() && !policy.dry_run { &policy.balancers } else { own.balancers };
+        Service { balancers, ..test }
+    }
+
+    /// Whether a cluster has balancers or a test of health besides those of its policy.
+    pub fn has_own_service(&self, cluster: &Name) -> bool {
+        self.own_service_of(cluster) != Service::default()
+    }
+
+    /// Whether the control plane looks after the size, the service or the release of a cluster.
+    pub fn is_managed(&self, cluster: &Name) -> bool {
+        self.policy_of(cluster).is_some()
+            || self.has_own_service(cluster)
+            || self.scaling.releases.contains(cluster)
+    }
+
+    pub(crate) fn own_service_of(&self, cluster: &Name) -> Service<'_> {
+        self.spec(Kind::Cluster, cluster)
+            .and_then(|spec| spec.get())
+            .map(Cluster::service)
+            .unwrap_or_default()
+    }
+
+    /// Whether a node has no reason to be out of service.
+    pub fn is_in_service(&self, node: &Name) -> bool {
+        self.absences(node).is_empty()
+    }
+
+    /// All reasons for which a node is out of service.
+    pub fn absences(&self, node: &Name) -> Vec<Absence<'_>> {
+        let host = self.scaling.host(node);
+        let machine = self.machine(node);
+        let of_machine = machine.and_then(|machine| match machine.stage {
+            MachineStage::InService => {
+                let is_rejected = self.machine_facts(node).is_some_and(|facts| facts.unhealthy)
+                    && !machine.application.is_retiring;
+                (is_given_up_for_dead(machine) || is_rejected).then_some(Absence::Failed)
+            }
+            MachineStage::Leaving => Some(Absence::Leaving),
+            _ => Some(Absence::SettingUp),
+        });
+        let is_marked = machine
+            .is_some_and(|it| it.replace == Some(ReplaceReason::Unhealthy) && it.application.is_unhealthy);
+        let of_health = match host.doubt {
+            Some((Doubt::New, _)) => Some(Absence::Untried),
+            Some((Doubt::Returning, _)) => Some(Absence::Unproven),
+            Some((Doubt::Unhealthy, _)) => Some(Absence::Unhealthy),
+            None => is_marked.then_some(Absence::Unhealthy),
+        };
+        let of_release = host.backlog.as_ref().map(|it| Absence::Outdated(it.failure.as_deref()));
+        [self.cordon(node).map(Absence::Cordoned), of_machine, of_release, of_health]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    /// The nodes that should get requests: those in service or, if only their health keeps all out, the unhealthy ones. The fault
+    /// may then be one that they share, or that of the test.
+    pub fn members_of(&self, cluster: &Name) -> BTreeSet<&Name> {
+        if !self.has_rotation() {
+            return self.members_of_older_peers(cluster);
+        }
+        // A run may hold a node for a later step that removes it.
+        let is_held = |node: &Name| {
+            self.machine(node).and_then(|it| it.run).is_some_and(|run| self.has_skipped(run, node))
+        };
+        let those = |is_excused: fn(Absence<'_>) -> bool| {
+            let counts = |node: &&Name| {
+                self.absences(node)
+                    .into_iter()
+                    .all(|it| is_excused(it) || it == Absence::Leaving && is_held(node))
+            };
+            self.nodes_of(cluster).filter(counts).collect::<BTreeSet<_>>()
+        };
+        let serving = those(|_| false);
+        if serving.is_empty() {
+            those(|it| matches!(it, Absence::Unhealthy | Absence::Unproven | Absence::Untried))
+        } else {
+            serving
+        }
+    }
+
+    fn members_of_older_peers(&self, cluster: &Name) -> BTreeSet<&Name> {
+        let has_others = self.size_of(cluster).serving > 0;
+        let is_member = |node: &&Name| {
+            self.machine(node).is_none_or(|machine| match machine.stage {
+                MachineStage::InService => {
+                    !(is_given_up_for_dead(machine)
+                        || has_others && self.absences(node).contains(&Absence::Unhealthy))
+                }
+                MachineStage::Leaving => machine.run.is_some_and(|run| self.has_skipped(run, node)),
+                _ => false,
+            })
+        };
+        self.nodes_of(cluster).filter(is_member).collect()
+    }
+
+    /// Whether a node is out of service, and stays in its cluster all the same. Then it does not count as capacity.
+    pub(crate) fn is_set_aside(&self, node: &Name) -> bool {
+        let host = self.scaling.host(node);
+        let is_doubted = match host.doubt {
+            Some((Doubt::Returning, _)) => true,
+            Some((Doubt::Unhealthy, _)) => self.machine(node).is_none() || self.is_protected(node),
+            Some((Doubt::New, _)) | None => false,
+        };
+        is_doubted || host.backlog.is_some() || self.cordon(node).is_some()
+    }
+
+    /// Makes a change that may take a node out of service or bring it back. Then the machine that stood in for it leaves.
+    pub(crate) fn change_service(&mut self, node: &Name, change: impl FnOnce(&mut super::Tables)) {
+        let was_aside = self.is_set_aside(node);
+        change(&mut self.scaling);
+        let Some(cluster) = self.node(node).map(|it| it.cluster.clone()) else { return };
+        let is_unmarked = self.machine(node).is_none_or(|machine| machine.replace.is_none());
+        if was_aside && is_unmarked && self.is_in_service(node) && self.acting_policy(&cluster).is_ok() {
+            self.keep_machines(&cluster, std::slice::from_ref(node));
+        }
+        self.notify(Notice::Machine(node.clone()));
+        self.notify(Notice::Scaling(cluster));
+    }
+
+    /// Called when a node was created, changed or deleted.
+    pub(crate) fn host_changed(
+        &mut self,
+        name: &Name,
+        before: Option<&Arc<Object>>,
+        after: Option<&Arc<Object>>,
+    ) {
+        let cluster = |object: Option<&Arc<Object>>| Some(object?.spec.get::<Node>()?.cluster.clone());
+        let (left, joined) = (cluster(before), cluster(after));
+        if left == joined {
+            return;
+        }
+        if let Some(left) = &left {
+            self.scaling.hosts.remove(name);
+            self.forget_missed(left, name);
+        }
+        match joined {
+            None => drop(self.scaling.cordons.remove(name)),
+            Some(joined) if self.machine(name).is_none() => {
+                self.forget_removal(&joined, name);
+                self.await_first_reading(&joined, name);
+            }
+            Some(_) => {}
+        }
+    }
+
+    /// Called when a cluster or its policy has changed. Forgets what was measured or sent for the service that it had `before`.
+    pub(crate) fn service_changed(&mut self, cluster: &Name, before: Service<'_>, after: Service<'_>) {
+        if before.unhealthy != after.unhealthy {
+            self.scaling.readings.remove(cluster);
+        }
+        let is_tested = self.acts_on_health(cluster);
+        if before.unhealthy != after.unhealthy || before.unhealthy.is_some() && !is_tested {
+            for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
+                if before.unhealthy != after.unhealthy {
+                    self.scaling.change_application(&node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+                }
+                if !is_tested && self.scaling.host(&node).doubt.is_some() {
+                    self.change_service(&node, |tables| tables.change_host(&node, |host| host.doubt = None));
+                }
+            }
+        }
+        if self.service_of(cluster).balancers.is_empty() {
+            self.scaling.balancing.remove(cluster);
+        } else if before.balancers != after.balancers {
+            self.change_balancing(cluster, |row| row.sent = None);
+        }
+    }
+}

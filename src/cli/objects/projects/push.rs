@@ -65,7 +65,8 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
         hashes.iter().cloned().zip(pieces.into_iter().map(Bytes::from)).collect();
     let push = ProjectPush { pieces: hashes };
     for _ in 0..ROUNDS_MAX {
-        let pushed = client.push_project(project, &push).await?;
+        let (pushed, warnings) = client.push_project_with_warnings(project, &push).await?;
+        crate::objects::warn(&warnings);
         let Some(version) = pushed.version else {
             let missing = pieces.iter().filter(|(hash, _)| pushed.missing.contains(hash));
             send(client, project, missing.map(|(_, piece)| piece.clone()).collect()).await?;

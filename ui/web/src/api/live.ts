@@ -152,7 +152,7 @@ export function keysOf(change: Schemas["Change"]): unknown[][] {
       return [name ? ["scaling", name] : ["scaling"]];
     case "machine":
       // The change names only the node, not its cluster.
-      return [["scaling"]];
+      return [["scaling"], ["check"]];
     case "check":
       return [["check"]];
     case "peer":

@@ -35,6 +35,11 @@ const TONES: Record<string, Tone> = {
   learner: "idle",
   enabled: "ok",
   disabled: "idle",
+  cordoned: "pending",
+  unhealthy: "firing",
+  unproven: "pending",
+  outdated: "pending",
+  "setting-up": "busy",
 };
 
 export function toneOf(state: string): Tone {

@@ -20,6 +20,8 @@ const CHECK_FAILS: &str = "rscaler.check-fails";
 const CERTIFICATE_ENDS: &str = "rscaler.certificate-ends";
 const ALERT_UNTOLD: &str = "rscaler.alert-untold";
 const SCALING_BLOCKED: &str = "rscaler.scaling-blocked";
+const OUT_OF_SERVICE: &str = "rscaler.out-of-service";
+const RELEASES_DIFFER: &str = "rscaler.releases-differ";
 const NEEDS_CARE: &str = "rscaler.needs-care";
 /// Those for which each peer reports its own.
 const SAMPLES_LOST: &str = "rscaler.samples-lost";

@@ -6,7 +6,7 @@ use rscaler_model::{Kind, Name};
 use rscaler_state::State;
 use rscaler_types::{DiagnosisStatus, Span};
 
-use super::{Found, NEEDS_CARE, SCALING_BLOCKED};
+use super::{Found, NEEDS_CARE, OUT_OF_SERVICE, RELEASES_DIFFER, SCALING_BLOCKED};
 use crate::routes::fleet::{scaling, scaling_notes};
 use crate::routes::plane::{backup_status, settings};
 
@@ -14,10 +14,8 @@ use crate::routes::plane::{backup_status, settings};
 const BUDGET_PERCENT_NEAR: u64 = 90;
 
 pub(super) fn scaling(state: &State) -> Vec<Found> {
-    let policies = state.objects_of(Kind::ScalingPolicy).filter_map(|(name, _)| state.scaling_policy(name));
     let mut found = Vec::new();
-    for policy in policies {
-        let cluster = &policy.cluster;
+    for (cluster, _) in state.objects_of(Kind::Cluster).filter(|(cluster, _)| state.is_managed(cluster)) {
         let Some(shown) = scaling::size_and_rules(state, cluster) else { continue };
         let mut notes = scaling_notes::notes(state, cluster, &shown.rules);
         notes.extend(
@@ -31,7 +29,7 @@ pub(super) fn scaling(state: &State) -> Vec<Found> {
             .filter_map(|rule| rule.nodes)
             .max()
             .zip(shown.max)
-            .filter(|(wanted, max)| wanted > max && !policy.dry_run);
+            .filter(|(wanted, max)| wanted > max && !shown.dry_run && shown.held_until.is_none());
         notes.extend(wanted.map(|(wanted, max)| {
             (Some("at-maximum"), format!("Its rules want {wanted} hosts, but its maximum is {max}."))
         }));
@@ -42,18 +40,41 @@ pub(super) fn scaling(state: &State) -> Vec<Found> {
                 format!("cluster {cluster}: {text}"),
                 format!("see `rscaler scale explain {cluster}`"),
             );
-            let mut one = match cause.filter(|_| !policy.dry_run) {
+            let mut one = match cause {
+                Some("release") => one.alerting(RELEASES_DIFFER, "release"),
+                Some(cause @ ("unhealthy" | "balancers" | "outdated"))
+                    if !shown.dry_run || state.has_own_service(cluster) =>
+                {
+                    one.alerting(OUT_OF_SERVICE, cause)
+                }
+                Some(cause) if shown.policy.is_none() => one.alerting(OUT_OF_SERVICE, cause),
+                Some(_) if shown.dry_run => one,
                 Some(cause @ ("no-data" | "launch")) => one.alerting("rscaler.scaling-fails", cause),
                 Some(cause) => one.alerting(SCALING_BLOCKED, cause),
                 None => one,
             };
-            // A host that can't be reached has an alert of its own.
+            // A host whose reading fails has an alert of its own.
             one.is_explained = cause == Some("expression") && causes.contains("no-data")
+                || cause == Some("waiting") && causes.contains("launch")
+                || cause == Some("silent")
+                    && state.silent_node(cluster).is_some_and(|node| has_failing_check(state, node))
+                || matches!(cause, Some("unhealthy" | "outdated")) && are_absent_ones_failing(state, cluster)
                 || cause == Some("hosts") && has_unreachable(state, cluster);
             found.push(one.at(None, Some(cluster)));
         }
     }
     found
+}
+
+fn has_failing_check(state: &State, node: &Name) -> bool {
+    state.checks_of(node).any(|(_, check)| check.failure.is_some())
+}
+
+fn are_absent_ones_failing(state: &State, cluster: &Name) -> bool {
+    let is_absent =
+        |node: &&Name| state.is_set_up(node) && state.cordon(node).is_none() && !state.is_in_service(node);
+    state.nodes_of(cluster).filter(is_absent).all(|node| has_failing_check(state, node))
+        && state.nodes_of(cluster).any(|node| is_absent(&node))
 }
 
 fn has_unreachable(state: &State, cluster: &Name) -> bool {

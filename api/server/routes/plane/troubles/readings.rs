@@ -41,8 +41,8 @@ pub(super) fn failing(state: &State) -> Vec<Found> {
             one.severity = Severity::Critical;
         }
         let own_alerts: &OwnAlerts = own_alerts.get_or_insert_with(|| OwnAlerts::of(state));
-        // A machine that is being set up or removed is not expected to answer.
-        one.is_explained = state.machine(node).is_some() && !state.is_set_up(node);
+        // A host that is cordoned, or is being set up or removed, is not expected to answer.
+        one.is_explained = !state.is_set_up(node) || state.cordon(node).is_some();
         one.trouble.told_by = own_alerts
             .explaining(state, Source { counter: name, node: Some(node), cluster }, Some(status))
             .cloned();

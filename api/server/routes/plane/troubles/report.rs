@@ -14,8 +14,8 @@ use tracing::debug;
 
 use super::readings::{FAILING_MAX, lost_samples};
 use super::{
-    ALERT_UNTOLD, CERTIFICATE_ENDS, CHECK_FAILS, Found, NEEDS_CARE, PEER_UNWELL, SAMPLES_LOST,
-    SCALING_BLOCKED, WATCHED,
+    ALERT_UNTOLD, CERTIFICATE_ENDS, CHECK_FAILS, Found, NEEDS_CARE, OUT_OF_SERVICE, PEER_UNWELL,
+    RELEASES_DIFFER, SAMPLES_LOST, SCALING_BLOCKED, WATCHED,
 };
 use crate::context::Context;
 
@@ -24,7 +24,15 @@ const EVERY: Duration = Duration::from_secs(5);
 const REFRESH_ROUNDS: u32 = 12;
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(10);
 const MESSAGE_BYTES_MAX: usize = 1000;
-const OF_LEADER: [&str; 5] = [CHECK_FAILS, CERTIFICATE_ENDS, ALERT_UNTOLD, SCALING_BLOCKED, NEEDS_CARE];
+const OF_LEADER: [&str; 7] = [
+    CHECK_FAILS,
+    CERTIFICATE_ENDS,
+    ALERT_UNTOLD,
+    SCALING_BLOCKED,
+    OUT_OF_SERVICE,
+    RELEASES_DIFFER,
+    NEEDS_CARE,
+];
 const OF_EACH_PEER: [&str; 2] = [SAMPLES_LOST, PEER_UNWELL];
 
 /// Reports until the server closes.

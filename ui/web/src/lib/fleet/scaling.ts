@@ -197,7 +197,7 @@ function wantedAboveMax({ rules = [], max }: Scaling): number | null {
 const PATIENCE_MS = { unmade: 30_000, made: 180_000 };
 
 /** Such as `cannot add 2 hosts: no host of the pool is free`; `null` unless new machines have waited for too long. */
-export function blockedText({ machines = [] }: Scaling, now: number): string | null {
+function blockedText({ machines = [] }: Scaling, now: number): string | null {
   const reasons = machines.flatMap(({ stage, instance, waiting }) => {
     const isNew = stage !== "in-service" && stage !== "leaving";
     const patience = PATIENCE_MS[instance ? "made" : "unmade"];

@@ -10,21 +10,23 @@ export interface Square {
   tone: Tone;
   /** What the square stands for, in words. */
   text: string;
-  /** New hosts are outlined, and those that are being removed are faded. */
+  /** New hosts are outlined, and those that are out of service or being removed are faded. */
   look: "there" | "coming" | "leaving";
 }
 
 /** A square for each host of a cluster, also for those that are being made and have no configuration yet. */
 export function squaresOf(cluster: string, hosts: readonly Host[], machines: readonly Machine[]): Square[] {
   const known = new Map(machines.map((machine) => [machine.node, machine]));
-  const there = hosts.map<Square>(({ node: { name }, health: { states, why } }) => {
+  const there = hosts.map<Square>(({ node: { name }, stand, health: { states, why } }) => {
     const machine = known.get(name);
     if (machine && isChanging(machine)) {
       return squareOf(cluster, machine);
     }
     const replaced = machine && replacedText(machine);
-    const text = [`${name}: ${why}`, replaced].filter(Boolean).join("; ");
-    return { name, to: `/hosts/${encodeURIComponent(name)}`, tone: toneOf(states[0] ?? ""), text, look: "there" };
+    const absences = stand?.out_of_service?.map(({ detail }) => `out of service: ${detail}`) ?? [];
+    const text = [`${name}: ${why}`, ...absences, replaced].filter(Boolean).join("; ");
+    const look = absences.length > 0 ? "leaving" : "there";
+    return { name, to: `/hosts/${encodeURIComponent(name)}`, tone: toneOf(states[0] ?? ""), text, look };
   });
   const names = new Set(there.map(({ name }) => name));
   const others = machines.filter(

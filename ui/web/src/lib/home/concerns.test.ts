@@ -227,12 +227,3 @@ it("counts hosts, not series, if a trigger is pending on many of both", () => {
   const triggers = [{ name: "full", when: [{ counter: "disk" }] }] as never;
   expect(texts({ states: [state], triggers })).toEqual(["full pending: disk on a, b, c and 1 more"]);
 });
-
-it.each([
-  [{ actual: 3, explanation: "It could not grow: no pool." }, "failing: lacks 1 host. It could not grow: no pool."],
-  [{ actual: 3, coming: 1 }, undefined],
-  [{ actual: 3, dry_run: true }, undefined],
-])("lists a cluster that does not scale as it should: %j", (more, text) => {
-  const scaling = { cluster: "web", desired: 4, coming: 0, max: 4, rules: [], ...more };
-  expect(texts({ scalings: [scaling as never] })).toEqual(text ? [expect.stringContaining(`web ${text}`)] : []);
-});

@@ -5,7 +5,7 @@ import type { Scaling } from "../fleet/scaling";
 import type { Incident } from "../incidents/incidents";
 import { explains, isAdvice, objectName, type Trouble } from "../incidents/troubles";
 import type { AskingTask } from "../runs/questions";
-import { ofRenewal, ofSize } from "../scaling/concerns";
+import { ofRenewal } from "../scaling/concerns";
 import { isMessage } from "../triggers/messages";
 import { isOfHost } from "../triggers/triggers";
 import type { Concern } from "./concern";
@@ -57,9 +57,6 @@ export function concernsOf(known: Known): Concern[] {
     ...ofTroubles(others, incidents),
     ...known.peers.filter(({ name }) => !troubles.some(({ peer }) => peer === name)).flatMap(ofPeer),
     ...(troubles.some(({ check }) => check === "steadiness") ? [] : ofSteadiness(known.steadiness)),
-    ...known.scalings
-      .filter(({ cluster }) => !troubles.some((one) => one.check === "scaling" && one.cluster === cluster))
-      .flatMap((one) => ofSize(one, now)),
     ...unmended(runs, now).map(ofFailedRuns),
     ...known.states.flatMap((state) => withoutRun(state, now)),
     ...known.scalings.flatMap(ofRenewal),

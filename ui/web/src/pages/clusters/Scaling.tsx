@@ -1,8 +1,11 @@
 import { useQuery } from "@tanstack/react-query";
+import { Fragment } from "react";
 import { Link } from "react-router";
+import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { scaling } from "../../api/scaling";
+import { AbsenceLines } from "../../components/hosts/Service";
 import { Empty, Loaded, Section } from "../../components/parts";
 import { isChanging, isGivenUp } from "../../lib/fleet/scaling";
 import { SET_UP_SCALING } from "../../lib/navigation/paths";
@@ -31,6 +34,7 @@ export function Scaling({ name }: { name: string }) {
           <div className="scaling">
             {now.policy ? <Size scaling={now} /> : <NoPolicy cluster={name} />}
             {!now.policy && <Release scaling={now} />}
+            {now.out_of_service && <OutOfService hosts={now.out_of_service} />}
             {policy && <SizeGraph scaling={now} policy={policy} />}
             {changing.length > 0 && <Machines title="Being added or removed" items={changing} />}
             {givenUp.length > 0 && <Machines title="Failed or withdrawn orders" items={givenUp} areGivenUp />}
@@ -52,12 +56,31 @@ export function Scaling({ name }: { name: string }) {
               </div>
             )}
             {others.length > 0 && (
-              <Machines title="Machines in service" items={others} mayReplace={mayOperate && Boolean(policy)} />
+              <Machines title={now.out_of_service ? "Machines" : "Machines in service"} items={others} mayReplace={mayOperate && Boolean(policy)} />
             )}
           </div>
         );
       }}
     </Loaded>
+  );
+}
+
+function OutOfService({ hosts }: { hosts: Record<string, Schemas["Absence"][]> }) {
+  return (
+    <Section title="Out of service">
+      <dl className="facts">
+        {Object.entries(hosts).map(([host, absences]) => (
+          <Fragment key={host}>
+            <dt>
+              <Link to={`/hosts/${encodeURIComponent(host)}`}>{host}</Link>
+            </dt>
+            <dd>
+              <AbsenceLines absences={absences} />
+            </dd>
+          </Fragment>
+        ))}
+      </dl>
+    </Section>
   );
 }
 

@@ -30,7 +30,7 @@ export function Size({ scaling }: { scaling: Scaling }) {
     ["In service", actual],
     ...(coming > 0 ? [["Being added", coming]] : []),
     ...(leaving > 0 ? [["Being removed", leaving]] : []),
-    ["Limits", `${min} to ${max}`],
+    ...(scaling.held_until ? [] : [["Limits", `${min} to ${max}`]]),
   ];
   return (
     <div className="card pad stack">
@@ -44,6 +44,11 @@ export function Size({ scaling }: { scaling: Scaling }) {
         {isHeldBack && (
           <span className="quiet">
             The wait ends at <When at={until} as="clock" />.
+          </span>
+        )}{" "}
+        {scaling.held_until && (
+          <span className="quiet">
+            The size is held until <When at={scaling.held_until} as="moment" />. A change here ends that.
           </span>
         )}{" "}
         {typeof failed === "number" && (
@@ -90,7 +95,8 @@ function Resize({ scaling }: { scaling: Scaling }) {
   const [isAsking, setAsking] = useState(false);
   const now = desired ?? 0;
   const wanted = typeof typed === "number" ? typed : now;
-  const isAllowed = wanted === now || (wanted >= (min ?? 0) && wanted <= (max ?? wanted));
+  // A held size hides the limits, so the control plane checks them.
+  const isAllowed = wanted === now || Boolean(scaling.held_until) || (wanted >= (min ?? 0) && wanted <= (max ?? wanted));
   const change = useMutation({
     mutationFn: () => resize(cluster, wanted),
     onSuccess: (next) => {

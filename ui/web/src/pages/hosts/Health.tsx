@@ -3,6 +3,7 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { checks, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { AbsenceLines, HostReleases } from "../../components/hosts/Service";
 import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, When } from "../../components/parts";
@@ -27,7 +28,7 @@ function readText(counters: number): string {
   return counters === 1 ? "its counter is read" : `all ${counters} counters are read`;
 }
 
-/** Whether the counters of a host can be read, what its plugins report, and which triggers are not ok on it. */
+/** Whether a host serves and its counters can be read, what its plugins report, and which triggers are not ok on it. */
 export function Health({ node, stand, seesTriggers }: Props) {
   const states = useQuery(triggerStates).data;
   const counters = useQuery(objects("counter")).data;
@@ -41,6 +42,22 @@ export function Health({ node, stand, seesTriggers }: Props) {
   const mayConfigure = useMay("admin", { node: node.name });
   return (
     <dl className="facts">
+      {stand?.out_of_service && (
+        <>
+          <dt>Service</dt>
+          <dd>
+            <AbsenceLines absences={stand.out_of_service} />
+          </dd>
+        </>
+      )}
+      {stand?.releases && (
+        <>
+          <dt>Release</dt>
+          <dd>
+            <HostReleases releases={stand.releases} />
+          </dd>
+        </>
+      )}
       <dt>Last readings</dt>
       <dd>
         {!stand ? "…" : stand.state === "ok" ? readText(stand.counters) : (gap?.text ?? standText(stand))}{" "}

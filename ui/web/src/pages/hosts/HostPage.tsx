@@ -11,6 +11,7 @@ import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { AddJvmButton } from "../../components/hosts/AddJvmButton";
 import { HostCauses } from "../../components/hosts/HostCauses";
+import { AbsenceBadges } from "../../components/hosts/Service";
 import { SilentJvms } from "../../components/hosts/SilentJvms";
 import { Tested } from "../../components/hosts/Tested";
 import { Icon } from "../../components/Icon";
@@ -24,6 +25,7 @@ import { hostsOf } from "../../lib/fleet/nodes";
 import { terminalPath } from "../../lib/navigation/paths";
 import { covering } from "../../lib/triggers/maintenance";
 import { Configuration } from "./Configuration";
+import { Cordon } from "./Cordon";
 import { Health } from "./Health";
 import { Graphs, Jvms, LastReadings, RunsHere, SessionsHere } from "./lists";
 import { CRUMBS, RemovedHost } from "./RemovedHost";
@@ -76,6 +78,7 @@ function One({ node }: { node: Schemas["Node"] }) {
         {stand && worst && (seesTriggers || worst !== "ok") && (
           <Badge state={worst} text={stand.failure?.code === "host-key" ? "key not trusted" : undefined} />
         )}
+        <AbsenceBadges absences={stand?.out_of_service} />
         {windows[0] && <Muted by={windows[0]} />}
       </Head>
       <Health node={node} stand={stand} seesTriggers={seesTriggers} />
@@ -111,6 +114,7 @@ function Actions({
   const mayOpen = useMay("terminals", { node: name });
   const mayRun = useMay("operator", { node: name });
   const mayConfigure = useMay("admin", { node: name });
+  const stand = useQuery(nodeState(name)).data;
   return (
     <>
       {mayOpen && profile && (
@@ -128,6 +132,7 @@ function Actions({
         </Button>
       )}
       {mayRun && <Mute scope={{ field: "node", value: name }} />}
+      {mayRun && stand && <Cordon stand={stand} />}
       {mayRun && (profile || jvms.length > 0) && <Button onClick={onTest}>Test connection</Button>}
       <AddJvmButton node={name} />
       <HistoryButton kind="node" name={name} />

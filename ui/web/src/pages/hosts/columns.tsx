@@ -1,4 +1,5 @@
 import { Link } from "react-router";
+import { AbsenceBadges, HostReleases } from "../../components/hosts/Service";
 import { Muted } from "../../components/mutes/Muted";
 import { Badge, When, Words } from "../../components/parts";
 import type { Column } from "../../components/Table";
@@ -70,7 +71,13 @@ function State({ host: { stand, health }, muted }: { host: Host; muted: Window |
   }
   return (
     <>
-      <Badge bare state={worst} text={health.why} /> {muted && <Muted by={muted} />}
+      <Badge bare state={worst} text={health.why} /> <AbsenceBadges absences={stand?.out_of_service} />
+      {muted && <Muted by={muted} />}
+      {stand?.releases && (
+        <div className="desc">
+          <HostReleases releases={stand.releases} />
+        </div>
+      )}
       {stand?.failure && (
         <div className="desc host-failure" title={stand.failure.detail}>
           <Words text={`${worst === stand.state ? "" : `${standText(stand)}: `}${stand.failure.detail}`} />

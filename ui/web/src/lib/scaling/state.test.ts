@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
 import { explanationText, type Scaling, stateOf } from "../fleet/scaling";
-import { ofSize } from "./concerns";
 
 const NOW = Date.parse("2026-01-01T10:00:00Z");
 const FULL = "no host of the pool `spare` is free";
@@ -23,9 +22,8 @@ function growing(seconds: number, machine: object = {}): Scaling {
   } as never;
 }
 
-it("names what blocks new machines on Home, in the state and in the headline", () => {
+it("names what blocks new machines in the state and in the headline", () => {
   const blocked = growing(60);
-  expect(ofSize(blocked, NOW).map(({ cause }) => cause)).toEqual([`cannot add 2 hosts: ${FULL}`]);
   expect(stateOf(blocked, NOW).text).toBe("blocked");
   expect(explanationText(blocked, NOW)).toBe(`It should have 5 hosts, but cannot add 2 hosts: ${FULL}.`);
 });

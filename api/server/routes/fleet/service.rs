@@ -1,0 +1,100 @@
+//! Whether a host is in service, and cordons.
+
+use rscaler_access::Access;
+use rscaler_command::Command;
+use rscaler_model::{DAY, Kind, Name};
+use rscaler_state::{Absence as Why, State};
+use rscaler_types::{Absence, Cordon, HostRelease, NodeState, Problem, Span};
+use utoipa::openapi::Required;
+
+use super::node_states;
+use crate::request::{Request, missing};
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::post("/api/v1/nodes/{name}/cordon", Access::OPERATOR.of(Kind::Node), "Takes a host out of service", cordon)
+            .describe("It leaves its balancers, is not repaired, replaced or deleted, and runs on its cluster leave it out.")
+            .body_as::<Cordon>(&["application/json"], Required::False)
+            .answers::<NodeState>(200, "The host is cordoned. Its balancers follow."),
+        Endpoint::post("/api/v1/nodes/{name}/uncordon", Access::OPERATOR.of(Kind::Node), "Ends the cordon of a host", uncordon)
+            .describe("It serves again once it has the last release and, if its cluster has a test of health, a healthy reading.")
+            .answers::<NodeState>(200, "The host has no cordon."),
+    ]
+}
+
+async fn cordon(mut request: Request) -> Answer {
+    let node = request.name(0, Kind::Node)?;
+    request.query()?.finish()?;
+    let Cordon { reason, length } = request.json_or_default().await?;
+    if reason.len() > rscaler_model::Cordon::REASON_BYTES_MAX {
+        return Err(Problem::field("/reason", "at most 256 bytes"));
+    }
+    let length = length.map(checked_length).transpose()?;
+    changed(&request, node.clone(), Command::Cordon { node, reason, length }).await
+}
+
+async fn uncordon(request: Request) -> Answer {
+    let node = request.name(0, Kind::Node)?;
+    request.query()?.finish()?;
+    changed(&request, node.clone(), Command::Uncordon(node)).await
+}
+
+async fn changed(request: &Request, node: Name, command: Command) -> Answer {
+    request.submit(0, command).await?;
+    // This peer may not have applied the change yet. If it can't catch up, the change is made all the same.
+    let _ = request.ctx.handle().linearize().await;
+    let found = request.ctx.handle().read(|state| node_states::stand(state, node.clone()));
+    reply::ok(&found.ok_or_else(|| missing(Kind::Node, &node))?)
+}
+
+/// The field `for` of a request.
+pub(super) fn checked_length(Span(length): Span) -> Result<std::time::Duration, Problem> {
+    if length.is_zero() || length > DAY * 366 {
+        Err(Problem::field("/for", "longer than zero, at most 366d"))
+    } else {
+        Ok(length)
+    }
+}
+
+pub(crate) fn absences(state: &State, node: &Name) -> Vec<Absence> {
+    let show = |why: Why<'_>| {
+        let (reason, detail) = match why {
+            Why::Cordoned(cordon) => {
+                let why =
+                    if cordon.reason.is_empty() { String::new() } else { format!(": {}", cordon.reason) };
+                ("cordoned", format!("cordoned by {}{why}", cordon.by.in_words()))
+            }
+            Why::SettingUp => ("setting-up", "it is being set up".to_string()),
+            Why::Untried => ("setting-up", "it is new, and waits for a healthy reading".to_string()),
+            Why::Leaving => ("leaving", "it is being removed".to_string()),
+            Why::Outdated(None) => {
+                ("outdated", "it has missed a release, and gets that before it serves".to_string())
+            }
+            Why::Outdated(Some(why)) => ("outdated", format!("{why}; this is repeated")),
+            Why::Failed => {
+                ("unhealthy", "its provider finds that it does not work, or no peer reaches it".to_string())
+            }
+            Why::Unhealthy => (
+                "unhealthy",
+                "it has failed the test of health, and has had no healthy reading since".to_string(),
+            ),
+            Why::Unproven => ("unproven", "it returns with its next healthy reading".to_string()),
+        };
+        let until = if let Why::Cordoned(cordon) = why { cordon.until.map(Into::into) } else { None };
+        Absence { reason: reason.to_string(), detail, until }
+    };
+    state.absences(node).into_iter().map(show).collect()
+}
+
+pub(super) fn releases(state: &State, cluster: &Name, node: &Name) -> Vec<HostRelease> {
+    let show = |(job, has): (&Name, &rscaler_state::HostRelease)| HostRelease {
+        job: job.clone(),
+        run: has.run.0,
+        values: has.values.clone(),
+        whole: has.is_whole,
+        current: state.releases_of(cluster).iter().any(|release| release.run == has.run),
+    };
+    state.releases_on(node).iter().map(show).collect()
+}

@@ -1,0 +1,186 @@
+//! Warns of what changes do to other objects and to hosts, which a document alone does not show.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_command::Change;
+use rscaler_model::{
+    Aggregate, Counter, CounterSource, Kind, LabelSelector, Name, Node, QueryScope, ScalingPolicy,
+    ScalingRule, Spec, Trigger, WindowScope, is_share,
+};
+use rscaler_promql::Query;
+use rscaler_state::State;
+
+/// The most clusters that a warning names.
+const NAMED_MAX: usize = 5;
+
+/// The objects as they will be after some changes.
+struct Future<'a> {
+    state: &'a State,
+    changed: BTreeMap<(Kind, &'a Name), Option<&'a Spec>>,
+}
+
+/// The warnings for each change.
+pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
+    let future = Future { state, changed: changes.iter().map(parts).collect() };
+    let of_change = |change| {
+        let ((kind, name), after) = parts(change);
+        let before = state.spec(kind, name);
+        if before == after {
+            return Vec::new();
+        }
+        let of_edit = before.and_then(|before| match (before, after) {
+            (Spec::Counter(counter), _) => future.unread(counter, after.and_then(Spec::get)),
+            (Spec::Trigger(trigger), Some(Spec::Trigger(after))) => future.unwatched(trigger, after),
+            (Spec::Node(node), Some(Spec::Node(after))) => future.forsaken(node, after),
+            (Spec::File(_), Some(_)) => unreleased(state, kind, name),
+            (Spec::ScalingPolicy(policy), Some(Spec::ScalingPolicy(after))) => {
+                overridden(state, policy, after)
+            }
+            _ => None,
+        });
+        let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
+        let all = [of_edit, guess, after.and_then(seeming_pattern)];
+        all.into_iter().flatten().map(|warning| format!("{kind} `{name}`: {warning}")).collect()
+    };
+    changes.iter().map(of_change).collect()
+}
+
+/// The warning for a new content of a file or a project that a release uses.
+pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<String> {
+    let (cluster, job) = state.unpinned_user(kind, name)?;
+    Some(format!(
+        "only new hosts of cluster `{cluster}` get this version, until you run job `{job}` again. With `pin_files: true` in the job, they \
+         get the version of its last run"
+    ))
+}
+
+fn parts(change: &Change) -> ((Kind, &Name), Option<&Spec>) {
+    match change {
+        Change::Put { name, spec, .. } => ((spec.kind(), name), Some(spec)),
+        Change::Delete { kind, name, .. } => ((*kind, name), None),
+    }
+}
+
+impl<'a> Future<'a> {
+    fn spec(&self, kind: Kind, name: &'a Name) -> Option<&'a Spec> {
+        self.changed.get(&(kind, name)).copied().unwrap_or_else(|| self.state.spec(kind, name))
+    }
+
+    fn all(&self, kind: Kind) -> impl Iterator<Item = &'a Spec> {
+        let kept =
+            self.state.objects_of(kind).filter(move |(name, _)| !self.changed.contains_key(&(kind, *name)));
+        kept.map(|(_, object)| &object.spec).chain(self.put(kind))
+    }
+
+    fn put(&self, kind: Kind) -> impl Iterator<Item = &'a Spec> {
+        let from = self.changed.iter().skip_while(move |((of, _), _)| *of < kind);
+        from.take_while(move |((of, _), _)| *of == kind).filter_map(|(_, spec)| *spec)
+    }
+
+    /// The clusters with hosts for which `is_lost` holds, in words.
+    fn lost(&self, is_lost: impl Fn(&Name) -> bool) -> Option<String> {
+        let stays =
+            |cluster: &&Name| self.state.nodes_of(cluster).any(|node| self.spec(Kind::Node, node).is_some());
+        let clusters =
+            self.state.objects_of(Kind::Cluster).map(|(name, _)| name).filter(|it| is_lost(it)).filter(stays);
+        let lost: BTreeSet<&str> = clusters.map(Name::as_str).collect();
+        let more = if lost.len() > NAMED_MAX {
+            format!(" and {} more", lost.len() - NAMED_MAX)
+        } else {
+            String::new()
+        };
+        let named: Vec<&str> = lost.into_iter().take(NAMED_MAX).collect();
+        (!named.is_empty()).then(|| named.join(", ") + &more)
+    }
+
+    fn unread(&self, before: &Counter, after: Option<&Counter>) -> Option<String> {
+        let has_successor = |cluster: &Name| {
+            let is_alike = |it: &Counter| {
+                it.covers(cluster) && (it.source == before.source || is_linux(it) && is_linux(before))
+            };
+            after.is_some_and(|it| it.covers(cluster))
+                || self.put(Kind::Counter).filter_map(Spec::get).any(is_alike)
+        };
+        let lost = self.lost(|cluster| before.covers(cluster) && !has_successor(cluster))?;
+        Some(format!(
+            "it is no longer read on the hosts of these clusters, and their triggers lose its values: {lost}"
+        ))
+    }
+
+    fn unwatched(&self, before: &Trigger, after: &Trigger) -> Option<String> {
+        let lost = self.lost(|cluster| before.enabled && before.covers(cluster) && !after.covers(cluster))?;
+        Some(format!("it no longer watches the hosts of these clusters: {lost}"))
+    }
+
+    /// A host that moves, or loses its SSH profile.
+    fn forsaken(&self, before: &Node, after: &Node) -> Option<String> {
+        let reads =
+            |counter: &Counter, node: &Node| counter.is_measured_on(node) && !counter.passes_over(node);
+        let watches = |trigger: &Trigger, node: &Node| trigger.enabled && trigger.covers(&node.cluster);
+        let present = |kind| self.state.objects_of(kind).map(|(_, object)| &object.spec);
+        if present(Kind::Counter).filter_map(Spec::get).any(|it| reads(it, before))
+            && !self.all(Kind::Counter).filter_map(Spec::get).any(|it| reads(it, after))
+        {
+            return Some("no counter is read on it any more".to_string());
+        }
+        let is_unwatched = before.cluster != after.cluster
+            && present(Kind::Trigger).filter_map(Spec::get).any(|it| watches(it, before))
+            && !self.all(Kind::Trigger).filter_map(Spec::get).any(|it| watches(it, after));
+        is_unwatched.then(|| format!("no trigger watches it in cluster `{}`", after.cluster))
+    }
+
+    /// A target with one value for the whole cluster tells a total from a share only by the text of its query.
+    fn guess(&self, policy: &'a ScalingPolicy) -> Option<String> {
+        policy.rules.iter().zip(1..).find_map(|(rule, number)| {
+            let ScalingRule::Target { measure, .. } = rule else { return None };
+            let counter = measure.source.counter().and_then(|name| self.spec(Kind::Counter, name)?.get::<Counter>());
+            let (text, is_foreign) = match counter.map(|it| &it.source) {
+                Some(CounterSource::Query(query)) => (query.query.as_str(), query.scope == QueryScope::All),
+                _ => (measure.source.expression()?, false),
+            };
+            let has_hosts = Query::parse(text).ok()?.inputs().selectors.iter().any(|it| it.is_tied_by("node"));
+            let reading = if is_share(text) { "a value for each host" } else { "a total" };
+            (measure.aggregate == Aggregate::Avg && (is_foreign || !has_hosts)).then(|| {
+                format!(
+                    "rule {number} guesses that one value for the whole cluster is {reading}: write `aggregate: sum` for a total, such as the \
+                     length of a queue, or `aggregate: max` for a value for each host"
+                )
+            })
+        })
+    }
+}
+
+fn is_linux(counter: &Counter) -> bool {
+    matches!(counter.source, CounterSource::Linux(_))
+}
+
+/// An edited bound in whose place a schedule has set another one.
+fn overridden(state: &State, before: &ScalingPolicy, after: &ScalingPolicy) -> Option<String> {
+    let row = state.scaling(&after.cluster).filter(|_| before.rules == after.rules)?;
+    let bounds = [("min", before.min != after.min, row.min), ("max", before.max != after.max, row.max)];
+    bounds.into_iter().find_map(|(field, is_edited, set)| {
+        let set = set.filter(|_| is_edited)?;
+        Some(format!("the last schedule has set `{field}` to {set}, which holds until the next one: edit the schedule, too"))
+    })
+}
+
+/// In these places, a condition that never holds would go unnoticed.
+fn seeming_pattern(spec: &Spec) -> Option<String> {
+    let selectors: Vec<&LabelSelector> = match spec {
+        Spec::MaintenanceWindow(window) => match &window.scope {
+            WindowScope::Labels(labels) | WindowScope::Alerts(labels) => vec![labels],
+            _ => Vec::new(),
+        },
+        Spec::User(user) => user.rights.limited.iter().map(|grant| &grant.labels).collect(),
+        Spec::Token(token) => token.rights.limited.iter().map(|grant| &grant.labels).collect(),
+        Spec::Group(group) => group.rights.limited.iter().map(|grant| &grant.labels).collect(),
+        _ => Vec::new(),
+    };
+    let (key, text) = selectors.into_iter().find_map(LabelSelector::seeming_pattern)?;
+    let why = if spec.kind() == Kind::MaintenanceWindow {
+        "a pattern must be a valid regular expression"
+    } else {
+        "a grant takes no pattern"
+    };
+    Some(format!("`{key}` is compared with the exact text `{text}`: {why}"))
+}

@@ -1,0 +1,123 @@
+//! What decides which nodes of a cluster get requests.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Actor, DAY, KIB, References, Step, Target, Timestamp, ValidationErrors, stored};
+
+/// The balancers and the test of health, as a cluster or its scaling policy has them.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub struct Service<'a> {
+    /// They get the members of the cluster after each change.
+    pub balancers: &'a [Step],
+    /// PromQL whose results are the nodes that don't work.
+    pub unhealthy: Option<&'a str>,
+    /// How long a node must be among those results. `None` for the default.
+    pub unhealthy_for: Option<Duration>,
+}
+
+impl Service<'_> {
+    /// How long a node must be among the results of `unhealthy` before it leaves service.
+    pub fn patience(&self) -> Duration {
+        self.unhealthy_for.unwrap_or(Duration::from_secs(60))
+    }
+
+    /// Adds the errors that a check of steps finds to the field `balancers`.
+    pub fn check_as_balancers(errors: &mut ValidationErrors, check: impl FnOnce(&mut ValidationErrors)) {
+        let mut of_steps = ValidationErrors::default();
+        check(&mut of_steps);
+        of_steps.found.into_iter().for_each(|(pointer, detail)| errors.fail(&in_balancers(&pointer), detail));
+    }
+
+    pub(crate) fn refer(&self, references: &mut References) {
+        let mut steps = References::default();
+        Step::refer_all(self.balancers, &mut steps);
+        references
+            .found
+            .extend(steps.found.into_iter().map(|(object, pointer)| (object, in_balancers(&pointer))));
+    }
+
+    pub(crate) fn check_health_test(&self, errors: &mut ValidationErrors) {
+        errors.require(
+            self.unhealthy_for.is_none() || self.unhealthy.is_some(),
+            "/unhealthy_for",
+            "this needs `unhealthy`",
+        );
+        errors.duration("/unhealthy_for", self.patience(), Duration::ZERO, DAY);
+    }
+
+    pub(crate) fn check_balancers(&self, errors: &mut ValidationErrors) {
+        Service::check_as_balancers(errors, |errors| {
+            Step::check_all(self.balancers, errors);
+            for (position, Step { target, options, .. }) in self.balancers.iter().enumerate() {
+                let is_named = !target.needs_run_node() && !matches!(target, Target::LastNode | Target::Job);
+                errors.require(
+                    is_named,
+                    &format!("/steps/{position}/target"),
+                    "name the hosts, as in `{node: lb}`",
+                );
+                let detail = "balancers are told without an approval";
+                errors.require(options.approval.is_none(), &format!("/steps/{position}/approve"), detail);
+            }
+        });
+    }
+}
+
+pub(crate) fn check_expression(pointer: &str, text: &str, errors: &mut ValidationErrors) {
+    errors.require((1..=8 * KIB).contains(&text.len()), pointer, "1 byte to 8 KiB");
+}
+
+fn in_balancers(pointer: &str) -> String {
+    pointer.replacen("/steps", "/balancers", 1)
+}
+
+/// A person has taken a node out of service.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Cordon {
+    /// Who that is.
+    pub by: Actor,
+    /// When they did.
+    pub since: Timestamp,
+    /// When it ends by itself.
+    pub until: Option<Timestamp>,
+    /// What others should know; at most [`Cordon::REASON_BYTES_MAX`].
+    pub reason: String,
+}
+
+impl Cordon {
+    /// The longest reason.
+    pub const REASON_BYTES_MAX: usize = 256;
+}
+
+/// What the series behind an expression show of a node. That it is not among the results proves nothing by itself.
+#[stored(variants = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Sign {
+    /// The results reflect a reading of this time.
+    Measured(Timestamp),
+    /// The node answers, but the source of its series has not for several readings, all of them after this time.
+    Stopped(Timestamp),
+    /// Its series have no current samples.
+    Silent,
+}
+
+impl Sign {
+    /// What two sources show together.
+    #[must_use]
+    pub fn weaker(self, other: Sign) -> Sign {
+        match (self, other) {
+            (Sign::Silent, _) | (_, Sign::Silent) => Sign::Silent,
+            (Sign::Measured(one), Sign::Measured(other)) => Sign::Measured(one.min(other)),
+            (Sign::Measured(one) | Sign::Stopped(one), Sign::Measured(other) | Sign::Stopped(other)) => {
+                Sign::Stopped(one.min(other))
+            }
+        }
+    }
+
+    /// The time of the reading, if there is one.
+    pub fn measured(self) -> Option<Timestamp> {
+        if let Sign::Measured(at) = self { Some(at) } else { None }
+    }
+}

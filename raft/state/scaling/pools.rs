@@ -1,0 +1,147 @@
+//! Pools of standby hosts: which are in use, and their SSH keys.
+
+use std::collections::BTreeMap;
+
+use crate::State;
+use rscaler_model::{
+    ActionKind, DeployPart, HostKeyPolicy, Machine, MachineProfile, MachineSource, Name, RecordedKeys,
+    ScalingPolicy, Supply,
+};
+
+impl State {
+    /// The host of a pool that a machine has got.
+    pub fn standby_host(&self, node: &Name) -> Option<&String> {
+        self.machine_profile_of(self.machine(node)?).filter(|profile| profile.is_pool())?;
+        self.machine_facts(node)?.choice.as_ref()?.subnet.as_ref()
+    }
+
+    /// Those of a pool's hosts that no machine but that of `node` has got, from any pool, and that are no nodes already.
+    pub(super) fn free_hosts<'a>(&self, hosts: &'a [String], node: Option<&Name>) -> Vec<&'a String> {
+        let others = self.machines().filter(|(other, _)| Some(*other) != node);
+        let held: Vec<_> = others
+            .filter_map(|(other, _)| self.standby_host(other))
+            .map(|it| MachineProfile::address(it))
+            .collect();
+        let address_of = |other: &Name| {
+            let other = self.node(other)?;
+            let usual = other.ssh_profile.as_ref().and_then(|profile| Some(self.ssh_profile(profile)?.port));
+            Some((other.hostname.as_str(), other.port.or(usual)))
+        };
+        let is_free = |host: &&String| {
+            let address = MachineProfile::address(host);
+            let lower = address.0.to_lowercase();
+            let nodes =
+                self.nodes_at_host(address.0).chain(self.nodes_at_host(&lower)).filter_map(address_of);
+            !nodes.chain(held.iter().copied()).any(|other| MachineProfile::may_be_same(address, other))
+        };
+        hosts.iter().filter(is_free).collect()
+    }
+
+    /// A standby host that has failed goes back to its pool, but others come first.
+    pub(super) fn avoid_failed_host(&mut self, node: &Name) {
+        let failed =
+            self.machine(node).filter(|it| self.standby_host(node).is_some() && self.fails(node, it));
+        if let Some(machine) = failed.cloned() {
+            self.subnet_failed(node, &machine);
+        }
+    }
+
+    /// The hosts that the order for a node may take. A check prefers those whose keys are not known yet.
+    pub(super) fn hosts_for<'a>(&self, hosts: &'a [String], node: &Name) -> Vec<&'a String> {
+        let free = self.free_hosts(hosts, Some(node));
+        let known = self
+            .machine(node)
+            .filter(|it| self.is_check(it))
+            .and_then(|it| self.scaling.pool_keys.get(profile_of(it)?));
+        let unknown: Vec<_> =
+            free.iter().copied().filter(|host| known.is_some_and(|it| !it.contains_key(*host))).collect();
+        if unknown.is_empty() { free } else { unknown }
+    }
+
+    /// The pool from which a policy gets its machines, if none of its hosts is free.
+    pub(super) fn full_pool_of(&self, policy: &ScalingPolicy) -> Option<&Supply> {
+        let ActionKind::DeployNode(deploy) = &self.action(&policy.deploy)?.kind else { return None };
+        let MachineSource::Profile(name) = &deploy.source else { return None };
+        let supply = &self.machine_profile(name)?.supply;
+        matches!(supply, Supply::Pool { hosts, .. } if self.free_hosts(hosts, None).is_empty())
+            .then_some(supply)
+    }
+
+    /// Whether a machine was made only to check its profile.
+    pub(super) fn is_check(&self, machine: &Machine) -> bool {
+        let steps = self.run(machine.made_by).into_iter().flat_map(|run| &run.steps);
+        let mut actions = steps.filter_map(|step| self.plan(&step.plan));
+        actions
+            .any(|action| matches!(&action.kind, ActionKind::DeployNode(it) if it.part == DeployPart::Check))
+    }
+
+    /// Whether an SSH profile logs in only to hosts whose keys are recorded, and checks of pools can record them.
+    pub fn needs_recorded_keys(&self, ssh_profile: &Name) -> bool {
+        let profile = self.ssh_profile(ssh_profile).filter(|_| self.has_rotation());
+        profile
+            .is_some_and(|it| it.host_key == HostKeyPolicy::Strict && it.options.host_authorities.is_empty())
+    }
+
+    /// How many free hosts of a pool have no recorded keys.
+    pub fn unknown_hosts(&self, profile: &Name) -> usize {
+        let Some(Supply::Pool { hosts, .. }) = self.machine_profile(profile).map(|it| &it.supply) else {
+            return 0;
+        };
+        let known = self.scaling.pool_keys.get(profile);
+        self.free_hosts(hosts, None)
+            .into_iter()
+            .filter(|host| known.is_none_or(|it| !it.contains_key(*host)))
+            .count()
+    }
+
+    /// Called when the keys of a node have changed. Those of a standby host outlast its node.
+    pub(crate) fn keep_pool_keys(&mut self, node: &Name) {
+        let is_needed = self
+            .node(node)
+            .and_then(|it| it.ssh_profile.as_ref())
+            .is_some_and(|it| self.needs_recorded_keys(it));
+        let profile = self.machine(node).and_then(|machine| profile_of(machine)).cloned();
+        let (true, Some(profile), Some(host), Some(path)) =
+            (is_needed, profile, self.standby_host(node).cloned(), self.host_path(node))
+        else {
+            return;
+        };
+        let keys = self.host_keys_at(&path);
+        self.change_pool_keys(&profile, |all| {
+            all.insert(host, RecordedKeys { path, keys });
+            all.retain(|_, recorded| !recorded.keys.is_empty());
+        });
+    }
+
+    /// Gives the new node of a standby host the keys that are recorded for that.
+    pub(super) fn use_pool_keys(&mut self, node: &Name) {
+        let all = self.machine(node).and_then(|machine| self.scaling.pool_keys.get(profile_of(machine)?));
+        let recorded = all.and_then(|all| all.get(self.standby_host(node)?)).cloned();
+        if let Some(RecordedKeys { path, keys }) = recorded
+            && self.host_path(node).as_ref() == Some(&path)
+            && self.host_keys_at(&path).is_empty()
+        {
+            self.put_host_keys(node, path, keys);
+        }
+    }
+
+    /// Called when a machine profile has changed. Forgets the keys of hosts that have left its pool.
+    pub(crate) fn trim_pool_keys(&mut self, profile: &Name) {
+        let supply = self.machine_profile(profile).map(|it| it.supply.clone());
+        let stays =
+            |host: &String| matches!(&supply, Some(Supply::Pool { hosts, .. }) if hosts.contains(host));
+        self.change_pool_keys(profile, |all| all.retain(|host, _| stays(host)));
+    }
+
+    fn change_pool_keys(&mut self, profile: &Name, change: impl FnOnce(&mut BTreeMap<String, RecordedKeys>)) {
+        let mut all = self.scaling.pool_keys.remove(profile).map(|all| (*all).clone()).unwrap_or_default();
+        change(&mut all);
+        if !all.is_empty() {
+            self.scaling.pool_keys.insert(profile.clone(), all);
+        }
+    }
+}
+
+fn profile_of(machine: &Machine) -> Option<&Name> {
+    machine.source.profile().map(|(_, name)| name)
+}

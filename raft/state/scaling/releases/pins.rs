@@ -1,0 +1,111 @@
+//! A release with `pin_files` keeps its stored files and pushed projects as they were when it began, as it keeps a commit.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::is_for_members;
+use crate::State;
+use crate::limits::{COMMAND_BYTES_MAX, PINS_BYTES, size_text};
+use crate::runs::plans::Planned;
+use rscaler_command::Rejection;
+use rscaler_model::{Cause, File, Kind, Name, ObjectContent, ProjectVersion, References, RunId, stored};
+
+/// What the steps of a release use on the members of its cluster.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Pins {
+    pub(crate) files: BTreeMap<Name, File>,
+    pub(crate) projects: BTreeMap<Name, ProjectVersion>,
+}
+
+impl State {
+    /// A file as a run gets it.
+    pub fn file_for(&self, run: RunId, name: &Name) -> Option<&File> {
+        self.pins_of(run).and_then(|pins| pins.files.get(name)).or_else(|| self.spec(Kind::File, name)?.get())
+    }
+
+    /// The run whose pinned files a run gets.
+    pub fn pinning_run(&self, id: RunId) -> Option<RunId> {
+        let run = self.run(id)?;
+        let job = &run.job.as_ref()?.name;
+        let release =
+            || Some(self.releases_of(run.scope.cluster.as_ref()?).iter().find(|it| it.job == *job)?.run);
+        let pinning = if self.is_catch_up(id) { release()? } else { id };
+        self.scaling.pins.contains(&pinning).then_some(pinning)
+    }
+
+    fn pins_of(&self, run: RunId) -> Option<&Pins> {
+        self.scaling.pins.get(&self.pinning_run(run)?).map(|pins| &**pins)
+    }
+
+    pub(crate) fn pinned_project(&self, run: RunId, project: &Name) -> Option<&ProjectVersion> {
+        self.pins_of(run)?.projects.get(project)
+    }
+
+    pub(crate) fn pinned_projects(&self) -> impl Iterator<Item = &ProjectVersion> {
+        self.scaling.pins.iter().flat_map(|(_, pins)| pins.projects.values())
+    }
+
+    /// What a new run with these steps pins. A retry keeps the pins of the run that it repeats, as long as that has them.
+    pub(crate) fn pins_for(
+        &mut self,
+        cause: &Cause,
+        steps: &[Planned],
+        retry_of: Option<RunId>,
+    ) -> Result<Option<Pins>, Rejection> {
+        let job = steps.first().and_then(Planned::job).filter(|_| !matches!(cause, Cause::Scaling { .. }));
+        let Some(job) = job.map(|it| &it.name).filter(|it| self.job(it).is_some_and(|job| job.pins_files))
+        else {
+            return Ok(None);
+        };
+        let mut references = References::default();
+        let for_members = steps.iter().filter(|step| is_for_members(step.action(), step.target()));
+        for_members.for_each(|step| step.action().refer(&mut references));
+        let mut pins = retry_of.and_then(|run| self.pins_of(run)).cloned().unwrap_or_default();
+        for ((kind, name), _) in references.found {
+            if let Some(file) = self.spec(kind, &name).and_then(|spec| spec.get::<File>()) {
+                pins.files.entry(name).or_insert_with(|| file.clone());
+            } else if let Some(version) =
+                self.current_version(&name).filter(|it| kind == Kind::Project && it.commit.is_none())
+            {
+                pins.projects.entry(name).or_insert_with(|| version.clone());
+            }
+        }
+        let bytes: usize = pins.files.values().map(|file| file.content.len()).sum();
+        if bytes > COMMAND_BYTES_MAX || self.scaling.pins.settle() + bytes as u64 > PINS_BYTES {
+            return Err(Rejection::conflict(format!(
+                "release `{job}` may pin {} of files, and all releases {}: put large files into a project",
+                size_text(COMMAND_BYTES_MAX),
+                size_text(PINS_BYTES as usize)
+            )));
+        }
+        Ok(Some(pins))
+    }
+
+    pub(crate) fn pin(&mut self, run: RunId, pins: Pins) {
+        pins.projects.values().for_each(|version| self.hold_project_content(version));
+        self.scaling.pins.insert(run, pins);
+    }
+
+    /// Keeps only the pins of runs that are open, or that a cluster remembers.
+    pub(crate) fn forget_needless_pins(&mut self) {
+        let is_remembered = |run: RunId| {
+            let mut rows = self.scaling.releases.iter().map(|(_, row)| row);
+            rows.any(|row| {
+                row.last.iter().chain(row.candidate.iter().map(|it| &it.release)).any(|it| it.run == run)
+            })
+        };
+        let needless = self
+            .scaling
+            .pins
+            .iter()
+            .map(|(run, _)| *run)
+            .filter(|run| !self.runs.open().contains(run) && !is_remembered(*run));
+        for run in needless.collect::<Vec<_>>() {
+            if let Some(pins) = self.scaling.pins.remove(&run) {
+                pins.projects.values().for_each(|version| self.release_project_content(version));
+            }
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! The schedules of a policy set its bounds, and may set its size.
+
+use std::sync::Arc;
+
+use crate::{Notice, State};
+use rscaler_command::{Outcome, Rejection, Reply};
+use rscaler_decide::scale;
+use rscaler_model::{Kind, Name, ScalingPolicy, ScalingRule, Timestamp};
+
+impl State {
+    /// Applies a time of a schedule that has come. Refused if the policy has changed since the leader computed it.
+    pub(crate) fn apply_schedule(
+        &mut self,
+        cluster: &Name,
+        version: u64,
+        rule: u8,
+        at: Timestamp,
+    ) -> Outcome {
+        let (name, _) = self.policy_or_reject(cluster)?;
+        let object = self.object(Kind::ScalingPolicy, name).map(Arc::clone);
+        let object = object.filter(|object| object.meta.version == version);
+        let Some(object) = object else { return Err(Rejection::stale("the policy has changed")) };
+        let Some(policy) = object.spec.get::<ScalingPolicy>() else { return Ok(Reply::Done) };
+        let Some(ScalingRule::Schedule { cron, min, max, desired, .. }) = policy.rules.get(usize::from(rule))
+        else {
+            return Err(Rejection::stale("the policy has no such schedule"));
+        };
+        let Some(mut row) = self.scaling.clusters.get(cluster).map(|row| (**row).clone()) else {
+            return Ok(Reply::Done);
+        };
+        row.scheduled.resize(policy.rules.len(), None);
+        let last = &mut row.scheduled[usize::from(rule)];
+        if last.is_some_and(|last| last >= at) {
+            return Ok(Reply::Done);
+        }
+        *last = Some(at);
+        let mut min = *min;
+        let mut max = *max;
+        let mut desired = *desired;
+        if self.scales_carefully() {
+            // Times that have passed come newest first, so that none of the older ones holds even for a moment.
+            for (other, _) in policy.rules.iter().zip(&row.scheduled).filter(|(_, last)| **last > Some(at)) {
+                let ScalingRule::Schedule { min: low, max: high, desired: size, .. } = other else {
+                    continue;
+                };
+                (min, max) = (min.filter(|_| low.is_none()), max.filter(|_| high.is_none()));
+                desired = desired.filter(|_| size.is_none());
+            }
+            // Bounds hold until the next schedule, but a size is meant for its moment.
+            desired = desired.filter(|_| at >= object.meta.updated);
+        }
+        if self.has_rotation() {
+            let newest = row
+                .scheduled
+                .iter()
+                .zip(&policy.rules)
+                .filter(|(_, rule)| is_schedule(rule))
+                .map(|(last, _)| *last)
+                .max();
+            if newest == Some(Some(at)) {
+                let together: Vec<usize> =
+                    (0..row.scheduled.len()).filter(|rule| row.scheduled[*rule] == Some(at)).collect();
+                scale::set_bounds(policy, &mut row, &together);
+            }
+        } else {
+            (row.min, row.max) = (min.or(row.min), max.or(row.max));
+        }
+        let bounds = scale::bounds(policy, &row);
+        if let Some(desired) = desired {
+            let reason = format!("the schedule `{cron}` wants {desired}");
+            self.decide_without_rules(
+                cluster,
+                &mut row,
+                desired.clamp(bounds.0, bounds.1),
+                reason,
+                policy.dry_run,
+            );
+        }
+        self.scaling.clusters.insert(cluster.clone(), row);
+        self.notify(Notice::Scaling(cluster.clone()));
+        self.scale(cluster);
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+}
+
+/// What becomes of a bound that a schedule has set when the rules are edited. It stays as long as any schedule has it, and else
+/// follows the schedule with the same times. `pick` takes the bound from a schedule's `min` and `max`.
+pub(super) fn edited_bound(
+    set: Option<u32>,
+    old: &[ScalingRule],
+    new: &[ScalingRule],
+    pick: impl Fn((Option<u32>, Option<u32>)) -> Option<u32>,
+) -> Option<u32> {
+    let bound = |rule: &ScalingRule| match rule {
+        ScalingRule::Schedule { cron, time_zone, min, max, .. } => {
+            Some(((cron.clone(), time_zone.clone()), pick((*min, *max))?))
+        }
+        _ => None,
+    };
+    let new = || new.iter().filter_map(bound);
+    if new().any(|(_, bound)| Some(bound) == set) {
+        return set;
+    }
+    let setters: Vec<_> = old.iter().filter_map(bound).filter(|(_, bound)| Some(*bound) == set).collect();
+    // If several could have set it, the greatest one removes no node by mistake.
+    new().filter(|(times, _)| setters.iter().any(|(old, _)| old == times)).map(|(_, bound)| bound).max()
+}
+
+pub(super) fn is_schedule(rule: &ScalingRule) -> bool {
+    matches!(rule, ScalingRule::Schedule { .. })
+}

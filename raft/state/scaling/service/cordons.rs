@@ -1,0 +1,109 @@
+//! A person takes a node out of service. It is then neither repaired, replaced nor deleted, and runs on its cluster leave it out.
+
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use super::Doubt;
+use crate::State;
+use crate::clock::in_words;
+use crate::tasks::shorten;
+use rscaler_command::{Outcome, Rejection, Reply};
+use rscaler_model::{Actor, Cordon, EventKind, MachineStage, Name, Origin};
+
+/// A cordon holds back the steps of triggers like a maintenance window of this name.
+pub(crate) static CORDON: LazyLock<Name> =
+    LazyLock::new(|| Name::new("rscaler.cordon").expect("this is a name"));
+/// The most cordons that end in one tick.
+const EXPIRED_MAX: usize = 100;
+
+/// What people are told that a window of this name is.
+pub(crate) fn window_in_words(window: &Name) -> String {
+    if *window == *CORDON {
+        "the host's cordon".to_string()
+    } else {
+        format!("maintenance window `{window}`")
+    }
+}
+
+impl State {
+    /// `None` unless the node is cordoned.
+    pub fn cordon(&self, node: &Name) -> Option<&Cordon> {
+        self.scaling.cordons.get(node).map(|cordon| &**cordon)
+    }
+
+    pub(crate) fn has_cordons(&self) -> bool {
+        !self.scaling.cordons.is_empty()
+    }
+
+    pub(crate) fn cordon_node(
+        &mut self,
+        origin: &Origin,
+        node: &Name,
+        reason: &str,
+        length: Option<Duration>,
+    ) -> Outcome {
+        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
+        let now = self.globals.clock.wall;
+        let cordon = Cordon {
+            by: origin.actor.clone(),
+            since: self.cordon(node).map_or(now, |earlier| earlier.since),
+            until: length.map(|length| now + length),
+            reason: shorten(reason, Cordon::REASON_BYTES_MAX),
+        };
+        let long = length.map(|length| format!(" for {}", in_words(length))).unwrap_or_default();
+        let why = if reason.is_empty() { String::new() } else { format!(": {}", cordon.reason) };
+        self.record(
+            origin.clone(),
+            EventKind::Machine(node.clone()),
+            format!("node `{node}` is cordoned{long}{why}"),
+        );
+        self.change_service(node, |tables| {
+            tables.cordons.insert(node.clone(), cordon);
+            tables.change_host(node, |host| host.doubt = None);
+            tables.change_application(node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+        });
+        if self.machine(node).is_some_and(|it| it.stage == MachineStage::InService && it.replace.is_some()) {
+            self.change_machine(node, |machine| machine.replace = None);
+        }
+        self.scale(&cluster);
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn uncordon_node(&mut self, origin: &Origin, node: &Name) -> Outcome {
+        let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
+        if self.cordon(node).is_some() {
+            self.end_cordon(origin.clone(), node, "is uncordoned");
+            self.scale(&cluster);
+            self.dispatch();
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn expire_cordons(&mut self) {
+        let now = self.globals.clock.wall;
+        let over = self.scaling.cordons.iter().filter(|(_, it)| it.until.is_some_and(|until| until <= now));
+        for node in over.take(EXPIRED_MAX).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.end_cordon(Actor::System.into(), &node, "is no longer cordoned: the time is over");
+        }
+    }
+
+    fn end_cordon(&mut self, origin: Origin, node: &Name, what: &str) {
+        let now = self.globals.clock.wall;
+        self.record(origin, EventKind::Machine(node.clone()), format!("node `{node}` {what}"));
+        // What was found while people worked on it is no reason to replace it.
+        if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::InService) {
+            self.change_machine(node, |it| {
+                (it.impaired, it.unreachable) = (false, it.unreachable.map(|_| now))
+            });
+            self.change_facts(node, |facts| facts.unhealthy = false);
+        }
+        let is_tested =
+            self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster)) && self.is_set_up(node);
+        self.change_service(node, |tables| {
+            tables.cordons.remove(node);
+            tables.change_host(node, |host| host.doubt = is_tested.then_some((Doubt::Returning, now)));
+        });
+        self.release_held_steps();
+    }
+}

@@ -1,0 +1,252 @@
+#![allow(clippy::unwrap_used)]
+
+use super::Absence;
+use crate::scaling::application_test::{
+    balanced, cluster_of, fail, only, put_policy, read, read_with, see, start_release, work,
+};
+use crate::scaling::scaling_test::{desired, nodes, open, set_desired};
+use crate::testing::*;
+use rscaler_command::{Command, MachineState};
+use rscaler_model::*;
+
+/// Hosts that a person has added, with a balancer and a test of health, and without a policy.
+fn hosts(names: &[&str]) -> Driver {
+    let mut driver = cluster_of(0, |_| ());
+    driver.try_delete(Kind::ScalingPolicy, "web").unwrap();
+    names.iter().for_each(|host| driver.put(host, node("web")));
+    let balancers = vec![step("balance", Target::Named(name("lb")), |_| ())];
+    let unhealthy = Some("up == 0".to_string());
+    driver.put(
+        "web",
+        Spec::Cluster(Cluster { follow: None, balancers, unhealthy, unhealthy_for: Some(secs(0)) }),
+    );
+    work(&mut driver, "nothing");
+    driver
+}
+
+/// Those that the balancer has taken, after all work is done.
+fn listed(driver: &mut Driver) -> Vec<String> {
+    work(driver, "nothing");
+    nodes(driver).into_iter().filter(|node| driver.state.is_listed(&name("web"), &name(node))).collect()
+}
+
+fn cordon(driver: &mut Driver, node: &str, seconds: Option<u64>) {
+    driver
+        .apply(Command::Cordon {
+            node: name(node),
+            reason: "new disk".to_string(),
+            length: seconds.map(secs),
+        })
+        .unwrap();
+}
+
+fn tested(policy: &mut ScalingPolicy) {
+    balanced(policy);
+    (policy.unhealthy, policy.unhealthy_for) = (Some("up == 0".to_string()), Some(secs(0)));
+}
+
+#[test]
+fn an_unhealthy_host_returns_only_on_a_healthy_reading() {
+    let mut driver = hosts(&["a", "b"]);
+    assert_eq!(listed(&mut driver), ["a", "b"]);
+    read(&mut driver, Purpose::Unhealthy, &[("b", 0.0)]);
+    assert_eq!(listed(&mut driver), ["a"]);
+    read_with(&mut driver, Purpose::Unhealthy, &[], |_, _| Sign::Silent);
+    assert_eq!(listed(&mut driver), ["a"]);
+    assert_eq!(driver.state.absences(&name("b")), [Absence::Unhealthy]);
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    assert_eq!(listed(&mut driver), ["a", "b"]);
+}
+
+#[test]
+fn the_list_is_not_emptied_if_all_are_unhealthy_but_a_cordoned_host_stays_out() {
+    let mut driver = hosts(&["a", "b", "c"]);
+    cordon(&mut driver, "c", None);
+    read(&mut driver, Purpose::Unhealthy, &[("a", 0.0), ("b", 0.0)]);
+    assert_eq!(listed(&mut driver), ["a", "b"]);
+    read(&mut driver, Purpose::Unhealthy, &[("a", 0.0)]);
+    assert_eq!(listed(&mut driver), ["b"]);
+}
+
+#[test]
+fn a_cordon_ends_in_time_and_its_host_needs_a_reading_from_after_that() {
+    let mut driver = hosts(&["a", "b"]);
+    let before = driver.state.clock().wall;
+    cordon(&mut driver, "b", Some(60));
+    assert_eq!(listed(&mut driver), ["a"]);
+    driver.pass(60_000);
+    read_with(&mut driver, Purpose::Unhealthy, &[], |_, _| Sign::Measured(before));
+    assert_eq!(driver.state.absences(&name("b")), [Absence::Unproven]);
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    assert_eq!(listed(&mut driver), ["a", "b"]);
+}
+
+#[test]
+fn all_unhealthy_machines_leave_the_balancers_although_few_are_deleted_at_once() {
+    let mut driver = cluster_of(4, tested);
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    work(&mut driver, "nothing");
+    read(&mut driver, Purpose::Unhealthy, &[("web-2", 0.0), ("web-3", 0.0), ("web-4", 0.0)]);
+    assert_eq!(only(&work(&mut driver, "start"), "balance"), ["lb: balance [web-1 web-1.example]"]);
+}
+
+#[test]
+fn a_cordoned_machine_is_no_capacity_and_is_neither_replaced_nor_deleted() {
+    let mut driver = cluster_of(2, balanced);
+    cordon(&mut driver, "web-1", None);
+    see(&mut driver, "web-1", MachineState::Impaired);
+    assert_eq!(listed(&mut driver), ["web-2", "web-3"]);
+    assert_eq!(nodes(&driver), ["web-1", "web-2", "web-3"]);
+    driver.apply(Command::ReplaceNode(name("web-1"))).unwrap_err();
+    driver.apply(Command::Uncordon(name("web-1"))).unwrap();
+    assert_eq!(listed(&mut driver), ["web-1", "web-2"], "the one that stood in for it leaves");
+    cordon(&mut driver, "web-1", None);
+    work(&mut driver, "nothing");
+    set_desired(&mut driver, 0);
+    work(&mut driver, "nothing");
+    assert_eq!(nodes(&driver), ["web-1"]);
+}
+
+#[test]
+fn a_run_on_the_cluster_leaves_out_a_cordoned_host_and_one_that_names_it_does_not() {
+    let mut driver = hosts(&["a", "b"]);
+    cordon(&mut driver, "b", None);
+    work(&mut driver, "nothing");
+    let run = driver.run_on_web(command(|_| ()));
+    assert_eq!(work(&mut driver, "nothing"), ["a: true"]);
+    let left_out = &driver.state.run(run).unwrap().left_out[0];
+    assert_eq!((&left_out.node, left_out.reason), (&name("b"), Some(LeftOutFor::Cordoned)));
+    driver.put("fix", job(|it| it.steps = vec![step("migrate", Target::Named(name("b")), |_| ())]));
+    driver.apply(start_job("fix", |_| ())).unwrap();
+    assert_eq!(work(&mut driver, "nothing"), ["b: migrate"]);
+}
+
+#[test]
+fn a_trigger_repairs_no_cordoned_host() {
+    let mut driver = hosts(&["a"]);
+    driver.put(
+        "hot",
+        trigger(|it| (it.hold, it.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])),
+    );
+    cordon(&mut driver, "a", None);
+    driver.push(&[("a", driver.state.clock().wall.0 / 1000 - BEGIN, 99.0)]);
+    assert_eq!(only(&work(&mut driver, "nothing"), "migrate"), [""; 0]);
+}
+
+#[test]
+fn a_host_that_was_cordoned_during_a_release_gets_it_before_it_serves() {
+    let mut driver = hosts(&["a", "b"]);
+    cordon(&mut driver, "b", None);
+    let run = start_release(&mut driver, "2");
+    assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["a: install 2"]);
+    driver.apply(Command::Uncordon(name("b"))).unwrap();
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    assert_eq!(work(&mut driver, "install"), [""; 0]);
+    assert_eq!(work(&mut driver, "nothing"), ["b: install 2"]);
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    assert_eq!(listed(&mut driver), ["a", "b"]);
+    assert_eq!(driver.state.releases_on(&name("b"))[&name("release")].run, run);
+}
+
+#[test]
+fn a_release_that_has_failed_on_a_host_counts_only_if_that_is_dead() {
+    for is_dead in [true, false] {
+        let mut driver = hosts(&["a", "b"]);
+        start_release(&mut driver, "1");
+        work(&mut driver, "nothing");
+        let run = start_release(&mut driver, "2");
+        work(&mut driver, "b: install");
+        fail(&mut driver, "b: install");
+        read(&mut driver, Purpose::Unhealthy, if is_dead { &[("b", 0.0)] } else { &[] });
+        work(&mut driver, "nothing");
+        let web = name("web");
+        assert_eq!(driver.state.releases_of(&web)[0].run == run, is_dead);
+        assert_eq!(driver.state.differing_releases(&web).is_empty(), is_dead);
+    }
+}
+
+#[test]
+fn a_release_with_pinned_files_keeps_them_when_they_are_edited() {
+    for pins_files in [true, false] {
+        let mut driver = cluster_of(0, |_| ());
+        let put_script = |driver: &mut Driver, text: &str| {
+            driver.put("script", Spec::File(File { content: text.as_bytes().into() }))
+        };
+        put_script(&mut driver, "old");
+        let install = command(|it| {
+            if let ActionKind::Command(command) = &mut it.kind {
+                command.script = Value::File(name("script"));
+            }
+        });
+        driver.put("setup", Spec::Action(install.into()));
+        let steps = vec![step("setup", Target::Cluster, |_| ())];
+        driver.put("release", job(|it| (it.is_release, it.pins_files, it.steps) = (true, pins_files, steps)));
+        driver.apply(start_job("release", |_| ())).unwrap();
+        work(&mut driver, "nothing");
+        put_script(&mut driver, "new");
+        set_desired(&mut driver, 1);
+        work(&mut driver, "script");
+        let run = driver.task(open(&driver)[0].0).run;
+        let content = &driver.state.file_for(run, &name("script")).unwrap().content;
+        assert_eq!(&content[..], if pins_files { b"old" } else { b"new" });
+    }
+}
+
+#[test]
+fn a_leaving_machine_is_deleted_only_on_a_sign_from_after_its_steps() {
+    let mut driver = cluster_of(1, |policy| {
+        policy.busy = Some("jobs > 0".to_string());
+        policy.remove = Some(name("drop"));
+    });
+    let mut removal = driver.state.action(&name("drop")).unwrap().clone();
+    if let ActionKind::RemoveNode(remove) = &mut removal.kind {
+        remove.steps = vec![name("migrate").into()];
+    }
+    driver.put("drop", Spec::Action(removal.into()));
+    read(&mut driver, Purpose::Busy, &[]);
+    let before = driver.state.clock().wall;
+    set_desired(&mut driver, 0);
+    work(&mut driver, "nothing");
+    for sign in [Sign::Silent, Sign::Measured(before), Sign::Stopped(before)] {
+        read_with(&mut driver, Purpose::Busy, &[], |_, _| sign);
+        assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0], "{sign:?}");
+    }
+    read_with(&mut driver, Purpose::Busy, &[], |_, now| Sign::Stopped(now));
+    assert_eq!(
+        work(&mut driver, "nothing"),
+        ["web-1: delete the node and its machine"],
+        "the step has stopped its application"
+    );
+}
+
+#[test]
+fn a_balancer_that_is_down_holds_back_no_growth() {
+    let mut driver = cluster_of(1, balanced);
+    for size in [2, 3] {
+        set_desired(&mut driver, size);
+        work(&mut driver, "balance");
+        fail(&mut driver, "balance");
+        work(&mut driver, "balance");
+        assert_eq!(driver.state.size_of(&name("web")).serving, size);
+    }
+}
+
+#[test]
+fn a_held_size_outlasts_the_bounds_until_its_time_is_over() {
+    let mut driver = cluster_of(1, |_| ());
+    driver.apply(Command::HoldDesired { cluster: name("web"), nodes: 4, length: secs(60) }).unwrap();
+    put_policy(&mut driver, |policy| policy.max = 2);
+    work(&mut driver, "nothing");
+    assert_eq!(nodes(&driver).len(), 4);
+    driver.pass(60_000);
+    assert_eq!(desired(&driver), 2);
+}
+
+#[test]
+fn the_last_member_serves_for_a_while_after_its_notice_and_the_next_is_ordered_at_once() {
+    let mut driver = cluster_of(1, balanced);
+    see(&mut driver, "web-1", MachineState::Interrupted);
+    assert_eq!((work(&mut driver, "start"), open(&driver).len()), (Vec::new(), 1));
+    driver.pass(60_000);
+    assert_eq!(only(&work(&mut driver, "start"), "delete"), ["web-1: delete the node and its machine"]);
+}

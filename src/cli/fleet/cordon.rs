@@ -1,0 +1,89 @@
+//! `cordon` and `uncordon`: take hosts out of service, and bring them back.
+
+use clap::Args;
+use rscaler_client::Client;
+use rscaler_types::{Absence, Cordon, HostRelease, Kind, Name, NodeState, Span};
+
+use crate::failure::Done;
+use crate::output::{self, Format, moment, printable};
+use crate::{complete, values};
+
+#[derive(Args, Debug)]
+pub struct Hosts {
+    /// The hosts
+    #[arg(required = true, value_name = "HOST", value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
+    hosts: Vec<Name>,
+}
+
+#[derive(Args, Debug)]
+pub struct CordonArgs {
+    #[command(flatten)]
+    hosts: Hosts,
+    /// Why, for others to read
+    #[arg(long, default_value = "")]
+    reason: String,
+    /// End the cordon after this time, such as 2h. Default: it lasts until `uncordon`
+    #[arg(long = "for", value_name = "DURATION", value_parser = values::duration)]
+    length: Option<Span>,
+}
+
+pub(crate) async fn cordon(client: &Client, format: Format, args: CordonArgs) -> Done {
+    let request = Cordon { reason: args.reason, length: args.length };
+    change(client, format, &args.hosts, async |host| client.cordon(host, &request).await).await
+}
+
+pub(crate) async fn uncordon(client: &Client, format: Format, hosts: Hosts) -> Done {
+    change(client, format, &hosts, async |host| client.uncordon(host).await).await
+}
+
+async fn change(
+    client: &Client,
+    format: Format,
+    Hosts { hosts }: &Hosts,
+    change: impl AsyncFn(&str) -> Result<NodeState, rscaler_client::Error>,
+) -> Done {
+    // A mistyped name must not leave the change half made.
+    let mut clusters = std::collections::BTreeSet::new();
+    for host in hosts {
+        clusters.insert(output::field(&client.get(Kind::Node, host.as_str()).await?, "cluster"));
+    }
+    let mut states = Vec::new();
+    for host in hosts {
+        states.push(change(host.as_str()).await?);
+    }
+    for cluster in clusters {
+        // Those who may see only some hosts do not see their cluster.
+        if client.scaling(&cluster).await.is_ok_and(|it| it.actual == 0) {
+            eprintln!("warning: cluster {cluster} has no host in service");
+        }
+    }
+    if format != Format::Table {
+        return output::items(format, &states, &[]);
+    }
+    states
+        .iter()
+        .try_for_each(|it| output::say(&format!("host/{} is {}", it.node, service(&it.out_of_service))))
+}
+
+/// `in service`, or `out of service` with the reasons.
+pub(crate) fn service(absences: &[Absence]) -> String {
+    let reason = |it: &Absence| {
+        it.detail.clone() + &it.until.map(|at| format!(" (until {})", moment(&at))).unwrap_or_default()
+    };
+    let reasons: Vec<String> = absences.iter().map(reason).collect();
+    if reasons.is_empty() {
+        "in service".to_string()
+    } else {
+        printable(&format!("out of service: {}", reasons.join("; ")))
+    }
+}
+
+/// Such as `release version=2 (run 7)`.
+pub(crate) fn release(has: &HostRelease) -> String {
+    let remark = match (has.whole, has.current) {
+        (false, _) => ", in part",
+        (true, false) => ", not current",
+        (true, true) => "",
+    };
+    printable(&format!("{} (run {}{remark})", format!("{} {}", has.job, has.values).trim_end(), has.run))
+}
