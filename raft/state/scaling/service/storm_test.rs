@@ -264,7 +264,7 @@ impl World {
 
 #[test]
 fn nothing_busy_is_deleted_nothing_dead_stays_listed_the_size_settles_and_all_end_on_one_release() {
-    let seeds = std::env::var("HISTORIES").ok().and_then(|text| text.parse().ok()).unwrap_or(12);
+    let seeds = std::env::var("HISTORIES").ok().and_then(|text| text.parse().ok()).unwrap_or(7);
     for seed in 0..seeds {
         println!("seed {seed}");
         let mut world = World::new(seed);

@@ -148,7 +148,7 @@ it("reads again what a change touches, and nothing else", async () => {
     ["trigger-state", "one", "busy"],
   ]);
   expect(keysOf({ kind: "scaling", name: "web" })).toEqual([["scaling", "web"]]);
-  expect(keysOf({ kind: "machine", name: "web-4" })).toEqual([["scaling"]]);
+  expect(keysOf({ kind: "machine", name: "web-4" })).toEqual([["scaling"], ["check"]]);
   expect(keysOf({ kind: "node" })).toEqual([["node"]]);
   expect(keysOf({ kind: "something later" })).toEqual([]);
 });

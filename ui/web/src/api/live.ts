@@ -151,7 +151,7 @@ export function keysOf(change: Schemas["Change"]): unknown[][] {
     case "scaling":
       return [name ? ["scaling", name] : ["scaling"]];
     case "machine":
-      // The change names only the node, not its cluster.
+      // The change names only the node, not its cluster. The state of a host says whether it is in service.
       return [["scaling"], ["check"]];
     case "check":
       return [["check"]];

@@ -15,6 +15,10 @@ export const job: Hints = {
     label: "It is a release",
     hint: "New hosts of the cluster repeat the last successful run of this job before they go into service.",
   },
+  pin_files: {
+    label: "The release keeps its files",
+    hint: "New hosts get stored files and pushed projects as they were in that run. Otherwise they get the current versions.",
+  },
   overlap: { label: "If an earlier run has not ended", hint: "If empty, the new run waits.", options: JOB_OVERLAP },
   refs: {
     label: "Allowed git branches and tags",

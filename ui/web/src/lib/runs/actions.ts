@@ -1,7 +1,7 @@
 /** An action as its page shows it: how its runs went, and what uses it. */
 
 import type { Schemas } from "../../api/client";
-import { jobPath, scalingPath, schedulePath } from "../navigation/paths";
+import { clusterPath, jobPath, scalingPath, schedulePath } from "../navigation/paths";
 
 export type Action = Schemas["Action"];
 
@@ -33,6 +33,7 @@ export interface Referrers {
   schedules: readonly Schemas["Schedule"][];
   jobs?: readonly Schemas["Job"][];
   policies: readonly Schemas["ScalingPolicy"][];
+  clusters?: readonly Schemas["Cluster"][];
   actions: readonly Action[];
   /** The receivers of the settings. */
   defaults: readonly string[];
@@ -49,7 +50,7 @@ export interface Use {
 /** The objects that name an action, and for what. */
 export function usesOf(
   action: string,
-  { triggers, schedules, jobs = [], policies, actions, defaults, heartbeat }: Referrers,
+  { triggers, schedules, jobs = [], clusters = [], policies, actions, defaults, heartbeat }: Referrers,
 ): Use[] {
   const inSteps = (steps: readonly { action: string }[] = []) =>
     steps.map((step, at) => step.action === action && (steps.length > 1 ? `step ${at + 1}` : "its only step"));
@@ -72,6 +73,11 @@ export function usesOf(
         ...inSteps(steps),
         inList(notify, "receiver"),
         inList(escalate?.to, "escalation"),
+      ]),
+    ),
+    ...clusters.map(({ name, balancers }) =>
+      used("Cluster", name, clusterPath(name), [
+        balancers?.some((step) => step.action === action) && "updates load balancers",
       ]),
     ),
     ...policies.map(({ cluster, deploy, remove, balancers }) =>

@@ -13,17 +13,21 @@ export function UsedBy({ name }: { name: string }) {
   const triggers = useQuery(objects("trigger"));
   const schedules = useQuery(objects("schedule"));
   const jobs = useQuery(objects("job"));
+  const clusters = useQuery(objects("cluster"));
   const policies = useQuery(objects("scaling-policy"));
   const actions = useQuery(objects("action"));
   const defaults = useQuery(settings);
-  if (!(triggers.data && schedules.data && jobs.data && policies.data && actions.data && defaults.data)) {
-    const failed = [triggers, schedules, jobs, policies, actions, defaults].find(({ isError }) => isError);
+  if (
+    !(triggers.data && schedules.data && jobs.data && clusters.data && policies.data && actions.data && defaults.data)
+  ) {
+    const failed = [triggers, schedules, jobs, clusters, policies, actions, defaults].find(({ isError }) => isError);
     return failed ? <Trouble error={failed.error} again={() => void failed.refetch()} /> : <Wait lines={2} />;
   }
   const uses = usesOf(name, {
     triggers: triggers.data,
     schedules: schedules.data,
     jobs: jobs.data,
+    clusters: clusters.data,
     policies: policies.data,
     actions: actions.data,
     defaults: defaults.data.notify ?? [],
@@ -32,7 +36,7 @@ export function UsedBy({ name }: { name: string }) {
   if (uses.length === 0) {
     return (
       <p className="card pad quiet">
-        No job, schedule, trigger or scaling policy{seesAll ? "" : " that you can see"} uses it.
+        No job, schedule, trigger, cluster or scaling policy{seesAll ? "" : " that you can see"} uses it.
       </p>
     );
   }

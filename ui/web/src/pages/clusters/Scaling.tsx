@@ -56,7 +56,11 @@ export function Scaling({ name }: { name: string }) {
               </div>
             )}
             {others.length > 0 && (
-              <Machines title={now.out_of_service ? "Machines" : "Machines in service"} items={others} mayReplace={mayOperate && Boolean(policy)} />
+              <Machines
+                title={now.out_of_service ? "Machines" : "Machines in service"}
+                items={others}
+                mayReplace={mayOperate && Boolean(policy)}
+              />
             )}
           </div>
         );

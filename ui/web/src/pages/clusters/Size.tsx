@@ -96,7 +96,8 @@ function Resize({ scaling }: { scaling: Scaling }) {
   const now = desired ?? 0;
   const wanted = typeof typed === "number" ? typed : now;
   // A held size hides the limits, so the control plane checks them.
-  const isAllowed = wanted === now || Boolean(scaling.held_until) || (wanted >= (min ?? 0) && wanted <= (max ?? wanted));
+  const isAllowed =
+    wanted === now || Boolean(scaling.held_until) || (wanted >= (min ?? 0) && wanted <= (max ?? wanted));
   const change = useMutation({
     mutationFn: () => resize(cluster, wanted),
     onSuccess: (next) => {

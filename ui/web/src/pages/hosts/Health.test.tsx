@@ -30,7 +30,10 @@ it("says why a host is out of service, and which release it has", () => {
     out_of_service: [{ reason: "cordoned", detail: "cordoned by ada: a `node` disk" }],
     releases: [{ job: "release", run: 7, values: "version=1", whole: true, current: false }],
   };
-  const { text } = rendered(<Health node={{ name: "web01", cluster: "web" } as never} stand={stand as never} seesTriggers />, []);
+  const { text } = rendered(
+    <Health node={{ name: "web01", cluster: "web" } as never} stand={stand as never} seesTriggers />,
+    [],
+  );
   expect(text).toMatch(/out of service\s+cordoned by ada: a `node` disk/);
   expect(text).toMatch(/release\s+version=1\s+not current/);
 });

@@ -23,6 +23,7 @@ const OWN = [
   "parameters",
   "steps",
   "release",
+  "pin_files",
   "overlap",
   "refs",
   "notify",
@@ -50,7 +51,11 @@ function JobForm({ edited, form }: FormProps) {
         <Section title="What it runs">
           <Steps fields={only("steps").flatMap(partsOf)} state={state} isJob />
         </Section>
-        <Inputs fields={only("release")} path={[]} state={state} />
+        <Inputs
+          fields={only("release", ...(state.value["release"] || state.value["pin_files"] ? ["pin_files"] : []))}
+          path={[]}
+          state={state}
+        />
         <Section title="How it starts">
           <div className="card pad stack">
             <div className="two">
