@@ -27,13 +27,38 @@ const STATES: [(ListedState, &[&str]); 4] = [
             "initializing",
             "staging",
             "booting",
+            "rebooting",
+            "reboot",
+            "restarting",
+            "migrating",
+            "rebuilding",
+            "resizing",
+            "locked",
+            "unknown",
         ],
     ),
     (
         ListedState::Stopped,
-        &["stopped", "stopping", "off", "offline", "shutoff", "shut off", "halted", "paused", "suspended"],
+        &[
+            "stopped",
+            "stopping",
+            "off",
+            "offline",
+            "shutoff",
+            "shut off",
+            "halted",
+            "paused",
+            "suspended",
+            "frozen",
+            "error",
+            "failed",
+            "crashed",
+        ],
     ),
-    (ListedState::Deleted, &["deleted", "deleting", "destroyed"]),
+    (
+        ListedState::Deleted,
+        &["deleted", "deleting", "destroyed", "terminated", "terminating", "shutting-down"],
+    ),
 ];
 
 /// One machine. Further fields are allowed, so that a script can pass on what its tool prints.
@@ -81,6 +106,11 @@ impl Listed {
         }
     }
 
+    /// The id that `delete` gets. Stored machines have it as it was printed.
+    pub(super) fn bare_id(&self) -> &str {
+        bare(&self.id)
+    }
+
     /// Whether its token has the form of those that rscaler makes.
     pub(super) fn has_valid_token(&self) -> bool {
         self.token.len() == 32 && self.token.bytes().all(|byte| byte.is_ascii_hexdigit())
@@ -95,7 +125,7 @@ impl Listed {
             (ListedState::Running, Some(hostname)) if !is_address(&hostname) => {
                 InstanceState::Stopped(format!(
                     "`list` gives machine {} an `address` that is neither a host name nor an IP address",
-                    self.id.trim()
+                    self.bare_id()
                 ))
             }
             (ListedState::Running, Some(hostname)) => {
@@ -147,12 +177,24 @@ fn entries(printed: &str) -> Result<Vec<Value>, String> {
         Deserializer::from_str(json).into_iter().collect::<Result<_, _>>().map_err(|error| {
             format!("{NEEDED}: see line {}, column {}", error.line() + text.len(), error.column())
         })?;
-    match <[Value; 1]>::try_from(values) {
-        Ok([Value::Array(entries)]) => Ok(entries),
-        Ok([Value::Null]) => Ok(Vec::new()),
-        Ok([one]) => Ok(vec![one]),
-        Err(none) if none.is_empty() => Err(format!("{NEEDED}: it has printed only text")),
-        Err(several) => Ok(several),
+    if values.is_empty() {
+        return Err(format!("{NEEDED}: it has printed only text"));
+    }
+    Ok(values.into_iter().flat_map(items).collect())
+}
+
+/// The machines in one value: an array of them, a single one, or an object around the array, as in `{"servers": [...]}`.
+fn items(value: Value) -> Vec<Value> {
+    let inner = value.as_object().filter(|fields| field(fields, &["id"]).is_none()).and_then(|fields| {
+        let mut arrays = fields.values().filter_map(Value::as_array);
+        // An empty list of errors must not be taken for that of the machines.
+        let is_plain = fields.keys().all(|key| !key.to_lowercase().contains("error"));
+        arrays.next().filter(|_| arrays.next().is_none() && is_plain).cloned()
+    });
+    match value {
+        Value::Array(entries) => entries,
+        Value::Null => Vec::new(),
+        one => inner.unwrap_or_else(|| vec![one]),
     }
 }
 
@@ -179,7 +221,14 @@ fn machine(entry: &Value) -> Result<Listed, String> {
         .map(|it| it.parse().map_err(|_| "`port` must be a number up to 65535"))
         .transpose()?;
     // Earlier releases passed over other names, so what these hold is no error.
-    let address = word(&["address"])?.or_else(|| word(&["ip", "ip_address", "ipv4"]).ok().flatten());
+    let status = word(&["status"]).ok().flatten().and_then(|it| named(&it));
+    let state = state.or(status.filter(|it| *it != ListedState::Starting));
+    let address = word(&["address"])?.or_else(|| {
+        let other = field(fields, &["ip", "ip_address", "ipv4"])?;
+        Some(bare(other.get(0).unwrap_or(other).as_str()?).to_string())
+    });
+    let address =
+        address.as_deref().map(|it| MachineProfile::address(it.split('/').next().unwrap_or_default()));
     let host_keys = match field(fields, &["host_keys"]) {
         None | Some(Value::Null) => None,
         Some(Value::String(lines)) => Some(vec![lines.trim().to_string()]),
@@ -191,8 +240,8 @@ fn machine(entry: &Value) -> Result<Listed, String> {
         id,
         token: word(&["token"])?.unwrap_or_default().to_lowercase(),
         state,
-        address: address.map(|it| it.split('/').next().unwrap_or_default().to_string()),
-        port,
+        address: address.map(|(hostname, _)| hostname.to_string()),
+        port: port.or(address.and_then(|(_, port)| port)),
         host_keys,
         is_standby: false,
     })
@@ -246,6 +295,8 @@ mod tests {
         for printed in [
             r#"[{"id": 7, "token": "ab\n", "address": "10.0.0.7/24", "port": "22", "state": "RUNNING"}]"#,
             r#"[{"ID": "7", "Token": "\"AB\"", "ip": " 10.0.0.7\n", "port": 22, "state": "active"}]"#,
+            r#"{"servers": [{"id": 7, "token": "ab", "ipv4": ["10.0.0.7"], "port": 22}], "meta": {"page": 1}}"#,
+            r#"[] [{"id": 7, "token": "ab", "address": "10.0.0.7:22"}] [{"id": 8, "token": "c", "state": "terminated"}]"#,
             "[WARN] a new version is out\r\n[\r\n{\"id\": 7, \"token\": \"ab\", \"address\": \"10.0.0.7\", \"port\": 22}]\r\n",
             "\u{feff}{\"id\": 7, \"token\": \"ab\", \"address\": \"10.0.0.7\", \"port\": 22, \"state\": null}\n{\"id\": 8, \"token\": null}",
         ] {
@@ -257,12 +308,21 @@ mod tests {
     }
 
     #[test]
+    fn a_status_counts_like_a_state_and_an_id_is_passed_on_without_its_quotes() {
+        let first = read(br#"[{"id": "\"7\"\n", "token": "a", "address": "10.0.0.7", "status": "off"}]"#)
+            .unwrap()
+            .remove(0);
+        assert!(first.bare_id() == "7" && matches!(first.state(), InstanceState::Stopped(_)));
+    }
+
+    #[test]
     fn an_error_names_the_entry_and_the_field_but_no_value() {
         assert!(read(b" []\n").unwrap().is_empty() && read(b"null\n").unwrap().is_empty());
         for (printed, why) in [
             ("\n", "print `[]`"),
             ("wrong password hunter2", "only text"),
             (r#"[{"id": 1, "token": "a"}"#, "line 1, column 24"),
+            (r#"{"errors": [], "message": "hunter2"}"#, "needs an `id`"),
             (r#"[{"id": 1}]"#, "entry 1 of `list`: the field `token`"),
             (
                 r#"[{"id": 1, "token": "a"}, {"id": 2, "token": "a", "state": "hunter2"}]"#,

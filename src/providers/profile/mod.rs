@@ -213,7 +213,7 @@ fn stray_reason(stray: &Listed) -> String {
     format!(
         "`list` shows the new machine {} without the token that `create` got. No further one is ordered until the scripts are \
          mended, or that machine is deleted",
-        stray.id.trim()
+        stray.bare_id()
     )
 }
 
@@ -275,7 +275,7 @@ impl Provider for Profile {
                         self.run(
                             "delete",
                             delete,
-                            vec![("RSCALER_ID", it.id.trim().to_string()), ("RSCALER_TOKEN", it.token)],
+                            vec![("RSCALER_ID", it.bare_id().to_string()), ("RSCALER_TOKEN", it.token)],
                             None,
                         )
                         .await
