@@ -87,12 +87,28 @@ impl Client {
 
     /// Changes the fields of an object that a JSON merge patch (RFC 7396) names.
     pub async fn patch(&self, kind: Kind, name: &str, patch: &Value) -> Result<Value, Error> {
-        self.fetch(Call::merge(object_path(kind, name), patch)).await
+        Ok(self.patch_with_warnings(kind, name, patch).await?.0)
+    }
+
+    /// Like [`Client::patch`], and also returns what the peer warns of.
+    pub async fn patch_with_warnings(
+        &self,
+        kind: Kind,
+        name: &str,
+        patch: &Value,
+    ) -> Result<(Value, Vec<String>), Error> {
+        let answer = self.read(Call::merge(object_path(kind, name), patch)).await?;
+        Ok((answer.json()?, answer.warnings))
     }
 
     /// Deletes an object. The error has status 409 if another object needs it.
     pub async fn delete(&self, kind: Kind, name: &str) -> Result<(), Error> {
-        self.tell(Call::new(Method::DELETE, object_path(kind, name))).await
+        self.delete_with_warnings(kind, name).await.map(drop)
+    }
+
+    /// Like [`Client::delete`], and returns what the peer warns of.
+    pub async fn delete_with_warnings(&self, kind: Kind, name: &str) -> Result<Vec<String>, Error> {
+        Ok(self.read(Call::new(Method::DELETE, object_path(kind, name))).await?.warnings)
     }
 
     /// Applies documents, in YAML or JSON: all of them, or none. The error has status 422 and names every mistake.

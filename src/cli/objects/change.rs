@@ -216,7 +216,8 @@ async fn send(
 ) -> Done {
     for (kind, before) in objects {
         let name = output::field(before, "name");
-        let after = client.patch(*kind, &name, patch).await?;
+        let (after, warnings) = client.patch_with_warnings(*kind, &name, patch).await?;
+        super::warn(&warnings);
         let effect = if after["version"] == before["version"] { "unchanged" } else { effect };
         match format {
             Format::Json => output::object(format, &super::with_kind(*kind, after))?,

@@ -80,7 +80,11 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
             let outcome = if args.dry_run {
                 pretend(client, *kind, name, &mut gone).await
             } else {
-                client.delete(*kind, name.as_str()).await.map(|()| Outcome::Deleted).or_else(Outcome::of)
+                let deleted = client.delete_with_warnings(*kind, name.as_str()).await;
+                deleted
+                    .inspect(|warnings| super::warn(warnings))
+                    .map(|_| Outcome::Deleted)
+                    .or_else(Outcome::of)
             };
             let failure = match outcome {
                 Ok(Outcome::Deleted) => {

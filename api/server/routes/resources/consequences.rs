@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_command::Change;
 use rscaler_model::{
-    Aggregate, Counter, CounterSource, Kind, LabelSelector, Name, Node, QueryScope, ScalingPolicy,
-    ScalingRule, Spec, Trigger, WindowScope, is_share,
+    Aggregate, Cluster, Counter, CounterSource, Kind, LabelSelector, Name, Node, QueryScope, ScalingPolicy,
+    ScalingRule, Service, Spec, Trigger, WindowScope, is_share,
 };
 use rscaler_promql::Query;
 use rscaler_state::State;
@@ -30,16 +30,23 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
         }
         let of_edit = before.and_then(|before| match (before, after) {
             (Spec::Counter(counter), _) => future.unread(counter, after.and_then(Spec::get)),
-            (Spec::Trigger(trigger), Some(Spec::Trigger(after))) => future.unwatched(trigger, after),
+            (Spec::Trigger(trigger), _) => future.unwatched(trigger, after.and_then(Spec::get)),
+            (Spec::Cluster(cluster), Some(Spec::Cluster(after))) => {
+                future.unserved(name, cluster.service(), after.service())
+            }
+            (Spec::ScalingPolicy(policy), None) => {
+                future.unserved(&policy.cluster, policy.service(), Service::default())
+            }
             (Spec::Node(node), Some(Spec::Node(after))) => future.forsaken(node, after),
             (Spec::File(_), Some(_)) => unreleased(state, kind, name),
             (Spec::ScalingPolicy(policy), Some(Spec::ScalingPolicy(after))) => {
                 overridden(state, policy, after)
+                    .or_else(|| future.unserved(&policy.cluster, policy.service(), after.service()))
             }
             _ => None,
         });
         let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
-        let all = [of_edit, guess, after.and_then(seeming_pattern)];
+        let all = [of_edit, guess, after.and_then(seeming_pattern), after.and_then(hostless_test)];
         all.into_iter().flatten().map(|warning| format!("{kind} `{name}`: {warning}")).collect()
     };
     changes.iter().map(of_change).collect()
@@ -48,9 +55,13 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
 /// The warning for a new content of a file or a project that a release uses.
 pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<String> {
     let (cluster, job) = state.unpinned_user(kind, name)?;
+    let advice = if state.job(job).is_some_and(|it| it.pins_files) {
+        "Its `pin_files` holds from its next run on"
+    } else {
+        "With `pin_files: true` in the job, they get the version of its last run"
+    };
     Some(format!(
-        "only new hosts of cluster `{cluster}` get this version, until you run job `{job}` again. With `pin_files: true` in the job, they \
-         get the version of its last run"
+        "only new hosts of cluster `{cluster}` get this version, until you run job `{job}` again. {advice}"
     ))
 }
 
@@ -98,18 +109,47 @@ impl<'a> Future<'a> {
             let is_alike = |it: &Counter| {
                 it.covers(cluster) && (it.source == before.source || is_linux(it) && is_linux(before))
             };
-            after.is_some_and(|it| it.covers(cluster))
+            after.is_some_and(|it| it.covers(cluster) && (is_linux(it) || !is_linux(before)))
                 || self.put(Kind::Counter).filter_map(Spec::get).any(is_alike)
         };
         let lost = self.lost(|cluster| before.covers(cluster) && !has_successor(cluster))?;
         Some(format!(
-            "it is no longer read on the hosts of these clusters, and their triggers lose its values: {lost}"
+            "its present series are no longer read on the hosts of these clusters, and their triggers lose them: {lost}"
         ))
     }
 
-    fn unwatched(&self, before: &Trigger, after: &Trigger) -> Option<String> {
-        let lost = self.lost(|cluster| before.enabled && before.covers(cluster) && !after.covers(cluster))?;
-        Some(format!("it no longer watches the hosts of these clusters: {lost}"))
+    /// A trigger that is turned off or deleted is missed only where it was the last one.
+    fn unwatched(&self, before: &Trigger, after: Option<&Trigger>) -> Option<String> {
+        let watches = |trigger: &Trigger, cluster: &Name| trigger.enabled && trigger.covers(cluster);
+        if let Some(after) = after.filter(|it| it.enabled) {
+            let lost = self.lost(|cluster| watches(before, cluster) && !watches(after, cluster))?;
+            return Some(format!("it no longer watches the hosts of these clusters: {lost}"));
+        }
+        let has_other =
+            |cluster: &Name| self.all(Kind::Trigger).filter_map(Spec::get).any(|it| watches(it, cluster));
+        let lost = self.lost(|cluster| watches(before, cluster) && !has_other(cluster))?;
+        Some(format!("no trigger watches the hosts of these clusters any more: {lost}"))
+    }
+
+    /// A document without these fields drops them, unless they move between a cluster and its policy.
+    fn unserved(&self, cluster: &'a Name, before: Service<'_>, after: Service<'_>) -> Option<String> {
+        let own = self.spec(Kind::Cluster, cluster)?.get::<Cluster>()?.service();
+        let policies = self.all(Kind::ScalingPolicy).filter_map(Spec::get::<ScalingPolicy>);
+        let of_policy = policies
+            .filter(|it| it.cluster == *cluster)
+            .map(ScalingPolicy::service)
+            .next()
+            .unwrap_or_default();
+        let is_lost =
+            |has: fn(&Service<'_>) -> bool| has(&before) && ![after, own, of_policy].iter().any(has);
+        let lost = [
+            is_lost(|it| !it.balancers.is_empty())
+                .then_some("without `balancers`, the load balancers keep their last list for good"),
+            is_lost(|it| it.unhealthy.is_some())
+                .then_some("without `unhealthy`, hosts that don't work count as in service"),
+        ];
+        let lost: Vec<&str> = lost.into_iter().flatten().collect();
+        (!lost.is_empty()).then(|| lost.join("; "))
     }
 
     /// A host that moves, or loses its SSH profile.
@@ -122,6 +162,13 @@ impl<'a> Future<'a> {
             && !self.all(Kind::Counter).filter_map(Spec::get).any(|it| reads(it, after))
         {
             return Some("no counter is read on it any more".to_string());
+        }
+        let mut counters = self.all(Kind::Counter).filter_map(Spec::get::<Counter>);
+        if after.ssh_profile.is_none()
+            && before.ssh_profile.is_some()
+            && counters.any(|it| it.covers(&after.cluster) && is_linux(it))
+        {
+            return Some("without an SSH profile, its counter of type linux can't be read".to_string());
         }
         let is_unwatched = before.cluster != after.cluster
             && present(Kind::Trigger).filter_map(Spec::get).any(|it| watches(it, before))
@@ -157,10 +204,27 @@ fn is_linux(counter: &Counter) -> bool {
 /// An edited bound in whose place a schedule has set another one.
 fn overridden(state: &State, before: &ScalingPolicy, after: &ScalingPolicy) -> Option<String> {
     let row = state.scaling(&after.cluster).filter(|_| before.rules == after.rules)?;
+    if let Some((nodes, _)) = row.hold.filter(|(nodes, _)| !(after.min..=after.max).contains(nodes)) {
+        return Some(format!(
+            "the size of {nodes} is held all the same, until its time is over or you run `rscaler scale {} N`",
+            after.cluster
+        ));
+    }
     let bounds = [("min", before.min != after.min, row.min), ("max", before.max != after.max, row.max)];
     bounds.into_iter().find_map(|(field, is_edited, set)| {
         let set = set.filter(|_| is_edited)?;
         Some(format!("the last schedule has set `{field}` to {set}, which holds until the next one: edit the schedule, too"))
+    })
+}
+
+/// A test of health that sums over all hosts names none of them.
+fn hostless_test(spec: &Spec) -> Option<String> {
+    let service = spec.get().map(Cluster::service).or_else(|| spec.get().map(ScalingPolicy::service))?;
+    let inputs = Query::parse(service.unhealthy?).ok()?.inputs();
+    let has_hosts = inputs.selectors.iter().any(|it| it.is_tied_by("node") || it.is_tied_by("instance"));
+    (!has_hosts).then(|| {
+        "the results of `unhealthy` name no host: keep the label `node`, as in `sum by (node) (...)`"
+            .to_string()
     })
 }
 

@@ -63,7 +63,7 @@ pub(super) async fn prepare(
         Fields::Ready(spec) => {
             check_dashboard_level(ctx, &spec)?;
             let overlap = spec.get::<Counter>().and_then(|counter| overlap_of(ctx, beside, name, counter));
-            let mut warnings = ctx.handle().read(|state| surprises::warnings(state, &spec));
+            let mut warnings = surprises::warnings(&spec);
             warnings.iter_mut().for_each(|warning| *warning = format!("{} `{name}`: {warning}", spec.kind()));
             warnings.extend(mbean_names::warning(&spec).into_iter().chain(overlap));
             Ok(Prepared { spec, keeps: false, token: None, warnings })

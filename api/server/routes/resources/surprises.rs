@@ -1,23 +1,16 @@
 //! Warns of documents that are valid since 0.1.0, and may not do what their authors expect.
 
-use rscaler_model::{
-    Action, Aggregate, CounterSource, Leveled, ScalingChange, ScalingPolicy, ScalingRule, Spec, is_share,
-    level,
-};
-use rscaler_state::State;
+use rscaler_model::{Action, Leveled, ScalingChange, ScalingPolicy, ScalingRule, Spec, level};
 
 /// The warnings about an action or a scaling policy. A document with fields that 0.1.0 lacked was written for today's behaviour.
-pub(super) fn warnings(state: &State, spec: &Spec) -> Vec<String> {
+pub(super) fn warnings(spec: &Spec) -> Vec<String> {
     match spec {
         _ if spec.feature_level() >= level::JOBS => Vec::new(),
         Spec::Action(action) => {
             action.playbook_warnings().into_iter().chain(cautious_fabric(action)).collect()
         }
         Spec::ScalingPolicy(policy) => {
-            [past_schedule(policy), shrinking_veto(policy), implied_total(state, policy)]
-                .into_iter()
-                .flatten()
-                .collect()
+            [past_schedule(policy), shrinking_veto(policy)].into_iter().flatten().collect()
         }
         _ => Vec::new(),
     }
@@ -54,18 +47,4 @@ fn shrinking_veto(policy: &ScalingPolicy) -> Option<String> {
     let has_target = policy.rules.iter().any(|rule| matches!(rule, ScalingRule::Target { .. }));
     let warning = "the cluster shrinks only while a step rule with `remove` holds; in 0.1.0, a target rule could shrink it alone";
     (has_target && policy.rules.iter().any(removes)).then(|| warning.to_string())
-}
-
-fn implied_total(state: &State, policy: &ScalingPolicy) -> Option<String> {
-    policy.rules.iter().find_map(|rule| {
-        let ScalingRule::Target { measure, .. } = rule else { return None };
-        let name = measure.source.counter()?;
-        let CounterSource::Query(counter) = &state.counter(name)?.source else { return None };
-        (measure.aggregate == Aggregate::Avg && !is_share(&counter.query)).then(|| {
-            format!(
-                "if `{name}` has one value for the whole cluster, the target rule reads it as a total, unlike in 0.1.0: \
-                 write `aggregate: sum` to confirm that, or `aggregate: max` for a value per host"
-            )
-        })
-    })
 }

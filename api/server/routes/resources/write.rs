@@ -116,9 +116,10 @@ pub(super) async fn delete(kind: Kind, request: Request) -> Answer {
     let change = Change::Delete { kind, name: name.clone(), expect };
     let mut changes = vec![change];
     request.authorize(&mut changes)?;
+    let warnings = request.ctx.handle().read(|state| consequences::warnings(state, &changes)).concat();
     request.submit(0, Command::Configure(changes)).await?;
     request.ctx.wait_for(|state| state.object(kind, &name).is_none().then_some(())).await;
-    reply::no_content()
+    Ok(reply::warning(reply::no_content()?, &warnings))
 }
 
 /// Reads a document for the object that the path names.

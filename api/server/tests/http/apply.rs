@@ -202,7 +202,7 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
         (format!("{{{fabric}, canary: 1, fab: each}}"), None),
         (format!("{policy}, rules: [{nightly}]}}"), Some("apply at once")),
         (format!("{policy}, rules: [{target}, {idle}]}}"), Some("shrinks only while")),
-        (format!("{policy}, rules: [{total}]}}"), Some("as a total")),
+        (format!("{policy}, rules: [{total}]}}"), Some("is a total")),
         (format!("{policy}, rules: [{target}]}}"), None),
     ] {
         let answer = apply(&fixture, "?dry_run=true", &document).await;
@@ -224,7 +224,7 @@ async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning()
     let trigger = "{kind: trigger, name: hot, cluster: CLUSTER, when: [{counter: all, op: '>', threshold: 1}], notify: []}";
     let policy = "{kind: scaling-policy, name: web, cluster: web, min: 0, max: 2, deploy: add, rules: [{type: target, value: 9, RULE}]}";
     let before = format!(
-        "- {{kind: cluster, name: db}}\n- {}\n- {}
+        "- {{kind: cluster, name: db, unhealthy: up == 0}}\n- {}\n- {}
 - {{kind: machine-profile, name: spare, pool: [10.0.0.21, 10.0.0.22]}}
 - {{kind: action, name: add, type: deploy-node, machine_profile: spare, ssh_profile: ops}}",
         counter.replace("CLUSTER", "'*'"),
@@ -238,6 +238,9 @@ async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning()
             Some("no longer read"),
         ),
         (counter.replace("CLUSTER", "web"), None),
+        (trigger.replace("CLUSTER", "web, enabled: false"), Some("no trigger watches")),
+        ("{kind: cluster, name: db}".to_string(), Some("without `unhealthy`")),
+        ("{kind: cluster, name: db, unhealthy: sum(up) == 0}".to_string(), Some("name no host")),
         (policy.replace("RULE", "expr: sum(queue)"), Some("guesses")),
         (policy.replace("RULE", "expr: sum(queue), aggregate: sum"), None),
         (policy.replace("RULE", "expr: sum by (node) (queue)"), None),
@@ -251,4 +254,11 @@ async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning()
             "{document}: {given}"
         );
     }
+    let client = fixture.client(ADMIN);
+    assert!(
+        client.delete_with_warnings(Kind::Trigger, "hot").await.unwrap()[0].contains("no trigger watches")
+    );
+    let (_, warnings) =
+        client.patch_with_warnings(Kind::Counter, "all", &json!({"clusters": ["db"]})).await.unwrap();
+    assert!(warnings[0].contains("no longer read"), "{warnings:?}");
 }

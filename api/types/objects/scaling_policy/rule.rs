@@ -300,7 +300,7 @@ fn check_source(fields: &mut Map<String, Value>) -> Result<(), &'static str> {
         {
             Err(
                 "this is one value for the whole cluster: write `aggregate: sum` if it is a total, such as the length \
-             of a queue, or `aggregate: avg` if it is what each host has",
+             of a queue, or `aggregate: max` if it is what each host has",
             )
         }
         _ => Ok(()),
