@@ -118,6 +118,7 @@ fn rows_of_service() -> Vec<Entry> {
         (Doubt::New, Attachment::Attached),
         (Doubt::Returning, Attachment::Changing(None)),
         (Doubt::Unhealthy, Attachment::Detached),
+        (Doubt::Silent, Attachment::Detached),
     ];
     let hosts = kinds
         .map(host)
@@ -129,6 +130,7 @@ fn rows_of_service() -> Vec<Entry> {
         since: at,
         until: Some(at),
         reason: "new disk".to_string(),
+        is_over: false,
     };
     let pins = Pins { files: [(name("app"), rscaler_model::testing::file())].into(), ..Pins::default() };
     let keys = rscaler_model::RecordedKeys {

@@ -105,7 +105,7 @@ impl From<&rscaler_model::LeftOut> for LeftOutNode {
         let reason = match it.stage {
             _ if it.reason == Some(LeftOutFor::Cordoned) => "it is cordoned",
             _ if it.reason == Some(LeftOutFor::Unreachable) => {
-                "it does not answer, and gets this release before it serves again"
+                "it does not answer or is unhealthy, and gets this release before it serves again"
             }
             MachineStage::Leaving => "it is being removed",
             MachineStage::InService => {

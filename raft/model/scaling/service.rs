@@ -73,7 +73,7 @@ fn in_balancers(pointer: &str) -> String {
 }
 
 /// A person has taken a node out of service.
-#[stored(fields = 4)]
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Cordon {
     /// Who that is.
@@ -84,6 +84,8 @@ pub struct Cordon {
     pub until: Option<Timestamp>,
     /// What others should know; at most [`Cordon::REASON_BYTES_MAX`].
     pub reason: String,
+    /// Whether it has ended. Then it holds back only the steps of triggers, up to `until`.
+    pub is_over: bool,
 }
 
 impl Cordon {

@@ -330,9 +330,10 @@ impl State {
                 break;
             } else if state.is_final() {
                 // It was cancelled before its turn.
+                let fails = u32::from(!self.is_excused(task));
                 ended += 1;
-                failed += 1;
-                unbegun += 1;
+                failed += fails;
+                unbegun += fails;
             } else if cancelled || spread.parallelism > 0 && released - ended >= spread.parallelism {
                 break;
             } else {
@@ -372,13 +373,15 @@ impl State {
 
     /// Counts a task that has ended, and continues its step.
     pub(super) fn task_ended(&mut self, id: RunId, index: u32, task: TaskId, state: TaskState) {
-        let is_unbegun = state == TaskState::Cancelled
+        let fails = state != TaskState::Succeeded && !self.is_excused(task);
+        let is_unbegun = fails
+            && state == TaskState::Cancelled
             && self.tasks.by_id().get(&task).is_some_and(|task| !task.has_begun());
         let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         let step = &mut run.steps[index as usize];
         if step.tasks.place(task).is_some_and(|at| at < step.released) {
             step.ended += 1;
-            step.failed += u32::from(state != TaskState::Succeeded);
+            step.failed += u32::from(fails);
             step.unbegun += u32::from(is_unbegun);
         }
         self.notify(Notice::Run(id));

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use crate::State;
 use rscaler_model::{
     Action, ActionKind, Cause, DeployPart, Kind, LeftOut, LeftOutFor, MachineStage, Name, NodeSelector,
-    Order, Run, RunId, RunStep, Target, Task,
+    Order, Run, RunId, RunStep, Target, Task, TaskId, TaskState,
 };
 
 /// The most nodes that a run names as left out.
 const LEFT_OUT_MAX: usize = 100;
+const CORDONED: &str = "it was not begun: its host was cordoned";
 
 impl State {
     pub(super) fn note_left_out(&mut self, id: RunId, mut nodes: Vec<LeftOut>) {
@@ -100,6 +101,38 @@ impl State {
         let earlier = self.run(run).and_then(|run| run.left_out.iter().find(|it| it.node == *node)?.reason);
         let cordoned = self.cordon(node).map(|_| LeftOutFor::Cordoned);
         earlier.or(cordoned).or_else(|| self.is_unreachable_for(run, node).then_some(LeftOutFor::Unreachable))
+    }
+
+    /// Ends the tasks that wait for their turn on a node that was just cordoned, unless their step names it.
+    pub(crate) fn leave_out_waiting_tasks(&mut self, node: &Name) {
+        let is_unnamed =
+            |task: &Task| match self.run(task.run).map(|run| &run.steps[task.step as usize].target) {
+                Some(Target::Cluster | Target::OtherNodes) => true,
+                Some(Target::Selected(selector)) => !self.is_target_of(task.run, selector, node),
+                _ => false,
+            };
+        let waiting = self.open_tasks().filter(|task| {
+            task.node.as_ref() == Some(node)
+                && task.state == TaskState::Queued
+                && !task.has_begun()
+                && is_unnamed(task)
+        });
+        for (id, run, step) in waiting.map(|task| (task.id, task.run, task.step)).collect::<Vec<_>>() {
+            let reason = Some(LeftOutFor::Cordoned);
+            self.note_left_out(
+                run,
+                vec![LeftOut { step, node: node.clone(), stage: MachineStage::InService, reason }],
+            );
+            self.tasks.set_reason(id, CORDONED);
+            self.end_task(id, TaskState::Cancelled);
+        }
+    }
+
+    /// Whether a task was ended because its node was cordoned. That is no failure of its step.
+    pub(super) fn is_excused(&self, task: TaskId) -> bool {
+        self.task(task).is_some_and(|task| {
+            task.state == TaskState::Cancelled && task.reason.as_deref() == Some(CORDONED)
+        })
     }
 
     /// Whether a step acts on a node that its selector chooses. One that it names is meant, even if it is cordoned.
@@ -266,6 +299,6 @@ impl State {
 }
 
 fn but_cordoned(node: Option<&Name>) -> String {
-    node.map(|node| format!(" but cordoned ones, such as `{node}`: name a node to run there"))
+    node.map(|node| format!(" but cordoned ones, such as `{node}`: name a host to run there"))
         .unwrap_or_default()
 }

@@ -58,7 +58,7 @@ impl State {
                 return Gate::Open;
             }
             (_, Some(ActionKind::RemoveNode(_))) => {
-                self.gate_to_deletion(node, &machine, Some((since, self.has_run_steps(run, index))))
+                self.gate_to_deletion(node, &machine, Some((since, self.has_run_steps(run, index, node))))
             }
             (Some(ActionKind::RemoveNode(_)), _) => self.gate_to_deletion(node, &machine, None),
             _ => return Gate::Open,
@@ -83,12 +83,12 @@ impl State {
         ends.max().unwrap_or(run.created)
     }
 
-    /// Whether the removal whose last step is at `index` has steps of its own, and all have succeeded.
-    fn has_run_steps(&self, run: &Run, index: u32) -> bool {
-        let mut steps = run.steps[..index as usize].iter().rev().take_while(|step| step.is_inner).peekable();
+    /// Whether the removal whose last step is at `index` has run a step on its node, and all its steps have succeeded.
+    fn has_run_steps(&self, run: &Run, index: u32, node: &Name) -> bool {
+        let steps = || run.steps[..index as usize].iter().rev().take_while(|step| step.is_inner);
         run.steps[index as usize].is_inner
-            && steps.peek().is_some()
-            && steps.all(|step| step.state == StepState::Succeeded)
+            && steps().any(|step| matches!(&step.target, Target::Named(it) if it == node))
+            && steps().all(|step| step.state == StepState::Succeeded)
     }
 
     fn gate_to_service(&mut self, node: &Name, cluster: &Name, since: Timestamp) -> Gate {

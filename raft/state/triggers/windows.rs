@@ -84,7 +84,7 @@ impl<'a> OpenWindows<'a> {
     }
 
     fn of_cordon(&self, part: Option<WindowPart>, node: Option<&Name>) -> Option<&'a Name> {
-        self.state.cordon(node?).filter(|_| part == Some(WindowPart::Steps)).map(|_| &*CORDON)
+        (part == Some(WindowPart::Steps) && self.state.cordon_holds_steps(node?)).then(|| &*CORDON)
     }
 
     /// Whether a window holds back the messages, and lets the steps run.

@@ -53,9 +53,11 @@ async fn change(
     }
     for cluster in clusters {
         // Those who may see only some hosts do not see their cluster.
-        if client.scaling(&cluster).await.is_ok_and(|it| it.actual == 0) {
+        let Ok(scaling) = client.scaling(&cluster).await else { continue };
+        if scaling.actual == 0 {
             eprintln!("warning: cluster {cluster} has no host in service");
         }
+        scaling.warnings.iter().for_each(|it| eprintln!("warning: cluster {cluster}: {}", printable(it)));
     }
     if format != Format::Table {
         return output::items(format, &states, &[]);

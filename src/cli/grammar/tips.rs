@@ -3,11 +3,8 @@
 /// First words. `{name}` stands for the next word.
 const COMMANDS: &[(&[&str], &str)] = &[
     (&["port-forward", "proxy"], "use `rscaler ssh {name} -N -L 8080:localhost:80`"),
-    (
-        &["cordon", "silence", "taint"],
-        "`rscaler mute host/{name} 2h` holds back the alerts and steps of a host",
-    ),
-    (&["uncordon"], "`rscaler unmute host/{name}` ends a mute"),
+    (&["silence"], "`rscaler mute host/{name} 2h` holds back the alerts and steps of a host"),
+    (&["taint"], "`rscaler cordon {name}` takes a host out of service"),
     (&["restart", "reboot"], "run a command: `rscaler run --host {name} --sudo -- systemctl restart nginx`"),
     (
         &["set", "annotate", "update"],
@@ -63,11 +60,26 @@ const VERBS: &[(&[&str], &[&str], &str)] = &[
         "turn its schedule or trigger on or off: `rscaler describe job {name}` names them",
     ),
     (
-        &["cordon", "drain", "taint", "disable", "pause", "stop", "silence"],
+        &["drain", "taint", "disable", "pause", "stop"],
+        &["host"],
+        "`rscaler cordon {name}` takes it out of service, and `rscaler mute host/{name} 2h` holds back its alerts and steps",
+    ),
+    (
+        &["drain", "taint", "disable", "pause", "stop", "silence"],
         &["host", "cluster"],
         "`rscaler mute {noun}/{name} 2h` holds back its alerts and steps",
     ),
-    (&["uncordon", "enable", "resume"], &["host", "cluster"], "`rscaler unmute {noun}/{name}` ends a mute"),
+    (
+        &["cordon", "uncordon"],
+        &["cluster"],
+        "name its hosts, which `rscaler get hosts --cluster {name}` lists",
+    ),
+    (
+        &["enable", "resume"],
+        &["host"],
+        "`rscaler uncordon {name}` ends a cordon, and `rscaler unmute host/{name}` a mute",
+    ),
+    (&["enable", "resume"], &["cluster"], "`rscaler unmute cluster/{name}` ends a mute"),
     (
         &["start", "restart", "reboot"],
         &["host", "cluster"],

@@ -83,14 +83,20 @@ pub const PHRASES: &[(&str, &str)] = &[
     ("config set-context", "contexts set"),
     ("config use-context", "contexts use"),
     ("config view", "contexts list"),
+    ("cordon host", "cordon"),
+    ("cordon node", "cordon"),
     ("exec", "ssh --quote"),
     ("get history", "history"),
     ("get kinds", "explain"),
     ("get status", "status"),
+    ("hosts cordon", "cordon"),
+    ("hosts uncordon", "uncordon"),
     ("ping", "test-connection"),
     ("ps", "runs list --state=running"),
     ("rollout status", "wait"),
     ("tail", "logs --follow"),
+    ("uncordon host", "uncordon"),
+    ("uncordon node", "uncordon"),
 ];
 
 /// What a command works on.

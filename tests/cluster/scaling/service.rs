@@ -57,12 +57,12 @@ async fn a_host_that_a_person_has_added_leaves_the_balancer_and_returns_with_the
     host.write("app-2", "app_up 1\n");
     file_has(&host, "members", "h1\th2\n").await;
 
-    plane.cli_ok(&["cordon", "h1", "--reason", "new disk", "--for", "2h"]);
+    plane.cli_ok(&["cordon", "host/h1", "--reason", "new disk", "--for", "2h"]);
     file_has(&host, "members", "h2\n").await;
     assert!(plane.cli_ok(&["describe", "host", "h1"]).contains("new disk"));
     plane.cli_ok(&["jobs", "run", "release", "--with", "version=2"]);
     assert_eq!(["h1", "h2"].map(|node| host.read(node)), [None, Some("2\n".to_string())]);
-    plane.cli_ok(&["uncordon", "h1"]);
+    plane.cli_ok(&["hosts", "uncordon", "h1"]);
     file_has(&host, "members", "h1\th2\n").await;
     assert_eq!(host.read("h1").unwrap(), "2\n");
     assert_eq!(plane.cli_ok(&["get", "hosts", "-o", "wide"]).matches("version=2").count(), 2);

@@ -99,9 +99,21 @@ pub(crate) fn notes(
     }
     all.extend(absent_nodes(state, cluster));
     all.extend(differing_releases(state, cluster).map(|text| (Some("release"), text)));
+    all.extend(state.releases_of(cluster).iter().filter_map(|release| {
+        let late = state.late_members(cluster, release);
+        let more = if late.len() > 1 { format!(" and {} more", late.len() - 1) } else { String::new() };
+        let text = format!("Host `{}`{more} came after the last run of job `{}`, and may lack its release: run the job again.", late.first()?, release.job);
+        Some((Some("release"), text))
+    }));
     if state.is_all_unhealthy(cluster) {
         let text = "All its hosts are unhealthy, so all stay in the balancers and none is replaced: the cause is probably something that they share.";
         all.push((Some("unhealthy"), text.to_string()));
+    } else if let Some(node) =
+        state.members_of(cluster).first().filter(|node| state.is_set_up(node) && !state.is_in_service(node))
+    {
+        let text =
+            format!("No host is known to be healthy, so its balancers get host `{node}` all the same.");
+        all.extend((!state.service_of(cluster).balancers.is_empty()).then_some((Some("unhealthy"), text)));
     }
     let Some((_, policy)) = state.policy_of(cluster) else { return all };
     all.extend(waiting_machine(state, cluster).map(|text| (Some("waiting"), text)));
@@ -172,7 +184,8 @@ fn absent_nodes(state: &State, cluster: &Name) -> Vec<(Option<&'static str>, Str
         found.push((Some("unhealthy"), format!("`unhealthy` names {hosts}.{fate}")));
     }
     let is_waiting = |node: &&Name| {
-        !is_named(node) && has(node, |it| matches!(it, Absence::Unhealthy | Absence::Unproven))
+        !is_named(node)
+            && has(node, |it| matches!(it, Absence::Unhealthy | Absence::Silent | Absence::Unproven))
     };
     if let Some((_, hosts)) = some(nodes().filter(is_waiting).collect()) {
         found.push((Some("unhealthy"), format!("Only a healthy reading brings {hosts} back into service.")));

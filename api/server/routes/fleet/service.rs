@@ -52,7 +52,7 @@ async fn changed(request: &Request, node: Name, command: Command) -> Answer {
 /// The field `for` of a request.
 pub(super) fn checked_length(Span(length): Span) -> Result<std::time::Duration, Problem> {
     if length.is_zero() || length > DAY * 366 {
-        Err(Problem::field("/for", "longer than zero, at most 366d"))
+        Err(Problem::field("/for", "it must be longer than zero, and at most 366d"))
     } else {
         Ok(length)
     }
@@ -80,6 +80,9 @@ pub(crate) fn absences(state: &State, node: &Name) -> Vec<Absence> {
                 "unhealthy",
                 "it has failed the test of health, and has had no healthy reading since".to_string(),
             ),
+            Why::Silent => {
+                ("unhealthy", "it has stopped answering, and has had no healthy reading since".to_string())
+            }
             Why::Unproven => ("unproven", "it returns with its next healthy reading".to_string()),
         };
         let until = if let Why::Cordoned(cordon) = why { cordon.until.map(Into::into) } else { None };

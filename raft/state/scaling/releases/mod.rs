@@ -17,9 +17,9 @@ use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::{Notice, State};
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Actor, Argument, Arguments, Credential, EntryKind, EventKind, FailureKind, IncidentEntry, JobRun,
-    Kind, MIB, MachineStage, Name, ObjectContent, OnFailure, OwnTags, References, Run, RunId, RunState,
-    RunStep, Target, TaskId, Timestamp, When, stored,
+    Action, Actor, Argument, Arguments, Credential, EntryKind, EventKind, IncidentEntry, JobRun, Kind, MIB,
+    MachineStage, Name, ObjectContent, OnFailure, OwnTags, References, Run, RunId, RunState, RunStep, Target,
+    TaskId, Timestamp, When, stored,
 };
 
 /// The releases of a cluster.
@@ -131,24 +131,22 @@ impl State {
         is_given_up_for_dead(machine) || self.first_task_on_members(run).is_some_and(is_late)
     }
 
-    /// Whether a run is a release, and a node does not answer while others do. If none does, the fault is probably not theirs.
+    /// Whether a run is a release, and a node is dead while others work. If none does, the fault is probably not theirs.
     pub(crate) fn is_unreachable_for(&self, run: RunId, node: &Name) -> bool {
         let cluster =
             self.run(run).filter(|_| self.has_rotation()).and_then(|run| self.cluster_released_by(run));
-        cluster.is_some_and(|cluster| {
-            self.node(node).is_some_and(|it| it.cluster == *cluster)
-                && self.is_silent(node)
-                && self
-                    .nodes_of(cluster)
-                    .take(WITNESSES_MAX)
-                    .any(|other| self.is_reached(other) && self.serves_now(other))
-        })
-    }
-
-    /// Whether a node has given no answer at all to its last readings.
-    fn is_silent(&self, node: &Name) -> bool {
-        let kinds = || self.checks_of(node).map(|(_, check)| check.failure.as_ref().map(|(kind, _)| *kind));
-        kinds().any(|kind| kind == Some(FailureKind::Unreachable))
+        cluster.filter(|cluster| self.node(node).is_some_and(|it| it.cluster == **cluster)).is_some_and(
+            |cluster| {
+                let mut others = self.nodes_of(cluster).take(WITNESSES_MAX);
+                // If an unhealthy node does answer, it catches up right after the release.
+                let is_unhealthy = self.is_unhealthy(node) && self.last_login(node).is_none();
+                if self.is_silent(node) {
+                    others.any(|other| self.is_reached(other) && self.serves_now(other))
+                } else {
+                    is_unhealthy && others.any(|other| self.is_in_service(other))
+                }
+            },
+        )
     }
 
     fn serves_now(&self, node: &Name) -> bool {

@@ -96,6 +96,22 @@ impl State {
         found
     }
 
+    /// The members that a person has added after a release, and that its steps would choose. They don't get it by themselves.
+    pub fn late_members<'a>(&'a self, cluster: &'a Name, release: &Release) -> Vec<&'a Name> {
+        let is_late = |node: &&Name| {
+            self.machine(node).is_none()
+                && !self.releases_on(node).contains_key(&release.job)
+                && self.joined(node).is_some_and(|joined| joined > release.at)
+                && self.is_in_service(node)
+        };
+        let mut late: Vec<&Name> = self.nodes_of(cluster).filter(is_late).collect();
+        if !late.is_empty() {
+            let choosers: Vec<_> = release.steps.iter().map(|it| self.chooser(&it.target)).collect();
+            late.retain(|node| self.has_rotation() && choosers.iter().any(|is_chosen| is_chosen(node)));
+        }
+        late
+    }
+
     /// Notes what a run that has ended has done to each node, and lets it count if it can.
     pub(super) fn judge_release(&mut self, cluster: &Name, run: &Run, release: Release) {
         let outcomes = self.outcomes(cluster, run, &release.job);

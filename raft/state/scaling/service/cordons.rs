@@ -13,6 +13,9 @@ use rscaler_model::{Actor, Cordon, EventKind, MachineStage, Name, Origin};
 /// A cordon holds back the steps of triggers like a maintenance window of this name.
 pub(crate) static CORDON: LazyLock<Name> =
     LazyLock::new(|| Name::new("rscaler.cordon").expect("this is a name"));
+/// After a cordon, steps wait for the next reading of each counter of the node, and for triggers to be evaluated with those.
+const READING_WAIT_MAX: Duration = Duration::from_secs(60);
+const EVALUATION_WAIT: Duration = Duration::from_secs(20);
 /// The most cordons that end in one tick.
 const EXPIRED_MAX: usize = 100;
 
@@ -28,7 +31,12 @@ pub(crate) fn window_in_words(window: &Name) -> String {
 impl State {
     /// `None` unless the node is cordoned.
     pub fn cordon(&self, node: &Name) -> Option<&Cordon> {
-        self.scaling.cordons.get(node).map(|cordon| &**cordon)
+        self.scaling.cordons.get(node).map(|cordon| &**cordon).filter(|cordon| !cordon.is_over)
+    }
+
+    /// Whether triggers may run no steps for a node. After a cordon, they wait for new readings: a person may have mended it.
+    pub(crate) fn cordon_holds_steps(&self, node: &Name) -> bool {
+        self.scaling.cordons.contains(node)
     }
 
     pub(crate) fn has_cordons(&self) -> bool {
@@ -48,7 +56,11 @@ impl State {
             by: origin.actor.clone(),
             since: self.cordon(node).map_or(now, |earlier| earlier.since),
             until: length.map(|length| now + length),
-            reason: shorten(reason, Cordon::REASON_BYTES_MAX),
+            is_over: false,
+            reason: match self.cordon(node).filter(|_| reason.is_empty()) {
+                Some(earlier) => earlier.reason.clone(),
+                None => shorten(reason, Cordon::REASON_BYTES_MAX),
+            },
         };
         let long = length.map(|length| format!(" for {}", in_words(length))).unwrap_or_default();
         let why = if reason.is_empty() { String::new() } else { format!(": {}", cordon.reason) };
@@ -65,6 +77,7 @@ impl State {
         if self.machine(node).is_some_and(|it| it.stage == MachineStage::InService && it.replace.is_some()) {
             self.change_machine(node, |machine| machine.replace = None);
         }
+        self.leave_out_waiting_tasks(node);
         self.scale(&cluster);
         self.dispatch();
         Ok(Reply::Done)
@@ -84,7 +97,12 @@ impl State {
         let now = self.globals.clock.wall;
         let over = self.scaling.cordons.iter().filter(|(_, it)| it.until.is_some_and(|until| until <= now));
         for node in over.take(EXPIRED_MAX).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-            self.end_cordon(Actor::System.into(), &node, "is no longer cordoned: the time is over");
+            if self.cordon(&node).is_some() {
+                self.end_cordon(Actor::System.into(), &node, "is no longer cordoned: the time is over");
+            } else {
+                self.scaling.cordons.remove(&node);
+                self.release_held_steps();
+            }
         }
     }
 
@@ -100,10 +118,13 @@ impl State {
         }
         let is_tested =
             self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster)) && self.is_set_up(node);
+        let intervals = self.checks_of(node).filter_map(|(counter, _)| Some(self.counter(counter)?.interval));
+        let until = now + intervals.max().unwrap_or_default().min(READING_WAIT_MAX) + EVALUATION_WAIT;
         self.change_service(node, |tables| {
-            tables.cordons.remove(node);
+            if let Some(cordon) = tables.cordons.get_mut(node) {
+                (cordon.is_over, cordon.until) = (true, Some(until));
+            }
             tables.change_host(node, |host| host.doubt = is_tested.then_some((Doubt::Returning, now)));
         });
-        self.release_held_steps();
     }
 }

@@ -34,6 +34,7 @@ impl State {
         let application = self.scaling.application(node);
         self.scaling.host(node).doubt.is_some()
             || application.ailing.is_some()
+            || self.is_silent(node)
             || self.machine(node).is_some() && !application.is_proven
     }
 
@@ -88,13 +89,20 @@ impl State {
         let warm_up = self.policy_of(cluster).map_or(Duration::ZERO, |(_, policy)| policy.warm_up);
         let patience = self.service_of(cluster).patience();
         let acts = self.acts_on_health(cluster);
+        // If none answers, it is probably the control plane that is cut off.
+        let has_witness =
+            nodes.iter().any(|(node, _)| self.last_login(node).is_some() && !self.is_silent(node));
         for (node, health) in nodes {
             // A new machine may fail while it warms up.
             if self.machine(&node).is_none_or(|machine| now.since(machine.since) >= warm_up) {
                 self.count_ailing(cluster, &node, health, (patience, starts_anew));
             }
             if acts {
-                self.settle_doubt(&node, health, warm_up.max(patience));
+                // Without any series, no reading could bring it back.
+                let is_lost = has_witness
+                    && readings.sign(Purpose::Unhealthy, Some(&node)).is_some()
+                    && self.silence_of(&node).is_some_and(|long| long >= patience);
+                self.settle_doubt(&node, health, is_lost, warm_up.max(patience));
             }
         }
     }
@@ -141,7 +149,7 @@ impl State {
     }
 
     /// A new node that has had no reading for `trial` serves all the same: its series may only begin with its first requests.
-    fn settle_doubt(&mut self, node: &Name, health: Health, trial: Duration) {
+    fn settle_doubt(&mut self, node: &Name, health: Health, is_lost: bool, trial: Duration) {
         let now = self.globals.clock.wall;
         let before = self.scaling.host(node).doubt;
         let application = self.scaling.application(node);
@@ -150,6 +158,7 @@ impl State {
             _ if application.is_unhealthy => Some((Doubt::Unhealthy, now)),
             (Some((Doubt::Returning, since)), Health::Good(at)) if at <= since => before,
             (_, Health::Good(_)) => None,
+            (None | Some((Doubt::New, _)), Health::Unknown) if is_lost => Some((Doubt::Silent, now)),
             (Some((Doubt::New, since)), Health::Unknown)
                 if now.since(since) >= trial && application.ailing.is_none() =>
             {

@@ -7,6 +7,7 @@ pub(crate) mod cordons;
 mod health;
 #[cfg(test)]
 mod service_test;
+mod silence;
 #[cfg(test)]
 mod storm_test;
 
@@ -43,13 +44,15 @@ pub(crate) struct Host {
 }
 
 /// Why a node needs a healthy reading.
-#[stored(variants = 3)]
+#[stored(variants = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Doubt {
     New,
     /// It was cordoned, or has caught up with a release.
     Returning,
     Unhealthy,
+    /// It does not answer, so the test of health has no reading. That is no reason to replace it: only the peers may be cut off.
+    Silent,
 }
 
 /// What is known about the work of a node that is being removed.
@@ -79,6 +82,8 @@ pub enum Absence<'a> {
     Failed,
     /// The cluster's test of health has failed, and no healthy reading has followed.
     Unhealthy,
+    /// It has stopped answering, and has had no healthy reading since.
+    Silent,
     /// It returns with its next healthy reading.
     Unproven,
     /// It is new, and serves from its first healthy reading.
@@ -144,6 +149,7 @@ impl State {
             Some((Doubt::New, _)) => Some(Absence::Untried),
             Some((Doubt::Returning, _)) => Some(Absence::Unproven),
             Some((Doubt::Unhealthy, _)) => Some(Absence::Unhealthy),
+            Some((Doubt::Silent, _)) => Some(Absence::Silent),
             None => is_marked.then_some(Absence::Unhealthy),
         };
         let of_release = host.backlog.as_ref().map(|it| Absence::Outdated(it.failure.as_deref()));
@@ -173,7 +179,9 @@ impl State {
         };
         let serving = those(|_| false);
         if serving.is_empty() {
-            those(|it| matches!(it, Absence::Unhealthy | Absence::Unproven | Absence::Untried))
+            those(|it| {
+                matches!(it, Absence::Unhealthy | Absence::Silent | Absence::Unproven | Absence::Untried)
+            })
         } else {
             serving
         }
@@ -198,7 +206,7 @@ impl State {
     pub(crate) fn is_set_aside(&self, node: &Name) -> bool {
         let host = self.scaling.host(node);
         let is_doubted = match host.doubt {
-            Some((Doubt::Returning, _)) => true,
+            Some((Doubt::Returning | Doubt::Silent, _)) => true,
             Some((Doubt::Unhealthy, _)) => self.machine(node).is_none() || self.is_protected(node),
             Some((Doubt::New, _)) | None => false,
         };

@@ -6,7 +6,7 @@ use crate::scaling::application_test::{
 };
 use crate::scaling::scaling_test::{desired, nodes, open, set_desired};
 use crate::testing::*;
-use rscaler_command::{Command, MachineState};
+use rscaler_command::{CheckBatch, CheckReport, Command, MachineState};
 use rscaler_model::*;
 
 /// Hosts that a person has added, with a balancer and a test of health, and without a policy.
@@ -38,6 +38,26 @@ fn cordon(driver: &mut Driver, node: &str, seconds: Option<u64>) {
             length: seconds.map(secs),
         })
         .unwrap();
+}
+
+/// Reports a reading of a counter that logs in to a node.
+fn log_in(driver: &mut Driver, node: &str, counter_name: &str, answers: bool) {
+    let source =
+        CounterSource::Ssh(SshCounter { script: Value::Inline("nproc".to_string()), parse: Parse::Number });
+    driver.put(
+        counter_name,
+        Spec::Counter(Counter { source, ..counter(10).get::<Counter>().unwrap().clone() }.into()),
+    );
+    driver.pass(1000);
+    let report = CheckReport {
+        counter: name(counter_name),
+        at: driver.state.clock().wall,
+        failures: u32::from(!answers),
+        failure: (!answers).then(|| (FailureKind::Unreachable, "no answer".to_string())),
+        output: None,
+    };
+    let epoch = driver.state.assignment(&name(node)).unwrap().epoch;
+    driver.apply(Command::Checks(CheckBatch { node: name(node), epoch, reports: vec![report] })).unwrap();
 }
 
 fn tested(policy: &mut ScalingPolicy) {
@@ -131,6 +151,65 @@ fn a_trigger_repairs_no_cordoned_host() {
     cordon(&mut driver, "a", None);
     driver.push(&[("a", driver.state.clock().wall.0 / 1000 - BEGIN, 99.0)]);
     assert_eq!(only(&work(&mut driver, "nothing"), "migrate"), [""; 0]);
+    driver.apply(Command::Uncordon(name("a"))).unwrap();
+    assert_eq!(only(&work(&mut driver, "nothing"), "migrate"), [""; 0], "a person may have mended it");
+    for _ in 0..9 {
+        driver.pass(10_000);
+        driver.push(&[("a", driver.state.clock().wall.0 / 1000 - BEGIN, 99.0)]);
+    }
+    assert_eq!(only(&work(&mut driver, "nothing"), "migrate"), ["a: migrate"]);
+}
+
+#[test]
+fn a_rollout_leaves_out_a_host_that_is_cordoned_before_its_turn() {
+    let mut driver = hosts(&["a", "b", "c"]);
+    let run = driver.run_on_web(command(|it| it.spread.parallelism = 1));
+    cordon(&mut driver, "b", None);
+    assert_eq!(only(&work(&mut driver, "nothing"), "true"), ["a: true", "c: true"]);
+    assert_eq!(
+        (driver.run_state(run), driver.state.run(run).unwrap().left_out.len()),
+        (RunState::Succeeded, 1)
+    );
+}
+
+#[test]
+fn a_host_that_does_not_answer_leaves_service_unless_none_does() {
+    for (silent, expected) in [(&["b"][..], [Absence::Silent].as_slice()), (&["a", "b"], &[])] {
+        let mut driver = hosts(&["a", "b"]);
+        ["a", "b"].into_iter().for_each(|node| log_in(&mut driver, node, "login", !silent.contains(&node)));
+        read_with(&mut driver, Purpose::Unhealthy, &[], |node, now| {
+            if silent.contains(&node) { Sign::Silent } else { Sign::Measured(now) }
+        });
+        assert_eq!(driver.state.absences(&name("b")), expected);
+    }
+}
+
+#[test]
+fn a_release_leaves_out_a_host_that_is_known_to_be_dead_but_none_that_has_answered_since() {
+    let mut driver = hosts(&["a", "b", "c"]);
+    log_in(&mut driver, "c", "hourly", false);
+    log_in(&mut driver, "c", "login", true);
+    read(&mut driver, Purpose::Unhealthy, &[("b", 0.0)]);
+    let run = start_release(&mut driver, "2");
+    assert_eq!(only(&work(&mut driver, "b: install"), "install"), ["a: install 2", "c: install 2"]);
+    assert_eq!(driver.run_state(run), RunState::Succeeded);
+    assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["b: install 2"]);
+}
+
+#[test]
+fn a_host_that_a_person_adds_after_a_release_is_known_to_lack_it() {
+    let mut driver = hosts(&["a"]);
+    let late = |driver: &Driver| {
+        driver.state.late_members(&name("web"), &driver.state.releases_of(&name("web"))[0]).len()
+    };
+    start_release(&mut driver, "1");
+    work(&mut driver, "nothing");
+    driver.put("b", node("web"));
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    assert_eq!(late(&driver), 1);
+    start_release(&mut driver, "1");
+    work(&mut driver, "nothing");
+    assert_eq!(late(&driver), 0);
 }
 
 #[test]
@@ -194,29 +273,29 @@ fn a_release_with_pinned_files_keeps_them_when_they_are_edited() {
 
 #[test]
 fn a_leaving_machine_is_deleted_only_on_a_sign_from_after_its_steps() {
-    let mut driver = cluster_of(1, |policy| {
-        policy.busy = Some("jobs > 0".to_string());
-        policy.remove = Some(name("drop"));
-    });
-    let mut removal = driver.state.action(&name("drop")).unwrap().clone();
-    if let ActionKind::RemoveNode(remove) = &mut removal.kind {
-        remove.steps = vec![name("migrate").into()];
+    for target in [None, Some(Target::Named(name("lb")))] {
+        let mut driver = cluster_of(1, |policy| {
+            policy.busy = Some("jobs > 0".to_string());
+            policy.remove = Some(name("drop"));
+        });
+        let mut removal = driver.state.action(&name("drop")).unwrap().clone();
+        if let ActionKind::RemoveNode(remove) = &mut removal.kind {
+            remove.steps = vec![name("migrate").into()];
+            remove.steps[0].target.clone_from(&target);
+        }
+        driver.put("drop", Spec::Action(removal.into()));
+        read(&mut driver, Purpose::Busy, &[]);
+        let before = driver.state.clock().wall;
+        set_desired(&mut driver, 0);
+        work(&mut driver, "nothing");
+        for sign in [Sign::Silent, Sign::Measured(before), Sign::Stopped(before)] {
+            read_with(&mut driver, Purpose::Busy, &[], |_, _| sign);
+            assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0], "{sign:?}");
+        }
+        read_with(&mut driver, Purpose::Busy, &[], |_, now| Sign::Stopped(now));
+        let is_deleted = !only(&work(&mut driver, "nothing"), "delete").is_empty();
+        assert_eq!(is_deleted, target.is_none(), "only a step on the host can have stopped its application");
     }
-    driver.put("drop", Spec::Action(removal.into()));
-    read(&mut driver, Purpose::Busy, &[]);
-    let before = driver.state.clock().wall;
-    set_desired(&mut driver, 0);
-    work(&mut driver, "nothing");
-    for sign in [Sign::Silent, Sign::Measured(before), Sign::Stopped(before)] {
-        read_with(&mut driver, Purpose::Busy, &[], |_, _| sign);
-        assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0], "{sign:?}");
-    }
-    read_with(&mut driver, Purpose::Busy, &[], |_, now| Sign::Stopped(now));
-    assert_eq!(
-        work(&mut driver, "nothing"),
-        ["web-1: delete the node and its machine"],
-        "the step has stopped its application"
-    );
 }
 
 #[test]

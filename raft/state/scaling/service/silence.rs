@@ -1,0 +1,33 @@
+//! Whether a node answers at all, as its readings show.
+
+use std::time::Duration;
+
+use crate::State;
+use rscaler_model::{CheckStatus, CounterSource, FailureKind, Name, Via};
+
+impl State {
+    /// The newest reading that had to log in to a node. An old failure of a slow counter says nothing about the present.
+    pub(crate) fn last_login(&self, node: &Name) -> Option<(Duration, &CheckStatus)> {
+        let logins = self.checks_of(node).filter_map(|(counter, check)| {
+            let counter = self.counter(counter)?;
+            let logs_in = match &counter.source {
+                CounterSource::Ssh(_) | CounterSource::Linux(_) => true,
+                CounterSource::Scrape(scrape) => scrape.via == Via::Ssh,
+                _ => false,
+            };
+            logs_in.then_some((counter.interval, &**check))
+        });
+        logins.max_by_key(|(_, check)| check.last)
+    }
+
+    /// For at least how long a node has given no answer. `None` if it answers, or if nothing logs in to it.
+    pub(crate) fn silence_of(&self, node: &Name) -> Option<Duration> {
+        let (interval, check) = self.last_login(node)?;
+        matches!(check.failure, Some((FailureKind::Unreachable, _)))
+            .then(|| interval.saturating_mul(check.failures_in_row.saturating_sub(1)))
+    }
+
+    pub(crate) fn is_silent(&self, node: &Name) -> bool {
+        self.silence_of(node).is_some()
+    }
+}
