@@ -223,8 +223,11 @@ async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning()
     let counter = "{kind: counter, name: all, type: ssh, script: uptime, clusters: [CLUSTER]}";
     let trigger = "{kind: trigger, name: hot, cluster: CLUSTER, when: [{counter: all, op: '>', threshold: 1}], notify: []}";
     let policy = "{kind: scaling-policy, name: web, cluster: web, min: 0, max: 2, deploy: add, rules: [{type: target, value: 9, RULE}]}";
+    let cold = trigger.replace("hot", "cold").replace("CLUSTER", "db");
     let before = format!(
         "- {{kind: cluster, name: db, unhealthy: up == 0}}\n- {}\n- {}
+- {cold}
+- {{kind: node, name: db01, cluster: db, hostname: 10.0.0.50}}
 - {{kind: machine-profile, name: spare, pool: [10.0.0.21, 10.0.0.22]}}
 - {{kind: action, name: add, type: deploy-node, machine_profile: spare, ssh_profile: ops}}",
         counter.replace("CLUSTER", "'*'"),
@@ -237,8 +240,8 @@ async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning()
             format!("- {}\n- {}", counter.replace("CLUSTER", "db"), trigger.replace("CLUSTER", "db")),
             Some("no longer read"),
         ),
-        (counter.replace("CLUSTER", "web"), None),
-        (trigger.replace("CLUSTER", "web, enabled: false"), Some("no trigger watches")),
+        (counter.replace("CLUSTER", "web, db"), None),
+        (cold.replace("notify", "enabled: false, notify"), Some("no trigger watches")),
         ("{kind: cluster, name: db}".to_string(), Some("without `unhealthy`")),
         ("{kind: cluster, name: db, unhealthy: sum(up) == 0}".to_string(), Some("name no host")),
         (policy.replace("RULE", "expr: sum(queue)"), Some("guesses")),
@@ -256,9 +259,9 @@ async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning()
     }
     let client = fixture.client(ADMIN);
     assert!(
-        client.delete_with_warnings(Kind::Trigger, "hot").await.unwrap()[0].contains("no trigger watches")
+        client.delete_with_warnings(Kind::Trigger, "cold").await.unwrap()[0].contains("no trigger watches")
     );
     let (_, warnings) =
-        client.patch_with_warnings(Kind::Counter, "all", &json!({"clusters": ["db"]})).await.unwrap();
+        client.patch_with_warnings(Kind::Counter, "all", &json!({"clusters": ["web"]})).await.unwrap();
     assert!(warnings[0].contains("no longer read"), "{warnings:?}");
 }

@@ -185,6 +185,14 @@ fn a_host_that_does_not_answer_leaves_service_unless_none_does() {
 }
 
 #[test]
+fn a_silence_grows_although_its_failures_are_reported_only_now_and_then() {
+    let mut driver = hosts(&["a"]);
+    log_in(&mut driver, "a", "login", false);
+    driver.pass(25_000);
+    assert_eq!(driver.state.silence_of(&name("a")), Some(secs(20)));
+}
+
+#[test]
 fn a_release_leaves_out_a_host_that_is_known_to_be_dead_but_none_that_has_answered_since() {
     let mut driver = hosts(&["a", "b", "c"]);
     log_in(&mut driver, "c", "hourly", false);

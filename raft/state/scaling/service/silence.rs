@@ -20,11 +20,15 @@ impl State {
         logins.max_by_key(|(_, check)| check.last)
     }
 
-    /// For at least how long a node has given no answer. `None` if it answers, or if nothing logs in to it.
+    /// For how long the readings of a node have had no answer. `None` if it answers, or if nothing logs in to it.
     pub(crate) fn silence_of(&self, node: &Name) -> Option<Duration> {
         let (interval, check) = self.last_login(node)?;
-        matches!(check.failure, Some((FailureKind::Unreachable, _)))
-            .then(|| interval.saturating_mul(check.failures_in_row.saturating_sub(1)))
+        // A peer reports an answer at once, but the same failure only now and then.
+        let unreported = self.globals.clock.wall.since(check.last).as_millis() / interval.as_millis().max(1);
+        let later = u32::try_from(unreported)
+            .unwrap_or(u32::MAX)
+            .saturating_add(check.failures_in_row.saturating_sub(1));
+        matches!(check.failure, Some((FailureKind::Unreachable, _))).then(|| interval.saturating_mul(later))
     }
 
     pub(crate) fn is_silent(&self, node: &Name) -> bool {

@@ -7,8 +7,8 @@ type Absences = readonly Schemas["Absence"][] | undefined;
 /** A badge for each reason why a host is out of service. */
 export function AbsenceBadges({ absences = [] }: { absences: Absences }) {
   return absences.map(({ reason, detail }) => (
-    <span key={detail} title={`Out of service: ${detail}`}>
-      <Badge state={reason} />{" "}
+    <span key={detail} title={`Out of service: ${detail}`} style={{ display: "inline-flex", marginRight: 4 }}>
+      <Badge state={reason} />
     </span>
   ));
 }
@@ -17,7 +17,7 @@ export function AbsenceBadges({ absences = [] }: { absences: Absences }) {
 export function AbsenceLines({ absences = [] }: { absences: Absences }) {
   return absences.map(({ reason, detail, until }) => (
     <div key={detail}>
-      <Badge state={reason} text="out of service" /> {reason === "cordoned" ? detail : <Words text={detail} />}{" "}
+      <Badge state={reason} /> {reason === "cordoned" ? detail : <Words text={detail} />}{" "}
       {until && (
         <span className="quiet">
           until <When at={until} as="moment" />

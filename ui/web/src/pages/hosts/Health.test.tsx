@@ -34,6 +34,6 @@ it("says why a host is out of service, and which release it has", () => {
     <Health node={{ name: "web01", cluster: "web" } as never} stand={stand as never} seesTriggers />,
     [],
   );
-  expect(text).toMatch(/out of service\s+cordoned by ada: a `node` disk/);
+  expect(text).toMatch(/cordoned\s+cordoned by ada: a `node` disk/);
   expect(text).toMatch(/release\s+version=1\s+not current/);
 });

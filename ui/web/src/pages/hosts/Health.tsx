@@ -44,7 +44,7 @@ export function Health({ node, stand, seesTriggers }: Props) {
     <dl className="facts">
       {stand?.out_of_service && (
         <>
-          <dt>Service</dt>
+          <dt>Out of service</dt>
           <dd>
             <AbsenceLines absences={stand.out_of_service} />
           </dd>
