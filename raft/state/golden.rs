@@ -23,7 +23,7 @@ use rscaler_model::testing::{access, action, name};
 use rscaler_model::*;
 
 /// A row as its table writes it: the length of the key, the key, the value.
-fn row<K, V>(name: &str, prefix: u8, key: K, value: V) -> Entry
+pub(crate) fn row<K, V>(name: &str, prefix: u8, key: K, value: V) -> Entry
 where
     K: RowKey,
     V: Clone + Leveled + serde::Serialize + serde::de::DeserializeOwned + Send + Sync + 'static,
@@ -92,78 +92,6 @@ fn rows_of_jobs() -> Vec<Entry> {
         row("run-extras-with-results", prefix::RUN_EXTRAS, RunId(7), catch_up),
         row("run-extras-with-tags", prefix::RUN_EXTRAS, RunId(7), with_tags),
     ]
-}
-
-fn rows_of_service() -> Vec<Entry> {
-    use super::scaling::releases::pins::Pins;
-    use super::scaling::releases::versions::{Backlog, HostRelease};
-    use super::scaling::service::{Doubt, Host, Leaving};
-    use rscaler_command::Attachment;
-    use rscaler_model::{Cordon, Purpose, Sign};
-    let at = Timestamp(1);
-    let host = |(doubt, attachment)| Host {
-        application: rscaler_model::Application::default(),
-        doubt: Some((doubt, at)),
-        releases: [(
-            name("release"),
-            HostRelease { run: RunId(7), values: "v=2".to_string(), is_whole: true },
-        )]
-        .into(),
-        backlog: Some(Backlog { failure: Some("why".to_string()), failures: 2, not_before: Elapsed(300) }),
-        attachment,
-        notice: Some(at),
-        leaving: Leaving { unlisted_at: Some(at), busy_at: Some(at), is_idle: true },
-    };
-    let kinds = [
-        (Doubt::New, Attachment::Attached),
-        (Doubt::Returning, Attachment::Changing(None)),
-        (Doubt::Unhealthy, Attachment::Detached),
-        (Doubt::Silent, Attachment::Detached),
-    ];
-    let hosts = kinds
-        .map(host)
-        .into_iter()
-        .enumerate()
-        .map(|(at, it)| row(&format!("host-{at}"), prefix::HOSTS, name("web01"), it));
-    let cordon = Cordon {
-        by: rscaler_model::Actor::System,
-        since: at,
-        until: Some(at),
-        reason: "new disk".to_string(),
-        is_over: false,
-    };
-    let pins = Pins { files: [(name("app"), rscaler_model::testing::file())].into(), ..Pins::default() };
-    let keys = rscaler_model::RecordedKeys {
-        path: rscaler_model::HostPath(vec![("a".to_string(), 22)]),
-        keys: vec!["key".to_string()],
-    };
-    let signs = [
-        (None, Sign::Measured(at)),
-        (Some(name("web01")), Sign::Stopped(at)),
-        (Some(name("web02")), Sign::Silent),
-    ];
-    let readings = rscaler_command::PolicyReadings {
-        signs: [(Purpose::Busy, signs.into())].into(),
-        ..rscaler_command::testing::policy_readings()
-    };
-    let others = [
-        row("cordon", prefix::CORDONS, name("web01"), cordon),
-        row("pins", prefix::PINS, RunId(7), pins),
-        row(
-            "pool-keys",
-            prefix::POOL_KEYS,
-            name("spare"),
-            std::collections::BTreeMap::from([("a".to_string(), keys)]),
-        ),
-        row(
-            "removed-machines",
-            prefix::REMOVED_MACHINES,
-            name("web"),
-            vec![(name("web-1"), "a".to_string())],
-        ),
-        row("policy-readings-with-signs", prefix::POLICY_READINGS, name("web"), readings),
-    ];
-    hosts.chain(others).collect()
 }
 
 fn rows_of_applications() -> Vec<Entry> {
@@ -682,7 +610,7 @@ pub(crate) fn family() -> Vec<Entry> {
     all.extend(rows_of_alerts());
     all.extend(rows_of_jobs());
     all.extend(rows_of_applications());
-    all.extend(rows_of_service());
+    all.extend(super::scaling::service::golden::rows());
 
     // Every table needs a row here, also a new one.
     let state = State::new();

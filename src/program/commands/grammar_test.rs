@@ -167,7 +167,7 @@ fn a_wrong_line_is_told_what_would_be_right() {
         ),
         ("schedules start nightly", "`rscaler enable schedule nightly`"),
         ("stop trigger/busy", "`rscaler disable trigger busy`"),
-        ("cordon web02", "`rscaler mute host/web02 2h`"),
+        ("drain host/web02", "`rscaler cordon web02`"),
         ("get pods", "the closest is `hosts`"),
         ("get hosts -o go-template=x", "jsonpath"),
         ("logs 5 --since 1h", "its options are --follow"),

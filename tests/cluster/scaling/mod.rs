@@ -237,6 +237,7 @@ async fn a_cordoned_instance_leaves_the_load_balancers_of_ec2_and_returns() {
     assert!(shown.contains("cordoned"), "{shown}");
     world.plane.cli_ok(&["uncordon", "web-1"]);
     becomes(1, true).await;
+    world.settled(1).await;
     world.assert_consistent("after it has returned").await;
 }
 

@@ -4,6 +4,8 @@
 mod attachments;
 pub(crate) mod balancers;
 pub(crate) mod cordons;
+#[cfg(test)]
+pub(crate) mod golden;
 mod health;
 #[cfg(test)]
 mod service_test;

@@ -1,0 +1,70 @@
+//! The golden bytes of the rows about service and releases.
+
+use std::collections::BTreeMap;
+
+use super::{Doubt, Host, Leaving};
+use crate::golden::row;
+use crate::prefix;
+use crate::scaling::releases::pins::Pins;
+use crate::scaling::releases::versions::{Backlog, HostRelease};
+use rscaler_codec::golden::Entry;
+use rscaler_command::testing::policy_readings;
+use rscaler_command::{Attachment, PolicyReadings};
+use rscaler_model::testing::{file, name};
+use rscaler_model::*;
+
+pub(crate) fn rows() -> Vec<Entry> {
+    let at = Timestamp(1);
+    let host = |(doubt, attachment)| Host {
+        application: Application::default(),
+        doubt: Some((doubt, at)),
+        releases: [(
+            name("release"),
+            HostRelease { run: RunId(7), values: "v=2".to_string(), is_whole: true },
+        )]
+        .into(),
+        backlog: Some(Backlog { failure: Some("why".to_string()), failures: 2, not_before: Elapsed(300) }),
+        attachment,
+        notice: Some(at),
+        leaving: Leaving { unlisted_at: Some(at), busy_at: Some(at), is_idle: true },
+    };
+    let kinds = [
+        (Doubt::New, Attachment::Attached),
+        (Doubt::Returning, Attachment::Changing(None)),
+        (Doubt::Unhealthy, Attachment::Detached),
+        (Doubt::Silent, Attachment::Detached),
+    ];
+    let hosts = kinds
+        .map(host)
+        .into_iter()
+        .enumerate()
+        .map(|(at, it)| row(&format!("host-{at}"), prefix::HOSTS, name("web01"), it));
+    let cordon = Cordon {
+        by: Actor::System,
+        since: at,
+        until: Some(at),
+        reason: "new disk".to_string(),
+        is_over: false,
+    };
+    let pins = Pins { files: [(name("app"), file())].into(), ..Pins::default() };
+    let keys = RecordedKeys { path: HostPath(vec![("a".to_string(), 22)]), keys: vec!["key".to_string()] };
+    let signs = [
+        (None, Sign::Measured(at)),
+        (Some(name("web01")), Sign::Stopped(at)),
+        (Some(name("web02")), Sign::Silent),
+    ];
+    let readings = PolicyReadings { signs: [(Purpose::Busy, signs.into())].into(), ..policy_readings() };
+    let others = [
+        row("cordon", prefix::CORDONS, name("web01"), cordon),
+        row("pins", prefix::PINS, RunId(7), pins),
+        row("pool-keys", prefix::POOL_KEYS, name("spare"), BTreeMap::from([("a".to_string(), keys)])),
+        row(
+            "removed-machines",
+            prefix::REMOVED_MACHINES,
+            name("web"),
+            vec![(name("web-1"), "a".to_string())],
+        ),
+        row("policy-readings-with-signs", prefix::POLICY_READINGS, name("web"), readings),
+    ];
+    hosts.chain(others).collect()
+}
