@@ -103,6 +103,7 @@ pub use storage::views::View;
 use storage::views::{GlobalsChanged, Views};
 pub use triggers::alerts::ActiveAlert;
 pub use triggers::evaluations::RuleProgress;
+pub use triggers::listing::ALERTS_LISTED_MAX;
 
 #[cfg(doc)]
 use rscaler_command::Command;

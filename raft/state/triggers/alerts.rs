@@ -67,10 +67,14 @@ impl State {
 
     /// The node that a subject is about.
     pub fn node_of_subject(&self, subject: &Subject) -> Option<Name> {
+        Name::new(self.node_name_of(subject)?).ok()
+    }
+
+    pub(super) fn node_name_of<'a>(&'a self, subject: &'a Subject) -> Option<&'a str> {
         match subject {
-            Subject::Series { series, .. } => Name::new(self.series.node(*series)?).ok(),
-            Subject::Place { node, .. } => Some(node.clone()),
-            Subject::Silence { node, .. } | Subject::Result { node, .. } => node.clone(),
+            Subject::Series { series, .. } => self.series.node(*series).map(|node| &**node),
+            Subject::Place { node, .. } => Some(node.as_str()),
+            Subject::Silence { node, .. } | Subject::Result { node, .. } => node.as_ref().map(Name::as_str),
             Subject::Cluster { .. } => None,
         }
     }

@@ -13,6 +13,7 @@ pub(super) mod evaluations;
 mod evidence;
 pub(super) mod firing;
 pub(super) mod forget;
+pub(crate) mod listing;
 pub(super) mod own_health;
 mod tables;
 pub(super) mod trigger_keys;

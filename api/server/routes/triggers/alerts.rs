@@ -1,11 +1,9 @@
 //! What is wrong now, and the windows that recur.
 
-use std::cmp::Reverse;
-
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
-use rscaler_model::{Data, Kind, LabelSelector, Name, Phase, Spec, Subject};
-use rscaler_state::{ActiveAlert, State};
+use rscaler_model::{Kind, LabelSelector, Name, Spec};
+use rscaler_state::{ALERTS_LISTED_MAX, ActiveAlert, State};
 use rscaler_types::{Alert, List, ResourceRef, Standing, WindowOpening};
 
 use crate::request::Request;
@@ -13,10 +11,10 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
 
-/// The most alerts in a list.
-const LISTED_MAX: usize = 100_000;
-/// How many alerts are looked at while the state is locked, unless the page is larger.
+/// How many alerts are looked at while the state is first locked, unless the page is larger.
 const SHOWN_AT_ONCE: usize = 1000;
+/// The most that are looked at while it is locked.
+const PART_MAX: usize = 8000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -52,14 +50,11 @@ pub(super) fn show(state: &State, trigger: &Name, alerts: &[ActiveAlert]) -> Vec
     alerts.iter().zip(mutes).map(show).collect()
 }
 
-/// What orders the list: the newest firing first, then the trigger, the node, and the place among the alerts of the trigger.
-type Rank = (Reverse<Option<i64>>, usize, Option<Name>, Subject);
-
 /// Calls `look` for each trigger that may have alerts. The state is locked for one at a time.
 pub(crate) fn of_each_trigger<T>(request: &Request, look: impl Fn(&State, &Name) -> Vec<T>) -> Vec<T> {
     let handle = request.ctx.handle();
     let triggers: Vec<Name> = handle.read(|state| state.watching_triggers().cloned().collect());
-    triggers.iter().flat_map(|name| handle.read(|state| look(state, name))).take(LISTED_MAX).collect()
+    triggers.iter().flat_map(|name| handle.read(|state| look(state, name))).take(ALERTS_LISTED_MAX).collect()
 }
 
 /// Only the alerts of the page are put together. The cursor is the number of alerts before it, whether they were shown or not.
@@ -75,58 +70,35 @@ async fn list(request: Request) -> Answer {
     let handle = request.ctx.handle();
     let mut triggers: Vec<Name> = handle.read(|state| state.watching_triggers().cloned().collect());
     triggers.retain(|name| only.as_ref().is_none_or(|only| only == name));
-    let ranks_of = |(at, trigger): (usize, &Name)| {
-        handle.read(|state| {
-            let phases = state.phases_of(trigger).take(rscaler_model::Alert::PER_TRIGGER_MAX);
-            let phases = phases.filter(|(_, phase)| {
-                wanted.is_none_or(|it| it == rscaler_model::Standing::new(*phase, Data::Known).into())
-            });
-            let rank = |(subject, phase): (&Subject, Phase)| {
-                (Reverse(fired(phase)), at, state.node_of_subject(subject), subject.clone())
-            };
-            phases.map(rank).collect::<Vec<Rank>>()
-        })
-    };
-    let mut ranks: Vec<Rank> = triggers.iter().enumerate().flat_map(ranks_of).take(LISTED_MAX).collect();
+    let is_wanted = |standing: rscaler_model::Standing| wanted.is_none_or(|it| it == standing.into());
     let mut items = Vec::new();
-    let mut done = before;
-    while items.len() <= limit && done < ranks.len() {
-        let next = sorted_part(&mut ranks, done, (limit + 1).max(SHOWN_AT_ONCE));
-        handle.read(|state| {
-            for (position, (_, at, _, subject)) in next.iter().enumerate() {
-                let trigger = &triggers[*at];
+    let mut part = before..before.saturating_add((limit + 1).max(SHOWN_AT_ONCE));
+    while items.len() <= limit {
+        let looked_at = handle.read(|state| {
+            let listed = state.listed_alerts(&triggers, &is_wanted, part.clone());
+            for (position, (trigger, subject)) in part.clone().zip(&listed) {
                 let is_chosen = |it: &ActiveAlert| {
                     caller.has_for_alert(state, VIEW, trigger, &it.alert)
                         && selector.iter().all(|selector| selector.matches(&state.matched_labels(&it.alert)))
                 };
-                let found =
-                    state.active_alert(trigger, subject).filter(|it| items.len() <= limit && is_chosen(it));
+                let found = state.active_alert(trigger, subject).filter(is_chosen);
                 items.extend(
-                    show(state, trigger, found.as_slice()).into_iter().map(|alert| (done + position, alert)),
+                    show(state, trigger, found.as_slice()).into_iter().map(|alert| (position, alert)),
                 );
+                if items.len() > limit {
+                    break;
+                }
             }
+            listed.len()
         });
-        done += next.len();
+        if looked_at < part.len() || part.is_empty() {
+            break;
+        }
+        // Each part ranks all alerts, so a filter that few pass takes ever larger ones.
+        part = part.end..part.end + (2 * part.len()).min(PART_MAX);
     }
     let next = items.get(limit).map(|(position, _)| position.to_string());
     reply::ok(&List { items: items.into_iter().take(limit).map(|(_, alert)| alert).collect(), next })
-}
-
-/// The ranks from `from` on, at most `count`, without sorting the others.
-fn sorted_part(ranks: &mut [Rank], from: usize, count: usize) -> &[Rank] {
-    ranks.select_nth_unstable(from);
-    let rest = &mut ranks[from..];
-    let count = count.min(rest.len());
-    rest.select_nth_unstable(count - 1);
-    rest[..count].sort_unstable();
-    &rest[..count]
-}
-
-fn fired(phase: Phase) -> Option<i64> {
-    match phase {
-        Phase::Firing { since, .. } | Phase::Recovering { since, .. } => Some(since.0),
-        Phase::Ok | Phase::Pending { .. } => None,
-    }
 }
 
 async fn openings(request: Request) -> Answer {

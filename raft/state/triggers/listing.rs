@@ -1,0 +1,62 @@
+//! The order in which people see alerts.
+
+use std::cmp::Reverse;
+use std::ops::Range;
+
+use rscaler_model::{Alert, Data, Name, Phase, Standing, Subject};
+
+use crate::State;
+
+/// The most alerts in a list.
+pub const ALERTS_LISTED_MAX: usize = 100_000;
+
+/// What orders the list. Each page ranks all alerts, so a rank only borrows.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank<'a> {
+    fired: Reverse<Option<i64>>,
+    trigger: usize,
+    node: Option<&'a str>,
+    /// The place among the subjects of the trigger, which is quicker to compare than they are.
+    position: usize,
+    subject: &'a Subject,
+}
+
+impl State {
+    /// A part of the list of the alerts of `triggers`: the newest firing first, then by trigger and by node.
+    pub fn listed_alerts<'a>(
+        &'a self,
+        triggers: &'a [Name],
+        is_wanted: &dyn Fn(Standing) -> bool,
+        part: Range<usize>,
+    ) -> Vec<(&'a Name, &'a Subject)> {
+        let mut ranks = Vec::new();
+        for (trigger, name) in triggers.iter().enumerate() {
+            let phases = self.phases_of(name).take(Alert::PER_TRIGGER_MAX);
+            let wanted = phases.filter(|(_, phase)| is_wanted(Standing::new(*phase, Data::Known)));
+            for (position, (subject, phase)) in wanted.take(ALERTS_LISTED_MAX - ranks.len()).enumerate() {
+                let node = self.node_name_of(subject);
+                ranks.push(Rank { fired: Reverse(fired(phase)), trigger, node, position, subject });
+            }
+        }
+        sorted_part(&mut ranks, part).iter().map(|rank| (&triggers[rank.trigger], rank.subject)).collect()
+    }
+}
+
+/// What would stand at `part` if `all` were sorted, without sorting the rest.
+fn sorted_part<T: Ord>(all: &mut [T], part: Range<usize>) -> &[T] {
+    let end = part.end.min(all.len());
+    if part.start >= end {
+        return &[];
+    }
+    all.select_nth_unstable(end - 1);
+    all[..end].select_nth_unstable(part.start);
+    all[part.start..end].sort_unstable();
+    &all[part.start..end]
+}
+
+fn fired(phase: Phase) -> Option<i64> {
+    match phase {
+        Phase::Firing { since, .. } | Phase::Recovering { since, .. } => Some(since.0),
+        Phase::Ok | Phase::Pending { .. } => None,
+    }
+}
