@@ -100,7 +100,7 @@ impl Caller {
     /// Checks the secrets and profiles of steps.
     pub(super) fn may_use_steps(&self, state: &State, role: Right, steps: &[Step]) -> Result<(), Problem> {
         for step in steps {
-            state.action(&step.action).map_or(Ok(()), |action| self.may_use(state, role, action))?;
+            state.action_of_step(step).map_or(Ok(()), |action| self.may_use(state, role, action))?;
             self.may_pass(state, &step.options.with)?;
         }
         Ok(())

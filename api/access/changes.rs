@@ -155,10 +155,8 @@ impl Caller {
                 if selector.cluster.is_some() || !fits(after) || before.is_some_and(fits) {
                     continue;
                 }
-                let allowed = self
-                    .may_use_stored(state, &step.action)
-                    .and(self.may_pass(state, &step.options.with))
-                    .and(of_job.clone());
+                let allowed =
+                    self.may_use_steps(state, ADMINISTER, std::slice::from_ref(step)).and(of_job.clone());
                 allowed.map_err(|problem| {
                     let kind = object.spec.kind();
                     Problem::forbidden(format!(

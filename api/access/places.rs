@@ -151,7 +151,7 @@ pub(crate) fn of_steps<'a>(
     state
         .steps_behind(steps, call)
         .iter()
-        .flat_map(|step| site.places(state.action(&step.action), &step.target))
+        .flat_map(|step| site.places(state.action_of_step(step), &step.target))
         .collect()
 }
 

@@ -70,7 +70,7 @@ pub use objects::file::{File, FileVersion};
 pub use objects::group::Group;
 pub use objects::identity_provider::IdentityProvider;
 pub use objects::identity_provider::is_protected;
-pub use objects::job::{Job, JobWebhook};
+pub use objects::job::{HostCount, Job, JobWebhook};
 pub use objects::jvm_profile::{JvmProfile, JvmTransport};
 pub use objects::machine_profile::MachineProfile;
 pub use objects::maintenance_window::{MaintenanceWindow, WindowOpening, WindowPart};
@@ -88,7 +88,7 @@ pub use objects::schedule::{
 };
 pub use objects::secret::Secret;
 pub use objects::ssh_profile::{HostKeyPolicy, SshProfile};
-pub use objects::step::{OnFailure, Step, When};
+pub use objects::step::{OnFailure, Reboot, RollbackHosts, Step, Sudo, When};
 pub use objects::target::{Labels, Selector, Target, target_of};
 pub use objects::token::{Expiry, Token};
 pub use objects::trigger::conditions::{Aggregate, Condition, Match, NoData, Operator, Per};
@@ -116,6 +116,7 @@ pub use runs::action_state::ActionState;
 pub use runs::fabric_tasks::{FabricArgument, FabricTask, FabricTasks};
 pub use runs::job_run::{JobPlan, JobRequest, JobState, LeftOutNode, PlannedStep, WebhookAnswer};
 pub use runs::question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
+pub use runs::rollout::{HostState, Rollout, RolloutHost};
 pub use runs::run::{
     Approval, Cause, Decision, Invoke, RetryRequest, Run, RunRequest, RunStarted, RunState, RunStep,
     Selected, StepState,

@@ -62,7 +62,9 @@ pub use rscaler_series::{SeriesId, SeriesKey, cluster_of_place, cluster_place};
 pub use rscaler_stored::stored;
 pub use runs::job_run::{JobChoices, JobRun, OwnTags};
 pub use runs::needs::{Need, Needs};
+pub use runs::pace::{HostCount, Pace, StepPart};
 pub use runs::parameter::{Argument, Arguments, Parameter};
+pub use runs::rollout::{HostState, PastBatches, Rollout, RolloutHost, Stop};
 pub use runs::run::{
     Cause, LeftOut, LeftOutFor, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepApproval, StepState,
     StepTasks,
@@ -71,7 +73,7 @@ pub use runs::run_alerts::{RunAlert, RunAlerts};
 pub use runs::step::{Approval, OnFailure, STEPS_MAX, Step, StepOptions, Target, When};
 pub use runs::summary::{Summary, misleads};
 pub use runs::task::{
-    Attempt, Executor, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState,
+    Attempt, Executor, FailedNodes, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState,
 };
 pub use scaling::demand::Demand;
 pub use scaling::load::{Load, LoadReading};

@@ -188,6 +188,9 @@ impl Executor<ActionKind> for Executors {
             ActionKind::Webhook(action) => self.messages.execute(action, work).await,
             ActionKind::Email(action) => self.messages.execute(action, work).await,
             ActionKind::SyncProject(action) => self.projects.execute(action, work).await,
+            ActionKind::Verify(_) | ActionKind::Reboot(_) => {
+                ending(EndingResult::Failed, None, "not supported")
+            }
             ActionKind::InProject(action) => {
                 match (self.projects.prepare(&action.project, work).await, &action.tool) {
                     (Err(ended), _) => ended,

@@ -32,7 +32,7 @@ pub use rscaler_types::{
     Retry, RetryOn, RetryRequest, Role, RolledUp, RuleWant, RunOutput, RunRequest, RunStarted, RunState,
     Sample, SampleQuery, SampleUsage, SamplesAnswer, SamplesDeleted, SamplesPushed, ScalingDecision,
     SchedulePreview, ScheduleState, ScheduleTimes, Seal, Secret, Selected, Selector, SeriesInfo,
-    SeriesPoints, Size, SmtpSecurity, Span, SshCounter, SshProfile, Stacking, Standing, Steadiness, Step,
+    SeriesPoints, Size, SmtpSecurity, Span, SshCounter, SshProfile, Stacking, Standing, Steadiness,
     StepState, Stream, Subject, Suggestion, SyncPolicy, SyncProjectAction, Target, TaskFile, TaskInput,
     TaskOutput, TaskState, TerminalEnd, TerminalMessage, TerminalSession, TerminalSize, TestAction,
     TestFiring, TestScaling, TestTrigger, TestedSize, Text, Time, TimeZones, Transcript, TriedSample,
@@ -52,7 +52,9 @@ pub use self::counter::{Counter, CounterSource, LinuxCounter, RemoteWriteCounter
 pub use self::dashboard::{Dashboard, DashboardRow, DashboardVariable, Panel, SeriesStyle};
 pub use self::deprecated::{ActionType, CounterType};
 pub use self::document::{Document, Fields, Filter, Typed, read_document};
-pub use self::objects::{Cluster, Desired, MaintenanceWindow, ScalingPolicy, ScalingRule, Schedule, Trigger};
+pub use self::objects::{
+    Cluster, Desired, MaintenanceWindow, ScalingPolicy, ScalingRule, Schedule, Step, Trigger,
+};
 pub use self::rights::{GivenRights, Grant, Group, Identity, LoginAnswer, Session, Token, User};
 
 pub mod cron {

@@ -3,8 +3,9 @@
 use rscaler_raft::convert::Released;
 use rscaler_raft::model;
 use rscaler_types::{
-    self as current, Aggregate, Amount, Condition, Escalation, FieldError, Follow, Labels, Match, Missed,
-    Name, NoData, Operator, Overlap, Per, Span, Step, Time, WindowPart,
+    self as current, Aggregate, Amount, Argument, Arguments, Condition, Escalation, FieldError, Follow,
+    Labels, Match, Missed, Name, NoData, OnFailure, Operator, Overlap, Per, Retry, Role, Span, Target, Time,
+    When, WindowPart,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -23,6 +24,42 @@ pub struct Cluster {
 #[serde(deny_unknown_fields)]
 pub struct Desired {
     pub desired: u32,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Step {
+    #[schema(value_type = String)]
+    pub action: Name,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub target: Option<Target>,
+    #[serde(default, skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = std::collections::BTreeMap<String, Argument>)]
+    pub with: Arguments,
+    #[serde(default)]
+    pub on_failure: OnFailure,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub when: When,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approve: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub approve_within: Option<Span>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub approve_role: Option<Role>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<Span>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry: Option<Retry>,
+}
+
+fn is_default(when: &When) -> bool {
+    *when == When::default()
+}
+
+impl From<&model::Step> for Step {
+    fn from(step: &model::Step) -> Step {
+        from_current(&current::Step::from(&step.to_current()))
+    }
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]

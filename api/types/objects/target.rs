@@ -33,7 +33,7 @@ pub struct Selector {
     /// `None` looks at all clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster: Option<Name>,
-    /// Names, which may contain `*` and `?`.
+    /// Names, which may contain `*` and `?`. One that begins with `!` leaves hosts out.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
     /// Conditions such as `role=db,zone!=b`.
@@ -159,7 +159,7 @@ impl PartialSchema for Target {
             .description(Some(
                 "Where a step runs: on each host of the cluster, on the host that the run was started for, on the newest host, on \
                  the host that fired, on all but that host, on a host that you name, or on the hosts that fit all parts of a \
-                 selector. Its `nodes` may contain `*` and `?`; its `labels` may also be a map.",
+                 selector. Its `nodes` may contain `*` and `?`, and `!` before one leaves hosts out; its `labels` may also be a map.",
             ))
             .into()
     }

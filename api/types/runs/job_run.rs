@@ -1,10 +1,10 @@
 //! Starts of jobs, and what their runs show.
 
-use rscaler_model::{JobChoices, JobRun, LeftOutFor, MachineStage, Name};
+use rscaler_model::{JobChoices, JobRun, LeftOutFor, MachineStage, Name, NodeSelector};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Argument, Arguments, LastRun, Target, When, show_arguments};
+use crate::{Argument, Arguments, Labels, LastRun, Target, When, show_arguments};
 
 /// What the start of a job chooses.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
@@ -19,10 +19,18 @@ pub struct JobRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// The host for steps with the target `node`, `firing-node` or `other-nodes`.
+    /// The host for steps with the target `node`, `firing-node` or `other-nodes`. Without such a step, it is like one of `nodes`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
+    /// Only these hosts: at most 32 names, which may contain `*` and `?`. One that begins with `!` leaves hosts out.
+    /// A step that names its host, or whose hosts are in another cluster, heeds only these exclusions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
+    /// Only hosts with these labels, such as `zone=a,role!=canary`.
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    #[schema(value_type = String)]
+    pub labels: Labels,
     /// The branch, tag or commit of the projects that come from git. It counts only for this run.
     #[serde(rename = "ref", skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
@@ -38,10 +46,11 @@ pub struct JobRequest {
 }
 
 impl JobRequest {
-    /// Its ref, tags and check mode.
+    /// Its hosts, ref, tags and check mode.
     pub fn choices(&self) -> JobChoices {
-        let JobRequest { reference, tags, skip_tags, check, .. } = self.clone();
-        JobChoices { reference, tags, skip_tags, check }
+        let JobRequest { reference, tags, skip_tags, check, nodes, labels, .. } = self.clone();
+        let hosts = NodeSelector { cluster: None, names: nodes, labels: labels.0 };
+        JobChoices { reference, tags, skip_tags, check, hosts }
     }
 }
 
@@ -53,12 +62,19 @@ pub struct JobPlan {
     pub steps: Vec<PlannedStep>,
     /// The runs of the job that have not ended.
     pub open_runs: Vec<u64>,
+    /// If it goes host by host: the hosts of its first 100 batches.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<Vec<String>>)]
+    pub batches: Vec<Vec<Name>>,
+    /// If it goes host by host: the indexes of the steps that run in each batch. The others run once.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub batch_steps: Vec<u32>,
 }
 
 /// A step of a plan.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct PlannedStep {
-    /// The name of its action.
+    /// The name of its action; absent if the step holds its script, or has `verify` or `reboot`.
     #[schema(value_type = Option<String>)]
     pub action: Option<Name>,
     /// What the action does, in one line.
@@ -81,7 +97,7 @@ pub struct PlannedStep {
     pub when: When,
     /// Whether it waits until a person approves it.
     pub approve: bool,
-    /// Whether check mode skips it.
+    /// Whether check mode skips it, or the start leaves out all its hosts.
     pub skipped: bool,
     /// Why it would fail, with the hosts as they are now.
     pub problem: Option<String>,
@@ -106,6 +122,9 @@ impl From<&rscaler_model::LeftOut> for LeftOutNode {
             _ if it.reason == Some(LeftOutFor::Cordoned) => "it is cordoned",
             _ if it.reason == Some(LeftOutFor::Unreachable) => {
                 "it does not answer or is unhealthy, and gets this release before it serves again"
+            }
+            _ if it.reason == Some(LeftOutFor::OtherCluster) => {
+                "it is not in the cluster that the start has chosen"
             }
             MachineStage::Leaving => "it is being removed",
             MachineStage::InService => {
@@ -151,11 +170,13 @@ pub struct WebhookAnswer {
 
 impl From<&JobRun> for JobRequest {
     fn from(job: &JobRun) -> JobRequest {
-        let JobChoices { reference, tags, skip_tags, check } = job.choices.clone();
+        let JobChoices { reference, tags, skip_tags, check, hosts } = job.choices.clone();
         JobRequest {
             with: show_arguments(&job.with),
             cluster: None,
             node: None,
+            nodes: hosts.names,
+            labels: Labels(hosts.labels),
             reference,
             tags,
             skip_tags,

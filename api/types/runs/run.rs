@@ -10,7 +10,7 @@ use crate::objects::parameter::show_arguments;
 use crate::objects::target::target_of;
 use crate::{
     Action, Argument, Arguments, Evidence, HostOptions, JobRequest, Labels, LeftOutNode, OnFailure, Percent,
-    Role, Span, Target, Text, Time, When,
+    Role, Rollout, Span, Target, Text, Time, When,
 };
 
 /// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of hosts
@@ -20,7 +20,7 @@ use crate::{
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RunRequest {
-    /// The names of the hosts to run it on: at most 1000, or 32 if any contains `*` or `?`. `nodes`, `labels` and `cluster` only go
+    /// The names of the hosts to run it on: at most 1000, or 32 if any contains `*` or `?`, or begins with `!` to leave hosts out. `nodes`, `labels` and `cluster` only go
     /// with `POST /api/v1/nodes/run`, which chooses the hosts that fit all that are given.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
@@ -198,6 +198,9 @@ pub struct Run {
     /// Whether the new machines of its cluster get what it has done, in a sentence. Only if that is in question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_new_machines: Option<String>,
+    /// Only if its job goes host by host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<Rollout>,
 }
 
 /// The state of a run.
@@ -278,16 +281,16 @@ pub struct Cause {
 /// One step of a run.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct RunStep {
-    /// The name of the action; absent if the command was part of the request.
+    /// The name of the action; absent if the step holds its script, or if the command was part of the request.
     #[schema(value_type = Option<String>)]
     pub action: Option<Name>,
-    /// The type of the action, such as `command` or `copy`.
+    /// The type of the action, such as `command`, `copy`, `verify` or `reboot`.
     #[serde(rename = "type")]
     pub kind: String,
     /// What the step does, in one line of at most 100 characters, such as `uptime -p` or the first line of the script.
     /// If there is more, it ends with `…`.
     pub summary: String,
-    /// The complete action, as it was when the run was created. Not included in lists of runs. If its texts are longer
+    /// The complete action, as it was when the run was created. Not included in lists of runs, nor for `verify` and `reboot`. If its texts are longer
     /// than 64 KiB together, they are cut, with a note of how much is missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(inline)]
@@ -313,7 +316,7 @@ pub struct RunStep {
     /// Absent if it needs no approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
-    /// `waiting` until the run reaches this step.
+    /// `waiting` until the run reaches this step. In a rollout, a step that has ended in this batch has its worst result so far.
     pub state: StepState,
     /// The numbers of its tasks, one task per host. Empty until the step starts.
     pub tasks: Vec<u64>,
@@ -420,11 +423,11 @@ impl Run {
                     approved: approval.decision.as_ref().map(|(_, approved)| *approved),
                 }
             }),
-            state: step.state.into(),
-            tasks: step.tasks.iter().map(|task| task.0).collect(),
-            ended: step.ended,
-            failed: step.failed - step.unbegun,
-            not_begun: step.unbegun,
+            state: step.overall_state().into(),
+            tasks: step.all_tasks().map(|task| task.0).collect(),
+            ended: step.task_count() - step.tasks.count + step.ended,
+            failed: step.failed + step.past.failed - step.unbegun - step.past.unbegun,
+            not_begun: step.unbegun + step.past.unbegun,
         };
         Run {
             id: run.id.0,
@@ -448,6 +451,7 @@ impl Run {
             more_left_out: Some(run.more_left_out).filter(|count| *count > 0),
             more_details: Vec::new(),
             for_new_machines: None,
+            rollout: Rollout::of(run),
         }
     }
 
@@ -458,12 +462,18 @@ impl Run {
         asking: u32,
         clock: rscaler_model::Clock,
     ) -> Self {
-        let mut shown = Run::new(run, actions, asking, clock);
+        let mut shown = Run { rollout: Rollout::in_full(run), ..Run::new(run, actions, asking, clock) };
         for ((step, action), stored) in shown.steps.iter_mut().zip(actions).zip(&run.steps) {
             step.with = show_arguments(&stored.with);
-            let (details, stdin_bytes) = action.as_deref().map(details).unzip();
+            let is_document = |action: &&rscaler_model::Action| {
+                !matches!(
+                    action.kind,
+                    rscaler_model::ActionKind::Verify(_) | rscaler_model::ActionKind::Reboot(_)
+                )
+            };
+            let (details, stdin_bytes) = action.as_deref().filter(is_document).map(details).unzip();
             (step.details, step.stdin_bytes) = (details, stdin_bytes.flatten());
-            shown.more_details.extend(step.details.as_mut().map(HostOptions::take_from));
+            shown.more_details.push(step.details.as_mut().map(HostOptions::take_from).unwrap_or_default());
         }
         if shown.more_details.iter().all(|options| *options == HostOptions::default()) {
             shown.more_details.clear();

@@ -9,7 +9,8 @@ use crate::{Span, Time};
 /// A reason why a host is out of service.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Absence {
-    /// `cordoned`, `unhealthy`, `unproven` (it needs a healthy reading), `outdated` (it lacks a release), `setting-up` or `leaving`.
+    /// `cordoned`, `drained` (it is in a job's batch), `stranded` (a job has left it broken), `unhealthy`,
+    /// `unproven` (it needs a healthy reading), `outdated` (it lacks a release), `setting-up` or `leaving`.
     pub reason: String,
     /// The same for people, with what is known about it.
     pub detail: String,

@@ -80,3 +80,5 @@ pub const FEWER_REFUSALS: u16 = 11;
 pub const INCIDENTS: u16 = 11;
 /// A host is in service or out of it. Scaling deletes only on evidence, and each host's release is known.
 pub const ROTATION: u16 = 11;
+/// Jobs that go host by host, steps that hold their action, and starts that narrow their hosts. Scripts get all values of their job.
+pub const ROLLOUTS: u16 = 11;

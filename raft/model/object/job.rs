@@ -1,15 +1,16 @@
 //! Jobs: named steps with parameters, which a person, a webhook, a trigger or a schedule starts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wildmatch::WildMatch;
 
 use super::action::is_free_variable;
-use super::{Action, Kind, KindInfo, ObjectContent, Overlap};
+use super::{Action, ActionKind, Kind, KindInfo, ObjectContent, Overlap};
 use crate::level::JOBS;
 use crate::{
-    Argument, Arguments, Credential, KIB, Name, Parameter, References, Step, Target, ValidationErrors, stored,
+    Argument, Arguments, Credential, KIB, Name, Pace, Parameter, References, Step, Target, ValidationErrors,
+    Value, stored,
 };
 
 /// The most patterns in a list, and the most fields that a webhook looks at.
@@ -22,7 +23,7 @@ const PART_BYTES_MAX: usize = 255;
 pub struct Job {
     /// The cluster that targets such as [`Target::Cluster`] refer to. `None` if each start names it.
     pub cluster: Option<Name>,
-    /// Each reaches the steps whose action has a parameter of its name.
+    /// Each reaches all scripts, and the other actions that have a parameter of its name.
     pub parameters: Vec<Parameter>,
     /// 1 to 64, in order.
     pub steps: Vec<Step>,
@@ -40,6 +41,9 @@ pub struct Job {
     /// Whether a release keeps its stored files and pushed projects as they were when it began.
     #[since(crate::level::ROTATION)]
     pub pins_files: bool,
+    /// Set if it goes host by host.
+    #[since(crate::level::ROLLOUTS)]
+    pub pace: Option<Pace>,
 }
 
 /// Which requests of other programs start a job, and with which values. A *path* names a field of a request's body.
@@ -76,14 +80,31 @@ impl Job {
         self.parameters.iter().filter_map(value).collect()
     }
 
-    /// Adds what is wrong with the values that a start gives.
-    pub fn check_values(&self, with: &Arguments, errors: &mut ValidationErrors) {
-        let parameters = Vec::from_iter(&self.parameters);
-        match with.keys().find(|name| parameters.iter().all(|parameter| parameter.name != **name)) {
-            Some(name) => {
-                errors.fail(&format!("/with/{name}"), Parameter::unknown_to(Kind::Job, &parameters, name))
+    /// The variables that its steps fill with their results. `find` looks up an action.
+    pub fn results<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> BTreeSet<&'a str> {
+        self.steps.iter().filter_map(|step| step.result_in(&find)).map(String::as_str).collect()
+    }
+
+    /// Adds what is wrong with the values that a start gives. A parameter that is among the `results` needs none.
+    pub fn check_values(&self, with: &Arguments, results: &BTreeSet<&str>, errors: &mut ValidationErrors) {
+        let mut parameters = Vec::from_iter(&self.parameters);
+        if let Some(name) =
+            with.keys().find(|name| parameters.iter().all(|parameter| parameter.name != **name))
+        {
+            return errors
+                .fail(&format!("/with/{name}"), Parameter::unknown_to(Kind::Job, &parameters, name));
+        }
+        parameters.retain(|it| with.contains_key(&it.name) || !results.contains(it.name.as_str()));
+        Parameter::check_arguments(&parameters, with, "/with", errors);
+        let is_unset =
+            |it: &&&Parameter| !it.required && it.default.is_none() && !with.contains_key(&it.name);
+        for Parameter { name, .. } in parameters.iter().filter(is_unset) {
+            // The script would stop there, perhaps after it has changed a host.
+            if let Some(position) = self.steps.iter().position(|step| needs_value(step, name)) {
+                let detail =
+                    format!("give a value for the parameter `{name}`: step {} reads it", position + 1);
+                errors.fail(&format!("/with/{name}"), detail);
             }
-            None => Parameter::check_arguments(&parameters, with, "/with", errors),
         }
     }
 
@@ -92,7 +113,8 @@ impl Job {
         let values = self.values(with);
         let mut steps = self.steps.clone();
         for step in &mut steps {
-            let asked = find(&step.action).into_iter().flat_map(|action| action.all_parameters(&find));
+            let asked =
+                step.named().and_then(&find).into_iter().flat_map(|action| action.all_parameters(&find));
             for (name, value) in asked.filter_map(|parameter| values.get_key_value(&parameter.name)) {
                 step.options.with.entry(name.clone()).or_insert_with(|| value.clone());
             }
@@ -104,6 +126,27 @@ impl Job {
     pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         self.webhook.iter_mut().map(|webhook| &mut webhook.secret).collect()
     }
+}
+
+/// Whether the script that a step holds reads a variable that it neither sets nor has a default for.
+fn needs_value(step: &Step, name: &str) -> bool {
+    let Some(ActionKind::Command(command)) = step.inline.as_ref().map(|action| &action.kind) else {
+        return false;
+    };
+    let Value::Inline(script) = &command.script else { return false };
+    let is_inner = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let places = script.match_indices(name).map(|(at, _)| (&script[..at], &script[at + name.len()..]));
+    let places: Vec<_> = places
+        .filter(|(before, after)| !before.ends_with(is_inner) && !after.starts_with(is_inner))
+        .collect();
+    let reads = |(before, after): &(&str, &str)| {
+        before.ends_with('$') || before.ends_with("${") && after.starts_with('}')
+    };
+    let provides = |(before, after): &(&str, &str)| {
+        after.starts_with('=') && !before.ends_with(['-', '$'])
+            || before.ends_with("${") && after.trim_start_matches(':').starts_with(['-', '+', '='])
+    };
+    !step.options.with.contains_key(name) && places.iter().any(reads) && !places.iter().any(provides)
 }
 
 /// A job that a trigger or a schedule runs.
@@ -159,6 +202,7 @@ impl ObjectContent for Job {
             "/pin_files",
             "this is for a job with `release: true`",
         );
+        self.pace.iter().for_each(|pace| pace.check(errors));
         check_texts(self.refs.iter().flatten(), "/refs", errors);
         if let Some(webhook) = &self.webhook {
             webhook.check(self, errors);
@@ -181,7 +225,12 @@ impl JobWebhook {
         {
             errors.fail("/webhook/with", format!("the job has no parameter `{name}`"));
         }
-        for missing in job.parameters.iter().filter(|it| it.is_needed() && !self.with.contains_key(&it.name))
+        let results = job.results(|_| None);
+        let is_needed = |it: &&Parameter| {
+            let is_read = || it.default.is_none() && job.steps.iter().any(|step| needs_value(step, &it.name));
+            (it.is_needed() || is_read()) && !results.contains(it.name.as_str())
+        };
+        for missing in job.parameters.iter().filter(is_needed).filter(|it| !self.with.contains_key(&it.name))
         {
             errors.fail("/webhook/with", format!("name the field that has the value for `{}`", missing.name));
         }

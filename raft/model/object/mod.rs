@@ -3,7 +3,7 @@
 //! Each kind of object has its own file or folder here, which implements [`ObjectContent`]. To add a kind, add such a file,
 //! a line in `kinds!`, and a variant of [`Spec`].
 
-mod action;
+pub(crate) mod action;
 mod backup_plan;
 mod cluster;
 mod counter;

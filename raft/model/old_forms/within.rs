@@ -116,7 +116,7 @@ impl From<(Vec<Step>, Option<JobCall>)> for StepsAndJob {
     fn from((steps, job): (Vec<Step>, Option<JobCall>)) -> Self {
         let as_step = |JobCall { name, with }| {
             let options = StepOptions { with, ..StepOptions::default() };
-            Step { action: name, target: Target::Job, on_failure: OnFailure::Stop, options }
+            Step { action: name, target: Target::Job, on_failure: OnFailure::Stop, options, inline: None }
         };
         StepsAndJob(job.map(as_step).into_iter().chain(steps).collect())
     }

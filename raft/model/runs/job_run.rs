@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Action, Arguments, GitSource, Name, Overlap, ValidationErrors, stored};
+use crate::{
+    Action, Arguments, GitSource, Name, NodeSelector, Overlap, Pace, ValidationErrors, level, stored,
+};
 
 const TAGS_MAX: usize = 100;
 const TAG_BYTES_MAX: usize = 128;
@@ -21,6 +23,12 @@ pub struct JobRun {
     pub with: Arguments,
     /// What else its start has chosen.
     pub choices: JobChoices,
+    /// Set if it goes host by host.
+    #[since(level::ROLLOUTS)]
+    pub pace: Option<Pace>,
+    /// Whether it leaves out the hosts that are done in the run that it repeats.
+    #[since(level::ROLLOUTS)]
+    pub is_continued: bool,
 }
 
 /// The `tags` and `skip_tags` of an action that runs a playbook.
@@ -45,9 +53,17 @@ pub struct JobChoices {
     pub skip_tags: Vec<String>,
     /// Whether its playbooks only show what would change. All other steps are then skipped.
     pub check: bool,
+    /// The names and labels that narrow its hosts. It has a cluster if the start has chosen that.
+    #[since(level::ROLLOUTS)]
+    pub hosts: NodeSelector,
 }
 
 impl JobChoices {
+    /// Whether the run is only for some of its hosts.
+    pub fn narrows(&self) -> bool {
+        !self.hosts.names.is_empty() || !self.hosts.labels.0.is_empty()
+    }
+
     /// Adds what is wrong with them, whatever the job is.
     pub fn validate(&self, errors: &mut ValidationErrors) {
         let is_reference = self.reference.as_deref().is_none_or(GitSource::is_reference);
@@ -57,6 +73,9 @@ impl JobChoices {
         for (tags, pointer) in [(&self.tags, "/tags"), (&self.skip_tags, "/skip_tags")] {
             let fit = tags.len() <= TAGS_MAX && tags.iter().all(is_tag);
             errors.require(fit, pointer, "at most 100 tags, such as `config`");
+        }
+        if self.narrows() {
+            self.hosts.check("", errors);
         }
     }
 

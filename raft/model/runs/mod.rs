@@ -2,7 +2,9 @@
 
 pub(super) mod job_run;
 pub(super) mod needs;
+pub(crate) mod pace;
 pub(super) mod parameter;
+pub(crate) mod rollout;
 pub(super) mod run;
 pub(super) mod run_alerts;
 pub(super) mod step;

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Action, Actor, Approval, Arguments, Elapsed, Evidence, JobRun, Kind, MachineStage, Name, Notification,
-    OnFailure, Origin, OwnTags, RunAlerts, RunId, Target, TaskId, Timestamp, When, level, stored,
+    OnFailure, Origin, OwnTags, PastBatches, Rollout, RunAlerts, RunId, StepPart, Target, TaskId, Timestamp,
+    When, level, stored,
 };
 
 /// One execution of ordered steps.
@@ -63,6 +64,9 @@ pub struct Run {
     /// If its start has chosen tags: the tags that each of its playbooks had itself, by the name of its action.
     #[since(level::SCALING, old_form)]
     pub own_tags: BTreeMap<Name, OwnTags>,
+    /// Set if its job goes host by host.
+    #[since(level::ROLLOUTS)]
+    pub rollout: Option<Box<Rollout>>,
 }
 
 impl Run {
@@ -88,6 +92,7 @@ impl Run {
             more_left_out: 0,
             results: BTreeMap::new(),
             own_tags: BTreeMap::new(),
+            rollout: None,
         }
     }
 }
@@ -107,14 +112,16 @@ pub struct LeftOut {
     pub reason: Option<LeftOutFor>,
 }
 
-/// Why a run leaves out a node that is set up. The node stays out of its later steps, too.
-#[stored(variants = 2)]
+/// Why a run leaves out a node that is set up.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum LeftOutFor {
     /// A person has taken it out of service.
     Cordoned,
     /// It does not answer, and would let a release fail.
     Unreachable,
+    /// A selector chooses it, but also hosts of the cluster that the start has chosen.
+    OtherCluster,
 }
 
 /// Why a run was started.
@@ -285,7 +292,7 @@ pub struct RunStep {
     pub on_failure: OnFailure,
     /// [`StepState::Waiting`] until the run reaches this step.
     pub state: StepState,
-    /// Its tasks, one for each target. Empty until the step starts.
+    /// Its tasks, one for each target. Empty until the step starts. In a rollout, this and the counts are of the present batch.
     pub tasks: StepTasks,
     /// How many of its tasks, counted from the first, may have been started so far, as [`crate::Spread`] allows.
     pub released: u32,
@@ -303,6 +310,64 @@ pub struct RunStep {
     pub when: When,
     /// `None` if it needs no approval.
     pub approval: Option<StepApproval>,
+    /// Whether it runs once, or in each batch.
+    #[since(level::ROLLOUTS)]
+    pub part: StepPart,
+    /// What it has done in earlier batches.
+    #[since(level::ROLLOUTS)]
+    pub past: PastBatches,
+    /// How many of the `failed` tasks have only found their host dead. A release goes on without those.
+    #[since(level::ROTATION)]
+    pub excused: u32,
+}
+
+impl RunStep {
+    /// Its tasks in each batch, or its only ones.
+    pub fn rounds(&self) -> impl DoubleEndedIterator<Item = StepTasks> {
+        self.past.tasks.iter().copied().chain((self.tasks.count > 0).then_some(self.tasks))
+    }
+
+    /// Its tasks in all batches, oldest first.
+    pub fn all_tasks(&self) -> impl DoubleEndedIterator<Item = TaskId> {
+        self.rounds().flat_map(StepTasks::iter)
+    }
+
+    /// How many these are.
+    pub fn task_count(&self) -> u32 {
+        self.rounds().map(|tasks| tasks.count).sum()
+    }
+
+    /// Whether it has had a task.
+    pub fn has_tasks(&self) -> bool {
+        self.rounds().next().is_some()
+    }
+
+    /// Whether it has failed for another reason than dead hosts that a release goes on without.
+    pub fn has_failed(&self) -> bool {
+        self.state == StepState::Failed && (self.excused == 0 || self.excused < self.failed)
+    }
+
+    /// Its state over all batches so far.
+    pub fn overall_state(&self) -> StepState {
+        match (self.state, self.past.state) {
+            (StepState::Skipped, Some(past)) => past,
+            (StepState::Succeeded, Some(past @ StepState::Cancelled)) => past,
+            (StepState::Succeeded | StepState::Cancelled, Some(past @ StepState::Failed)) => past,
+            (present, _) => present,
+        }
+    }
+
+    /// Adds the present batch to the past ones.
+    pub fn end_batch(&mut self) {
+        self.state = self.overall_state();
+        self.past.state = Some(self.state);
+        self.past.tasks.extend(Some(std::mem::take(&mut self.tasks)).filter(|tasks| tasks.count > 0));
+        self.past.failed += std::mem::take(&mut self.failed);
+        self.past.unbegun += std::mem::take(&mut self.unbegun);
+        self.released = 0;
+        self.ended = 0;
+        self.excused = 0;
+    }
 }
 
 /// How far the approval of a step has come.

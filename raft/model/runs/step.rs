@@ -1,12 +1,14 @@
 //! Steps of jobs, triggers and schedules: an action, where it runs, and under which conditions.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::object::action::is_free_variable;
 use crate::{
-    Argument, Arguments, Credential, DAY, Kind, Name, NodeSelector, References, Retry, Role,
-    ValidationErrors, stored,
+    Action, Argument, Arguments, Credential, DAY, Kind, Name, NodeSelector, ObjectContent, References, Retry,
+    Role, ValidationErrors, level, stored,
 };
 
 /// The most steps of a run.
@@ -16,7 +18,7 @@ pub const STEPS_MAX: usize = 64;
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Step {
-    /// The name of a stored action.
+    /// The name of a stored action. It has no meaning beside `inline`, so read it through [`Step::named`].
     pub action: Name,
     /// The nodes on which it acts.
     pub target: Target,
@@ -24,6 +26,9 @@ pub struct Step {
     pub on_failure: OnFailure,
     /// What most steps leave at its default.
     pub options: StepOptions,
+    /// The action, if the step holds it itself.
+    #[since(level::ROLLOUTS)]
+    pub inline: Option<Arc<Action>>,
 }
 
 /// Further settings of a [`Step`].
@@ -40,6 +45,15 @@ pub struct StepOptions {
     pub timeout: Option<Duration>,
     /// Replaces the retries of the action.
     pub retry: Option<Retry>,
+    /// Replaces the result of the action.
+    #[since(level::ROLLOUTS)]
+    pub result: Option<String>,
+    /// Whether that result is sealed, and never shown.
+    #[since(level::ROLLOUTS)]
+    pub has_secret_result: bool,
+    /// Whether a rollback reaches all hosts that the run has changed, and not only those of the failed batch.
+    #[since(level::ROLLOUTS)]
+    pub is_full_rollback: bool,
 }
 
 /// After which results of the earlier steps a step runs.
@@ -65,6 +79,11 @@ pub enum When {
 }
 
 impl When {
+    /// Whether the step does the work of its run, and does not undo it or clean up.
+    pub fn is_forward(self) -> bool {
+        matches!(self, When::Succeeded | When::Firing)
+    }
+
     /// Whether the step runs after its run was cancelled.
     pub fn outlasts_cancel(self) -> bool {
         matches!(self, When::Finally | When::Cancelled)
@@ -89,11 +108,40 @@ impl Approval {
 }
 
 impl Step {
+    /// What stands in the field `action` beside `inline`. Programs of earlier releases see this name.
+    pub fn name_of_inline() -> Name {
+        Name::new("rscaler.inline").expect("this is a name")
+    }
+
+    /// The name of its action, unless it holds that itself.
+    pub fn named(&self) -> Option<&Name> {
+        self.inline.is_none().then_some(&self.action)
+    }
+
+    /// Its action. `find` looks up a stored one.
+    pub fn action_in<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Option<&'a Action> {
+        self.inline.as_deref().or_else(|| find(&self.action))
+    }
+
+    /// The variable in which later steps get what it prints.
+    pub fn result_in<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Option<&'a String> {
+        self.options.result.as_ref().or_else(|| self.action_in(find)?.result.as_ref())
+    }
+
     /// Adds the objects that the field `steps` of an object refers to.
     pub(crate) fn refer_all(steps: &[Step], references: &mut References) {
         for (position, step) in steps.iter().enumerate() {
             let at = format!("/steps/{position}");
-            references.add(format!("{at}/action"), Kind::Action, &step.action);
+            match &step.inline {
+                None => references.add(format!("{at}/action"), Kind::Action, &step.action),
+                Some(action) => {
+                    let mut own = References::default();
+                    action.refer(&mut own);
+                    references
+                        .found
+                        .extend(own.found.into_iter().map(|(object, field)| (object, at.clone() + &field)));
+                }
+            }
             Step::refer_beside_action(&at, &step.target, &step.options.with, references);
         }
     }
@@ -123,8 +171,26 @@ impl Step {
     /// Adds what is wrong with the field `steps` of an object. `state/objects/validate/steps.rs` checks them with their actions.
     pub(crate) fn check_all(steps: &[Step], errors: &mut ValidationErrors) {
         errors.require(steps.len() <= STEPS_MAX, "/steps", "give at most 64 steps");
-        for (position, Step { target, options, .. }) in steps.iter().enumerate() {
+        for (position, Step { target, options, inline, .. }) in steps.iter().enumerate() {
             let at = |field: &str| format!("/steps/{position}/{field}");
+            let mut own = ValidationErrors::default();
+            inline.iter().for_each(|action| action.check(&mut own));
+            for (pointer, detail) in own.found {
+                // The parameters of such an action are the values of its step.
+                let field =
+                    if pointer.starts_with("/parameters") { "with" } else { pointer.trim_start_matches('/') };
+                errors.fail(&at(field), detail);
+            }
+            let detail =
+                "a variable's name such as `version`; those that the shell or rscaler sets are reserved";
+            errors.require(options.result.as_deref().is_none_or(is_free_variable), &at("result"), detail);
+            errors.require(
+                !options.has_secret_result || options.result.is_some(),
+                &at("secret"),
+                "this needs `result`",
+            );
+            let detail = "this is for a step with `when: failed`";
+            errors.require(!options.is_full_rollback || options.when == When::Failed, &at("hosts"), detail);
             if let Target::Selected(selector) = target {
                 selector.check(&at("target"), errors);
             }

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::{Action, Value};
+use crate::{Action, ActionContent, ActionKind, CommandAction, Value};
 
 /// The longest summary, in characters.
 const CHARS_MAX: usize = 100;
@@ -15,7 +15,13 @@ impl Action {
     /// and no control characters, and ends with `…` if something was left out.
     pub fn summary(&self) -> String {
         let mut summary = Summary::default();
-        self.kind.content().summarize(&mut summary);
+        match (&self.kind, &self.script.user) {
+            (ActionKind::Command(command), Some(user)) => {
+                summary.push(&format!("sudo -u {user} "));
+                CommandAction { sudo: false, ..command.clone() }.summarize(&mut summary);
+            }
+            (kind, _) => kind.content().summarize(&mut summary),
+        }
         summary.finish()
     }
 }
@@ -101,29 +107,10 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::{
-        ActionKind, CommandAction, JmxInvokeAction, Name, OnExecutorLoss, PauseAction, Retry, Spread,
-    };
-
-    fn action(kind: ActionKind) -> Action {
-        let retry = Retry { attempts: 1, backoff: Duration::ZERO, on: Vec::new() };
-        let on_executor_loss = OnExecutorLoss::Fail;
-        let spread = Spread::default();
-        Action {
-            kind,
-            timeout: Duration::from_secs(60),
-            retry,
-            on_executor_loss,
-            spread,
-            result: None,
-            peer_labels: Default::default(),
-            parameters: Vec::new(),
-            ssh_profile: None,
-        }
-    }
+    use crate::{JmxInvokeAction, Name, PauseAction};
 
     fn command(sudo: bool, script: &str, args: &[&str]) -> Action {
-        action(ActionKind::Command(CommandAction {
+        Action::of(ActionKind::Command(CommandAction {
             script: Value::Inline(script.to_string()),
             args: args.iter().map(|text| Value::Inline((*text).to_string())).collect(),
             env: BTreeMap::new(),
@@ -147,7 +134,7 @@ mod tests {
             (command(false, "set -x; reboot\n", &[]), "set -x; reboot"),
             (command(false, "# nothing\n", &[]), "# nothing"),
             (command(false, "echo \u{1b}[2J\u{202e}x", &[]), "echo  [2J x"),
-            (action(ActionKind::Pause(PauseAction { time: Duration::from_secs(90) })), "pause of 90s"),
+            (Action::of(ActionKind::Pause(PauseAction { time: Duration::from_secs(90) })), "pause of 90s"),
         ] {
             assert_eq!(action.summary(), told);
         }
@@ -159,7 +146,7 @@ mod tests {
             signature: Vec::new(),
         };
         let told = "gc({secret: key}, a) of java.lang:type=Memory";
-        assert_eq!(action(ActionKind::JmxInvoke(invoke)).summary(), told);
+        assert_eq!(Action::of(ActionKind::JmxInvoke(invoke)).summary(), told);
     }
 
     #[test]

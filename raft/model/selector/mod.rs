@@ -9,7 +9,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use wildmatch::WildMatch;
 
-use super::level::{FIRST, INCIDENTS};
+use super::level::{FIRST, INCIDENTS, ROLLOUTS};
 use super::{Leveled, Name, ValidationErrors, stored};
 
 /// The most name patterns of a selector, and the most conditions on labels.
@@ -109,22 +109,50 @@ impl fmt::Display for LabelSelector {
 }
 
 /// The nodes that fit all parts that are given.
-#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NodeSelector {
     /// `None` looks at all clusters.
     pub cluster: Option<Name>,
     /// Names, in which `*` stands for any text and `?` for one character. One of them must match, unless there are none.
+    /// Those that begin with `!` leave nodes out instead.
     pub names: Vec<String>,
     /// Conditions on the labels of a node itself, not of its cluster.
     pub labels: LabelSelector,
 }
 
+impl Leveled for NodeSelector {
+    const VARIES: bool = true;
+
+    fn feature_level(&self) -> u16 {
+        if self.excluded().next().is_some() { ROLLOUTS } else { self.labels.feature_level() }
+    }
+}
+
 impl NodeSelector {
+    /// The names and patterns of which one must match.
+    pub fn included(&self) -> impl Iterator<Item = &str> {
+        self.names.iter().map(String::as_str).filter(|name| !name.starts_with('!'))
+    }
+
+    /// The names and patterns that leave nodes out, without their `!`.
+    pub fn excluded(&self) -> impl Iterator<Item = &str> {
+        self.names.iter().filter_map(|name| name.strip_prefix('!'))
+    }
+
+    /// Whether it leaves a node out by its name.
+    pub fn excludes(&self, node: &Name) -> bool {
+        self.excluded().any(|pattern| WildMatch::new(pattern).matches(node.as_str()))
+    }
+
     /// Returns a function that tells whether a name matches.
     pub fn name_filter(&self) -> impl Fn(&Name) -> bool + use<> {
-        let patterns: Vec<WildMatch> = self.names.iter().map(|name| WildMatch::new(name)).collect();
-        move |name| patterns.is_empty() || patterns.iter().any(|pattern| pattern.matches(name.as_str()))
+        let included: Vec<WildMatch> = self.included().map(WildMatch::new).collect();
+        let excluded: Vec<WildMatch> = self.excluded().map(WildMatch::new).collect();
+        move |name| {
+            let is_among =
+                |patterns: &[WildMatch]| patterns.iter().any(|pattern| pattern.matches(name.as_str()));
+            (included.is_empty() || is_among(&included)) && !is_among(&excluded)
+        }
     }
 
     /// Adds what is wrong with the selector at `pointer`.
@@ -138,6 +166,7 @@ impl NodeSelector {
             "give `cluster`, `nodes` or `labels`; `*` as a node stands for all",
         );
         let is_pattern = |name: &String| {
+            let name = name.strip_prefix('!').unwrap_or(name);
             let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b"._-*?".contains(&b);
             (1..=PART_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_allowed)
         };

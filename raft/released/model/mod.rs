@@ -25,10 +25,10 @@ pub use rscaler_model::{
     RemoteWriteCounter, RemovePart, ReplaceReason, RequestId, Retry, RetryOn, Right, Role, RuleInput, RunId,
     RunOwner, RunState, STEPS_MAX, ScalingChange, ScalingDecision, ScalingFailure, Scope, ScrapeCounter,
     Sealed, Secret, SeriesId, SeriesKey, ServiceUrl, Session, SmtpSecurity, Spread, SshCounter, SshOptions,
-    SshProfile, Standing, Status, Step, StepApproval, StepOptions, StepState, StepTasks, Stream, Subject,
-    SubjectReport, SubjectState, Summary, SyncPolicy, SyncProjectAction, Target, Task, TaskFile, TaskId,
-    TaskState, Times, Timestamp, TokenHash, TriggerReport, UsedVersion, ValidationErrors, Value, Via, Want,
-    Watched, WebhookAction, When, WindowPart, WindowScope, cluster_of_place, cluster_place, misleads,
+    SshProfile, Standing, Status, StepApproval, StepState, StepTasks, Stream, Subject, SubjectReport,
+    SubjectState, Summary, SyncPolicy, SyncProjectAction, Target, Task, TaskFile, TaskId, TaskState, Times,
+    Timestamp, TokenHash, TriggerReport, UsedVersion, ValidationErrors, Value, Via, Want, Watched,
+    WebhookAction, When, WindowPart, WindowScope, cluster_of_place, cluster_place, misleads,
 };
 
 pub use self::action::{
@@ -37,7 +37,7 @@ pub use self::action::{
 };
 pub(crate) use self::history::PlaneSettings;
 pub use self::history::{Event, Link, PlanId, Revision, Run, RunStep, Settings, StartedStep};
-pub use self::object::{Cluster, MaintenanceWindow, Object, Schedule, Spec, Trigger};
+pub use self::object::{Cluster, MaintenanceWindow, Object, Schedule, Spec, Step, StepOptions, Trigger};
 pub use self::rights::{Grant, Group, Place, Rights, Token, User};
 pub use self::scaling::{Machine, Renewal, Scaling, ScalingMeasure, ScalingPolicy, ScalingRule};
 

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_model::{
-    self as current, Aggregate, BackupPlan, ClusterSelector, Condition, Counter, Credential, Dashboard,
-    Ec2Profile, File, FollowedTag, GiveUp, IdentityProvider, Job, JvmProfile, Kind, KindInfo, Leveled,
-    MachineProfile, Matching, Meta, Missed, Name, NoData, Node, Notify, ObjectContent, Overlap, Per, Project,
-    Purpose, References, RemoteStore, Rule, Sealed, Secret, SshProfile, Step, Times, Timestamp,
-    ValidationErrors, WindowPart, WindowScope,
+    self as current, Aggregate, Approval, Arguments, BackupPlan, ClusterSelector, Condition, Counter,
+    Credential, Dashboard, Ec2Profile, File, FollowedTag, GiveUp, IdentityProvider, Job, JvmProfile, Kind,
+    KindInfo, Leveled, MachineProfile, Matching, Meta, Missed, Name, NoData, Node, Notify, ObjectContent,
+    OnFailure, Overlap, Per, Project, Purpose, References, RemoteStore, Retry, Rule, Sealed, Secret,
+    SshProfile, Target, Times, Timestamp, ValidationErrors, When, WindowPart, WindowScope,
 };
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +56,23 @@ pub enum Spec {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Cluster {
     pub follow: Option<FollowedTag>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Step {
+    pub action: Name,
+    pub target: Target,
+    pub on_failure: OnFailure,
+    pub options: StepOptions,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct StepOptions {
+    pub with: Arguments,
+    pub when: When,
+    pub approval: Option<Approval>,
+    pub timeout: Option<Duration>,
+    pub retry: Option<Retry>,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -148,7 +165,7 @@ pub struct Schedule {
     pub notify: Option<Vec<Name>>,
 }
 
-same_bytes!(current: Cluster, Object, Spec, MaintenanceWindow, Schedule);
+same_bytes!(current: Cluster, Object, Spec, MaintenanceWindow, Schedule, Step);
 
 impl Spec {
     pub fn kind(&self) -> Kind {

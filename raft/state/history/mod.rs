@@ -83,7 +83,7 @@ fn output_bytes(output: &OutputTotals) -> u64 {
 
 fn own_bytes(run: &Run) -> u64 {
     let step = |step: &RunStep| {
-        u64::from(step.tasks.count) * ROW_BYTES
+        u64::from(step.task_count()) * ROW_BYTES
             + rscaler_codec::size_plain(&(&step.target, &step.with)) as u64
     };
     ROW_BYTES + run.steps.iter().map(step).sum::<u64>()
@@ -184,7 +184,7 @@ impl State {
     }
 
     fn is_half_forgotten(&self, run: &Run) -> bool {
-        let first = run.steps.iter().map(|step| step.tasks).find(|tasks| tasks.count > 0);
+        let first = run.steps.iter().flat_map(RunStep::rounds).next();
         first.is_some_and(|tasks| !self.tasks.by_id().contains(&tasks.first))
     }
 
@@ -275,9 +275,9 @@ impl State {
     /// Up to `max` tasks of a run that are not deleted yet, in order.
     fn some_tasks_of(&self, run: RunId, max: usize) -> Vec<TaskId> {
         let steps = self.runs.by_id().get(&run).into_iter().flat_map(|run| &run.steps);
-        let tasks = steps.flat_map(|step| {
-            let end = TaskId(step.tasks.first.0 + u64::from(step.tasks.count));
-            self.tasks.by_id().range(step.tasks.first..end)
+        let tasks = steps.flat_map(RunStep::rounds).flat_map(|tasks| {
+            let end = TaskId(tasks.first.0 + u64::from(tasks.count));
+            self.tasks.by_id().range(tasks.first..end)
         });
         tasks.take(max).map(|(id, _)| *id).collect()
     }

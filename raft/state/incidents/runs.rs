@@ -35,8 +35,7 @@ impl State {
             self.incident(*incident).is_some_and(|it| it.entries.iter().all(|it| it.run != Some(id)))
         };
         let Some(incident) = self.incident_at(trigger, place).filter(lacks) else { return };
-        let actions: Vec<&str> =
-            run.steps.iter().filter_map(|step| Some(step.action.as_ref()?.as_str())).collect();
+        let actions: Vec<String> = run.steps.iter().filter_map(|step| self.title_of(step)).collect();
         let what = self.job_of(id).map_or_else(|| actions.join(", "), |job| job.name.to_string());
         let mut entry = IncidentEntry::new(run.created, EntryKind::Repair, shorten(&what, DETAIL_BYTES_MAX));
         entry.run = Some(id);
@@ -75,7 +74,7 @@ impl State {
 
     /// The last lines of its last tasks, or of those that have failed, and why it has failed.
     pub fn output_of_repair(&self, run: &Run) -> String {
-        let tasks = run.steps.iter().flat_map(|step| step.tasks.iter()).take(TASKS_SEARCHED);
+        let tasks = run.steps.iter().flat_map(|step| step.all_tasks()).take(TASKS_SEARCHED);
         let mut tasks: Vec<&Task> = tasks.filter_map(|id| self.task(id)).map(|task| &**task).collect();
         tasks.retain(|task| self.output(task.id, 0).next().is_some());
         tasks.sort_by_key(|task| matches!(task.state, TaskState::Failed | TaskState::TimedOut));
@@ -117,7 +116,7 @@ impl State {
         let (node, trigger) = node.zip(self.trigger(name)).filter(|_| self.has_incidents())?;
         let steps = self.steps_behind(&trigger.steps, trigger.job.as_ref());
         let is_shared =
-            |action: &Name| steps.iter().any(|it| it.action == *action && it.target != Target::Nowhere);
+            |action: &Name| steps.iter().any(|it| it.named() == Some(action) && it.target != Target::Nowhere);
         let is_alike = |run: &Run| {
             run.cause.trigger() == Some(name)
                 || run.steps.iter().filter_map(|step| step.action.as_ref()).any(is_shared)

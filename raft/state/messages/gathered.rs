@@ -75,7 +75,7 @@ impl State {
     /// Called when a step has begun to wait for its approval.
     pub(crate) fn tell_of_approval(&mut self, id: RunId, within: Duration) {
         let Some(run) = self.run(id).filter(|_| self.has_series_alerts()).map(Arc::clone) else { return };
-        let action = run.steps[run.current as usize].action.as_ref().map_or("", Name::as_str);
+        let action = self.title_of(&run.steps[run.current as usize]).unwrap_or_default();
         let because =
             self.alert_of_run(id).map(|it| format!("{}. ", shorten(&it.summary(), DETAIL_BYTES_MAX / 2)));
         let text = format!(

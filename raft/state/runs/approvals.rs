@@ -45,7 +45,7 @@ impl State {
         );
         self.notify(Notice::Run(id));
         if approved {
-            self.start_step(id, index);
+            self.resume_step(id, index);
         } else {
             self.fail_step(id, index, "it was rejected");
         }

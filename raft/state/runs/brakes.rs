@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::scaling::gates::Gate;
 use crate::scaling::service::cordons::window_in_words;
+use crate::scaling::service::turns::TURN;
 use crate::triggers::windows::OpenWindows;
 use crate::{Notice, State};
 use rscaler_model::{
@@ -63,11 +64,14 @@ impl State {
         }
         let unit = alerts.unit.clone();
         let fires = self.is_raised(trigger, &unit);
-        let has_acted = run.steps[..index as usize].iter().any(|step| self.has_acted(step));
+        let has_acted = run.steps.iter().any(|step| self.has_acted(step))
+            || run.rollout.as_ref().is_some_and(|rollout| rollout.waits_since.is_some());
         // What cleans up after earlier steps must not wait: it may start a service again.
         let cleans_up = has_acted && !matches!(step.when, When::Succeeded | When::Firing);
         let about = self.window_target(run).filter(|_| !cleans_up);
-        let window = about.and_then(|it| OpenWindows::new(self).of_part(WindowPart::Steps, it)).cloned();
+        let window = about.and_then(|it| OpenWindows::new(self).of_part(WindowPart::Steps, it));
+        // It may be this run that drains the node.
+        let window = window.filter(|window| run.rollout.is_none() || **window != *TURN).cloned();
         if !fires && !has_acted && self.runs.held.contains(&id) {
             self.drop_repair(run, "its alert has ended before its turn came");
         } else if !fires && step.when == When::Firing {
@@ -151,8 +155,7 @@ impl State {
     }
 
     fn has_acted(&self, step: &RunStep) -> bool {
-        step.tasks.count > 0
-            && self.plan(&step.plan).is_some_and(|it| !matches!(it.kind, ActionKind::Pause(_)))
+        step.has_tasks() && self.plan(&step.plan).is_some_and(|it| !matches!(it.kind, ActionKind::Pause(_)))
     }
 
     pub(super) fn skip_step(&mut self, id: RunId, index: u32, why: &str) {
@@ -229,7 +232,7 @@ impl State {
             if *hold == Hold::Parallelism && full.contains(&slots) {
                 continue;
             }
-            self.start_step(id, index);
+            self.resume_step(id, index);
             if self.runs.held.get(&id).is_some_and(|hold| **hold == Hold::Parallelism) {
                 full.insert(slots);
             }

@@ -48,7 +48,7 @@ impl State {
 
     /// Whether the script of a step names a label. With an empty one, it might act on the wrong files.
     fn reads_labels(&self, step: &Step) -> bool {
-        let Some(Spec::Action(action)) = self.spec(Kind::Action, &step.action) else { return false };
+        let Some(action) = self.action_of_step(step) else { return false };
         matches!(&action.kind, ActionKind::Command(it) if matches!(&it.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
     }
 
@@ -56,7 +56,7 @@ impl State {
     fn check_needs_no_node(&self, steps: &[Step]) -> Result<(), Rejection> {
         let acts_on_node = |step: &Step| {
             step.target.needs_run_node()
-                && matches!(self.spec(Kind::Action, &step.action), Some(Spec::Action(action)) if action.kind.content().needs_node())
+                && self.action_of_step(step).is_some_and(|action| action.kind.content().needs_node())
         };
         let Some(position) = steps.iter().position(acts_on_node) else { return Ok(()) };
         let target = match steps[position].target {

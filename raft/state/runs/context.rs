@@ -18,10 +18,12 @@ impl State {
         let values = action.parameters.iter().filter_map(|parameter| {
             let mut earlier = self.steps_with_results(task);
             let is_result = earlier
-                .any(|(_, step, variable)| step.tasks.count > 0 && *variable == parameter.name)
+                .any(|(_, step, variable)| step.has_tasks() && *variable == parameter.name)
                 || self.run(task.run).is_some_and(|it| it.results.contains_key(&parameter.name));
             let default = || parameter.default.clone().filter(|_| !is_result).map(Argument::Text);
-            Some((parameter.name.clone(), step.with.get(&parameter.name).cloned().or_else(default)?))
+            let given = step.with.get(&parameter.name).cloned();
+            let value = given.or_else(|| self.secret_result(task, &parameter.name)).or_else(default);
+            Some((parameter.name.clone(), value?))
         });
         values.collect()
     }
@@ -82,11 +84,7 @@ impl State {
             all.extend(self.node(machine).map(|node| ("RSCALER_MACHINE_ADDRESS", node.hostname.clone())));
         }
         let action = run.steps.get(task.step as usize).and_then(|step| step.action.as_ref());
-        all.extend(
-            action
-                .and_then(|action| self.members_for(run, action))
-                .map(|members| ("RSCALER_MEMBERS", members)),
-        );
+        all.extend(self.members_for(run, action).map(|members| ("RSCALER_MEMBERS", members)));
         let cause = self.first_cause(run);
         match cause {
             Cause::Schedule { schedule, .. } | Cause::ExecuteSchedule { schedule, .. } => {

@@ -2,7 +2,7 @@
 
 use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, Reply};
-use rscaler_model::{EventKind, Origin, Run, RunId, RunState, StepState, TaskId, TaskState};
+use rscaler_model::{EventKind, Origin, Run, RunId, RunState, RunStep, StepState, TaskId, TaskState};
 
 impl State {
     pub(crate) fn cancel_run_for(&mut self, origin: &Origin, id: RunId) -> Outcome {
@@ -59,12 +59,14 @@ impl State {
 
     /// Whether a cancel ends the step at `index`, or keeps it from beginning.
     pub(super) fn is_cut_short(&self, run: &Run, index: u32) -> bool {
-        let earlier = &run.steps[..index as usize];
         let step = &run.steps[index as usize];
+        let has_begun = |other: &RunStep| {
+            !std::ptr::eq(other, step) && other.task_count() > other.unbegun + other.past.unbegun
+        };
         // A run that has done nothing has nothing to clean up, and another run of its job may be at work.
         let cleans_up = || {
             step.when.outlasts_cancel()
-                && earlier.iter().any(|step| step.tasks.count > step.unbegun)
+                && run.steps.iter().any(has_begun)
                 && self.run(run.id).is_none_or(|present| !present.is_aborted)
         };
         run.cancel_requested && !cleans_up()

@@ -12,14 +12,14 @@ pub(super) mod old_form;
 pub(super) mod plans;
 pub(super) mod results;
 pub(super) mod retries;
+pub(super) mod rollouts;
 pub(super) mod schedules;
 pub(super) mod shares;
+mod step_tasks;
 mod tables;
 pub(super) mod targets;
 pub(super) mod terminals;
 
-#[cfg(test)]
-mod jobs_test;
 #[cfg(test)]
 mod runs_test;
 #[cfg(test)]
@@ -41,7 +41,7 @@ use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply, Star
 use rscaler_model::{
     Action, ActionKind, Actor, Argument, Cause, Credential, Elapsed, EventKind, Kind, Name, OnFailure,
     Origin, OutputTotals, Parameter, RemovePart, Run, RunAlerts, RunId, RunOwner, RunState, RunStep, Scope,
-    StepState, StepTasks, Target, Task, TaskId, TaskState, ValidationErrors, When,
+    Step, StepPart, StepState, StepTasks, Target, Task, TaskId, TaskState, ValidationErrors, When,
 };
 use shares::Budget;
 
@@ -77,13 +77,12 @@ impl State {
     /// stored.
     pub(super) fn check_requested(&self, steps: &[Planned]) -> Result<(), Rejection> {
         let mut errors = ValidationErrors::default();
+        let mut results = BTreeSet::new();
         for step in steps {
-            Parameter::check_arguments(
-                &self.parameters_of(step.action()),
-                step.arguments(),
-                "/with",
-                &mut errors,
-            );
+            let mut parameters = self.parameters_of(step.action());
+            parameters.retain(|it| step.arguments().contains_key(&it.name) || !results.contains(&it.name));
+            Parameter::check_arguments(&parameters, step.arguments(), "/with", &mut errors);
+            results.extend(step.action().result.as_ref().filter(|_| self.has_rollouts()));
             if let Target::Selected(selector) = step.target() {
                 selector.check("", &mut errors);
             }
@@ -94,6 +93,11 @@ impl State {
     /// The stored action with this name.
     pub fn action(&self, name: &Name) -> Option<&Action> {
         self.spec(Kind::Action, name)?.get()
+    }
+
+    /// The action that a step holds or names.
+    pub fn action_of_step<'a>(&'a self, step: &'a Step) -> Option<&'a Action> {
+        step.action_in(|name| self.action(name))
     }
 
     /// The parameters of an action, with those of its inner steps.
@@ -166,7 +170,9 @@ impl State {
         let results = if job.is_some() { results } else { Default::default() };
         let alerts = alerts.map(Arc::new);
         let begun = Run::new(id, cause, scope, self.globals.clock.wall);
-        self.runs.insert_run(Run { steps, retry_of, alerts, job, results, own_tags, ..begun });
+        let continued = retry_of.filter(|_| job.as_ref().is_some_and(|job| job.is_continued));
+        let rollout = job.as_ref().and_then(|job| job.pace).map(|pace| self.new_rollout(pace, continued));
+        self.runs.insert_run(Run { steps, retry_of, alerts, job, results, own_tags, rollout, ..begun });
         self.index_job_run(id);
         self.runs.open.insert(id);
         pins.into_iter().for_each(|pins| self.pin(id, pins));
@@ -182,6 +188,9 @@ impl State {
     /// Starts the first step from `from` on that is to run, or ends the run.
     pub(super) fn start_next_step(&mut self, id: RunId, from: u32) {
         let Some(run) = self.runs.by_id.get(&id) else { return };
+        if run.rollout.is_some() {
+            return self.continue_rollout(id);
+        }
         for index in from..run.steps.len() as u32 {
             if self.run(id).is_some_and(|run| self.is_due(run, index)) {
                 return self.start_step(id, index);
@@ -193,12 +202,19 @@ impl State {
         self.finish_run(id);
     }
 
+    /// Goes on with a run that has waited at the step `index`.
+    pub(super) fn resume_step(&mut self, id: RunId, index: u32) {
+        if self.rollout_of(id).is_some() { self.continue_rollout(id) } else { self.start_step(id, index) }
+    }
+
     fn is_due(&self, run: &Run, index: u32) -> bool {
-        let action = self.plan(&run.steps[index as usize].plan);
-        let is_skipped =
-            self.job_of(run.id).zip(action).is_some_and(|(job, action)| job.choices.skips(action));
         let is_wanted = run.cancel_requested || is_to_run(&run.steps, index as usize);
-        is_wanted && !is_skipped && !self.is_cut_short(run, index)
+        is_wanted && !self.is_skipped_in_check(run, index) && !self.is_cut_short(run, index)
+    }
+
+    fn is_skipped_in_check(&self, run: &Run, index: u32) -> bool {
+        let action = self.plan(&run.steps[index as usize].plan);
+        run.job.as_ref().zip(action).is_some_and(|(job, action)| job.choices.skips(action))
     }
 
     pub(super) fn start_step(&mut self, id: RunId, index: u32) {
@@ -212,7 +228,10 @@ impl State {
             drop(run);
             return self.ask_for_approval(id, index);
         }
-        if self.waits_for_message(&run) || self.waits_for_machine(&run, index) {
+        if self.waits_for_message(&run)
+            || self.waits_for_machine(&run, index)
+            || self.waits_for_drain(&run, index)
+        {
             return;
         }
         let owner = run.cause.owner();
@@ -235,14 +254,19 @@ impl State {
         {
             return self.fail_step(id, index, &format!("node `{node}` has the label `protected: \"true\"`"));
         }
-        if self.lacks_members(&run, action, &step.target) {
+        let is_once = step.part == StepPart::Once;
+        if is_once && self.lacks_members(&run, action, &step.target) {
             return self.skip_step(id, index, "its cluster has no node in service");
         }
-        let targets = match self.targets(action, &step.target, &run) {
+        if is_once && self.is_narrowed_away(&run, action, &step.target) {
+            return self.skip_step(id, index, jobs::narrowing::NONE_LEFT);
+        }
+        let target = self.present_target(&run, index);
+        let targets = match self.targets(action, &target, &run) {
             Ok(targets) => targets,
             Err(why) => return self.fail_step(id, index, &why),
         };
-        let left_out = self.left_out_of(action, &step.target, &run, index);
+        let left_out = self.left_out_of(action, &target, &run, index);
         if self.waits_for_slots(&run, index, targets.len()) {
             return;
         }
@@ -272,13 +296,18 @@ impl State {
 
     /// Ends a step that has no tasks.
     pub(super) fn fail_step(&mut self, id: RunId, index: u32, why: &str) {
+        self.note_failure(id, index, why);
+        self.start_next_step(id, index + 1);
+    }
+
+    fn note_failure(&mut self, id: RunId, index: u32, why: &str) {
         self.runs.held.remove(&id);
         if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.current = index;
             run.steps[index as usize].state = StepState::Failed;
             run.reason.get_or_insert(format!("step {}: {why}", index + 1));
         }
-        self.start_next_step(id, index + 1);
+        self.note_step_in_rollout(id, index);
     }
 
     /// Starts steps that had to wait, because the entry had created too many tasks already or because the run's owner had
@@ -292,7 +321,7 @@ impl State {
         {
             self.runs.shares.stop_waiting(&owner, id);
             if let Some(current) = self.runs.by_id.get(&id).map(|run| run.current) {
-                self.start_step(id, current);
+                self.resume_step(id, current);
             }
             next.extend(self.runs.shares.startable_of(&owner).map(|id| (id, owner)));
         }
@@ -304,163 +333,6 @@ impl State {
         self.runs.shares.startable().next().is_some()
     }
 
-    /// Releases as many tasks of a step as its spread allows, in order. Gives up the rest if too many have failed, and ends
-    /// the step when all have ended. `ended` and `failed` count only released tasks: if a task was cancelled before its
-    /// turn, it is counted when its turn comes.
-    fn advance_step(&mut self, id: RunId, index: u32) {
-        let Some(run) = self.runs.by_id.get(&id) else { return };
-        let step = &run.steps[index as usize];
-        let cancelled = self.is_cut_short(run, index);
-        let Some(action) = self.plan(&step.plan).map(Arc::clone) else { return };
-        let spread = &action.spread;
-        let total = step.tasks.count;
-        let is_between_groups = step.released > 0 && spread.end_of_group(step.released - 1) == step.released;
-        let not_before =
-            if is_between_groups { self.globals.clock.elapsed + spread.pause } else { Elapsed(0) };
-        let mut released = step.released;
-        let mut ended = step.ended;
-        let mut failed = step.failed;
-        let mut unbegun = step.unbegun;
-        let mut going = Vec::new();
-        while let Some(task) = step.tasks.get(released) {
-            let state = self.tasks.by_id().get(&task).map_or(TaskState::Cancelled, |task| task.state);
-            let is_held =
-                released >= spread.end_of_group(ended) || spread.gives_up(failed, unbegun, released, total);
-            if is_held && !cancelled {
-                break;
-            } else if state.is_final() {
-                // It was cancelled before its turn.
-                let fails = u32::from(!self.is_excused(task));
-                ended += 1;
-                failed += fails;
-                unbegun += fails;
-            } else if cancelled || spread.parallelism > 0 && released - ended >= spread.parallelism {
-                break;
-            } else {
-                going.push(task);
-            }
-            released += 1;
-        }
-        let give_up = spread.gives_up(failed, unbegun, released, total) && !cancelled && released < total;
-        if released != step.released
-            && let Some(run) = self.runs.by_id.get_mut(&id)
-        {
-            let step = &mut run.steps[index as usize];
-            (step.released, step.ended) = (released, ended);
-            (step.failed, step.unbegun) = (failed, unbegun);
-        }
-        for task in going {
-            if is_between_groups {
-                self.tasks.delay(task, not_before);
-            }
-            self.enqueue(task, not_before);
-        }
-        if give_up {
-            self.give_up_step(id, index);
-        } else if ended == total {
-            self.end_step(id, index);
-        }
-    }
-
-    /// Whether its step has released a task, so that a peer may get it.
-    pub(super) fn is_released(&self, task: &Task) -> bool {
-        self.runs
-            .by_id
-            .get(&task.run)
-            .and_then(|run| run.steps.get(task.step as usize))
-            .is_some_and(|step| step.tasks.place(task.id).is_some_and(|at| at < step.released))
-    }
-
-    /// Counts a task that has ended, and continues its step.
-    pub(super) fn task_ended(&mut self, id: RunId, index: u32, task: TaskId, state: TaskState) {
-        let fails = state != TaskState::Succeeded && !self.is_excused(task);
-        let is_unbegun = fails
-            && state == TaskState::Cancelled
-            && self.tasks.by_id().get(&task).is_some_and(|task| !task.has_begun());
-        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
-        let step = &mut run.steps[index as usize];
-        if step.tasks.place(task).is_some_and(|at| at < step.released) {
-            step.ended += 1;
-            step.failed += u32::from(fails);
-            step.unbegun += u32::from(is_unbegun);
-        }
-        self.notify(Notice::Run(id));
-        self.advance_step(id, index);
-    }
-
-    /// Cancels the tasks of a step that have not begun, because too many others have failed.
-    fn give_up_step(&mut self, id: RunId, index: u32) {
-        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
-        let step = &mut run.steps[index as usize];
-        let unreleased = step.tasks.iter().skip(step.released as usize);
-        step.released = step.tasks.count;
-        let (over, waiting): (Vec<TaskId>, Vec<TaskId>) = unreleased
-            .partition(|task| self.tasks.by_id().get(task).is_none_or(|task| task.state.is_final()));
-        // Tasks that have already ended were cancelled one by one, and are not counted yet.
-        let over = u32::try_from(over.len()).unwrap_or(u32::MAX);
-        step.ended += over;
-        step.failed += over;
-        step.unbegun += over;
-        let all_ended = step.ended == step.tasks.count;
-        for task in waiting {
-            self.tasks.set_reason(task, "it was not begun: too many others failed");
-            self.end_task(task, TaskState::Cancelled);
-        }
-        if all_ended {
-            self.end_step(id, index);
-        }
-    }
-
-    fn end_step(&mut self, id: RunId, index: u32) {
-        self.free_slots(id, index);
-        let cancelled = self.run(id).is_some_and(|run| self.is_cut_short(run, index));
-        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
-        let step = &mut run.steps[index as usize];
-        step.state = match (step.failed, cancelled) {
-            (0, _) => StepState::Succeeded,
-            (_, true) => StepState::Cancelled,
-            _ => StepState::Failed,
-        };
-        if step.state == StepState::Failed {
-            let step = step.clone();
-            let reason = self.why_failed(&step);
-            if let Some(run) = self.runs.by_id.get_mut(&id) {
-                run.reason.get_or_insert(reason);
-            }
-        }
-        self.start_next_step(id, index + 1);
-    }
-
-    /// What failed, and on how many nodes: "`tidy` failed on 1 of 3, was not begun on 2".
-    fn why_failed(&self, step: &RunStep) -> String {
-        let tasks = self
-            .tasks
-            .by_id()
-            .range(step.tasks.first..TaskId(step.tasks.first.0 + u64::from(step.tasks.count)));
-        let lost = tasks.filter(|(_, task)| task.state == TaskState::Lost).count() as u32;
-        let failed = step.failed - step.unbegun - lost;
-        let mut total = format!(" of {}", step.tasks.count);
-        let mut how = Vec::new();
-        for (count, what) in [(failed, "failed"), (lost, "was lost"), (step.unbegun, "was not begun")] {
-            if count > 0 {
-                how.push(format!("{what} on {count}{}", std::mem::take(&mut total)));
-            }
-        }
-        let unknown = if lost > 0 { ": what it did there is not known" } else { "" };
-        let how = how.join(", ") + unknown;
-        let action = self.plan(&step.plan);
-        let is_message = action.is_some_and(|action| action.kind.content().is_message());
-        let why = self
-            .tasks
-            .by_id()
-            .get(&step.tasks.first)
-            .and_then(|task| task.reason.as_ref())
-            .filter(|_| is_message);
-        let how = why.map_or(how, |why| format!("was not delivered: {why}"));
-        let given = || action.map_or_else(String::new, |action| action.summary());
-        format!("`{}` {how}", step.action.as_ref().map_or_else(given, Name::to_string))
-    }
-
     /// Cancels a run that has not begun.
     pub(crate) fn drop_run(&mut self, id: RunId, reason: &str) {
         if let Some(run) = self.runs.by_id.get_mut(&id) {
@@ -470,6 +342,8 @@ impl State {
     }
 
     pub(super) fn finish_run(&mut self, id: RunId) {
+        self.end_rollout(id);
+        self.erase_secret_results(id);
         let now = self.globals.clock.wall;
         let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         for step in &mut run.steps {
@@ -485,7 +359,9 @@ impl State {
         run.is_paused = false;
         run.state = if run.cancel_requested {
             RunState::Cancelled
-        } else if run.steps.iter().any(|step| step.state == StepState::Failed) {
+        } else if run.steps.iter().any(|step| step.state == StepState::Failed)
+            || run.rollout.as_ref().is_some_and(|rollout| rollout.failures > 0 || rollout.stop.is_some())
+        {
             RunState::Failed
         } else {
             RunState::Succeeded
@@ -517,7 +393,7 @@ impl State {
         self.runs
             .by_id
             .get(&run)
-            .map_or_else(Vec::new, |run| run.steps.iter().flat_map(|step| step.tasks.iter()).collect())
+            .map_or_else(Vec::new, |run| run.steps.iter().flat_map(RunStep::all_tasks).collect())
     }
 
     /// The run with this id; `None` if it never existed or was deleted from the history.
@@ -560,11 +436,7 @@ impl State {
 
 /// Whether the step at `index` runs, after the results of those before it.
 fn is_to_run(steps: &[RunStep], index: usize) -> bool {
-    let has_failed = |step: &RunStep| step.state == StepState::Failed;
-    let stops = |step: &RunStep| has_failed(step) && step.on_failure == OnFailure::Stop;
-    let was_refused = |step: &RunStep| {
-        step.approval.as_ref().is_some_and(|approval| !matches!(approval.decision, Some((_, true))))
-    };
+    let stops = |step: &RunStep| step.has_failed() && step.on_failure == OnFailure::Stop;
     let step = &steps[index];
     let earlier = &steps[..index];
     // An action that consists of several steps is its first part and the inner steps after that.
@@ -576,11 +448,16 @@ fn is_to_run(steps: &[RunStep], index: usize) -> bool {
         When::Succeeded | When::Firing => {
             !actions.any(|parts| parts[0].on_failure == OnFailure::Stop && parts.iter().any(stops))
         }
-        // There is nothing to undo after a step that was not allowed to run.
-        When::Failed => earlier.iter().any(|step| has_failed(step) && !was_refused(step)),
+        When::Failed => earlier.iter().any(can_be_undone),
         When::Always | When::Finally => true,
         When::Cancelled => false,
     }
+}
+
+/// Whether a step has failed. There is nothing to undo after one that was not allowed to run.
+fn can_be_undone(step: &RunStep) -> bool {
+    step.has_failed()
+        && step.approval.as_ref().is_none_or(|approval| matches!(approval.decision, Some((_, true))))
 }
 
 /// The refusal of a request with these mistakes, if there are any.

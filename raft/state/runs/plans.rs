@@ -8,9 +8,9 @@ use crate::State;
 use crate::scaling::releases::ReleasedStep;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Approval, Arguments, JobCall, JobChoices, JobRun, Kind, Name, OnExecutorLoss, OnFailure, PlanId,
-    Revision, Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks,
-    Target, When,
+    Action, Approval, Arguments, JobCall, JobChoices, JobRun, Kind, Name, OnExecutorLoss, OnFailure,
+    PastBatches, PlanId, Revision, Run, RunId, RunOwner, RunState, RunStep, Scope, ScriptOptions, Spec, Step,
+    StepApproval, StepPart, StepState, StepTasks, Target, When,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -82,6 +82,9 @@ impl Planned {
             with: Arguments::new(),
             when: When::Succeeded,
             approval: None,
+            part: StepPart::Once,
+            past: PastBatches::default(),
+            excused: 0,
         };
         Planned { step, action: Arc::clone(action), job: None, results: BTreeMap::new() }
     }
@@ -96,6 +99,20 @@ impl Planned {
 
     pub(crate) fn arguments(&self) -> &Arguments {
         &self.step.with
+    }
+
+    pub(super) fn when(&self) -> When {
+        self.step.when
+    }
+
+    pub(super) fn run_step(&self) -> &RunStep {
+        &self.step
+    }
+
+    /// The same step in a rollout.
+    pub(super) fn in_rollout(mut self, part: StepPart) -> Planned {
+        self.step.part = part;
+        if self.action.kind.content().needs_node() { self } else { self.at(Target::Nowhere) }
     }
 
     /// The job that it is a step of.
@@ -280,27 +297,36 @@ impl State {
     ) -> Result<Vec<Planned>, Rejection> {
         match call {
             Some(call) => self.plan_job(&call.name, &call.with, &JobChoices::default()),
-            None => steps.iter().map(|step| self.plan_step(step)).collect(),
+            None => {
+                let planned = steps.iter().map(|step| self.plan_step(step)).collect::<Result<_, _>>()?;
+                Ok(super::jobs::values::share(planned, &[], &Arguments::new()))
+            }
         }
     }
 
     pub(super) fn plan_step(
         &self,
-        Step { action, target, on_failure, options }: &Step,
+        Step { action, target, on_failure, options, inline }: &Step,
     ) -> Result<Planned, Rejection> {
-        let mut planned = self.plan_named(action, target, *on_failure)?;
+        let mut planned = match inline {
+            Some(action) => Planned::inline(action, target, *on_failure),
+            None => self.plan_named(action, target, *on_failure)?,
+        };
         if *target == Target::Nowhere && self.has_jobs() && planned.action.why_needs_target().is_none() {
             planned = planned.at(Target::Script);
         }
         let mut planned = planned.with(options.with.clone()).approved_by(options.approval);
         planned.step.when = options.when;
-        if options.timeout.is_none() && options.retry.is_none() {
+        if options.timeout.is_none() && options.retry.is_none() && options.result.is_none() {
             return Ok(planned);
         }
         Ok(planned.changed(|action| {
             let timeout = options.timeout.unwrap_or(action.timeout).max(action.kind.content().timeout_min());
             let retry = options.retry.as_ref().unwrap_or(&action.retry).clone();
-            Some(Action { timeout, retry, ..action.clone() })
+            let result = options.result.clone().or(action.result.clone());
+            let script =
+                ScriptOptions { has_secret_result: options.has_secret_result, ..action.script.clone() };
+            Some(Action { timeout, retry, result, script, ..action.clone() })
         }))
     }
 
@@ -310,6 +336,7 @@ impl State {
         let mut planned =
             Planned::new(step.action.clone(), (step.plan, action), &step.target, step.on_failure);
         planned.step.when = step.when;
+        planned.step.part = step.part;
         Some(planned.with(step.with.clone()).approved_by(step.approval.as_ref().map(|old| old.rule)))
     }
 
@@ -361,6 +388,16 @@ impl State {
                 }
             }
         }
+    }
+
+    /// What people call a step: the name of its action, or else what that does. `None` for a part that has no name.
+    pub(crate) fn title_of(&self, step: &RunStep) -> Option<String> {
+        let own = || {
+            self.plan(&step.plan)
+                .filter(|_| !step.is_inner && self.has_rollouts())
+                .map(|action| action.summary())
+        };
+        step.action.as_ref().map(Name::to_string).or_else(own)
     }
 
     /// The action with this id, as a run's step carries it out.

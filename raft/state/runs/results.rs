@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::State;
-use rscaler_model::{Name, Order, Run, RunStep, Stream, Task, TaskState};
+use rscaler_model::{
+    Argument, Credential, Name, Order, Run, RunId, RunStep, ScriptOptions, Stream, Task, TaskId, TaskState,
+};
 
 /// The longest result of a task.
 const RESULT_BYTES_MAX: usize = 4 << 10;
@@ -40,10 +42,13 @@ impl State {
             given.map(|(variable, value)| (variable.clone(), Ok(value.clone()))).collect();
         let mut own = BTreeSet::new();
         for (number, step, variable) in self.steps_with_results(task) {
+            if self.has_secret_result(step) {
+                results.remove(variable);
+                continue;
+            }
             let is_own = self.task_on(step, node).or(self.task_on(step, None)).is_some();
             // Several steps may fill one variable. The newest that ran counts, but a node's own result outlasts those of others.
-            if results.contains_key(variable) && (step.tasks.count == 0 || !is_own && own.contains(variable))
-            {
+            if results.contains_key(variable) && (!step.has_tasks() || !is_own && own.contains(variable)) {
                 continue;
             }
             let explained = |why: String| format!("step {number} has no result for `{variable}`: {why}");
@@ -59,7 +64,36 @@ impl State {
         let result = |step: &RunStep| {
             Some((self.plan(&step.plan)?.result.clone()?, self.result_on(step, None).ok()?.ok()?))
         };
-        run.steps.iter().filter_map(result).collect()
+        run.steps.iter().filter(|step| !self.has_secret_result(step)).filter_map(result).collect()
+    }
+
+    fn has_secret_result(&self, step: &RunStep) -> bool {
+        self.plan(&step.plan).is_some_and(|action| action.script.has_secret_result)
+    }
+
+    /// The sealed result of the last step before a task that has this variable: that of the task's node, or else the only one.
+    pub(super) fn secret_result(&self, task: &Task, variable: &str) -> Option<Argument> {
+        let steps =
+            self.steps_with_results(task).filter(|(_, step, its)| *its == variable && step.has_tasks());
+        let (_, step, _) = steps.last().filter(|(_, step, _)| self.has_secret_result(step))?;
+        let only =
+            || self.task(step.all_tasks().next().filter(|_| step.task_count() == 1)?).map(|task| &**task);
+        let source = self
+            .task_on(step, task.node.as_ref())
+            .or_else(only)
+            .filter(|it| it.state == TaskState::Succeeded)?;
+        let (_, file) =
+            self.files_of(source.id).find(|(_, file)| file.name == ScriptOptions::SECRET_RESULT)?;
+        Some(Argument::Hidden(Credential::Sealed(rscaler_codec::decode_plain(&file.content).ok()?)))
+    }
+
+    /// Called when a run ends.
+    pub(super) fn erase_secret_results(&mut self, id: RunId) {
+        let steps =
+            self.run(id).into_iter().flat_map(|run| &run.steps).filter(|step| self.has_secret_result(step));
+        for task in steps.flat_map(RunStep::all_tasks).collect::<Vec<TaskId>>() {
+            self.forget_files(task);
+        }
     }
 
     /// The steps before a task whose actions have a `result`: each with its number, and the name of its variable.
@@ -76,6 +110,9 @@ impl State {
     fn result_on(&self, step: &RunStep, node: Option<&Name>) -> Result<StepResult, String> {
         let sources: Vec<&Task> = match self.task_on(step, node) {
             Some(own) => vec![own],
+            None if step.tasks.count == 0 => {
+                step.all_tasks().filter_map(|id| self.task(id)).map(|task| &**task).collect()
+            }
             None => step.tasks.iter().filter_map(|id| self.task(id)).map(|task| &**task).collect(),
         };
         let place = |task: &Task| task.node.as_ref().map(|node| format!(" on `{node}`")).unwrap_or_default();
@@ -98,8 +135,17 @@ impl State {
         })
     }
 
-    /// The task of a step on this node.
-    fn task_on(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
+    /// The task of a step on this node. In a rollout, it may be of an earlier batch.
+    pub(super) fn task_on(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
+        let earlier = || {
+            let tasks =
+                step.past.tasks.iter().rev().flat_map(|tasks| tasks.iter()).filter_map(|id| self.task(id));
+            tasks.map(|task| &**task).find(|task| node.is_some() && task.node.as_ref() == node)
+        };
+        self.present_task_on(step, node).or_else(earlier)
+    }
+
+    fn present_task_on(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
         let task_at = |at: u32| step.tasks.get(at).and_then(|id| self.task(id)).map(|task| &**task);
         if self.plan(&step.plan).is_some_and(|action| action.spread.order != Order::default()) {
             return (0..step.tasks.count).filter_map(task_at).find(|task| task.node.as_ref() == node);

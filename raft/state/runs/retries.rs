@@ -6,8 +6,8 @@ use super::plans::Planned;
 use crate::State;
 use rscaler_command::{Outcome, Rejection, Reply, RetryRun};
 use rscaler_model::{
-    Action, ActionKind, Approval, Argument, Cause, Kind, Origin, Run, RunState, RunStep, StepState, Target,
-    TaskState, Value, When,
+    Action, ActionKind, Approval, Argument, Cause, JobRun, Kind, LeftOutFor, Name, Origin, Run, RunState,
+    RunStep, StepPart, StepState, Target, TaskState, Value, When,
 };
 
 impl State {
@@ -25,8 +25,12 @@ impl State {
         if run.steps.iter().any(is_terminal) {
             return Err(Rejection::conflict(format!("run {id} was a person's terminal: open a new one")));
         }
-        let has_undone =
-            |step: &&RunStep| matches!(step.when, When::Failed | When::Cancelled) && step.tasks.count > 0;
+        // A rollout knows which hosts it has rolled back, and these take all their steps again.
+        let has_undone = |step: &&RunStep| {
+            matches!(step.when, When::Failed | When::Cancelled)
+                && step.part == StepPart::Once
+                && step.has_tasks()
+        };
         if let Some(step) = run.steps.iter().find(has_undone).filter(|_| retry.failed_only) {
             let when = if step.when == When::Failed { "failed" } else { "cancelled" };
             let message =
@@ -42,6 +46,8 @@ impl State {
         {
             return Err(Rejection::conflict(format!("{risk}: repeat all of it")));
         }
+        let is_continued = retry.failed_only && run.rollout.is_some();
+        let job = run.job.as_ref().map(|job| Arc::new(JobRun { is_continued, ..(**job).clone() }));
         let mut steps = Vec::new();
         let mut approval = None;
         // Steps that belong to an earlier one are put into the run again.
@@ -51,7 +57,7 @@ impl State {
                 *argument = retry.with.get(name).cloned().unwrap_or(Argument::Erased);
             }
             let Some(planned) = self.plan_again(step) else { continue };
-            let planned = planned.with(with).of_job(self.job_of(id));
+            let planned = planned.with(with).of_job(job.as_ref());
             let planned =
                 if retry.failed_only { self.failed_part(&run, step, planned)? } else { Some(planned) };
             match planned {
@@ -91,13 +97,14 @@ impl State {
     /// old result, and the next with the new.
     pub fn risk_of_mixed_results(&self, run: &Run) -> Option<String> {
         let has_succeeded = |step: &RunStep| {
-            step.tasks
-                .iter()
+            step.all_tasks()
                 .any(|task| self.task(task).is_some_and(|task| task.state == TaskState::Succeeded))
         };
         let is_repeated = |step: &RunStep| step.when != When::Succeeded || step.state != StepState::Succeeded;
         for (index, step) in run.steps.iter().enumerate() {
-            let Some(variable) = self.plan(&step.plan).and_then(|action| action.result.as_ref()) else {
+            // In a rollout, each host prints its own.
+            let action = self.plan(&step.plan).filter(|_| step.part == StepPart::Once);
+            let Some(variable) = action.and_then(|action| action.result.as_ref()) else {
                 continue;
             };
             let may_read =
@@ -115,6 +122,16 @@ impl State {
         None
     }
 
+    /// The hosts that a step of a release has left out, after an earlier step had found them dead.
+    fn dead_hosts_missed_by(&self, run: &Run, step: &RunStep) -> Vec<Name> {
+        let dead = run.left_out.iter().filter(|it| it.reason == Some(LeftOutFor::Unreachable));
+        let was_tried =
+            |node: &Name| dead.clone().any(|it| it.node == *node && run.steps[it.step as usize].excused > 0);
+        let missed =
+            dead.clone().filter(|it| std::ptr::eq(&run.steps[it.step as usize], step) && was_tried(&it.node));
+        missed.map(|it| it.node.clone()).filter(|node| self.node(node).is_some()).collect()
+    }
+
     /// What is left to do of a step.
     fn failed_part(&self, run: &Run, step: &RunStep, planned: Planned) -> Result<Option<Planned>, Rejection> {
         let action = planned.action();
@@ -125,11 +142,12 @@ impl State {
             )));
         }
         // A step that cleans up may be needed again, and later steps need the result of an earlier one on all nodes.
-        if step.when != When::Succeeded || action.result.is_some() {
+        if step.when != When::Succeeded || action.result.is_some() || step.part != StepPart::Once {
             return Ok(Some(planned));
         }
+        let dead = self.dead_hosts_missed_by(run, step);
         if step.state == StepState::Succeeded {
-            return Ok(None);
+            return Ok((!dead.is_empty()).then(|| planned.at(Target::These(dead))));
         }
         let tasks: Vec<_> = step.tasks.iter().filter_map(|task| self.tasks.by_id().get(&task)).collect();
         if tasks.len() < step.tasks.count as usize {
@@ -139,8 +157,11 @@ impl State {
             return Ok(Some(planned));
         }
         let failed = tasks.iter().filter(|task| task.state != TaskState::Succeeded);
-        let nodes: Vec<_> =
-            failed.filter_map(|task| task.node.clone()).filter(|node| self.node(node).is_some()).collect();
+        let nodes: Vec<_> = failed
+            .filter_map(|task| task.node.clone())
+            .filter(|node| self.node(node).is_some())
+            .chain(dead)
+            .collect();
         if nodes.len() > Target::NODES_MAX {
             let most = Target::NODES_MAX;
             return Err(Rejection::conflict(format!(
@@ -156,7 +177,11 @@ impl State {
 fn may_read(action: &Action, variable: &str) -> bool {
     let may_name = |text: &Value| !matches!(text, Value::Inline(text) if !text.contains(variable));
     match &action.kind {
-        _ if action.parameters.iter().any(|parameter| parameter.name == variable) => true,
+        _ if action.parameters.iter().any(|parameter| parameter.name == variable)
+            && !action.script.is_inline =>
+        {
+            true
+        }
         ActionKind::Command(command) => may_name(&command.script) || command.args.iter().any(may_name),
         _ => action.kind.is_fabric() || action.kind.is_playbook(),
     }

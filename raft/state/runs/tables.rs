@@ -35,6 +35,8 @@ tables! {
         limited: BTreeMap<Slots, BTreeSet<RunId>>,
         /// The runs of each job that have not ended.
         open_of_jobs: BTreeMap<Name, BTreeSet<RunId>>,
+        /// The runs that go host by host and have not ended.
+        rollouts: BTreeSet<RunId>,
         /// Runs that are paused.
         paused: BTreeSet<RunId>,
         /// Runs that wait for an approval, by when they stop waiting.

@@ -1,15 +1,17 @@
 //! The nodes that the target of a step stands for.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use super::jobs::narrowing::NONE_LEFT;
 use crate::State;
 use rscaler_model::{
     Action, ActionKind, Cause, DeployPart, Kind, LeftOut, LeftOutFor, MachineStage, Name, NodeSelector,
-    Order, Run, RunId, RunStep, Target, Task, TaskId, TaskState,
+    Order, Run, RunId, RunStep, StepPart, Target, Task, TaskId, TaskState,
 };
 
 /// The most nodes that a run names as left out.
-const LEFT_OUT_MAX: usize = 100;
+pub(super) const LEFT_OUT_MAX: usize = 100;
 const CORDONED: &str = "it was not begun: its host was cordoned";
 
 impl State {
@@ -22,6 +24,15 @@ impl State {
             run.more_left_out += run.left_out.len().saturating_sub(LEFT_OUT_MAX) as u32;
             run.left_out.truncate(LEFT_OUT_MAX);
         });
+    }
+
+    /// The target of the step at `index`. In a rollout, that is the hosts of the batch.
+    pub(super) fn present_target<'a>(&self, run: &'a Run, index: u32) -> Cow<'a, Target> {
+        let step = &run.steps[index as usize];
+        if step.part == StepPart::Once || step.target == Target::Nowhere {
+            return Cow::Borrowed(&step.target);
+        }
+        Cow::Owned(Target::These(self.batch_hosts(run, index)))
     }
 
     /// The node of each task of a step, or a single `None` if the action needs no node, or acts on all nodes in one task.
@@ -76,41 +87,76 @@ impl State {
         run: &Run,
         index: u32,
     ) -> Vec<LeftOut> {
-        let is_out = |node: &Name| !self.serves_in(run.id, node);
-        let nodes = match (target, &run.scope.cluster) {
+        let is_out = |node: &Name| !self.is_in_run(run, node);
+        let mut elsewhere = Vec::new();
+        let mut nodes = match (target, &run.scope.cluster) {
             _ if !action.kind.content().needs_node() => Vec::new(),
             (Target::Cluster | Target::OtherNodes, Some(cluster)) => {
                 self.nodes_of(cluster).filter(|node| is_out(node)).cloned().collect()
             }
-            (Target::Selected(selector), _) => {
-                self.select_among(selector, |node| !self.is_target_of(run.id, selector, node))
+            (Target::Selected(written), _) => {
+                let selector = self.selector_in(run, written);
+                if selector != **written {
+                    elsewhere = self.select_among(written, |node| {
+                        self.node(node).map(|it| &it.cluster) != selector.cluster.as_ref()
+                    });
+                }
+                self.select_among(&selector, |node| {
+                    is_out(node) && !self.is_target_of(run.id, &selector, node)
+                })
             }
             _ => Vec::new(),
         };
-        let left_out = |node: Name| {
-            let stage = self.machine(&node).map_or(MachineStage::InService, |machine| machine.stage);
+        nodes.retain(self.start_filter(run, target));
+        let stage_of =
+            |node: &Name| self.machine(node).map_or(MachineStage::InService, |machine| machine.stage);
+        let out_of_service = nodes.into_iter().map(|node| {
+            let stage = stage_of(&node);
             let reason = self.why_left_out(run.id, &node).filter(|_| stage == MachineStage::InService);
             LeftOut { step: index, node, stage, reason }
-        };
-        nodes.into_iter().map(left_out).collect()
+        });
+        let reason = Some(LeftOutFor::OtherCluster);
+        let elsewhere =
+            elsewhere.into_iter().map(|node| LeftOut { step: index, stage: stage_of(&node), node, reason });
+        out_of_service.chain(elsewhere).collect()
+    }
+
+    /// Whether the steps of a run that act on many nodes take this one. One that the start names is meant, even if it is cordoned.
+    fn is_in_run(&self, run: &Run, node: &Name) -> bool {
+        match &run.job {
+            Some(job) => self.is_target_of(run.id, &job.choices.hosts, node),
+            None => self.serves_in(run.id, node),
+        }
     }
 
     /// Why the steps of a run that act on a cluster leave out a node, whatever its machine does.
     pub(crate) fn why_left_out(&self, run: RunId, node: &Name) -> Option<LeftOutFor> {
         // It must not get only the later steps.
-        let earlier = self.run(run).and_then(|run| run.left_out.iter().find(|it| it.node == *node)?.reason);
+        let is_about_it = |it: &&LeftOut| it.node == *node && it.reason != Some(LeftOutFor::OtherCluster);
+        let earlier = self.run(run).and_then(|run| run.left_out.iter().find(is_about_it)?.reason);
         let cordoned = self.cordon(node).map(|_| LeftOutFor::Cordoned);
         earlier.or(cordoned).or_else(|| self.is_unreachable_for(run, node).then_some(LeftOutFor::Unreachable))
     }
 
     /// Ends the tasks that wait for their turn on a node that was just cordoned, unless their step names it.
     pub(crate) fn leave_out_waiting_tasks(&mut self, node: &Name) {
-        let is_unnamed =
-            |task: &Task| match self.run(task.run).map(|run| &run.steps[task.step as usize].target) {
-                Some(Target::Cluster | Target::OtherNodes) => true,
-                Some(Target::Selected(selector)) => !self.is_target_of(task.run, selector, node),
+        let is_unnamed = |task: &Task| {
+            self.run(task.run).is_some_and(|run| match &run.steps[task.step as usize].target {
+                // A host that has begun its steps takes all of them.
+                _ if run
+                    .rollout
+                    .iter()
+                    .any(|it| it.hosts.get(node).is_some_and(|host| host.changed.is_some())) =>
+                {
+                    false
+                }
+                Target::Cluster | Target::OtherNodes => !self.is_in_run(run, node),
+                Target::Selected(selector) => {
+                    !self.is_in_run(run, node) && !self.is_target_of(run.id, selector, node)
+                }
                 _ => false,
-            };
+            })
+        };
         let waiting = self.open_tasks().filter(|task| {
             task.node.as_ref() == Some(node)
                 && task.state == TaskState::Queued
@@ -152,7 +198,7 @@ impl State {
         }
         let run = self.run(task.run).ok_or("its run was deleted")?;
         let step = run.steps.get(task.step as usize).ok_or("its run has no such step")?;
-        let mut nodes = self.nodes_at(&step.target, run)?;
+        let mut nodes = self.nodes_at(&self.present_target(run, task.step), run)?;
         if let Some(action) = self.plan(&step.plan) {
             self.sort(&mut nodes, &action.spread.order);
         }
@@ -191,7 +237,14 @@ impl State {
     }
 
     /// The nodes that a target stands for in a run.
-    fn nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
+    pub(crate) fn nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
+        let mut nodes = self.all_nodes_at(target, run)?;
+        nodes.retain(self.start_filter(run, target));
+        if nodes.is_empty() && *target != Target::Script { Err(NONE_LEFT.to_string()) } else { Ok(nodes) }
+    }
+
+    /// The same, whatever the start has chosen.
+    fn all_nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
         let scope = &run.scope;
         let cluster = || scope.cluster.as_ref().ok_or("the run has no cluster".to_string());
         let known_one =
@@ -201,7 +254,7 @@ impl State {
             Target::Cluster => {
                 let cluster = cluster()?;
                 let nodes: Vec<_> =
-                    self.nodes_of(cluster).filter(|node| self.serves_in(run.id, node)).cloned().collect();
+                    self.nodes_of(cluster).filter(|node| self.is_in_run(run, node)).cloned().collect();
                 let but = || but_cordoned(self.nodes_of(cluster).find(|node| self.cordon(node).is_some()));
                 if nodes.is_empty() {
                     Err(format!("cluster `{cluster}` has no nodes{}", but()))
@@ -210,7 +263,7 @@ impl State {
                 }
             }
             Target::OtherNodes => {
-                let mut nodes = self.nodes_at(&Target::Cluster, run)?;
+                let mut nodes = self.all_nodes_at(&Target::Cluster, run)?;
                 nodes.retain(|node| Some(node) != scope.node.as_ref());
                 if nodes.is_empty() {
                     Err(format!("cluster `{}` has no other nodes", cluster()?))
@@ -219,7 +272,10 @@ impl State {
                 }
             }
             Target::Selected(selector) => {
-                let nodes = self.select_among(selector, |node| self.is_target_of(run.id, selector, node));
+                let selector = &self.selector_in(run, selector);
+                let nodes = self.select_among(selector, |node| {
+                    self.is_in_run(run, node) || self.is_target_of(run.id, selector, node)
+                });
                 let but =
                     || but_cordoned(self.select_among(selector, |node| self.cordon(node).is_some()).first());
                 if nodes.is_empty() { Err(format!("there are no {selector}{}", but())) } else { Ok(nodes) }
@@ -257,16 +313,15 @@ impl State {
 
     pub(crate) fn select_among(&self, selector: &NodeSelector, serves: impl Fn(&Name) -> bool) -> Vec<Name> {
         let is_named = selector.name_filter();
-        let is_chosen = |node: &&Name| {
-            let has_labels = || {
-                self.object(Kind::Node, node).is_some_and(|node| selector.labels.matches(&node.meta.labels))
-            };
-            is_named(node) && has_labels() && serves(node)
-        };
+        let is_chosen = |node: &&Name| is_named(node) && self.has_labels(node, selector) && serves(node);
         match &selector.cluster {
             Some(cluster) => self.nodes_of(cluster).filter(is_chosen).cloned().collect(),
             None => self.objects_of(Kind::Node).map(|(name, _)| name).filter(is_chosen).cloned().collect(),
         }
+    }
+
+    pub(super) fn has_labels(&self, node: &Name, selector: &NodeSelector) -> bool {
+        self.object(Kind::Node, node).is_some_and(|node| selector.labels.matches(&node.meta.labels))
     }
 
     /// How many nodes have to be looked at for a target, besides those that get a task.

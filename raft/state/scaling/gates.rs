@@ -119,6 +119,9 @@ impl State {
         if self.is_listed(&machine.cluster, node) {
             return Gate::Closed("its balancers may still send it requests".to_string());
         }
+        if let Some(run) = self.turn_of(node) {
+            return Gate::Closed(format!("it is in a batch of run {run}"));
+        }
         if let Some(run) = self.release_at_work_on(&machine.cluster, node) {
             return Gate::Closed(format!("the release in run {run} has not finished its step there"));
         }

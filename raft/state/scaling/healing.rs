@@ -77,7 +77,10 @@ impl State {
                 if stays || self.is_protected(&node) {
                     kept.push(node);
                 }
-            } else if self.is_protected(&node) || self.cordon(&node).is_some() {
+            } else if self.is_protected(&node)
+                || self.cordon(&node).is_some()
+                || self.turn_of(&node).is_some()
+            {
                 continue;
             } else if machine.application.is_unhealthy && !is_all_unhealthy && self.has_rotation() {
                 self.replace(&node, ReplaceReason::Unhealthy, "is replaced: it is unhealthy");

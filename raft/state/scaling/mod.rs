@@ -134,6 +134,8 @@ impl State {
             return;
         }
         self.expire_cordons();
+        self.expire_quiet_times();
+        self.stop_rollouts_at_alerts();
         let balanced = self
             .objects_of(Kind::Cluster)
             .filter(|(_, it)| !it.spec.steps().0.is_empty())

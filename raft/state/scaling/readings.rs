@@ -13,6 +13,9 @@ use rscaler_model::{Actor, EventKind, Kind, MachineStage, Name, Purpose, Sign, T
 pub(crate) type Values = BTreeMap<Option<Name>, Vec<f64>>;
 
 const BUSY: &str = "it is busy";
+/// An application that was told to stop may finish its work first. Its end then looks like a failed reading of a busy node, so it
+/// must have been gone for this long. An incident tells people of it before.
+const GRACEFUL_STOP: Duration = Duration::from_secs(600);
 /// How often the test of a cluster is evaluated: four times in its `unhealthy_for`, but within these bounds.
 const TEST_INTERVALS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(15));
 
@@ -112,7 +115,8 @@ impl State {
         self.policy_of(cluster)?.1.busy.as_ref()?;
         let readings = self.fresh_readings(cluster).filter(|readings| readings.at > since);
         let sign = readings.and_then(|readings| readings.sign(Purpose::Busy, Some(node)));
-        let has_worked_since = self.scaling.host(node).leaving.busy_at > Some(since);
+        let busy_at = self.scaling.host(node).leaving.busy_at.filter(|at| *at > since);
+        let may_still_work = busy_at.is_some_and(|at| self.globals.clock.wall.since(at) < GRACEFUL_STOP);
         match (readings.and_then(|readings| readings.results.get(&Purpose::Busy)), sign) {
             (_, None) if readings.is_some_and(|it| it.unmatched.contains_key(&Purpose::Busy)) => {
                 Some("it may be busy: the policy's `busy` finds no series")
@@ -123,7 +127,7 @@ impl State {
             _ if !self.has_rotation() => None,
             (_, Some(Sign::Measured(at))) if at > since => None,
             (_, Some(Sign::Measured(_))) => Some("it may be busy: its next sample has not come yet"),
-            (_, Some(Sign::Stopped(at))) if at > since && may_have_stopped && !has_worked_since => None,
+            (_, Some(Sign::Stopped(at))) if at > since && may_have_stopped && !may_still_work => None,
             _ => Some("it may be busy: the policy's `busy` has no sample of it"),
         }
     }

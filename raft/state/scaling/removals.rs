@@ -229,6 +229,7 @@ pub(super) fn removal(part: RemovePart, source: Option<MachineSource>) -> Action
         on_executor_loss: OnExecutorLoss::Retry,
         spread: Spread::default(),
         result: None,
+        script: Default::default(),
         peer_labels: Default::default(),
         parameters: Vec::new(),
         ssh_profile: None,

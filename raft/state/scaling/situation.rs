@@ -193,7 +193,10 @@ impl State {
 
     /// Whether a node may be chosen when its cluster shrinks.
     pub(super) fn may_go(&self, cluster: &Name, node: &Name) -> bool {
-        !self.is_protected(node) && !self.is_set_aside(node) && !self.is_busy(cluster, node)
+        !self.is_protected(node)
+            && !self.is_set_aside(node)
+            && self.turn_of(node).is_none()
+            && !self.is_busy(cluster, node)
     }
 
     /// The value of the whole cluster, unless its nodes have values.

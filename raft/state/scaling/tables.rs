@@ -7,7 +7,7 @@ use rscaler_command::PolicyReadings;
 use rscaler_model::level::{SCALING, TAGS};
 use rscaler_model::{
     Application, Cordon, Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RecordedKeys, RunId,
-    Scaling, stored,
+    Scaling, Timestamp, stored,
 };
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +56,8 @@ tables! {
         /// Nodes about whose service something is known.
         hosts: Table<Name, Host> = Table::new(prefix::HOSTS),
         cordons: Table<Name, Cordon> = Table::new(prefix::CORDONS),
+        /// The nodes whose alerts wait because of a job, and until when.
+        quiet: Table<Name, Timestamp> = Table::new(prefix::QUIET_HOSTS),
         /// By the run of a release that is open or remembered.
         pins: Table<RunId, Pins> = Table::new(prefix::PINS),
         /// For each machine profile, the SSH keys of the hosts of its pool.

@@ -4,6 +4,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use crate::scaling::service::cordons::CORDON;
+use crate::scaling::service::turns::TURN;
 use crate::{Notice, State};
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::{
@@ -57,13 +58,13 @@ impl<'a> OpenWindows<'a> {
 
     /// A window that holds back the whole firing.
     pub(crate) fn of_firing(&self, about: WindowTarget<'_>) -> Option<&'a Name> {
-        self.find(about, |only| only.is_none())
+        self.find(about, |only| only.is_none()).or_else(|| self.of_service(None, about.node))
     }
 
     /// A window that holds back `part`, alone or with the whole firing.
     pub(crate) fn of_part(&self, part: WindowPart, about: WindowTarget<'_>) -> Option<&'a Name> {
         self.find(about, |only| only.is_none_or(|only| only == part))
-            .or_else(|| self.of_cordon(Some(part), about.node))
+            .or_else(|| self.of_service(Some(part), about.node))
     }
 
     /// A window that holds back `part` for a subject of a trigger or, without a part, its whole firing.
@@ -74,17 +75,21 @@ impl<'a> OpenWindows<'a> {
         subject: &Subject,
     ) -> Option<&'a Name> {
         // Most of the time none is open, and the labels need not be looked up.
-        if self.open.is_empty() && !self.state.has_cordons() {
+        if self.open.is_empty() && !self.state.has_cordons() && !self.state.has_quiet_nodes() {
             return None;
         }
         let alert = self.state.identify(trigger, subject)?;
         let window =
             self.find(WindowTarget::of_alert(trigger, &alert), |only| only.is_none() || only == part);
-        window.or_else(|| self.of_cordon(part, alert.node.as_ref()))
+        window.or_else(|| self.of_service(part, alert.node.as_ref()))
     }
 
-    fn of_cordon(&self, part: Option<WindowPart>, node: Option<&Name>) -> Option<&'a Name> {
-        (part == Some(WindowPart::Steps) && self.state.cordon_holds_steps(node?)).then(|| &*CORDON)
+    /// A cordon holds back the steps of triggers, and a job that drains a node holds back all.
+    fn of_service(&self, part: Option<WindowPart>, node: Option<&Name>) -> Option<&'a Name> {
+        let node = node?;
+        let of_cordon =
+            (part == Some(WindowPart::Steps) && self.state.cordon_holds_steps(node)).then(|| &*CORDON);
+        of_cordon.or_else(|| self.state.is_quiet(node).then(|| &*TURN))
     }
 
     /// Whether a window holds back the messages, and lets the steps run.

@@ -90,7 +90,8 @@ async fn parameters_of(client: &Client, name: &str) -> Vec<Parameter> {
         if parameters.iter().all(|own| own.required || own.default.is_some()) {
             break;
         }
-        let theirs = run::parameters_of(client, &step.action).await;
+        let Some(action) = &step.action else { continue };
+        let theirs = run::parameters_of(client, action).await;
         for own in parameters.iter_mut().filter(|own| !step.with.contains_key(&own.name)) {
             own.required |=
                 theirs.iter().any(|it| it.name == own.name && it.required && it.default.is_none());

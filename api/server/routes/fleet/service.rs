@@ -66,6 +66,13 @@ pub(crate) fn absences(state: &State, node: &Name) -> Vec<Absence> {
                     if cordon.reason.is_empty() { String::new() } else { format!(": {}", cordon.reason) };
                 ("cordoned", format!("cordoned by {}{why}", cordon.by.in_words()))
             }
+            Why::Drained(run) => ("drained", format!("it is in the present batch of run {run}")),
+            Why::Stranded(run, job) => (
+                "stranded",
+                format!(
+                    "run {run} has left it broken; it returns when job `{job}` succeeds there, or with `rscaler uncordon {node}`"
+                ),
+            ),
             Why::SettingUp => ("setting-up", "it is being set up".to_string()),
             Why::Untried => ("setting-up", "it is new, and waits for a healthy reading".to_string()),
             Why::Leaving => ("leaving", "it is being removed".to_string()),

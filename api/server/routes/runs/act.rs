@@ -354,6 +354,7 @@ pub(crate) fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> 
         },
         parameters: Vec::new(),
         result: None,
+        script: Default::default(),
         peer_labels: Default::default(),
         ssh_profile: None,
     });

@@ -55,7 +55,7 @@ fn count_some(
     for run in state.runs_before(before) {
         let is_seen = caller.sees(state, &ResourceRef::Run(run.id));
         for step in &run.steps {
-            work += 1 + step.tasks.count;
+            work += 1 + step.task_count();
             if let Some(tally) = step.action.as_ref().filter(|_| is_seen).and_then(|it| tallies.get_mut(it)) {
                 tally.add(state, run, step);
             }
@@ -83,7 +83,7 @@ impl Tally {
             StepState::Running => RunState::Running,
             StepState::Succeeded => RunState::Succeeded,
             StepState::Failed => RunState::Failed,
-            StepState::Cancelled if step.tasks.count > 0 => RunState::Cancelled,
+            StepState::Cancelled if step.has_tasks() => RunState::Cancelled,
             StepState::Cancelled | StepState::Waiting | StepState::NeedsApproval | StepState::Skipped => {
                 return;
             }
@@ -93,7 +93,7 @@ impl Tally {
         self.failed += u32::from(result == RunState::Failed);
         self.last_run.get_or_insert(LastRun { id: run.id.0, state: result, created: run.created.into() });
         if matches!(result, RunState::Succeeded | RunState::Failed) {
-            let tasks = || step.tasks.iter().filter_map(|id| state.task(id));
+            let tasks = || step.all_tasks().filter_map(|id| state.task(id));
             let times =
                 tasks().next().map(|task| task.created).zip(tasks().filter_map(|task| task.finished).max());
             self.took_ms.extend(times.map(|(began, ended)| ended.since(began).as_millis() as u64));

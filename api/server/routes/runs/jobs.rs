@@ -2,7 +2,7 @@
 
 use rscaler_access::Access;
 use rscaler_command::{Command, StartJob};
-use rscaler_model::{ActionKind, Kind, Name, Parameter, Scope, Target};
+use rscaler_model::{ActionKind, Kind, Name, Parameter, Scope, StepPart, Target};
 use rscaler_state::{State, StepPreview};
 use rscaler_types::{
     Arguments, JobPlan, JobRequest, JobState, LastRun, List, PlannedStep, Problem, ResourceRef, RunStarted,
@@ -65,6 +65,9 @@ async fn plan(mut request: Request) -> Answer {
         }
         adds_host |= matches!(preview.action.kind, ActionKind::AddNode(_) | ActionKind::DeployNode(_));
     }
+    plan.batches = steps.iter_mut().flat_map(|preview| std::mem::take(&mut preview.batches)).collect();
+    plan.batch_steps =
+        (0..).zip(&steps).filter(|(_, it)| it.step.part != StepPart::Once).map(|(index, _)| index).collect();
     plan.steps = steps.into_iter().map(planned_step).collect();
     reply::ok(&plan)
 }
@@ -97,7 +100,7 @@ pub(super) fn prepare(
     let parameters = request.ctx.handle().read(|state| {
         let job = state.job(name)?;
         // Once a value is sealed, nobody can check it against the patterns of the actions.
-        let actions = job.steps.iter().filter_map(|step| Some((step, state.action(&step.action)?)));
+        let actions = job.steps.iter().filter_map(|step| Some((step, state.action_of_step(step)?)));
         let reached = actions.flat_map(|(step, action)| {
             let is_reached = |it: &&Parameter| !step.options.with.contains_key(&it.name);
             state.parameters_of(action).into_iter().filter(is_reached)

@@ -182,6 +182,9 @@ impl RunRows {
         let mut run =
             Run { projects: self.projects, ..convert(&self.run, &self.actions, self.asking, self.clock) };
         run.cause.reason = run.cause.reason.or(self.alert);
+        if let Some(rollout) = &mut run.rollout {
+            rollout.waits.clone_from(&self.why_held);
+        }
         run.reason = run.reason.or(self.why_held);
         run.for_new_machines = self.for_new_machines;
         run
@@ -213,9 +216,17 @@ async fn show_run(request: Request) -> Answer {
 }
 
 fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
-    let found = request.ctx.handle().read(|state| state.run(id).map(|run| RunRows::new(state, run)));
-    let found = found.ok_or_else(|| Problem::not_found("run", id))?;
-    Ok(found.show(Run::in_full))
+    let found = request.ctx.handle().read(|state| {
+        let run = state.run(id)?;
+        let has_succeeded = run.state == rscaler_model::RunState::Succeeded;
+        Some((RunRows::new(state, run), if has_succeeded { Vec::new() } else { state.hosts_to_come(run) }))
+    });
+    let (found, to_come) = found.ok_or_else(|| Problem::not_found("run", id))?;
+    let mut run = found.show(Run::in_full);
+    if let Some(rollout) = &mut run.rollout {
+        rollout.to_come = to_come;
+    }
+    Ok(run)
 }
 
 async fn cancel_run(mut request: Request) -> Answer {

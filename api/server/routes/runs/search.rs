@@ -95,7 +95,7 @@ impl Search {
                 Target::Named(node) => std::slice::from_ref(node),
                 _ => &[],
             };
-            let reached = step.tasks.iter().filter_map(|id| state.task(id)?.node.as_ref());
+            let reached = step.all_tasks().filter_map(|id| state.task(id)?.node.as_ref());
             step.action.iter().chain(nodes).chain(reached).any(is_in)
                 || *self.searched.borrow_mut().entry(step.plan).or_insert_with(is_in_plan)
         };

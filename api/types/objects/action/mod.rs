@@ -205,6 +205,14 @@ impl From<&rscaler_model::ActionKind> for ActionKind {
             rscaler_model::ActionKind::Email(action) => ActionKind::Email(action.into()),
             rscaler_model::ActionKind::InProject(action) => (&**action).into(),
             rscaler_model::ActionKind::SyncProject(action) => ActionKind::SyncProject(action.into()),
+            // Only steps hold these two, and no document shows them this way. Programs of earlier releases get the nearest kind.
+            rscaler_model::ActionKind::Verify(verify) => {
+                ActionKind::Pause(PauseAction { time: verify.hold.into() })
+            }
+            rscaler_model::ActionKind::Reboot(_) => ActionKind::Command(
+                (&rscaler_model::CommandAction::of(rscaler_model::Value::Inline("reboot".to_string())))
+                    .into(),
+            ),
         }
     }
 }
@@ -394,6 +402,7 @@ impl From<Action> for rscaler_model::Action {
             parameters: options.parameters.into_iter().map(Into::into).collect(),
             result: options.result,
             peer_labels: options.peer_labels,
+            script: rscaler_model::ScriptOptions::default(),
         }
     }
 }

@@ -25,6 +25,42 @@ pub struct CommandAction {
     pub sudo: bool,
 }
 
+impl CommandAction {
+    /// Runs a script as it is.
+    pub fn of(script: Value) -> CommandAction {
+        CommandAction { script, args: Vec::new(), env: BTreeMap::new(), stdin: None, sudo: false }
+    }
+}
+
+/// What a step says about the script of its action.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct ScriptOptions {
+    /// Whether the step holds the script itself. A shell script then stops at the first failing command or unset variable.
+    pub is_inline: bool,
+    /// With `sudo`: the user that it runs as, in place of root.
+    pub user: Option<String>,
+    /// Whether what it prints is sealed for later steps, and never shown.
+    pub has_secret_result: bool,
+}
+
+impl ScriptOptions {
+    /// The name of the task's file that has a secret result until the run ends.
+    pub const SECRET_RESULT: &str = "sealed-result";
+
+    pub(super) fn check(&self, errors: &mut ValidationErrors) {
+        let is_user = |user: &String| {
+            let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte);
+            (1..=64).contains(&user.len()) && user.bytes().all(is_allowed) && !user.starts_with('-')
+        };
+        errors.require(
+            self.user.iter().all(is_user),
+            "/sudo",
+            "`true`, or the name of a user such as `postgres`",
+        );
+    }
+}
+
 impl ActionContent for CommandAction {
     fn type_name(&self) -> &'static str {
         "command"

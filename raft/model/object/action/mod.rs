@@ -15,11 +15,13 @@ mod jmx_invoke;
 mod machine_step;
 mod pause;
 mod puppet;
+mod reboot;
 mod remove_node;
 mod rollout;
 mod spread;
 mod sync_project;
 mod terminal;
+mod verify;
 mod webhook;
 
 use std::collections::BTreeSet;
@@ -29,7 +31,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::add_node::AddNodeAction;
 pub use self::ansible::AnsibleAction;
-pub use self::command::CommandAction;
+pub use self::command::{CommandAction, ScriptOptions};
 pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, DeployPart};
 pub use self::email::{EmailAction, SmtpSecurity};
@@ -39,10 +41,12 @@ pub use self::jmx_invoke::JmxInvokeAction;
 pub use self::machine_step::MachineStep;
 pub use self::pause::PauseAction;
 pub use self::puppet::PuppetAction;
+pub use self::reboot::RebootAction;
 pub use self::remove_node::{Choose, RemoveNodeAction, RemovePart};
 pub use self::spread::{Order, Spread};
 pub use self::sync_project::SyncProjectAction;
 pub use self::terminal::TerminalAction;
+pub use self::verify::VerifyAction;
 pub use self::webhook::{Preset, WebhookAction};
 use super::{KindInfo, ObjectContent};
 use crate::{DAY, Kind, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
@@ -56,7 +60,7 @@ const SHELL_VARIABLES: [&str; 6] = ["PATH", "IFS", "ENV", "BASH_ENV", "HOME", "S
 
 /// An action. It has a name if it is stored as an object, and none if it was given with a request.
 #[stored(fields = 8)]
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Action {
     /// The type of the action, with the settings of that type.
     pub kind: ActionKind,
@@ -78,9 +82,30 @@ pub struct Action {
     pub peer_labels: BTreeSet<String>,
     /// The values that it asks for when it is run.
     pub parameters: Vec<Parameter>,
+    /// What only a step can say about its script.
+    #[since(level::ROLLOUTS)]
+    pub script: ScriptOptions,
 }
 
 impl Action {
+    /// An action of this kind that is tried once, on all nodes at the same time.
+    pub fn of(kind: ActionKind) -> Action {
+        let on_executor_loss =
+            if kind.content().is_harmless_twice() { OnExecutorLoss::Retry } else { OnExecutorLoss::Fail };
+        Action {
+            timeout: kind.content().timeout_default(),
+            kind,
+            ssh_profile: None,
+            retry: Retry { attempts: 1, backoff: Duration::ZERO, on: Vec::new() },
+            on_executor_loss,
+            spread: Spread::default(),
+            result: None,
+            peer_labels: BTreeSet::new(),
+            parameters: Vec::new(),
+            script: ScriptOptions::default(),
+        }
+    }
+
     /// Its own parameters, and those for which its inner steps have no values. `find` looks these up.
     pub fn all_parameters<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Vec<&'a Parameter> {
         let open = self.kind.content().inner_steps().iter().flat_map(|step| {
@@ -135,13 +160,14 @@ impl ObjectContent for Action {
                 "a variable's name has letters, digits and `_`, such as `version`",
             );
         }
+        self.script.check(errors);
         self.kind.content().check(self.timeout, errors);
     }
 }
 
 /// What an [`Action`] does.
 #[stored(variants = 13)]
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ActionKind {
     /// Runs a script on a node.
     Command(CommandAction),
@@ -177,6 +203,12 @@ pub enum ActionKind {
     SyncProject(SyncProjectAction),
     #[since(level::JOBS, old_form)]
     Extended(Box<old_forms::ExtendedAction>),
+    /// Waits until a condition has held for the series of a node.
+    #[since(level::ROLLOUTS)]
+    Verify(VerifyAction),
+    /// Reboots a node, and waits until it is back.
+    #[since(level::ROLLOUTS)]
+    Reboot(RebootAction),
 }
 
 /// What a kind of action has to define. Other code uses this trait, so that it does not depend on the kinds.
@@ -256,6 +288,11 @@ impl ActionKind {
     /// The project and the path of its script, if that is part of a project.
     pub fn in_project(&self) -> Option<&ProjectAction> {
         if let ActionKind::InProject(action) = self { Some(action) } else { None }
+    }
+
+    /// Whether it may change the nodes on which it runs.
+    pub fn works_on_nodes(&self) -> bool {
+        self.content().needs_node() && !matches!(self, ActionKind::Verify(_))
     }
 
     /// Whether it adds or removes a node.
@@ -354,6 +391,8 @@ impl ActionKind {
             ActionKind::Email(email) => email,
             ActionKind::InProject(action) => &**action,
             ActionKind::SyncProject(sync) => sync,
+            ActionKind::Verify(verify) => verify,
+            ActionKind::Reboot(reboot) => reboot,
         }
     }
 }
@@ -366,7 +405,7 @@ fn is_reserved(variable: &str) -> bool {
 }
 
 /// Whether a parameter may have this name.
-pub(super) fn is_free_variable(name: &str) -> bool {
+pub(crate) fn is_free_variable(name: &str) -> bool {
     is_variable(name) && !is_reserved(name)
 }
 

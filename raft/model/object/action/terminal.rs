@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Action, ActionContent, ActionKind, OnExecutorLoss, Retry, Spread};
+use super::{Action, ActionContent, ActionKind, OnExecutorLoss};
 use crate::{DAY, Summary, ValidationErrors, stored};
 
 /// A terminal that a person has opened on a node, or a command that a person runs there. Only
@@ -18,15 +18,9 @@ impl TerminalAction {
     /// The action of a run that has this as its only step.
     pub fn into_action(self) -> Action {
         Action {
-            kind: ActionKind::Terminal(self),
             timeout: DAY,
-            retry: Retry { attempts: 1, backoff: Duration::ZERO, on: Vec::new() },
             on_executor_loss: OnExecutorLoss::Fail,
-            spread: Spread::default(),
-            ssh_profile: None,
-            result: None,
-            peer_labels: Default::default(),
-            parameters: Vec::new(),
+            ..Action::of(ActionKind::Terminal(self))
         }
     }
 }

@@ -200,6 +200,7 @@ impl From<old::Trigger> for Trigger {
             target,
             on_failure,
             options: StepOptions::default(),
+            inline: None,
         };
         // The defaults of documents, so that applying the old document again changes nothing.
         let group_wait = Duration::from_secs(if per == Per::Node { 60 } else { 0 });
@@ -232,6 +233,7 @@ impl From<old::Action> for Action {
             peer_labels: BTreeSet::new(),
             parameters: Vec::new(),
             ssh_profile: None,
+            script: Default::default(),
         }
     }
 }

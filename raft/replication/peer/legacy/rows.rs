@@ -211,6 +211,9 @@ fn run_step(step: old::RunStep, plans: &mut BTreeMap<PlanId, Action>) -> RunStep
         with: Arguments::new(),
         when: When::Succeeded,
         approval: None,
+        part: Default::default(),
+        past: Default::default(),
+        excused: 0,
     }
 }
 

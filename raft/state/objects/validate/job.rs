@@ -3,7 +3,8 @@
 use super::super::config::Draft;
 use super::{receivers, steps};
 use rscaler_model::{
-    Action, Aggregate, Argument, Credential, Job, JobCall, Kind, Name, Spec, Target, ValidationErrors,
+    Action, ActionKind, Aggregate, Argument, Credential, Job, JobCall, Kind, Name, Pace, Spec, Target,
+    ValidationErrors,
 };
 
 pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors) {
@@ -11,22 +12,34 @@ pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors)
     let notify = job.notify.as_deref().unwrap_or_default();
     receivers::check(|action| draft.spec(Kind::Action, action), notify, "/notify", errors);
     let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
-    if job.steps.iter().any(|step| action_named(&step.action).is_none()) {
-        return;
+    let with_actions = job.steps.iter().map(|step| Some((step, step.action_in(action_named)?)));
+    let Some(with_actions) = with_actions.collect::<Option<Vec<_>>>() else { return };
+    if let Some(Err((position, why))) = job.pace.map(|_| Pace::parts(&with_actions)) {
+        errors.fail(&format!("/steps/{position}/target"), why);
     }
-    for (position, step) in job.steps.iter().enumerate().filter(|_| job.is_release) {
-        let chooses_hosts = step.target == Target::Nowhere
-            && action_named(&step.action).is_some_and(|it| it.kind.content().needs_node());
+    for (position, (step, action)) in with_actions.iter().enumerate().filter(|_| job.is_release) {
+        let is_repeated = matches!(step.target, Target::Cluster | Target::Selected(_));
+        let detail = "new hosts need this value after the run has ended: store it as a secret";
+        errors.require(
+            is_repeated || !step.options.has_secret_result,
+            &format!("/steps/{position}/secret"),
+            detail,
+        );
+        let chooses_hosts = step.target == Target::Nowhere && action.kind.content().needs_node();
         let detail = "a new host could not get this step of a release: give it the target `cluster`, or name its hosts";
         errors.require(!chooses_hosts, &format!("/steps/{position}/target"), detail);
     }
+    let results = draft.state().results_in(job, action_named);
     for (position, parameter) in job.parameters.iter().enumerate() {
         let at = |field: &str| format!("/parameters/{position}/{field}");
         let name = &parameter.name;
         let mut is_reached = false;
-        for step in job.steps.iter().filter(|step| !step.options.with.contains_key(name)) {
-            let asked = action_named(&step.action).into_iter().flat_map(|it| it.all_parameters(action_named));
-            for theirs in asked.filter(|theirs| theirs.name == *name) {
+        for (step, action) in with_actions.iter().filter(|(step, _)| !step.options.with.contains_key(name)) {
+            let is_script = matches!(action.kind, ActionKind::Command(_)) && draft.state().has_rollouts();
+            is_reached |= is_script && (action.script.is_inline || !parameter.secret);
+            for theirs in
+                action.all_parameters(action_named).into_iter().filter(|theirs| theirs.name == *name)
+            {
                 is_reached = true;
                 let action = &step.action;
                 let detail =
@@ -39,7 +52,10 @@ pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors)
                 let detail =
                     format!("name the field that has the value for `{name}`, which action `{action}` needs");
                 errors.require(
-                    is_given || parameter.default.is_some() || !theirs.is_needed(),
+                    is_given
+                        || parameter.default.is_some()
+                        || !theirs.is_needed()
+                        || results.contains(name.as_str()),
                     "/webhook/with",
                     &detail,
                 );
@@ -65,7 +81,8 @@ pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut Validation
     let Some(JobCall { name, with }) = call else { return };
     let Some(job) = draft.spec(Kind::Job, name).and_then(Spec::get::<Job>) else { return };
     let known = errors.found.len();
-    job.check_values(with, errors);
+    let results = draft.state().results_in(job, |name| draft.spec(Kind::Action, name)?.get());
+    job.check_values(with, &results, errors);
     let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
     errors.require(!with.values().any(is_sealed), "/with", "write `{secret: NAME}`");
     if errors.found.len() == known {

@@ -31,7 +31,7 @@ pub(super) fn check_balancers(draft: &Draft<'_>, service: Service<'_>, errors: &
     Service::check_as_balancers(errors, |errors| {
         super::steps::check(draft, service.balancers, &[], errors);
         for (position, step) in service.balancers.iter().enumerate() {
-            let action = draft.spec(Kind::Action, &step.action).and_then(Spec::get::<Action>);
+            let action = step.action_in(|name| draft.spec(Kind::Action, name).and_then(Spec::get::<Action>));
             let detail = "this action adds or removes a node, which would change the members again";
             errors.require(
                 action.is_none_or(|it| !it.kind.changes_nodes()),

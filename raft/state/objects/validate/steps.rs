@@ -1,16 +1,20 @@
 //! Checks steps together with their actions.
 
+use std::collections::BTreeSet;
+
 use super::super::config::Draft;
 use rscaler_command::Rejection;
 use rscaler_model::{
-    Action, Argument, Credential, Kind, Name, Parameter, Spec, Step, Target, ValidationErrors, When,
+    Action, ActionKind, Argument, Credential, Kind, Name, Parameter, Spec, Step, Target, ValidationErrors,
+    When,
 };
 
 /// `open` are the parameters whose values come with each start.
 pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], errors: &mut ValidationErrors) {
     let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
-    for (position, Step { action, target, options, .. }) in steps.iter().enumerate() {
-        let Some(action) = action_named(action).filter(|_| *target != Target::Job) else { continue };
+    let mut results = BTreeSet::new();
+    for (position, step @ Step { target, options, .. }) in steps.iter().enumerate() {
+        let Some(action) = step.action_in(action_named).filter(|_| *target != Target::Job) else { continue };
         let at = |field: &str| format!("/steps/{position}/{field}");
         if *target == Target::Nowhere && action.kind.content().needs_node() {
             let has_script =
@@ -45,8 +49,16 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
             );
         }
         let mut parameters = action.all_parameters(action_named);
-        parameters
-            .retain(|it| options.with.contains_key(&it.name) || open.iter().all(|open| open.name != it.name));
+        let comes_later =
+            |name: &String| open.iter().any(|open| open.name == *name) || results.contains(name);
+        parameters.retain(|it| options.with.contains_key(&it.name) || !comes_later(&it.name));
+        results.extend(step.result_in(action_named).filter(|_| draft.state().has_rollouts()));
+        let is_script = matches!(action.kind, ActionKind::Command(_));
+        errors.require(
+            is_script || !options.has_secret_result,
+            &at("secret"),
+            "only a script can have a secret result",
+        );
         Parameter::check_arguments(&parameters, &options.with, &at("with"), errors);
         // Only credentials of objects are sealed again when the keys change.
         let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
@@ -58,7 +70,9 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
 pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
     let asked = |spec: Option<&Spec>| {
         let action = spec?.get::<Action>()?;
-        Some((action.parameters.clone(), action.kind.content().inner_steps().to_vec()))
+        // These decide the place of a step in a rollout, and which parameters a result meets.
+        let role = draft.state().has_rollouts().then(|| (action.kind.as_str(), action.result.clone()));
+        Some((action.parameters.clone(), action.kind.content().inner_steps().to_vec(), role))
     };
     let has_changed = |(kind, name): &&(Kind, Name)| {
         let before = asked(draft.state().spec(*kind, name));
@@ -90,7 +104,7 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
                 (spec, Some(call)) if is_changed_job(&call.name) || !changed.is_empty() => {
                     super::job::check_call(draft, spec, &mut errors);
                 }
-                _ if !steps.iter().any(|step| is_changed(&step.action)) => {}
+                _ if !steps.iter().filter_map(Step::named).any(is_changed) => {}
                 (Spec::Job(job), _) => super::job::check(draft, job, &mut errors),
                 (Spec::Cluster(cluster), _) => {
                     super::service::check_balancers(draft, cluster.service(), &mut errors)

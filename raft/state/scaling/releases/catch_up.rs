@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::versions::has_not_reached;
+use super::versions::Backlog;
 use super::{Release, ReleasedStep};
 use crate::State;
 use crate::runs::plans::Planned;
@@ -43,6 +43,16 @@ impl State {
         self.scaling.application(node).catch_up.is_some_and(|(run, _)| self.runs.open().contains(&run))
     }
 
+    /// Keeps a node that a person has added out of the balancers until it has the releases of its cluster.
+    pub(crate) fn await_releases(&mut self, cluster: &Name, node: &Name) {
+        if self.has_rotation()
+            && !self.releases_of(cluster).is_empty()
+            && !self.service_of(cluster).balancers.is_empty()
+        {
+            self.scaling.change_host(node, |host| host.backlog = Some(Backlog::default()));
+        }
+    }
+
     /// Lets the nodes catch up that a release has missed: one at a time, so that the others serve.
     pub(crate) fn catch_up_in_service(&mut self) {
         for cluster in self.scaling.releases.iter().map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
@@ -59,7 +69,7 @@ impl State {
                 .map(|(run, _)| self.tasks_of(run))
                 .unwrap_or_default();
             let was_away = self.has_rotation()
-                && tasks.iter().filter_map(|id| self.task(*id)).any(|task| has_not_reached(task));
+                && tasks.iter().filter_map(|id| self.task(*id)).any(|task| task.has_not_reached());
             match self.catch_up(&node, &cluster, may_begin) {
                 CatchUp::Failed(why) => self.catching_up_failed(&node, &cluster, &why, was_away),
                 CatchUp::Done => self.caught_up(&node, &cluster),
@@ -77,6 +87,7 @@ impl State {
         };
         let must_wait = || {
             self.cordon(node).is_some()
+                || self.turn_of(node).is_some()
                 || self.has_rotation() && self.is_silent(node)
                 || backlog.is_some_and(|it| it.not_before > self.globals.clock.elapsed)
         };
@@ -143,7 +154,7 @@ impl State {
                     .tasks_of(run)
                     .iter()
                     .filter_map(|id| self.task(*id))
-                    .any(|it| it.has_begun() && !has_not_reached(it));
+                    .any(|it| it.has_begun() && !it.has_not_reached());
                 if let Some(release) =
                     self.releases_of(cluster).iter().find(|it| it.number == number && has_run).cloned()
                 {
@@ -194,6 +205,8 @@ impl State {
             overlap: Overlap::Allow,
             with: release.with.clone(),
             choices: JobChoices { reference, ..JobChoices::default() },
+            pace: None,
+            is_continued: false,
         });
         let steps = release.steps.iter().filter(is_chosen);
         let steps: Vec<_> =

@@ -127,7 +127,9 @@ impl State {
         let Some(run) = self.run(run).filter(|run| self.cluster_released_by(run).is_some()) else {
             return false;
         };
-        let is_late = |first| self.scaling.application(node).serves_after >= Some(first);
+        // In a rollout, it takes all steps in a later batch.
+        let is_late =
+            |first| self.scaling.application(node).serves_after >= Some(first) && run.rollout.is_none();
         is_given_up_for_dead(machine) || self.first_task_on_members(run).is_some_and(is_late)
     }
 
@@ -155,12 +157,11 @@ impl State {
 
     /// A retry continues the run that it repeats, so that one counts first.
     fn first_task_on_members(&self, run: &Run) -> Option<TaskId> {
-        let mut steps = self.first_run(run).steps.iter().chain(&run.steps);
-        let first = steps.find(|step| {
-            step.tasks.count > 0
-                && self.plan(&step.plan).is_some_and(|action| is_for_members(action, &step.target))
-        });
-        first.map(|step| step.tasks.first)
+        let steps = self.first_run(run).steps.iter().chain(&run.steps);
+        let is_on_members = |step: &&RunStep| {
+            self.plan(&step.plan).is_some_and(|action| is_for_members(action, &step.target))
+        };
+        steps.filter(is_on_members).flat_map(RunStep::all_tasks).next()
     }
 
     /// Whether a step of a release has nobody to act on. That is no failure: the cluster may have shrunk to nothing.
@@ -256,7 +257,8 @@ impl State {
         let own_tags = |name: &Name| first.own_tags.get(name);
         let released = |step: &RunStep| {
             let mut action = Arc::clone(self.plan(&step.plan)?);
-            if step.is_inner || !is_for_members(&action, &step.target) {
+            // A `verify` needs requests, and a host that catches up gets none.
+            if step.is_inner || !is_for_members(&action, &step.target) || !action.kind.works_on_nodes() {
                 return None;
             }
             // A new machine needs the whole playbook, not the tags that this run has chosen.
@@ -378,7 +380,7 @@ fn is_for_members(action: &Action, target: &Target) -> bool {
     let is_open = match target {
         // A new machine may get the name of an old one, and is another host all the same.
         Target::Selected(selector) => {
-            selector.names.is_empty() || selector.names.iter().any(|it| it.contains(['*', '?']))
+            selector.included().next().is_none() || selector.included().any(|it| it.contains(['*', '?']))
         }
         _ => *target == Target::Cluster,
     };

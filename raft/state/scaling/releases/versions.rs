@@ -9,8 +9,8 @@ use super::{Release, is_for_members};
 use crate::tasks::shorten;
 use crate::{Notice, State};
 use rscaler_model::{
-    Arguments, Elapsed, MachineStage, Name, PlanId, Run, RunId, RunState, RunStep, StepState, Target, Task,
-    TaskState, When, stored,
+    Arguments, Elapsed, HostState, MachineStage, Name, PlanId, Rollout, Run, RunId, RunState, RunStep,
+    StepPart, StepState, Target, Task, TaskState, When, stored,
 };
 
 const VALUES_BYTES_MAX: usize = 200;
@@ -96,7 +96,7 @@ impl State {
         found
     }
 
-    /// The members that a person has added after a release, and that its steps would choose. They don't get it by themselves.
+    /// The members that a person has added after a release, and that its steps would choose. Without balancers, they don't get it by themselves.
     pub fn late_members<'a>(&'a self, cluster: &'a Name, release: &Release) -> Vec<&'a Name> {
         let is_late = |node: &&Name| {
             self.machine(node).is_none()
@@ -114,7 +114,18 @@ impl State {
 
     /// Notes what a run that has ended has done to each node, and lets it count if it can.
     pub(super) fn judge_release(&mut self, cluster: &Name, run: &Run, release: Release) {
-        let outcomes = self.outcomes(cluster, run, &release.job);
+        let mut outcomes = match &run.rollout {
+            Some(rollout) => self.outcomes_of_rollout(cluster, run, rollout),
+            None => self.outcomes(cluster, run, &release.job),
+        };
+        let is_narrowed = run.job.as_ref().is_some_and(|job| job.choices.narrows());
+        // People release to some hosts first, and then to the others.
+        for (_, got) in outcomes
+            .iter_mut()
+            .filter(|(node, got)| is_narrowed && **got == Got::Nothing && self.has_values_of(node, &release))
+        {
+            *got = Got::All;
+        }
         let undone = self.rolled_back(run);
         let mut has_changed = run.state == RunState::Succeeded;
         for (node, got) in outcomes
@@ -136,9 +147,15 @@ impl State {
         let missed = missed.map(|(node, got)| (node.clone(), *got == Got::Excused)).collect();
         let is_own =
             |step: &RunStep| matches!(step.target, Target::These(_)) || self.is_step_for_members(step);
-        let is_sound =
-            undone.is_empty() && run.steps.iter().all(|step| step.state != StepState::Failed || is_own(step));
+        let is_sound = undone.is_empty()
+            && run.rollout.iter().all(|rollout| rollout.stop.is_none())
+            && run.steps.iter().all(|step| step.state != StepState::Failed || is_own(step));
         let candidate = Candidate { release, missed };
+        let is_for_all = !is_narrowed
+            || candidate.missed.iter().all(|(node, is_excused)| *is_excused || self.is_out(node));
+        if !is_for_all {
+            return self.change_candidate(cluster, |it| *it = None);
+        }
         if run.state == RunState::Succeeded {
             return self.count_release(cluster, candidate);
         }
@@ -148,7 +165,14 @@ impl State {
         self.count_candidate(cluster);
     }
 
-    fn is_step_for_members(&self, step: &RunStep) -> bool {
+    fn has_values_of(&self, node: &Name, release: &Release) -> bool {
+        let has = self.releases_on(node).get(&release.job);
+        has.is_some_and(|has| {
+            has.is_whole && !has.values.is_empty() && has.values == release.values().trim_start()
+        })
+    }
+
+    pub(crate) fn is_step_for_members(&self, step: &RunStep) -> bool {
         !step.is_inner && self.plan(&step.plan).is_some_and(|action| is_for_members(action, &step.target))
     }
 
@@ -162,12 +186,33 @@ impl State {
 
     /// The nodes on which the steps that undo a failed run have succeeded. `None` stands for all.
     fn rolled_back(&self, run: &Run) -> BTreeSet<Option<Name>> {
+        if let Some(rollout) = &run.rollout {
+            let undone = rollout.hosts.iter().filter(|(_, host)| host.state == HostState::RolledBack);
+            return undone.map(|(node, _)| Some(node.clone())).collect();
+        }
         let undoing = run
             .steps
             .iter()
             .filter(|it| matches!(it.when, When::Failed | When::Cancelled) && self.is_step_for_members(it));
         let tasks = undoing.flat_map(|step| step.tasks.iter()).filter_map(|id| self.task(id));
         tasks.filter(|task| task.state == TaskState::Succeeded).map(|task| task.node.clone()).collect()
+    }
+
+    /// The same as [`State::outcomes`] for a run that has gone host by host.
+    fn outcomes_of_rollout(&self, cluster: &Name, run: &Run, rollout: &Rollout) -> BTreeMap<Name, Got> {
+        let step =
+            run.steps.iter().find(|step| step.part != StepPart::Once && self.is_step_for_members(step));
+        let Some(is_chosen) = step.map(|step| self.chooser(&step.target)) else { return BTreeMap::new() };
+        let got = |node: &Name| match rollout.hosts.get(node) {
+            Some(host) if host.state == HostState::Done => Got::All,
+            Some(host) if host.changed.is_some() => Got::Part,
+            _ if run.left_out.iter().any(|it| it.node == *node) || self.cordon(node).is_some() => {
+                Got::Excused
+            }
+            _ => Got::Nothing,
+        };
+        let nodes = self.nodes_of(cluster).filter(|node| self.is_set_up(node) && is_chosen(node));
+        nodes.map(|node| (node.clone(), got(node))).collect()
     }
 
     /// What a run and those that it repeats have done to the nodes that are set up.
@@ -193,12 +238,16 @@ impl State {
             for node in self.nodes_of(cluster).filter(|node| self.is_set_up(node) && is_chosen(node)) {
                 let is_named =
                     |run: &Run| run.left_out.iter().any(|it| it.node == *node) || self.cordon(node).is_some();
-                let joint =
-                    tasks.get(&None).filter(|(run, task)| !is_named(run) && self.was_there_for(node, task));
-                let got = match tasks.get(&Some(node)).or(joint) {
-                    Some((_, task)) if task.state == TaskState::Succeeded => Got::All,
-                    Some((_, task)) if task.node.is_some() && has_not_reached(task) => Got::Excused,
-                    Some((_, task)) if task.has_begun() => Got::Part,
+                let joint = tasks.get(&None).filter(|(run, task)| {
+                    let is_in = self.start_filter(run, &step.target)(node);
+                    is_in && !is_named(run) && self.was_there_for(node, task)
+                });
+                let task = tasks.get(&Some(node)).or(joint).map(|(_, task)| (task, task.failed_nodes()));
+                let got = match task {
+                    Some((task, _)) if task.state == TaskState::Succeeded => Got::All,
+                    Some((_, Some(failed))) if !failed.nodes.contains(node) => Got::All,
+                    Some((_, Some(failed))) if failed.were_unreachable => Got::Excused,
+                    Some((task, _)) if task.has_begun() => Got::Part,
                     _ if line.iter().any(|run| is_named(run)) => Got::Excused,
                     _ => Got::Nothing,
                 };
@@ -243,6 +292,9 @@ impl State {
                 is_whole,
             };
             self.scaling.change_host(node, |host| _ = host.releases.insert(release.job.clone(), has));
+            if is_whole {
+                self.end_stranding_by(node, &release.job);
+            }
             self.notify(Notice::Machine(node.clone()));
         }
     }
@@ -292,24 +344,26 @@ impl State {
         else {
             return;
         };
-        let is_out = |node: &Name| {
-            let is_dead =
-                self.machine(node).is_some_and(|it| it.is_failing() || it.stage == MachineStage::Leaving);
-            is_dead || self.is_silent(node) || self.is_unhealthy(node) || self.cordon(node).is_some()
-        };
         // The release itself may be what kills the nodes.
         let works_with_it = |node: &Name| {
             self.has_whole(node, &candidate.release)
                 && self.is_in_service(node)
                 && self.scaling.application(node).ailing.is_none()
         };
-        if candidate.missed.iter().all(|(node, is_excused)| *is_excused || is_out(node))
+        if candidate.missed.iter().all(|(node, is_excused)| *is_excused || self.is_out(node))
             && self.nodes_of(cluster).any(works_with_it)
             && self.open_releases(cluster).next().is_none()
         {
             self.count_release(cluster, candidate.clone());
             self.forget_needless_pins();
         }
+    }
+
+    /// Whether a node is dead or cordoned.
+    fn is_out(&self, node: &Name) -> bool {
+        let is_dead =
+            self.machine(node).is_some_and(|it| it.is_failing() || it.stage == MachineStage::Leaving);
+        is_dead || self.is_silent(node) || self.is_unhealthy(node) || self.cordon(node).is_some()
     }
 
     fn has_whole(&self, node: &Name, release: &Release) -> bool {
@@ -348,13 +402,4 @@ impl State {
             }
         }
     }
-}
-
-/// Whether a task has failed because no connection to its node could be made. Only its reason says so.
-pub(super) fn has_not_reached(task: &Task) -> bool {
-    task.state == TaskState::Failed
-        && task.exit_code.is_none()
-        && task.reason.as_ref().is_some_and(|why| {
-            why.split_once(": ").is_some_and(|(_, rest)| rest.starts_with("unreachable: "))
-        })
 }

@@ -61,7 +61,7 @@ impl State {
     }
 
     /// The variable `RSCALER_MEMBERS` for a step with this action. A person who runs a balancer's action for its cluster gets it, too.
-    pub(crate) fn members_for(&self, run: &Run, action: &Name) -> Option<String> {
+    pub(crate) fn members_for(&self, run: &Run, action: Option<&Name>) -> Option<String> {
         let cluster = run.scope.cluster.as_ref()?;
         let lines = |members: &BTreeMap<Name, String>| {
             members.iter().map(|(node, hostname)| format!("{node} {hostname}")).collect::<Vec<_>>().join("\n")
@@ -71,8 +71,12 @@ impl State {
             return Some(lines(&sent.members));
         }
         let of_policy = self.policy_of(cluster).into_iter().flat_map(|(_, policy)| &policy.balancers);
-        let is_balancer =
-            self.service_of(cluster).balancers.iter().chain(of_policy).any(|step| step.action == *action);
+        let is_balancer = self
+            .service_of(cluster)
+            .balancers
+            .iter()
+            .chain(of_policy)
+            .any(|step| action.is_some() && step.named() == action);
         is_balancer.then(|| lines(&self.addresses_of(cluster)))
     }
 

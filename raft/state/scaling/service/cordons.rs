@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use super::Doubt;
+use super::turns::TURN;
 use crate::State;
 use crate::clock::in_words;
 use crate::tasks::shorten;
@@ -13,7 +14,6 @@ use rscaler_model::{Actor, Cordon, EventKind, MachineStage, Name, Origin};
 /// A cordon holds back the steps of triggers like a maintenance window of this name.
 pub(crate) static CORDON: LazyLock<Name> =
     LazyLock::new(|| Name::new("rscaler.cordon").expect("this is a name"));
-/// After a cordon, steps wait for the next reading of each counter of the node, and for triggers to be evaluated with those.
 const READING_WAIT_MAX: Duration = Duration::from_secs(60);
 const EVALUATION_WAIT: Duration = Duration::from_secs(20);
 /// The most cordons that end in one tick.
@@ -23,6 +23,8 @@ const EXPIRED_MAX: usize = 100;
 pub(crate) fn window_in_words(window: &Name) -> String {
     if *window == *CORDON {
         "the host's cordon".to_string()
+    } else if *window == *TURN {
+        "a job that drains the host".to_string()
     } else {
         format!("maintenance window `{window}`")
     }
@@ -85,8 +87,12 @@ impl State {
 
     pub(crate) fn uncordon_node(&mut self, origin: &Origin, node: &Name) -> Outcome {
         let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
+        let is_out = self.cordon(node).is_some() || self.scaling.host(node).stranding.is_some();
         if self.cordon(node).is_some() {
             self.end_cordon(origin.clone(), node, "is uncordoned");
+        }
+        self.end_stranding(origin.clone(), node);
+        if is_out {
             self.scale(&cluster);
             self.dispatch();
         }
@@ -109,22 +115,32 @@ impl State {
     fn end_cordon(&mut self, origin: Origin, node: &Name, what: &str) {
         let now = self.globals.clock.wall;
         self.record(origin, EventKind::Machine(node.clone()), format!("node `{node}` {what}"));
-        // What was found while people worked on it is no reason to replace it.
-        if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::InService) {
-            self.change_machine(node, |it| {
-                (it.impaired, it.unreachable) = (false, it.unreachable.map(|_| now))
-            });
-            self.change_facts(node, |facts| facts.unhealthy = false);
-        }
+        self.forget_failures_of_machine(node);
         let is_tested =
             self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster)) && self.is_set_up(node);
-        let intervals = self.checks_of(node).filter_map(|(counter, _)| Some(self.counter(counter)?.interval));
-        let until = now + intervals.max().unwrap_or_default().min(READING_WAIT_MAX) + EVALUATION_WAIT;
+        let until = now + self.time_for_new_readings(node);
         self.change_service(node, |tables| {
             if let Some(cordon) = tables.cordons.get_mut(node) {
                 (cordon.is_over, cordon.until) = (true, Some(until));
             }
             tables.change_host(node, |host| host.doubt = is_tested.then_some((Doubt::Returning, now)));
         });
+    }
+
+    /// What was found while a person or a job worked on a machine is no reason to replace it.
+    pub(super) fn forget_failures_of_machine(&mut self, node: &Name) {
+        let now = self.globals.clock.wall;
+        if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::InService) {
+            self.change_machine(node, |it| {
+                (it.impaired, it.unreachable) = (false, it.unreachable.map(|_| now))
+            });
+            self.change_facts(node, |facts| facts.unhealthy = false);
+        }
+    }
+
+    /// How long it takes until each counter of a node has been read again, and triggers have been evaluated with that.
+    pub(super) fn time_for_new_readings(&self, node: &Name) -> Duration {
+        let intervals = self.checks_of(node).filter_map(|(counter, _)| Some(self.counter(counter)?.interval));
+        intervals.max().unwrap_or_default().min(READING_WAIT_MAX) + EVALUATION_WAIT
     }
 }

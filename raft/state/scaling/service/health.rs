@@ -69,6 +69,7 @@ impl State {
                 self.machine(node).map_or(self.has_rotation(), |it| it.stage == MachineStage::InService);
             is_judged
                 && self.cordon(node).is_none()
+                && !self.is_drained_by_job(node)
                 && !(self.scaling.host(node).backlog.is_some() && self.is_catching_up(node))
         })
     }

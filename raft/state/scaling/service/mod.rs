@@ -12,19 +12,21 @@ mod service_test;
 mod silence;
 #[cfg(test)]
 mod storm_test;
+pub(crate) mod turns;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use self::turns::{Stranding, Turn};
 use super::healing::is_given_up_for_dead;
 use super::releases::versions::{Backlog, HostRelease};
 use crate::{Notice, State};
 use rscaler_command::Attachment;
 use rscaler_model::{
-    Application, Cluster, Cordon, Kind, MachineStage, Name, Node, Object, ReplaceReason, Service, Timestamp,
-    level, stored,
+    Application, Cluster, Cordon, Kind, MachineStage, Name, Node, Object, ReplaceReason, RunId, Service,
+    Timestamp, level, stored,
 };
 
 /// What is known about the service of a node.
@@ -43,6 +45,10 @@ pub(crate) struct Host {
     /// When its provider announced that it takes the machine back.
     pub(crate) notice: Option<Timestamp>,
     pub(crate) leaving: Leaving,
+    #[since(level::ROLLOUTS)]
+    pub(crate) turn: Option<Turn>,
+    #[since(level::ROLLOUTS)]
+    pub(crate) stranding: Option<Stranding>,
 }
 
 /// Why a node needs a healthy reading.
@@ -74,6 +80,10 @@ pub(crate) struct Leaving {
 pub enum Absence<'a> {
     /// A person has taken it out.
     Cordoned(&'a Cordon),
+    /// It is in the present batch of this run.
+    Drained(RunId),
+    /// This run of this job has left it broken.
+    Stranded(RunId, &'a Name),
     /// Its machine is being made or set up.
     SettingUp,
     /// Its machine is being removed.
@@ -155,7 +165,9 @@ impl State {
             None => is_marked.then_some(Absence::Unhealthy),
         };
         let of_release = host.backlog.as_ref().map(|it| Absence::Outdated(it.failure.as_deref()));
-        [self.cordon(node).map(Absence::Cordoned), of_machine, of_release, of_health]
+        let of_turn = host.turn.filter(|turn| turn.is_drained).map(|turn| Absence::Drained(turn.run));
+        let of_job = host.stranding.as_ref().map(|it| Absence::Stranded(it.run, &it.job));
+        [self.cordon(node).map(Absence::Cordoned), of_turn, of_job, of_machine, of_release, of_health]
             .into_iter()
             .flatten()
             .collect()
@@ -171,7 +183,7 @@ impl State {
         let is_held = |node: &Name| {
             self.machine(node).and_then(|it| it.run).is_some_and(|run| self.has_skipped(run, node))
         };
-        let those = |is_excused: fn(Absence<'_>) -> bool| {
+        let those = |is_excused: &dyn Fn(Absence<'_>) -> bool| {
             let counts = |node: &&Name| {
                 self.absences(node)
                     .into_iter()
@@ -179,10 +191,13 @@ impl State {
             };
             self.nodes_of(cluster).filter(counts).collect::<BTreeSet<_>>()
         };
-        let serving = those(|_| false);
+        let serving = those(&|_| false);
+        let has_batch =
+            std::cell::LazyCell::new(|| self.nodes_of(cluster).any(|node| self.is_drained_by_job(node)));
         if serving.is_empty() {
-            those(|it| {
+            those(&|it| {
                 matches!(it, Absence::Unhealthy | Absence::Silent | Absence::Unproven | Absence::Untried)
+                    || matches!(it, Absence::Stranded(..)) && !*has_batch
             })
         } else {
             serving
@@ -212,7 +227,10 @@ impl State {
             Some((Doubt::Unhealthy, _)) => self.machine(node).is_none() || self.is_protected(node),
             Some((Doubt::New, _)) | None => false,
         };
-        is_doubted || host.backlog.is_some() || self.cordon(node).is_some()
+        is_doubted && host.turn.is_none()
+            || host.backlog.is_some()
+            || host.stranding.is_some()
+            || self.cordon(node).is_some()
     }
 
     /// Makes a change that may take a node out of service or bring it back. Then the machine that stood in for it leaves.
@@ -236,19 +254,23 @@ impl State {
         after: Option<&Arc<Object>>,
     ) {
         let cluster = |object: Option<&Arc<Object>>| Some(object?.spec.get::<Node>()?.cluster.clone());
-        let (left, joined) = (cluster(before), cluster(after));
+        let left = cluster(before);
+        let joined = cluster(after);
         if left == joined {
             return;
         }
         if let Some(left) = &left {
             self.scaling.hosts.remove(name);
+            self.scaling.quiet.remove(name);
             self.forget_missed(left, name);
+            self.forget_in_rollouts(name);
         }
         match joined {
             None => drop(self.scaling.cordons.remove(name)),
             Some(joined) if self.machine(name).is_none() => {
                 self.forget_removal(&joined, name);
                 self.await_first_reading(&joined, name);
+                self.await_releases(&joined, name);
             }
             Some(_) => {}
         }

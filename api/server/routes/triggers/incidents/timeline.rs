@@ -27,7 +27,7 @@ fn edits(state: &State, caller: &Caller, incident: &Incident) -> Vec<IncidentEnt
         EventKind::RunStarted(id) => state.run(*id).is_some_and(|run| {
             let is_told = incident.entries.iter().any(|entry| entry.run == Some(*id));
             let mut tasks =
-                run.steps.iter().flat_map(|step| step.tasks.iter()).filter_map(|id| state.task(id));
+                run.steps.iter().flat_map(|step| step.all_tasks()).filter_map(|id| state.task(id));
             !is_told && alert.node.is_some() && tasks.any(|task| task.node == alert.node)
         }),
         EventKind::TerminalOpened(node, _) => alert.node.as_ref() == Some(node),

@@ -1,28 +1,53 @@
+mod inline;
+
 use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+pub use self::inline::{Reboot, Sudo};
 use super::parameter::show_arguments;
 use super::target::target_of;
 use crate::documents::variants::same_variants;
-use crate::{Argument, Arguments, FieldError, Retry, Role, Span, Target};
+use crate::{Argument, Arguments, FieldError, Retry, Role, Span, Target, Text};
 
 const APPROVE_WITHIN: Span = Span::secs(24 * 3600);
 
-/// A step of a job, a trigger or a schedule: an action, and where it runs.
+/// A step of a job, a trigger or a schedule: what it does, and where. It has one of `script`, `action`, `verify` and `reboot`.
 #[serde_with::skip_serializing_none]
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
-    /// The action to run.
-    #[schema(value_type = String)]
-    pub action: Name,
-    /// Where it runs. A pause needs no target, nor does a Fabric script or a playbook that chooses its hosts.
+    /// The saved action to run.
+    #[schema(value_type = Option<String>)]
+    pub action: Option<Name>,
+    /// A script to run on each host. It gets all parameters of its job as variables. A shell script stops at the first failing
+    /// command or unset variable.
+    pub script: Option<Text>,
+    /// With `script`: `true` runs it as root, and the name of a user as that user.
+    pub sudo: Option<Sudo>,
+    /// A condition in PromQL. It sees the series of each host alone, and passes once it has held throughout `for`. No data is no pass.
+    #[schema(example = "rate(http_errors_total[1m]) < 0.1")]
+    pub verify: Option<String>,
+    /// With `verify`: for how long the condition must hold. Default: for one new reading.
+    #[serde(rename = "for")]
+    pub hold: Option<Span>,
+    /// Reboots each host, and waits for a new boot id and a login. `if-required` spares the hosts that don't ask for a reboot.
+    pub reboot: Option<Reboot>,
+    /// Where it runs. In a job, the default is its cluster if the job has `batch` or the step has no `action`. A pause needs no
+    /// target, nor does a Fabric script or a playbook that chooses its hosts.
     pub target: Option<Target>,
-    /// Values for the parameters of the action.
+    /// Values for the parameters of the action, or further variables for the script.
     #[serde(default, skip_serializing_if = "Arguments::is_empty")]
     #[schema(value_type = std::collections::BTreeMap<String, Argument>)]
     pub with: Arguments,
+    /// The name of a variable in which later steps get what this step printed. It replaces the `result` of the action.
+    #[schema(example = "version")]
+    pub result: Option<String>,
+    /// Whether that result is a secret. It is then never shown, and stored encrypted until the run ends.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub secret: bool,
+    /// With `when: failed` in a job with `batch`: the hosts of the failed `batch` (default), or all that the run has `changed`.
+    pub hosts: Option<RollbackHosts>,
     /// Whether the steps after it still run if it fails.
     #[serde(default)]
     pub on_failure: OnFailure,
@@ -36,10 +61,20 @@ pub struct Step {
     pub approve_within: Option<Span>,
     /// The lowest role that may approve the step: `operator` (default) or `admin`.
     pub approve_role: Option<Role>,
-    /// Replaces the `timeout` of the action.
+    /// Replaces the `timeout` of the action. Default: 1h for a script, 15m for a reboot, and 5m more than `for` for `verify`.
     pub timeout: Option<Span>,
     /// Replaces the `retry` of the action.
     pub retry: Option<Retry>,
+}
+
+/// On which hosts a rollback runs: those of the failed `batch`, or all that the run has `changed`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RollbackHosts {
+    /// Those of the failed batch.
+    Batch,
+    /// All that the run has changed.
+    Changed,
 }
 
 /// What happens if a step fails: `stop` skips the steps after it, `continue` runs them.
@@ -88,22 +123,28 @@ impl Step {
 
     /// Converts the field `steps` of a document.
     pub(crate) fn convert_all(steps: Vec<Step>) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
-        let forgets_approval =
-            |step: &Step| !step.approve && (step.approve_within.is_some() || step.approve_role.is_some());
-        if let Some(position) = steps.iter().position(forgets_approval) {
-            let detail = "`approve_within` and `approve_role` need `approve: true`";
-            return Err(vec![FieldError::new(format!("/steps/{position}/approve"), detail)]);
-        }
-        Ok(steps.into_iter().map(Step::convert).collect())
+        let convert = |(position, step): (usize, Step)| {
+            step.convert().map_err(|error| {
+                vec![FieldError::new(format!("/steps/{position}{}", error.pointer), error.detail)]
+            })
+        };
+        steps.into_iter().enumerate().map(convert).collect()
     }
 
-    fn convert(self) -> rscaler_model::Step {
+    fn convert(self) -> Result<rscaler_model::Step, FieldError> {
+        if !self.approve && (self.approve_within.is_some() || self.approve_role.is_some()) {
+            return Err(FieldError::new(
+                "/approve",
+                "`approve_within` and `approve_role` need `approve: true`",
+            ));
+        }
+        let inline = self.inline_action()?;
         let approval = rscaler_model::Approval {
             role: self.approve_role.map_or(rscaler_model::Role::Operator, Into::into),
             within: self.approve_within.unwrap_or(APPROVE_WITHIN).into(),
         };
-        rscaler_model::Step {
-            action: self.action,
+        Ok(rscaler_model::Step {
+            action: self.action.unwrap_or_else(rscaler_model::Step::name_of_inline),
             target: self.target.map_or(rscaler_model::Target::Nowhere, Into::into),
             on_failure: self.on_failure.into(),
             options: rscaler_model::StepOptions {
@@ -112,18 +153,26 @@ impl Step {
                 approval: self.approve.then_some(approval),
                 timeout: self.timeout.map(Into::into),
                 retry: self.retry.map(Into::into),
+                result: self.result,
+                has_secret_result: self.secret,
+                is_full_rollback: self.hosts == Some(RollbackHosts::Changed),
             },
-        }
+            inline: inline.map(std::sync::Arc::new),
+        })
     }
 }
 
 impl From<&rscaler_model::Step> for Step {
-    fn from(rscaler_model::Step { action, target, on_failure, options }: &rscaler_model::Step) -> Self {
+    fn from(step: &rscaler_model::Step) -> Self {
+        let rscaler_model::Step { target, on_failure, options, inline, .. } = step;
         let approval = options.approval;
         Step {
-            action: action.clone(),
+            action: step.named().cloned(),
             target: target_of(target),
             with: show_arguments(&options.with),
+            result: options.result.clone(),
+            secret: options.has_secret_result,
+            hosts: options.is_full_rollback.then_some(RollbackHosts::Changed),
             on_failure: (*on_failure).into(),
             when: options.when.into(),
             approve: approval.is_some(),
@@ -133,6 +182,7 @@ impl From<&rscaler_model::Step> for Step {
             approve_role: approval.map(|rule| rule.role.into()).filter(|role| *role != Role::Operator),
             timeout: options.timeout.map(Into::into),
             retry: options.retry.as_ref().map(Into::into),
+            ..inline.as_deref().map(Step::holding).unwrap_or_default()
         }
     }
 }

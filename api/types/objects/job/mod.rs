@@ -1,9 +1,12 @@
+mod host_count;
+
 use std::collections::BTreeMap;
 
-use rscaler_model::{JobCall, Kind, Name, Spec};
+use rscaler_model::{JobCall, Kind, Name, Pace, Spec, Target};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+pub use self::host_count::HostCount;
 use crate::{
     Arguments, Credential, Document, FieldError, Fields, Filter, OneOrMore, Overlap, Parameter, Step,
     show_arguments,
@@ -18,10 +21,24 @@ pub struct Job {
     /// The cluster that the targets `cluster` and `last-node` refer to. Empty: each start names it.
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// The values that it asks for. Each reaches the steps whose action has a parameter of the same name.
+    /// The values that it asks for. Each reaches all scripts, and the other actions that have a parameter of the same name.
+    /// A saved action gets a secret one only if it has such a parameter.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parameters: Vec<Parameter>,
-    /// The actions that run, one after the other: 1 to 64.
+    /// Makes the job go host by host: so many hosts take all steps before the next ones begin. A step with a target of its own
+    /// runs once, before or after the batches.
+    pub batch: Option<HostCount>,
+    /// So many hosts form a first batch, in which none may fail.
+    pub canary: Option<u32>,
+    /// With `batch`: the job stops once more hosts than this have failed. Default: 0, so the first failure stops it.
+    pub max_failures: Option<HostCount>,
+    /// With `batch`: hosts are out of service while steps work on them, and their alerts wait. They serve again before a `verify`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub drain: bool,
+    /// With `batch`: the job stops and rolls back if any alert begins on a host that it has changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stop_on_alert: bool,
+    /// What runs, one step after the other: 1 to 64.
     pub steps: Vec<Step>,
     /// If an earlier run has not ended, a new one waits (`queue`, the default), is refused (`skip`), or begins at once (`allow`).
     #[serde(default = "queue")]
@@ -42,6 +59,39 @@ pub struct Job {
     /// Lets a release keep its stored files and pushed projects as they were when it began. Otherwise new hosts get their current versions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub pin_files: bool,
+}
+
+impl Job {
+    fn pace(&self) -> Result<Option<Pace>, FieldError> {
+        if self.batch.is_some() || self.canary.is_some() {
+            return Ok(Some(Pace {
+                batch: self.batch.map(Into::into),
+                canary: self.canary.unwrap_or(0),
+                max_failures: self.max_failures.unwrap_or(HostCount::Hosts(0)).into(),
+                drains: self.drain,
+                stops_on_alert: self.stop_on_alert,
+            }));
+        }
+        let fields = [
+            ("max_failures", self.max_failures.is_some()),
+            ("drain", self.drain),
+            ("stop_on_alert", self.stop_on_alert),
+        ];
+        let of_job = fields.into_iter().find(|(_, is_given)| *is_given).map(|(field, _)| format!("/{field}"));
+        let of_step = || {
+            self.steps
+                .iter()
+                .position(|step| step.hosts.is_some())
+                .map(|position| format!("/steps/{position}/hosts"))
+        };
+        let detail = "this is for a job that goes host by host: add `batch`, such as `batch: 1`";
+        of_job.or_else(of_step).map_or(Ok(None), |pointer| Err(FieldError::new(pointer, detail)))
+    }
+}
+
+/// Whether a step without a target runs on the hosts of its job.
+fn defaults_to_cluster(step: &rscaler_model::Step, pace: Option<Pace>) -> bool {
+    pace.is_some() || step.inline.is_some()
 }
 
 fn queue() -> Overlap {
@@ -79,8 +129,17 @@ impl Document for Job {
     type Content = rscaler_model::Job;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let Job { cluster, parameters, steps, overlap, refs, notify, webhook, release, pin_files } = self;
-        let steps = Step::convert_all(steps)?;
+        let pace = self.pace().map_err(|error| vec![error])?;
+        let Job { cluster, parameters, steps, overlap, refs, notify, webhook, release, pin_files, .. } = self;
+        let mut steps = Step::convert_all(steps)?;
+        for step in &mut steps {
+            if step.target == Target::Nowhere && defaults_to_cluster(step, pace) {
+                step.target = Target::Cluster;
+            }
+            let result = step.options.result.as_ref();
+            step.options.has_secret_result |=
+                parameters.iter().any(|it| it.secret && Some(&it.name) == result);
+        }
         let overlap = overlap.into();
         let parameters = parameters.into_iter().map(Into::into).collect();
         let mut job = rscaler_model::Job {
@@ -93,6 +152,7 @@ impl Document for Job {
             webhook: None,
             is_release: release,
             pins_files: pin_files,
+            pace,
         };
         let Some(JobWebhook { secret, events, conditions, with, reference }) = webhook else {
             return Ok(Fields::Ready(Spec::Job(Box::new(job))));
@@ -123,10 +183,21 @@ impl Document for Job {
             with: webhook.with,
             reference: webhook.reference,
         });
+        let pace = job.pace;
+        let step = |step: &rscaler_model::Step| {
+            let is_default = step.target == Target::Cluster && defaults_to_cluster(step, pace);
+            let shown = Step::from(step);
+            if is_default { Step { target: None, ..shown } } else { shown }
+        };
         Job {
             cluster: job.cluster.clone(),
+            batch: pace.and_then(|pace| pace.batch).map(Into::into),
+            canary: pace.map(|pace| pace.canary).filter(|hosts| *hosts > 0),
+            max_failures: pace.map(|pace| pace.max_failures.into()).filter(|it| *it != HostCount::Hosts(0)),
+            drain: pace.is_some_and(|pace| pace.drains),
+            stop_on_alert: pace.is_some_and(|pace| pace.stops_on_alert),
             parameters: job.parameters.iter().map(Into::into).collect(),
-            steps: Step::show_all(&job.steps),
+            steps: job.steps.iter().map(step).collect(),
             overlap: job.overlap.into(),
             refs: job.refs.clone(),
             notify: job.notify.clone(),

@@ -1,6 +1,12 @@
 //! Starts the runs of jobs, and lets those of one job take turns.
 
-use std::collections::BTreeMap;
+mod dead_hosts;
+#[cfg(test)]
+mod jobs_test;
+pub(super) mod narrowing;
+pub(super) mod values;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::brakes::Hold;
@@ -10,7 +16,8 @@ use crate::State;
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply, StartJob};
 use rscaler_model::{
     Action, Actor, Approval, Argument, Arguments, Cause, Credential, Job, JobCall, JobChoices, JobRun, Kind,
-    LeftOut, Name, Origin, Overlap, Run, RunId, RunStep, Scope, Step, Target, ValidationErrors, matches_any,
+    LeftOut, Name, Origin, Overlap, Pace, Run, RunId, RunStep, Scope, Step, StepPart, Target,
+    ValidationErrors, matches_any,
 };
 
 /// What a step would do if its job were started now.
@@ -24,9 +31,14 @@ pub struct StepPreview {
     pub nodes: Result<Vec<Name>, String>,
     /// The nodes of its target that are not in service.
     pub left_out: Vec<LeftOut>,
-    /// Whether check mode skips it.
+    /// Whether check mode or the hosts of the start skip it.
     pub is_skipped: bool,
+    /// For the first step of a rollout: its first batches.
+    pub batches: Vec<Vec<Name>>,
 }
+
+/// The most batches that a preview names.
+const BATCHES_SHOWN_MAX: usize = 100;
 
 impl State {
     /// The job with this name.
@@ -93,14 +105,20 @@ impl State {
     /// Why the start would be refused.
     pub fn preview_job(&self, start: &StartJob) -> Result<Vec<StepPreview>, Rejection> {
         let (scope, steps) = self.plan_start(start)?;
-        let scope = self.scope_for_job(scope, &steps)?;
-        let run = Run::new(RunId(0), Cause::Person(Actor::System.into()), scope, self.globals.clock.wall);
+        let run = self.imagined_run(self.scope_for_job(scope, &steps)?, &steps);
+        let mut pace = run.job.as_ref().and_then(|job| job.pace);
         let preview = |(index, planned): (u32, Planned)| {
             let (step, action) = planned.into_parts();
+            let nodes = self.nodes_of_step(&action, &step.target, &run);
+            let hosts = nodes.as_ref().ok().filter(|nodes| step.part != StepPart::Once && !nodes.is_empty());
+            let batches = hosts
+                .and_then(|hosts| Some(self.batches_of(&pace.take()?, hosts.clone(), BATCHES_SHOWN_MAX)));
             StepPreview {
-                nodes: self.nodes_of_step(&action, &step.target, &run),
+                batches: batches.unwrap_or_default(),
+                nodes,
                 left_out: self.left_out_of(&action, &step.target, &run, index),
-                is_skipped: start.choices.skips(&action),
+                is_skipped: start.choices.skips(&action)
+                    || self.is_narrowed_away(&run, &action, &step.target),
                 step,
                 action,
             }
@@ -108,10 +126,31 @@ impl State {
         Ok((0..).zip(steps).map(preview).collect())
     }
 
+    /// A run with these steps that is not stored.
+    fn imagined_run(&self, scope: Scope, steps: &[Planned]) -> Run {
+        let job = steps.first().and_then(Planned::job).cloned();
+        let steps = steps.iter().map(|step| step.run_step().clone()).collect();
+        Run {
+            job,
+            steps,
+            ..Run::new(RunId(0), Cause::Person(Actor::System.into()), scope, self.globals.clock.wall)
+        }
+    }
+
+    /// The variables that the steps of a job fill, as far as these can stand in for its parameters.
+    pub(crate) fn results_in<'a>(
+        &self,
+        job: &'a Job,
+        find: impl Fn(&Name) -> Option<&'a Action>,
+    ) -> BTreeSet<&'a str> {
+        if self.has_rollouts() { job.results(find) } else { BTreeSet::new() }
+    }
+
     fn plan_start(&self, start: &StartJob) -> Result<(Scope, Vec<Planned>), Rejection> {
         let job = self.job(&start.job).ok_or_else(|| Rejection::not_found(Kind::Job, &start.job))?;
+        let start = &self.with_chosen_hosts(job, start);
         let mut errors = ValidationErrors::default();
-        job.check_values(&start.with, &mut errors);
+        job.check_values(&start.with, &self.results_in(job, |name| self.action(name)), &mut errors);
         self.check_choices(job, &start.choices, &mut errors);
         let is_typed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
         if let Some((name, _)) = start.with.iter().find(|(_, argument)| job.is_release && is_typed(argument))
@@ -125,20 +164,30 @@ impl State {
         let uses = |is_open: fn(&Target) -> bool| job.steps.iter().any(|step| is_open(&step.target));
         let detail = "no step of the job has the target `node`, `firing-node` or `other-nodes`";
         errors.require(start.scope.node.is_none() || uses(Target::needs_run_node), "/node", detail);
-        let takes_cluster =
-            job.cluster.is_some() || uses(Target::needs_run_cluster) || uses(Target::needs_run_node);
+        let takes_cluster = job.cluster.is_some()
+            || uses(Target::needs_run_cluster)
+            || uses(Target::needs_run_node)
+            || self.selects_within(job, start.scope.cluster.as_ref());
         let detail = "no step of the job has the target `cluster`: they choose their hosts themselves";
         errors.require(start.scope.cluster.is_none() || takes_cluster, "/cluster", detail);
         refuse_fields(errors)?;
         let steps = self.plan_job(&start.job, &start.with, &start.choices)?;
         self.check_requested(&steps)?;
-        Ok((self.checked_scope(start.scope.clone())?, steps))
+        let scope = self.checked_scope(start.scope.clone())?;
+        if start.choices.narrows() {
+            let run = self.imagined_run(self.scope_for_job(scope.clone(), &steps)?, &steps);
+            let actions: Vec<&Action> = steps.iter().map(|step| &**step.action()).collect();
+            let mut errors = ValidationErrors::default();
+            self.check_narrowing(&run, &actions, &mut errors);
+            refuse_fields(errors)?;
+        }
+        Ok((scope, steps))
     }
 
     /// Refuses what no step could follow.
     fn check_choices(&self, job: &Job, choices: &JobChoices, errors: &mut ValidationErrors) {
         choices.validate(errors);
-        let kinds = || job.steps.iter().filter_map(|step| Some(&self.action(&step.action)?.kind));
+        let kinds = || job.steps.iter().filter_map(|step| Some(&self.action_of_step(step)?.kind));
         if let Some(field) = choices.first_for_playbooks().filter(|_| !kinds().any(|kind| kind.is_playbook()))
         {
             errors.fail(
@@ -179,7 +228,15 @@ impl State {
         let cluster = job.cluster.clone();
         let overlap = job.overlap;
         let choices = choices.clone();
-        let run = Arc::new(JobRun { name: name.clone(), cluster, overlap, with: values, choices });
+        let run = Arc::new(JobRun {
+            name: name.clone(),
+            cluster,
+            overlap,
+            with: values,
+            choices,
+            pace: job.pace,
+            is_continued: false,
+        });
         // An approval may be meant for the steps after it, too, so it outlasts a step that check mode skips.
         let mut approval = None;
         let plan = |step: &Step| {
@@ -192,7 +249,20 @@ impl State {
             };
             Ok(planned.of_job(Some(&run)))
         };
-        job.steps_with(with, |action| self.action(action)).iter().map(plan).collect()
+        let steps = job.steps_with(with, |action| self.action(action));
+        let mut planned: Vec<Planned> = steps.iter().map(plan).collect::<Result<_, Rejection>>()?;
+        if self.has_rollouts() {
+            planned = values::share(planned, &job.parameters, with);
+        }
+        if job.pace.is_none() {
+            return Ok(planned);
+        }
+        let with_actions: Vec<_> =
+            steps.iter().zip(&planned).map(|(step, it)| (step, &**it.action())).collect();
+        let parts = Pace::parts(&with_actions).map_err(|(position, why)| {
+            Rejection::new(RejectionKind::Invalid, format!("step {} of job `{name}`: {why}", position + 1))
+        })?;
+        Ok(planned.into_iter().zip(parts).map(|(step, part)| step.in_rollout(part)).collect())
     }
 
     /// The scope of a new run. A job's own cluster wins, and all that its steps refer to must be known before the first begins.
@@ -239,16 +309,22 @@ impl State {
 
     /// Holds a step while an earlier run of its job has not ended. Returns whether it has.
     pub(super) fn waits_for_job(&mut self, run: &Run, index: u32) -> bool {
-        let Some(job) = self.job_of(run.id).filter(|job| job.overlap == Overlap::Queue) else { return false };
-        let waits = self.open_runs_of(&job.name).next().is_some_and(|first| first < run.id);
-        if waits {
-            self.hold_run(run.id, index, Hold::Job(job.name.clone()));
-        }
-        waits
+        let Some(job) = self.earlier_job_of(run) else { return false };
+        self.hold_run(run.id, index, Hold::Job(job));
+        true
+    }
+
+    /// The job of a run, if that has to wait for an earlier one.
+    pub(super) fn earlier_job_of(&self, run: &Run) -> Option<Name> {
+        let job = run.job.as_ref().filter(|job| job.overlap == Overlap::Queue)?;
+        self.open_runs_of(&job.name).next().filter(|first| *first < run.id).map(|_| job.name.clone())
     }
 
     /// Called for a run that has not ended, when it is created or loaded.
     pub(super) fn index_job_run(&mut self, id: RunId) {
+        if self.rollout_of(id).is_some() {
+            self.runs.rollouts.insert(id);
+        }
         if let Some(job) = self.job_of(id).filter(|_| !self.is_catch_up(id)).map(|job| job.name.clone()) {
             self.runs.open_of_jobs.entry(job).or_default().insert(id);
         }

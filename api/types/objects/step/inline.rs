@@ -1,0 +1,168 @@
+//! Steps that hold their action: a script, a condition or a reboot.
+
+use std::time::Duration;
+
+use rscaler_model::{
+    Action, ActionKind, CommandAction, Parameter, RebootAction, ScriptOptions, VerifyAction,
+};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
+use utoipa::openapi::RefOr;
+use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
+use utoipa::{PartialSchema, ToSchema};
+
+use super::Step;
+use crate::objects::counter::query::expression_error;
+use crate::{Argument, FieldError};
+
+const SCRIPT_TIMEOUT: Duration = Duration::from_secs(3600);
+const IF_REQUIRED: &str = "if-required";
+
+/// As whom a script runs: `true` for root, `false` for the user that logs in, or the name of a user.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(untagged, expecting = "write `true`, or the name of a user such as `postgres`")]
+pub enum Sudo {
+    /// Whether it runs as root.
+    Root(bool),
+    /// The name of a user.
+    User(String),
+}
+
+/// Which hosts a step reboots.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Reboot {
+    /// All its hosts.
+    Always,
+    /// Those that ask for it.
+    IfRequired,
+}
+
+impl Serialize for Reboot {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Reboot::Always => serializer.serialize_bool(true),
+            Reboot::IfRequired => serializer.serialize_str(IF_REQUIRED),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Reboot {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Reboot, D::Error> {
+        match Value::deserialize(deserializer)? {
+            Value::Bool(true) => Ok(Reboot::Always),
+            Value::String(text) if text == IF_REQUIRED => Ok(Reboot::IfRequired),
+            _ => Err(D::Error::custom("write `true`, or `if-required` for the hosts that ask for a reboot")),
+        }
+    }
+}
+
+impl PartialSchema for Reboot {
+    fn schema() -> RefOr<Schema> {
+        OneOfBuilder::new()
+            .item(ObjectBuilder::new().schema_type(Type::Boolean).enum_values(Some([true])))
+            .item(ObjectBuilder::new().schema_type(Type::String).enum_values(Some([IF_REQUIRED])))
+            .description(Some(
+                "Which hosts a step reboots: all (`true`), or those that ask for it (`if-required`).",
+            ))
+            .into()
+    }
+}
+
+impl ToSchema for Reboot {}
+
+impl Step {
+    /// The action that it holds. `None` if it names one.
+    pub(super) fn inline_action(&self) -> Result<Option<Action>, FieldError> {
+        self.check_fields()?;
+        let kind = if let Some(script) = &self.script {
+            return Ok(Some(self.script_action(script.clone().into())));
+        } else if let Some(expression) = self.verify.clone() {
+            expression_error("/verify", &expression).map_or(Ok(()), Err)?;
+            ActionKind::Verify(VerifyAction {
+                expression,
+                hold: self.hold.map_or(Duration::ZERO, Into::into),
+            })
+        } else if let Some(reboot) = self.reboot {
+            ActionKind::Reboot(RebootAction { only_if_required: reboot == Reboot::IfRequired })
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(Action::of(kind)))
+    }
+
+    fn check_fields(&self) -> Result<(), FieldError> {
+        let kinds = [
+            ("action", self.action.is_some()),
+            ("script", self.script.is_some()),
+            ("verify", self.verify.is_some()),
+            ("reboot", self.reboot.is_some()),
+        ];
+        let mut given = kinds.into_iter().filter(|(_, is_given)| *is_given).map(|(field, _)| field);
+        let Some(kind) = given.next() else {
+            return Err(FieldError::new(
+                "/action",
+                "a step needs one of `script`, `action`, `verify` and `reboot`",
+            ));
+        };
+        let takes_values = matches!(kind, "action" | "script");
+        let (field, detail) = if let Some(other) = given.next() {
+            (other, format!("a step does one thing: give `{kind}` and `{other}` a step each"))
+        } else if self.sudo.is_some() && kind == "action" {
+            ("sudo", "this is for a step with `script`; an action has a `sudo` of its own".to_string())
+        } else if self.sudo.is_some() && kind != "script" {
+            ("sudo", "this is for a step with `script`; a reboot uses sudo by itself".to_string())
+        } else if self.hold.is_some() && kind != "verify" {
+            ("for", "this is for a step with `verify`; `timeout` limits how long a step may take".to_string())
+        } else if self.hold.zip(self.timeout).is_some_and(|(hold, timeout)| timeout.0 <= hold.0) {
+            (
+                "timeout",
+                "the condition could never pass: give a `timeout` that is longer than `for`".to_string(),
+            )
+        } else if !takes_values && !self.with.is_empty() {
+            ("with", format!("a step with `{kind}` takes no values"))
+        } else if !takes_values && self.result.is_some() {
+            ("result", format!("a step with `{kind}` has no result"))
+        } else {
+            return Ok(());
+        };
+        Err(FieldError::new(format!("/{field}"), detail))
+    }
+
+    fn script_action(&self, script: rscaler_model::Value) -> Action {
+        let user = if let Some(Sudo::User(user)) = &self.sudo { Some(user.clone()) } else { None };
+        let sudo = user.is_some() || self.sudo == Some(Sudo::Root(true));
+        let parameter = |(name, value): (&String, &Argument)| Parameter {
+            name: name.clone(),
+            secret: !matches!(value, Argument::Text(_)),
+            ..Parameter::default()
+        };
+        Action {
+            timeout: SCRIPT_TIMEOUT,
+            parameters: self.with.iter().map(parameter).collect(),
+            script: ScriptOptions { is_inline: true, user, has_secret_result: false },
+            ..Action::of(ActionKind::Command(CommandAction { sudo, ..CommandAction::of(script) }))
+        }
+    }
+
+    /// The reverse of [`Step::inline_action`].
+    pub(super) fn holding(action: &Action) -> Step {
+        match &action.kind {
+            ActionKind::Command(command) => Step {
+                script: Some((&command.script).into()),
+                sudo: action.script.user.clone().map(Sudo::User).or(command.sudo.then_some(Sudo::Root(true))),
+                ..Step::default()
+            },
+            ActionKind::Verify(VerifyAction { expression, hold }) => Step {
+                verify: Some(expression.clone()),
+                hold: (!hold.is_zero()).then(|| (*hold).into()),
+                ..Step::default()
+            },
+            ActionKind::Reboot(reboot) => {
+                let reboot = if reboot.only_if_required { Reboot::IfRequired } else { Reboot::Always };
+                Step { reboot: Some(reboot), ..Step::default() }
+            }
+            _ => Step::default(),
+        }
+    }
+}

@@ -1,0 +1,48 @@
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ActionContent;
+use crate::{KIB, Summary, ValidationErrors, stored};
+
+/// How much longer than its time a condition is waited for, unless its step says otherwise.
+const PATIENCE: Duration = Duration::from_secs(300);
+const HOLD_MAX: Duration = Duration::from_secs(12 * 3600);
+
+/// Waits until a condition has held for the series of a node. Only a step can hold this action.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct VerifyAction {
+    /// PromQL.
+    pub expression: String,
+    /// For how long it must hold without a break.
+    pub hold: Duration,
+}
+
+impl ActionContent for VerifyAction {
+    fn type_name(&self) -> &'static str {
+        "verify"
+    }
+
+    fn is_harmless_twice(&self) -> bool {
+        true
+    }
+
+    fn timeout_default(&self) -> Duration {
+        self.hold.saturating_add(PATIENCE)
+    }
+
+    fn timeout_min(&self) -> Duration {
+        self.hold.saturating_add(Duration::from_secs(1))
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        summary.push("verify ");
+        summary.push(self.expression.trim());
+    }
+
+    fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
+        errors.require((1..=8 * KIB).contains(&self.expression.len()), "/verify", "1 byte to 8 KiB");
+        errors.duration("/for", self.hold, Duration::ZERO, HOLD_MAX);
+    }
+}

@@ -1,0 +1,120 @@
+//! How a job goes from host to host: some hosts take all steps before the next ones begin.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Action, ActionKind, Step, Target, ValidationErrors, When, stored};
+
+/// A number of hosts, or a share of all.
+#[stored(variants = 2)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum HostCount {
+    /// So many.
+    Hosts(u32),
+    /// So many of each hundred, rounded down.
+    Percent(u8),
+}
+
+impl HostCount {
+    /// How many it is of `total` hosts.
+    pub fn of(self, total: usize) -> usize {
+        match self {
+            HostCount::Hosts(count) => count as usize,
+            HostCount::Percent(percent) => total * usize::from(percent) / 100,
+        }
+    }
+}
+
+/// The fields of a job that goes host by host.
+#[stored(fields = 5)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Pace {
+    /// The size of a batch. `None` if all hosts after the canaries are one batch.
+    pub batch: Option<HostCount>,
+    /// The size of the first batch, in which no host may fail. With 0, it is like the others.
+    pub canary: u32,
+    /// The job stops once more hosts than this have failed.
+    pub max_failures: HostCount,
+    /// Whether hosts are out of service while a step works on them.
+    pub drains: bool,
+    /// Whether the job stops if an alert begins on a host that it has changed.
+    pub stops_on_alert: bool,
+}
+
+/// How often a step of a run is carried out.
+#[stored(variants = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum StepPart {
+    /// Once, on all hosts of its target.
+    #[default]
+    Once,
+    /// Once for each batch.
+    Batch,
+    /// The same for a rollback that reaches all hosts that the run has changed.
+    FullRollback,
+}
+
+impl Pace {
+    /// The size of a batch among `total` hosts, after the canaries.
+    pub fn batch_size(&self, total: usize) -> usize {
+        self.batch.map_or(total, |batch| batch.of(total)).max(1)
+    }
+
+    pub(crate) fn check(&self, errors: &mut ValidationErrors) {
+        let is_none = matches!(self.batch, Some(HostCount::Hosts(0) | HostCount::Percent(0)));
+        errors.require(!is_none, "/batch", "give 1 or more hosts, or a share such as `25%`");
+        errors.require(self.batch.is_some() || self.canary > 0, "/canary", "give 1 or more hosts");
+        let detail = "all hosts after the canaries would be out of service at once: give `batch`";
+        errors.require(self.batch.is_some() || !self.drains, "/drain", detail);
+    }
+
+    /// Which of these steps run in each batch. Each comes with its action.
+    ///
+    /// # Errors
+    /// The position of a step that has no clear place, and why.
+    pub fn parts(steps: &[(&Step, &Action)]) -> Result<Vec<StepPart>, (usize, &'static str)> {
+        let is_work =
+            |(step, action): &(&Step, &Action)| needs_node(action) && step.options.when.is_forward();
+        let hosts = hosts_of(steps.iter().filter(|it| is_work(it)).map(|(step, _)| &step.target))?;
+        let is_on_hosts = |(step, action): &(&Step, &Action)| needs_node(action) && step.target == *hosts;
+        let is_rolling = |it: &(&Step, &Action)| is_work(it) && is_on_hosts(it);
+        let first = steps.iter().position(is_rolling).unwrap_or(0);
+        let last = steps.iter().rposition(is_rolling).unwrap_or(0);
+        let mut parts: Vec<StepPart> = Vec::new();
+        for (position, it @ (step, action)) in steps.iter().enumerate() {
+            let is_between = (first..=last).contains(&position);
+            let follows_batch = parts.last().is_some_and(|part| *part != StepPart::Once);
+            parts.push(match &action.kind {
+                kind if kind.changes_nodes() => {
+                    return Err((position, "a job with `batch` adds and removes no hosts: do that in another job"));
+                }
+                _ if is_on_hosts(it) && step.options.is_full_rollback => StepPart::FullRollback,
+                _ if is_on_hosts(it) => StepPart::Batch,
+                _ if step.options.is_full_rollback => {
+                    return Err((position, "`hosts: changed` is for a step on the hosts of the batches"));
+                }
+                _ if is_between && is_work(it) => {
+                    return Err((
+                        position,
+                        "a step with a target of its own runs once: put it before or after the steps of the batches",
+                    ));
+                }
+                ActionKind::Pause(_) if follows_batch => StepPart::Batch,
+                _ if is_between && !needs_node(action) && step.options.when != When::Failed => StepPart::Batch,
+                _ => StepPart::Once,
+            });
+        }
+        Ok(parts)
+    }
+}
+
+fn needs_node(action: &Action) -> bool {
+    action.kind.content().needs_node()
+}
+
+/// The target whose hosts form the batches: the cluster, or else the one that all steps have.
+fn hosts_of<'a>(targets: impl Iterator<Item = &'a Target>) -> Result<&'a Target, (usize, &'static str)> {
+    let targets: Vec<&Target> = targets.collect();
+    let common = targets.first().filter(|first| targets.iter().all(|other| other == *first));
+    let hosts = targets.iter().find(|target| ***target == Target::Cluster).or(common);
+    hosts.copied().ok_or((0, "no step would go batch by batch: leave out the target of those that should"))
+}

@@ -1,0 +1,121 @@
+//! How far the run of a job with a [`Pace`](crate::Pace) has come.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Elapsed, Name, Pace, StepState, StepTasks, Timestamp, stored};
+
+/// The hosts of a run that goes batch by batch.
+#[stored(fields = 10)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Rollout {
+    /// That of its job, when the run was created.
+    pub pace: Pace,
+    /// The hosts whose turn has come.
+    pub hosts: BTreeMap<Name, RolloutHost>,
+    /// The hosts of the present batch. Empty between batches.
+    pub batch: Vec<Name>,
+    /// How many batches have begun, without those that only roll back.
+    pub batches: u32,
+    /// How many hosts it had, with those that still waited, when the last batch began.
+    pub total: u32,
+    /// How many hosts have failed.
+    pub failures: u32,
+    /// Whether the present batch only rolls back.
+    pub is_rolling_back: bool,
+    /// Why no further host gets the change.
+    pub stop: Option<Stop>,
+    /// Whether no further batch follows.
+    pub is_over: bool,
+    /// Since when the batch has waited to leave service, or to return.
+    pub waits_since: Option<Elapsed>,
+}
+
+impl Rollout {
+    /// The most hosts of one run.
+    pub const HOSTS_MAX: usize = 20_000;
+
+    /// One whose first batch has not begun.
+    pub fn new(pace: Pace) -> Rollout {
+        Rollout {
+            pace,
+            hosts: BTreeMap::new(),
+            batch: Vec::new(),
+            batches: 0,
+            total: 0,
+            failures: 0,
+            is_rolling_back: false,
+            stop: None,
+            is_over: false,
+            waits_since: None,
+        }
+    }
+
+    /// The hosts of the present batch that still exist.
+    pub fn in_batch(&self) -> impl Iterator<Item = (&Name, &RolloutHost)> {
+        self.batch.iter().filter_map(|node| self.hosts.get_key_value(node))
+    }
+}
+
+/// Why a rollout has stopped.
+#[stored(variants = 2)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Stop {
+    /// Something has failed, so the steps with `when: failed` run.
+    Failure,
+    /// A step was not approved.
+    Refusal,
+}
+
+/// A host of a [`Rollout`].
+#[stored(fields = 4)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RolloutHost {
+    /// The number of its batch, from 1 on. It is 0 if the run that this one continues has done the work.
+    pub batch: u32,
+    /// When the first step began that may have changed it.
+    pub changed: Option<Timestamp>,
+    /// Whether it counts among the failures, whatever has become of it since.
+    pub has_failed: bool,
+    /// What has become of it.
+    pub state: HostState,
+}
+
+/// What has become of a host in a rollout.
+#[stored(variants = 9)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum HostState {
+    /// It takes the steps.
+    Running,
+    /// It has taken all steps.
+    Done,
+    /// A step has failed on it, it has not returned to service, or an alert has begun.
+    Failed,
+    /// The run has stopped before all steps had worked on it.
+    Unfinished,
+    /// All steps have worked on it, but the run has stopped before its last checks.
+    Unverified,
+    /// It is rolled back in a later batch.
+    AwaitsRollback,
+    /// Its rollback has succeeded.
+    RolledBack,
+    /// Its rollback has failed.
+    RollbackFailed,
+    /// It was cordoned, or did not answer a release.
+    LeftOut,
+}
+
+/// What a step has done in the batches that have ended.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct PastBatches {
+    /// Its tasks in each batch in which it had any.
+    pub tasks: Vec<StepTasks>,
+    /// How many of these have ended without success.
+    pub failed: u32,
+    /// How many of the `failed` ones never began.
+    pub unbegun: u32,
+    /// Its worst result.
+    pub state: Option<StepState>,
+}

@@ -1,0 +1,142 @@
+//! The start of a job may narrow its hosts: by their names and labels, and to the cluster that it chooses.
+
+use std::collections::BTreeSet;
+
+use crate::State;
+use rscaler_command::StartJob;
+use rscaler_model::{Action, Job, Name, NodeSelector, Run, Target, ValidationErrors};
+
+pub(in crate::runs) const NONE_LEFT: &str = "the start has left out all its hosts";
+
+impl State {
+    /// Tells whether the start of a run leaves in a node of a target. A host of another cluster, such as the database, is no part of
+    /// the run's own hosts, and neither is one that a step names. Only an exclusion leaves these out.
+    pub(crate) fn start_filter<'a>(
+        &'a self,
+        run: &'a Run,
+        target: &Target,
+    ) -> impl Fn(&Name) -> bool + use<'a> {
+        let hosts = run.job.as_ref().filter(|job| job.choices.narrows()).map(|job| &job.choices.hosts);
+        let has_name = hosts.map(NodeSelector::name_filter);
+        let is_many = target.is_many();
+        move |node| {
+            let Some((hosts, has_name)) = hosts.zip(has_name.as_ref()) else { return true };
+            let is_own = is_many
+                && run.scope.cluster.iter().all(|own| self.node(node).is_some_and(|it| it.cluster == *own));
+            if is_own { has_name(node) && self.has_labels(node, hosts) } else { !hosts.excludes(node) }
+        }
+    }
+
+    /// Whether a step has hosts, and the start has left out all of them.
+    pub(in crate::runs) fn is_narrowed_away(&self, run: &Run, action: &Action, target: &Target) -> bool {
+        run.job.as_ref().is_some_and(|job| job.choices.narrows())
+            && action.kind.content().needs_node()
+            && !action.kind.changes_nodes()
+            && self.nodes_at(target, run).is_err_and(|why| why == NONE_LEFT)
+    }
+
+    /// The selector of a step as it counts in a run. If the start has chosen the cluster and it matches hosts there, it stays there.
+    pub(in crate::runs) fn selector_in(&self, run: &Run, selector: &NodeSelector) -> NodeSelector {
+        let there = NodeSelector { cluster: self.chosen_cluster(run).cloned(), ..selector.clone() };
+        let stays = selector.cluster.is_none()
+            && there.cluster.is_some()
+            && !self.select_among(&there, |_| true).is_empty();
+        if stays { there } else { selector.clone() }
+    }
+
+    /// A trigger or a schedule has a cluster in any case, and chooses it only for a job that needs one.
+    fn chosen_cluster<'a>(&self, run: &'a Run) -> Option<&'a Name> {
+        let job = run.job.as_ref().filter(|job| job.cluster.is_none() && self.has_rollouts())?;
+        let is_needed = run.steps.iter().any(|step| step.target.needs_run_cluster());
+        job.choices.hosts.cluster.as_ref().or(run.scope.cluster.as_ref().filter(|_| is_needed))
+    }
+
+    /// The same start with its hosts in one place, and with their cluster if the job needs one.
+    pub(in crate::runs) fn with_chosen_hosts(&self, job: &Job, start: &StartJob) -> StartJob {
+        let mut start = start.clone();
+        if !self.has_rollouts() {
+            return start;
+        }
+        let uses = |is_open: fn(&Target) -> bool| job.steps.iter().any(|step| is_open(&step.target));
+        if !uses(Target::needs_run_node) {
+            start.choices.hosts.names.extend(start.scope.node.take().map(|node| node.to_string()));
+        }
+        start.choices.hosts.cluster = None;
+        let has_few =
+            start.choices.hosts.included().next().is_some() || !start.choices.hosts.labels.0.is_empty();
+        if start.scope.cluster.is_none()
+            && job.cluster.is_none()
+            && uses(Target::needs_run_cluster)
+            && has_few
+        {
+            let nodes = self.select_among(&start.choices.hosts, |_| true);
+            let clusters: BTreeSet<&Name> =
+                nodes.iter().filter_map(|node| Some(&self.node(node)?.cluster)).collect();
+            start.scope.cluster = clusters.first().filter(|_| clusters.len() == 1).copied().cloned();
+        }
+        start.choices.hosts.cluster = start.scope.cluster.clone().filter(|_| job.cluster.is_none());
+        start
+    }
+
+    /// Whether the selectors of a job all match hosts of a cluster, so that a start can keep them there.
+    pub(in crate::runs) fn selects_within(&self, job: &Job, cluster: Option<&Name>) -> bool {
+        let mut selectors = job
+            .steps
+            .iter()
+            .filter_map(|step| match &step.target {
+                Target::Selected(selector) if selector.cluster.is_none() => {
+                    Some(NodeSelector { cluster: cluster.cloned(), ..(**selector).clone() })
+                }
+                _ => None,
+            })
+            .peekable();
+        self.has_rollouts()
+            && selectors.peek().is_some()
+            && selectors.all(|it| !self.select_among(&it, |_| true).is_empty())
+    }
+
+    /// Refuses names and labels that would not do what they say. `run` has the steps, but has not begun.
+    pub(in crate::runs) fn check_narrowing(
+        &self,
+        run: &Run,
+        actions: &[&Action],
+        errors: &mut ValidationErrors,
+    ) {
+        let Some(hosts) = run.job.as_ref().filter(|job| job.choices.narrows()).map(|job| &job.choices.hosts)
+        else {
+            return;
+        };
+        let targets = run.steps.iter().zip(actions).filter(|(_, action)| action.kind.content().needs_node());
+        let targets: Vec<(&Target, &Action)> =
+            targets.map(|(step, action)| (&step.target, *action)).collect();
+        let reached: BTreeSet<Name> =
+            targets.iter().flat_map(|(target, _)| self.nodes_at(target, run).unwrap_or_default()).collect();
+        let named = |pattern: &str| Name::new(pattern).ok();
+        let is_chosen = hosts.name_filter();
+        let detail = if targets
+            .iter()
+            .any(|(target, action)| **target == Target::Script || action.kind.changes_nodes())
+        {
+            "a step of the job chooses its hosts itself, so the start can't narrow them".to_string()
+        } else if let Some(node) =
+            hosts.included().chain(hosts.excluded()).filter_map(named).find(|node| self.node(node).is_none())
+        {
+            format!("there is no node `{node}`")
+        } else if let Some(node) = hosts
+            .included()
+            .filter_map(named)
+            .find(|node| !reached.contains(node) && is_chosen(node) && self.has_labels(node, hosts))
+        {
+            format!("no step of the job runs on `{node}`")
+        } else if !reached.iter().any(|node| is_chosen(node) && self.has_labels(node, hosts)) {
+            format!("the job has no {}", NodeSelector { cluster: None, ..hosts.clone() })
+        } else if targets.iter().all(|(target, _)| !target.is_many())
+            && hosts.excluded().count() < hosts.names.len() + hosts.labels.0.len()
+        {
+            "each step of the job names its host, so the start can only exclude hosts".to_string()
+        } else {
+            return;
+        };
+        errors.fail("/nodes", detail);
+    }
+}

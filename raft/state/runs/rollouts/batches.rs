@@ -1,0 +1,229 @@
+//! Chooses the hosts of each batch. They are looked up anew each time, so a host that joins meanwhile gets its turn, too.
+
+use std::cmp::Reverse;
+
+use super::super::TASKS_MADE_MAX;
+use super::super::brakes::Hold;
+use crate::{Notice, State};
+use rscaler_model::{HostState, Name, Pace, Rollout, RolloutHost, Run, RunId, StepPart, StepState, Stop};
+
+impl State {
+    /// Begins the next batch, or notes that none is left. Returns false if the run has to wait.
+    pub(super) fn begin_batch(&mut self, id: RunId) -> bool {
+        let Some((run, rollout)) = self.rollout_of(id) else { return false };
+        let Some(first) = first_batch_step(run) else { return self.end_batches(id) };
+        if run.cancel_requested {
+            return self.end_batches(id);
+        }
+        // An earlier run of the job may still add or remove hosts.
+        if let Some(job) = self.earlier_job_of(run) {
+            self.hold_run(id, first, Hold::Job(job));
+            return false;
+        }
+        let undone = awaiting_rollback(rollout);
+        let is_rolling_back = !undone.is_empty();
+        let waiting = match self.waiting_hosts(run, rollout, first) {
+            _ if is_rolling_back => undone,
+            _ if rollout.stop.is_some() => Vec::new(),
+            Ok(waiting) => waiting,
+            Err(why) => {
+                self.note_failure(id, first, &why);
+                return self.end_batches(id);
+            }
+        };
+        if waiting.is_empty() {
+            return self.end_batches(id);
+        }
+        let total = rollout.hosts.len() + if is_rolling_back { 0 } else { waiting.len() };
+        let batch = self.next_batch(&rollout.pace, waiting, (rollout.batches == 0, total));
+        if let Some(why) = self.why_batch_waits(run, &batch) {
+            self.hold_run(id, run.current, Hold::Machine(why));
+            return false;
+        }
+        self.tasks_made += 1 + total / 10;
+        self.runs.held.remove(&id);
+        self.take_turns(id, &batch);
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return false };
+        run.steps
+            .iter_mut()
+            .filter(|step| step.part != StepPart::Once)
+            .for_each(|step| step.state = StepState::Waiting);
+        self.change_rollout(id, |rollout| {
+            if !is_rolling_back {
+                rollout.batches += 1;
+                rollout.total = total as u32;
+                let host = RolloutHost {
+                    batch: rollout.batches,
+                    changed: None,
+                    has_failed: false,
+                    state: HostState::Running,
+                };
+                rollout.hosts.extend(batch.iter().map(|node| (node.clone(), host)));
+            }
+            rollout.is_rolling_back = is_rolling_back;
+            rollout.batch = batch;
+        });
+        self.notify(Notice::Run(id));
+        true
+    }
+
+    /// The hosts whose turn has not come yet, in the order of their names.
+    fn waiting_hosts(&self, run: &Run, rollout: &Rollout, first: u32) -> Result<Vec<Name>, String> {
+        let step = &run.steps[first as usize];
+        let is_empty_release =
+            self.plan(&step.plan).is_some_and(|action| self.lacks_members(run, action, &step.target));
+        let mut nodes = match self.nodes_at(&step.target, run) {
+            Err(_) if is_empty_release || !rollout.hosts.is_empty() => Vec::new(),
+            found => found?,
+        };
+        nodes.retain(|node| !rollout.hosts.contains_key(node));
+        if nodes.len() + rollout.hosts.len() > Rollout::HOSTS_MAX {
+            return Err(format!("a job goes through at most {} hosts: narrow its start", Rollout::HOSTS_MAX));
+        }
+        Ok(nodes)
+    }
+
+    /// The hosts of a run that have not had their turn, in the order in which they get it.
+    pub fn hosts_to_come(&self, run: &Run) -> Vec<Name> {
+        let waiting = run.rollout.as_deref().zip(first_batch_step(run));
+        waiting.and_then(|(rollout, first)| self.waiting_hosts(run, rollout, first).ok()).unwrap_or_default()
+    }
+
+    /// The batches into which these hosts would be split now.
+    pub(in crate::runs) fn batches_of(
+        &self,
+        pace: &Pace,
+        mut hosts: Vec<Name>,
+        count_max: usize,
+    ) -> Vec<Vec<Name>> {
+        let total = hosts.len();
+        let mut batches: Vec<Vec<Name>> = Vec::new();
+        while !hosts.is_empty() && batches.len() < count_max {
+            let batch = self.next_batch(pace, hosts.clone(), (batches.is_empty(), total));
+            hosts.retain(|node| batch.binary_search(node).is_err());
+            batches.push(batch);
+        }
+        batches
+    }
+
+    fn next_batch(&self, pace: &Pace, mut waiting: Vec<Name>, (is_first, total): (bool, usize)) -> Vec<Name> {
+        let is_canary = is_first && pace.canary > 0;
+        // Those that don't serve cost no capacity, and may serve again afterwards. But they would prove nothing as canaries.
+        if pace.drains {
+            waiting.sort_by_cached_key(|node| self.is_in_service(node) != is_canary);
+        }
+        waiting.truncate(if is_canary { pace.canary as usize } else { pace.batch_size(total) });
+        if pace.drains && waiting.len() > 1 && self.would_all_leave(&waiting) {
+            waiting.pop();
+        }
+        waiting.sort();
+        waiting
+    }
+
+    /// Whether a cluster would have no host in service without these.
+    fn would_all_leave(&self, batch: &[Name]) -> bool {
+        let last = batch.last().filter(|node| self.is_in_service(node)).and_then(|node| self.node(node));
+        last.is_some_and(|last| {
+            self.nodes_of(&last.cluster).all(|node| !self.is_in_service(node) || batch.contains(node))
+        })
+    }
+
+    fn why_batch_waits(&self, run: &Run, batch: &[Name]) -> Option<String> {
+        if run.is_paused {
+            return Some("the run is paused".to_string());
+        }
+        if self.tasks_made >= TASKS_MADE_MAX {
+            return Some("many other tasks have just begun".to_string());
+        }
+        let (other, node) = self.other_turn_beside(batch).filter(|_| self.drains(run))?;
+        Some(format!("run {other} takes `{node}` out of service"))
+    }
+
+    /// No further batch follows. Returns true, because the steps after the batches may begin.
+    fn end_batches(&mut self, id: RunId) -> bool {
+        let Some((run, rollout)) = self.rollout_of(id) else { return false };
+        let first = first_batch_step(run).filter(|_| rollout.batches > 0 || rollout.stop.is_none());
+        let step = first.map(|first| (first, &run.steps[first as usize]));
+        let mut left_out = step
+            .and_then(|(first, step)| {
+                Some(self.left_out_of(self.plan(&step.plan)?, &step.target, run, first))
+            })
+            .unwrap_or_default();
+        left_out.retain(|it| {
+            !rollout.hosts.contains_key(&it.node) && run.left_out.iter().all(|old| old.node != it.node)
+        });
+        // If no host answers, it is probably the control plane that is cut off.
+        let is_cut_off = rollout.hosts.values().all(|host| host.state == HostState::LeftOut)
+            && run.steps.iter().any(|step| step.past.failed > 0);
+        self.note_left_out(id, left_out);
+        self.runs.held.remove(&id);
+        self.change_rollout(id, |rollout| {
+            rollout.is_over = true;
+            rollout.stop = rollout.stop.or(is_cut_off.then_some(Stop::Failure));
+            for host in rollout.hosts.values_mut().filter(|host| host.state == HostState::AwaitsRollback) {
+                host.state = if host.has_failed { HostState::Failed } else { HostState::Done };
+            }
+        });
+        true
+    }
+
+    /// Ends the present batch once its hosts are back in service. Returns false if the run has to wait for that.
+    pub(super) fn end_batch(&mut self, id: RunId) -> bool {
+        self.finish_hosts(id);
+        if self.waits_for_return(id) {
+            return false;
+        }
+        self.end_turns(id);
+        self.runs.held.remove(&id);
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return false };
+        run.steps.iter_mut().filter(|step| step.part != StepPart::Once).for_each(|step| step.end_batch());
+        self.change_rollout(id, |rollout| {
+            rollout.batch.clear();
+            rollout.waits_since = None;
+        });
+        self.notify(Notice::Run(id));
+        true
+    }
+
+    /// The rollout of a new run. One that continues another begins with the hosts that are done there.
+    pub(in crate::runs) fn new_rollout(&self, pace: Pace, continued: Option<RunId>) -> Box<Rollout> {
+        let earlier =
+            continued.and_then(|id| self.rollout_of(id)).into_iter().flat_map(|(_, rollout)| &rollout.hosts);
+        let done =
+            earlier.filter(|(node, host)| host.state == HostState::Done && self.is_same_host(node, host));
+        let kept = RolloutHost { batch: 0, changed: None, has_failed: false, state: HostState::Done };
+        Box::new(Rollout {
+            hosts: done.map(|(node, _)| (node.clone(), kept)).collect(),
+            ..Rollout::new(pace)
+        })
+    }
+
+    fn is_same_host(&self, node: &Name, host: &RolloutHost) -> bool {
+        self.joined(node).is_some_and(|joined| host.changed.is_none_or(|changed| joined <= changed))
+    }
+
+    /// A node has left its cluster, and another one may get its name.
+    pub(crate) fn forget_in_rollouts(&mut self, node: &Name) {
+        let has_it =
+            |id: &&RunId| self.rollout_of(**id).is_some_and(|(_, rollout)| rollout.hosts.contains_key(node));
+        for id in self.runs.rollouts.iter().filter(has_it).copied().collect::<Vec<_>>() {
+            self.change_rollout(id, |rollout| _ = rollout.hosts.remove(node));
+        }
+    }
+}
+
+/// The index of a step whose target has the hosts of the batches.
+pub(super) fn first_batch_step(run: &Run) -> Option<u32> {
+    let is_it = |step: &rscaler_model::RunStep| {
+        step.part != StepPart::Once && step.target != rscaler_model::Target::Nowhere
+    };
+    run.steps.iter().position(is_it).map(|index| index as u32)
+}
+
+/// Those that have failed come first, and then those that were changed last.
+fn awaiting_rollback(rollout: &Rollout) -> Vec<Name> {
+    let mut hosts: Vec<_> =
+        rollout.hosts.iter().filter(|(_, host)| host.state == HostState::AwaitsRollback).collect();
+    hosts.sort_by_key(|(_, host)| Reverse((host.has_failed, host.batch)));
+    hosts.into_iter().map(|(node, _)| node.clone()).collect()
+}

@@ -1,0 +1,187 @@
+//! With `drain`, a host is out of service while a step works on it. It serves during a `verify`, and again before the next batch.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::super::brakes::Hold;
+use crate::State;
+use crate::clock::in_words;
+use rscaler_model::{
+    HostState, MachineFacts, Name, RolloutHost, Run, RunId, StepPart, StepState, Stop, When,
+};
+
+/// How long a batch waits for its balancers, and for healthy readings.
+const WAIT_MAX: Duration = Duration::from_secs(300);
+
+impl State {
+    /// A check changes nothing, so its hosts keep serving.
+    pub(super) fn drains(&self, run: &Run) -> bool {
+        run.rollout.as_ref().is_some_and(|it| it.pace.drains)
+            && run.job.as_ref().is_some_and(|job| !job.choices.check)
+    }
+
+    pub(super) fn take_turns(&mut self, id: RunId, batch: &[Name]) {
+        if self.run(id).is_some_and(|run| self.drains(run)) {
+            batch.iter().for_each(|node| self.begin_turn(node, id));
+        }
+    }
+
+    /// Takes the hosts of a step out of service, or brings them back for a `verify`. Returns whether it has held or failed the step.
+    pub(in crate::runs) fn waits_for_drain(&mut self, run: &Run, index: u32) -> bool {
+        let id = run.id;
+        let step = &run.steps[index as usize];
+        let Some(action) = self.plan(&step.plan).filter(|action| action.kind.content().needs_node()) else {
+            return false;
+        };
+        if step.part == StepPart::Once || !self.drains(run) {
+            return false;
+        }
+        let is_work = action.kind.works_on_nodes();
+        let hosts = self.batch_hosts(run, index);
+        if !is_work {
+            self.bring_back(run, &hosts);
+            return false;
+        }
+        hosts.iter().for_each(|node| self.drain_node(node));
+        self.tell_balancers_of(&hosts);
+        let listed = hosts.iter().find(|node| self.may_get_requests(node));
+        let limit = if hosts.iter().any(|node| self.may_drain(node)) {
+            WAIT_MAX + MachineFacts::DRAIN_MAX
+        } else {
+            WAIT_MAX
+        };
+        let is_late = listed.is_some() && self.waited(id) >= limit;
+        // A rollback must not wait for a balancer that is down.
+        let is_urgent = |node: &Name| {
+            !step.when.is_forward()
+                && (is_late
+                    || self.node(node).is_some_and(|it| self.balancing_failure(&it.cluster).is_some()))
+        };
+        match listed.filter(|node| !is_urgent(node)) {
+            Some(node) if !is_late => {
+                self.hold_run(id, index, Hold::Machine(format!("the balancers still have `{node}`")));
+                return true;
+            }
+            Some(node) => {
+                self.change_rollout(id, |rollout| rollout.waits_since = None);
+                self.fail_step(
+                    id,
+                    index,
+                    &format!("the balancers have not let go of `{node}` within {}", in_words(limit)),
+                );
+                return true;
+            }
+            None => self.change_rollout(id, |rollout| rollout.waits_since = None),
+        }
+        false
+    }
+
+    /// For how long the batch has waited. The first call begins that time.
+    fn waited(&mut self, id: RunId) -> Duration {
+        let now = self.globals.clock.elapsed;
+        let mut since = now;
+        self.change_rollout(id, |rollout| since = *rollout.waits_since.get_or_insert(now));
+        now.since(since)
+    }
+
+    /// A host that has failed its `verify` must not serve while the others of its batch go on.
+    pub(super) fn drain_failed(&mut self, id: RunId, node: &Name) {
+        if self.rollout_of(id).and_then(|(_, rollout)| rollout.hosts.get(node)?.changed).is_some()
+            && self.turn_of(node) == Some(id)
+        {
+            self.drain_node(node);
+            self.tell_balancers_of(std::slice::from_ref(node));
+        }
+    }
+
+    fn bring_back(&mut self, run: &Run, hosts: &[Name]) {
+        for node in hosts {
+            let is_changed =
+                run.rollout.as_ref().and_then(|rollout| rollout.hosts.get(node)?.changed).is_some();
+            if let Some(job) = run.job.as_ref().filter(|_| is_changed) {
+                self.end_stranding_by(node, &job.name);
+            }
+            self.undrain_node(node);
+        }
+        self.tell_balancers_of(hosts);
+    }
+
+    fn tell_balancers_of(&mut self, hosts: &[Name]) {
+        let clusters: BTreeSet<Name> =
+            hosts.iter().filter_map(|node| Some(self.node(node)?.cluster.clone())).collect();
+        clusters.iter().for_each(|cluster| _ = self.tell_balancers(cluster));
+    }
+
+    /// Brings back the hosts of a batch that has ended, as far as they can be trusted. Returns whether the run waits for them.
+    pub(super) fn waits_for_return(&mut self, id: RunId) -> bool {
+        let returning = self.settle_batch(id);
+        let Some(run) = self.run(id).filter(|run| !run.cancel_requested) else { return false };
+        let current = run.current;
+        let absent: Vec<_> =
+            returning.into_iter().filter_map(|node| Some((self.why_not_back(&node)?, node))).collect();
+        let Some((why, first)) = absent.first() else { return false };
+        if self.waited(id) < WAIT_MAX {
+            self.hold_run(id, current, Hold::Machine(format!("`{first}` is not back in service: {why}")));
+            return true;
+        }
+        let reason = format!("`{first}` has not returned to service within {}: {why}", in_words(WAIT_MAX));
+        if let Some(run) = self.runs.by_id.get_mut(&id) {
+            run.reason.get_or_insert(reason);
+        }
+        for (_, node) in &absent {
+            let state = self.rollout_of(id).and_then(|(_, rollout)| Some(rollout.hosts.get(node)?.state));
+            if state == Some(HostState::Done) {
+                self.fail_host_late(id, node);
+            } else {
+                self.stop_rollout(id, Stop::Failure);
+            }
+        }
+        self.settle_batch(id);
+        false
+    }
+
+    /// Leaves the hosts of the batch out of service that can't be trusted, and lets the others return. Returns those.
+    fn settle_batch(&mut self, id: RunId) -> Vec<Name> {
+        let Some(run) = self.run(id).cloned() else { return Vec::new() };
+        let batch = run.rollout.iter().flat_map(|rollout| rollout.in_batch());
+        let (stranded, returning): (Vec<_>, Vec<_>) =
+            batch.partition(|(node, host)| self.stays_out(&run, node, host));
+        for (node, _) in &stranded {
+            self.strand(node, &run);
+        }
+        let names = |hosts: Vec<(&Name, &RolloutHost)>| {
+            Vec::from_iter(hosts.into_iter().map(|(node, _)| node.clone()))
+        };
+        let returning = names(returning);
+        self.bring_back(&run, &returning);
+        self.tell_balancers_of(&names(stranded));
+        returning
+    }
+
+    fn stays_out(&self, run: &Run, node: &Name, host: &RolloutHost) -> bool {
+        let is_tested = || self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster));
+        let has_cleaned_up =
+            || run.steps.iter().any(|step| step.when == When::Finally && step.state == StepState::Succeeded);
+        match host.state {
+            HostState::RollbackFailed => true,
+            HostState::RolledBack => false,
+            _ if host.changed.is_none() || !self.drains(run) => false,
+            _ if host.has_failed => true,
+            HostState::Running | HostState::Unfinished => !is_tested() && !has_cleaned_up(),
+            _ => false,
+        }
+    }
+
+    pub(super) fn end_turns(&mut self, id: RunId) {
+        let batch = self.rollout_of(id).map(|(_, rollout)| rollout.batch.clone()).unwrap_or_default();
+        batch.iter().for_each(|node| self.end_turn(node, id));
+    }
+
+    /// Called when any run ends. A restore ends it in the middle of a batch.
+    pub(in crate::runs) fn end_rollout(&mut self, id: RunId) {
+        if self.runs.rollouts.remove(&id) {
+            self.settle_batch(id);
+            self.end_turns(id);
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! Runs that go host by host. They use the steps and tasks of all runs, and only choose the next step differently:
+//!
+//! ```text
+//! steps before -> batch: its steps -> back in service -> next batch ... -> steps after
+//!                   |  a host fails
+//!                   \-> `when: failed` on this batch -> with `hosts: changed`, on the earlier ones
+//! ```
+//!
+//! [`batches`] chooses the hosts, [`outcomes`] follows what becomes of each, and [`drain`] takes them out of service meanwhile.
+
+mod batches;
+mod drain;
+mod outcomes;
+#[cfg(test)]
+mod rollouts_test;
+
+use crate::State;
+use rscaler_model::{
+    HostState, Name, Rollout, RolloutHost, Run, RunId, RunStep, StepPart, StepState, Stop, When,
+};
+
+impl State {
+    /// Whether all peers know the rules of [`rscaler_model::level::ROLLOUTS`].
+    pub fn has_rollouts(&self) -> bool {
+        self.level_in_log() >= rscaler_model::level::ROLLOUTS
+    }
+
+    pub(super) fn rollout_of(&self, id: RunId) -> Option<(&Run, &Rollout)> {
+        let run = self.run(id)?;
+        Some((run, run.rollout.as_deref()?))
+    }
+
+    fn change_rollout(&mut self, id: RunId, change: impl FnOnce(&mut Rollout)) {
+        if let Some(rollout) = self.runs.by_id.get_mut(&id).and_then(|run| run.rollout.as_deref_mut()) {
+            change(rollout);
+        }
+    }
+
+    /// Starts the next step that is to run, in this batch or the next, or ends the run.
+    pub(super) fn continue_rollout(&mut self, id: RunId) {
+        while let Some((run, rollout)) = self.rollout_of(id) {
+            let goes_on = match next_step(run, rollout) {
+                Some(index) if self.is_due_in_rollout(run, rollout, index) => {
+                    return self.start_step(id, index);
+                }
+                Some(index) => {
+                    self.pass_over(id, index);
+                    true
+                }
+                None if !rollout.batch.is_empty() => self.end_batch(id),
+                None if !rollout.is_over => self.begin_batch(id),
+                None => return self.finish_run(id),
+            };
+            if !goes_on {
+                return;
+            }
+        }
+    }
+
+    fn is_due_in_rollout(&self, run: &Run, rollout: &Rollout, index: u32) -> bool {
+        let step = &run.steps[index as usize];
+        let is_wanted = match (step.part, step.when) {
+            (StepPart::Batch | StepPart::FullRollback, _) => !self.batch_hosts(run, index).is_empty(),
+            (StepPart::Once, When::Succeeded | When::Firing) => rollout.stop.is_none(),
+            (StepPart::Once, When::Failed) => {
+                let has_failed = |step: &RunStep| step.part == StepPart::Once && super::can_be_undone(step);
+                rollout.stop == Some(Stop::Failure)
+                    || rollout.failures > 0
+                    || run.steps.iter().any(has_failed)
+            }
+            (StepPart::Once, When::Always | When::Finally) => true,
+            (StepPart::Once, When::Cancelled) => run.cancel_requested,
+        };
+        is_wanted && !self.is_skipped_in_check(run, index) && !self.is_cut_short(run, index)
+    }
+
+    /// The hosts of the present batch on which a step runs.
+    pub(crate) fn batch_hosts(&self, run: &Run, index: u32) -> Vec<Name> {
+        let Some(rollout) = run.rollout.as_deref() else { return Vec::new() };
+        let step = &run.steps[index as usize];
+        let takes_step = |host: &RolloutHost| {
+            let is_running = host.state == HostState::Running;
+            let is_changed = host.changed.is_some() && host.state != HostState::LeftOut;
+            let has_failed_batch = rollout.stop == Some(Stop::Failure) && !rollout.is_rolling_back;
+            match step.when {
+                When::Succeeded | When::Firing => is_running && rollout.stop.is_none(),
+                When::Failed if rollout.is_rolling_back => {
+                    host.has_failed || step.part == StepPart::FullRollback
+                }
+                When::Failed => is_changed && (host.has_failed || has_failed_batch),
+                When::Always | When::Finally => {
+                    is_changed || is_running && rollout.stop.is_none() && !run.cancel_requested
+                }
+                When::Cancelled => is_changed && run.cancel_requested && !rollout.is_rolling_back,
+            }
+        };
+        rollout.in_batch().filter(|(_, host)| takes_step(host)).map(|(node, _)| node.clone()).collect()
+    }
+}
+
+/// The first step that has neither run nor been passed over: of the present batch, or else before or after the batches.
+fn next_step(run: &Run, rollout: &Rollout) -> Option<u32> {
+    let before = run.steps.iter().take_while(|step| step.part == StepPart::Once).count();
+    let is_next = |(index, step): &(usize, &RunStep)| {
+        let has_turn = match step.part {
+            StepPart::Once => rollout.batch.is_empty() && (*index < before || rollout.is_over),
+            StepPart::Batch | StepPart::FullRollback => !rollout.batch.is_empty(),
+        };
+        has_turn && matches!(step.state, StepState::Waiting | StepState::NeedsApproval)
+    };
+    run.steps.iter().enumerate().find(is_next).map(|(index, _)| index as u32)
+}

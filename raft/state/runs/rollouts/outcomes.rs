@@ -1,0 +1,284 @@
+//! What becomes of each host of a rollout, and when that stops the run.
+
+use std::collections::BTreeSet;
+
+use crate::{Notice, State};
+use rscaler_model::{
+    HostState, Name, OnFailure, Rollout, Run, RunId, StepPart, StepState, Stop, Task, TaskId, TaskState,
+    Timestamp, When,
+};
+
+/// What a task has done to one host.
+struct Effect {
+    node: Name,
+    has_succeeded: bool,
+    /// When it began, if it may have changed the host.
+    changed: Option<Timestamp>,
+    is_left_out: bool,
+}
+
+impl State {
+    /// Called when a step of any run has ended.
+    pub(in crate::runs) fn note_step_in_rollout(&mut self, id: RunId, index: u32) {
+        let Some((run, rollout)) = self.rollout_of(id) else { return };
+        let step = &run.steps[index as usize];
+        let when = step.when;
+        let is_optional = step.on_failure == OnFailure::Continue;
+        let is_cancelled = run.cancel_requested || rollout.stop.is_some();
+        let Some(action) = self.plan(&step.plan) else { return };
+        let is_work = action.kind.works_on_nodes();
+        if step.part == StepPart::Once || !action.kind.content().needs_node() || step.tasks.count == 0 {
+            let has_reached_nobody = step.part != StepPart::Once && step.tasks.count == 0;
+            if step.has_failed() && when.is_forward() && (!is_optional || has_reached_nobody) {
+                let stop = if super::super::can_be_undone(step) { Stop::Failure } else { Stop::Refusal };
+                self.stop_rollout(id, stop);
+            }
+            return;
+        }
+        let effects: Vec<Effect> = step.tasks.iter().flat_map(|task| self.effects_of(run, task)).collect();
+        for Effect { node, has_succeeded, changed, is_left_out } in effects {
+            let mut has_failed = false;
+            let mut has_broken_good_host = false;
+            self.change_rollout(id, |rollout| {
+                let Some(host) = rollout.hosts.get_mut(&node) else { return };
+                host.changed = host.changed.or(changed.filter(|_| is_work));
+                let is_rollback = matches!(when, When::Failed | When::Cancelled);
+                match host.state {
+                    _ if is_left_out => host.state = HostState::LeftOut,
+                    HostState::RollbackFailed => {}
+                    _ if is_rollback && has_succeeded && is_work => host.state = HostState::RolledBack,
+                    _ if has_succeeded || is_optional => {}
+                    HostState::Running if is_cancelled && is_work => host.state = HostState::Unfinished,
+                    HostState::Running if is_cancelled && !is_rollback => {}
+                    HostState::Running if !is_rollback => has_failed = true,
+                    state if is_rollback || state == HostState::RolledBack => {
+                        host.state = HostState::RollbackFailed;
+                        has_broken_good_host = rollout.is_rolling_back && !host.has_failed;
+                    }
+                    _ => {}
+                }
+            });
+            if has_failed {
+                self.fail_host(id, &node);
+            }
+            if has_broken_good_host {
+                self.change_rollout(id, give_up_rollback);
+            }
+        }
+    }
+
+    fn effects_of(&self, run: &Run, id: TaskId) -> Vec<Effect> {
+        let Some(task) = self.task(id) else { return Vec::new() };
+        let nodes = match &task.node {
+            Some(node) => vec![node.clone()],
+            None => run.rollout.iter().flat_map(|_| self.hosts_of_joint_task(run, task)).collect(),
+        };
+        let failed = task.failed_nodes();
+        let effect = |node: Name| {
+            let is_spared = failed.as_ref().is_some_and(|failed| !failed.nodes.contains(&node));
+            let is_unreached = !is_spared && failed.as_ref().is_some_and(|failed| failed.were_unreachable);
+            let began = task.history.iter().find_map(|attempt| attempt.started);
+            Effect {
+                has_succeeded: task.state == TaskState::Succeeded || is_spared,
+                changed: began.filter(|_| !is_unreached && !self.has_run_nothing(task)),
+                is_left_out: task.state != TaskState::Succeeded
+                    && !is_spared
+                    && self.has_left_out(run, task.step, &node),
+                node,
+            }
+        };
+        nodes.into_iter().map(effect).collect()
+    }
+
+    /// The hosts that a task for all of them was begun for. An alert may have stopped the run since.
+    fn hosts_of_joint_task(&self, run: &Run, task: &Task) -> Vec<Name> {
+        if !run.steps[task.step as usize].when.is_forward() {
+            return self.batch_hosts(run, task.step);
+        }
+        let batch = run.rollout.iter().flat_map(|rollout| rollout.in_batch());
+        batch.filter(|(_, host)| host.state == HostState::Running).map(|(node, _)| node.clone()).collect()
+    }
+
+    fn has_left_out(&self, run: &Run, step: u32, node: &Name) -> bool {
+        run.left_out.iter().any(|it| it.step == step && it.node == *node)
+    }
+
+    /// Whether it is certain that a task has changed nothing. One whose health check has failed looks the same, but has.
+    fn has_run_nothing(&self, task: &Task) -> bool {
+        let tells = |action: &rscaler_model::Action| {
+            action.kind.content().is_resumable() && action.spread.health.is_none()
+        };
+        self.action_of(task.id).is_some_and(|action| tells(&action))
+            && task.history.iter().all(|it| it.ran_nothing())
+    }
+
+    /// Marks a step that does not run. Hosts that miss a part of the change this way are unfinished.
+    pub(super) fn pass_over(&mut self, id: RunId, index: u32) {
+        let Some((run, _)) = self.rollout_of(id) else { return };
+        let step = &run.steps[index as usize];
+        let is_missed = step.part != StepPart::Once
+            && step.when.is_forward()
+            && self.plan(&step.plan).is_some_and(|action| action.kind.works_on_nodes())
+            && !self.is_skipped_in_check(run, index);
+        self.stop_asking(id);
+        self.runs.held.remove(&id);
+        if let Some(run) = self.runs.by_id.get_mut(&id) {
+            run.steps[index as usize].state = StepState::Skipped;
+        }
+        self.change_rollout(id, |rollout| {
+            rollout.waits_since = None;
+            if is_missed {
+                change_batch(rollout, HostState::Running, HostState::Unfinished);
+            }
+        });
+    }
+
+    /// Called when the steps of a batch have ended.
+    pub(super) fn finish_hosts(&mut self, id: RunId) {
+        let Some((run, rollout)) = self.rollout_of(id) else { return };
+        // Without all its steps, such as a `verify`, a host is changed but not done.
+        let is_whole = |(index, step): (u32, &rscaler_model::RunStep)| {
+            let was_cut = matches!(step.state, StepState::Cancelled | StepState::Skipped)
+                && (run.cancel_requested || rollout.stop.is_some());
+            step.part == StepPart::Once
+                || !step.when.is_forward()
+                || !was_cut
+                || self.is_skipped_in_check(run, index)
+        };
+        let state = if (0..).zip(&run.steps).all(is_whole) { HostState::Done } else { HostState::Unverified };
+        let is_rolling_back = rollout.is_rolling_back;
+        if rollout.waits_since.is_some() {
+            return;
+        }
+        self.change_rollout(id, |rollout| {
+            change_batch(rollout, HostState::Running, state);
+            if is_rolling_back {
+                // No step has changed them, so they must not wait for another batch.
+                change_batch(rollout, HostState::AwaitsRollback, HostState::Unverified);
+            }
+        });
+    }
+
+    /// Counts a host as failed, and stops the run if that is one too many.
+    pub(super) fn fail_host(&mut self, id: RunId, node: &Name) {
+        let mut is_too_many = false;
+        self.change_rollout(id, |rollout| {
+            let Some(host) = rollout.hosts.get_mut(node).filter(|host| !host.has_failed) else { return };
+            host.has_failed = true;
+            host.state = HostState::Failed;
+            rollout.failures += 1;
+            let is_canary = rollout.pace.canary > 0 && host.batch == 1;
+            is_too_many =
+                is_canary || rollout.failures as usize > rollout.pace.max_failures.of(rollout.total as usize);
+        });
+        self.drain_failed(id, node);
+        if is_too_many {
+            self.stop_rollout(id, Stop::Failure);
+        }
+    }
+
+    /// The same for a host whose steps have ended. It is rolled back in a batch of its own.
+    pub(super) fn fail_host_late(&mut self, id: RunId, node: &Name) {
+        self.fail_host(id, node);
+        let has_rollback = self.run(id).is_some_and(|run| has_rollback(run, |part| part != StepPart::Once));
+        self.change_rollout(id, |rollout| {
+            if let Some(host) =
+                rollout.hosts.get_mut(node).filter(|host| has_rollback && host.changed.is_some())
+            {
+                host.state = HostState::AwaitsRollback;
+                rollout.is_over = false;
+            }
+        });
+    }
+
+    /// No further host gets the change.
+    pub(super) fn stop_rollout(&mut self, id: RunId, stop: Stop) {
+        let is_full = stop == Stop::Failure
+            && self.run(id).is_some_and(|run| has_rollback(run, |part| part == StepPart::FullRollback));
+        self.change_rollout(id, |rollout| {
+            if rollout.stop.is_some() {
+                return;
+            }
+            rollout.stop = Some(stop);
+            let is_changed = |host: &&mut rscaler_model::RolloutHost| {
+                host.state == HostState::Done && host.changed.is_some()
+            };
+            for host in rollout.hosts.values_mut().filter(is_changed).filter(|_| is_full) {
+                host.state = HostState::AwaitsRollback;
+                rollout.is_over = false;
+            }
+        });
+        self.notify(Notice::Run(id));
+    }
+
+    /// Stops the rollouts that ask for it if an alert has begun on a host that they have changed.
+    pub(crate) fn stop_rollouts_at_alerts(&mut self) {
+        for id in self.runs.rollouts.clone() {
+            let Some((run, rollout)) = self.rollout_of(id) else { continue };
+            let is_watched = rollout.pace.stops_on_alert && rollout.stop.is_none() && !run.cancel_requested;
+            let alarm = is_watched.then(|| self.first_alert_in(rollout)).flatten();
+            let Some((trigger, node)) = alarm else { continue };
+            let has_steps_left =
+                rollout.hosts.get(&node).is_some_and(|host| host.state == HostState::Running);
+            let current = run.current;
+            self.runs.set_reason(id, &format!("alert `{trigger}` has begun on `{node}`"));
+            if has_steps_left {
+                self.change_rollout(id, |rollout| {
+                    rollout.hosts.entry(node).and_modify(|host| host.has_failed = true);
+                    rollout.failures += 1;
+                });
+            } else {
+                self.fail_host_late(id, &node);
+            }
+            self.stop_rollout(id, Stop::Failure);
+            self.stop_waiting_step(id, current);
+        }
+    }
+
+    fn first_alert_in(&self, rollout: &Rollout) -> Option<(Name, Name)> {
+        let changed: BTreeSet<&Name> = rollout
+            .hosts
+            .iter()
+            .filter(|(_, host)| host.changed.is_some() && !host.has_failed)
+            .map(|(node, _)| node)
+            .collect();
+        let mut open = self.current_incidents().map(|(_, incident)| incident).filter(|it| it.end.is_none());
+        open.find_map(|incident| {
+            let node = incident.alert.node.as_ref().filter(|node| changed.contains(node))?;
+            (Some(incident.fired) >= rollout.hosts.get(node)?.changed)
+                .then(|| (incident.trigger.clone(), node.clone()))
+        })
+    }
+
+    /// Ends a step that only waits: for an approval, a time or a condition. Work on a host goes on to its end.
+    fn stop_waiting_step(&mut self, id: RunId, index: u32) {
+        let Some(step) = self.run(id).map(|run| &run.steps[index as usize]) else { return };
+        let only_waits = step.when.is_forward()
+            && self.plan(&step.plan).is_some_and(|action| matches!(action.kind.as_str(), "verify" | "pause"));
+        match step.state {
+            StepState::NeedsApproval => self.continue_rollout(id),
+            StepState::Running if only_waits => step.tasks.iter().for_each(|task| self.request_cancel(task)),
+            _ => {}
+        }
+    }
+}
+
+fn has_rollback(run: &Run, is_of: fn(StepPart) -> bool) -> bool {
+    run.steps.iter().any(|step| step.when == When::Failed && is_of(step.part))
+}
+
+fn change_batch(rollout: &mut Rollout, from: HostState, to: HostState) {
+    for node in &rollout.batch {
+        if let Some(host) = rollout.hosts.get_mut(node).filter(|host| host.state == from) {
+            host.state = to;
+        }
+    }
+}
+
+/// A rollback that breaks a good host would break the others, too.
+fn give_up_rollback(rollout: &mut Rollout) {
+    let waiting = rollout.hosts.iter_mut().filter(|(node, host)| {
+        host.state == HostState::AwaitsRollback && !host.has_failed && !rollout.batch.contains(node)
+    });
+    waiting.for_each(|(_, host)| host.state = HostState::Done);
+}

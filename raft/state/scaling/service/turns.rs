@@ -1,0 +1,179 @@
+//! A job with `drain` takes a node out of service for its turn. If the job leaves the node broken, the node is *stranded*: it stays
+//! out until the job succeeds there, or a person says that it is fine.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Absence, Doubt};
+use crate::State;
+use rscaler_command::Attachment;
+use rscaler_model::{Actor, EventKind, Name, Origin, Run, RunId, Timestamp, stored};
+
+/// A turn holds back alerts like a maintenance window of this name.
+pub(crate) static TURN: LazyLock<Name> =
+    LazyLock::new(|| Name::new("rscaler.drain").expect("this is a name"));
+/// The most nodes whose alerts one tick lets go.
+const EXPIRED_MAX: usize = 1000;
+
+/// A node is in the present batch of a run. Meanwhile it counts as capacity, and is neither replaced nor deleted.
+#[stored(fields = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Turn {
+    pub(crate) run: RunId,
+    pub(crate) is_drained: bool,
+    /// Whether the run waits until it serves again. A node that was ill before need not.
+    pub(crate) must_return: bool,
+}
+
+/// The run that has left a node broken.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Stranding {
+    pub(crate) run: RunId,
+    pub(crate) job: Name,
+}
+
+impl State {
+    /// The run in whose present batch a node is, if that run drains it.
+    pub fn turn_of(&self, node: &Name) -> Option<RunId> {
+        self.scaling.host(node).turn.map(|turn| turn.run)
+    }
+
+    pub(crate) fn is_drained_by_job(&self, node: &Name) -> bool {
+        self.scaling.host(node).turn.is_some_and(|turn| turn.is_drained)
+    }
+
+    /// A run that has a batch in a cluster of these nodes, with one of its nodes. Two such runs could leave nobody serving.
+    pub(crate) fn other_turn_beside(&self, batch: &[Name]) -> Option<(RunId, &Name)> {
+        let clusters: BTreeSet<&Name> =
+            batch.iter().filter_map(|node| Some(&self.node(node)?.cluster)).collect();
+        let mut drained = self.scaling.hosts.iter().filter_map(|(node, host)| Some((host.turn?.run, node)));
+        drained.find(|(_, node)| self.node(node).is_some_and(|it| clusters.contains(&it.cluster)))
+    }
+
+    pub(crate) fn begin_turn(&mut self, node: &Name, run: RunId) {
+        let must_return = self
+            .absences(node)
+            .iter()
+            .all(|it| matches!(it, Absence::Stranded(..) | Absence::Unproven | Absence::Untried));
+        self.scaling.change_host(node, |host| host.turn = Some(Turn { run, is_drained: false, must_return }));
+    }
+
+    pub(crate) fn end_turn(&mut self, node: &Name, run: RunId) {
+        if self.turn_of(node) == Some(run) {
+            self.undrain_node(node);
+            self.change_service(node, |tables| tables.change_host(node, |host| host.turn = None));
+        }
+    }
+
+    pub(crate) fn drain_node(&mut self, node: &Name) {
+        if self.turn_of(node).is_none() || self.is_drained_by_job(node) {
+            return;
+        }
+        self.change_service(node, |tables| {
+            tables.change_host(node, |host| {
+                host.turn = host.turn.map(|turn| Turn { is_drained: true, ..turn });
+                host.doubt = None;
+            });
+            tables.change_application(node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+            tables.quiet.insert(node.clone(), Timestamp(i64::MAX));
+        });
+        self.release_held_steps();
+    }
+
+    pub(crate) fn undrain_node(&mut self, node: &Name) {
+        if !self.is_drained_by_job(node) {
+            return;
+        }
+        let now = self.globals.clock.wall;
+        let until = now + self.time_for_new_readings(node);
+        let is_tested = self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster));
+        self.forget_failures_of_machine(node);
+        self.change_service(node, |tables| {
+            tables.change_host(node, |host| {
+                host.turn = host.turn.map(|turn| Turn { is_drained: false, ..turn });
+                host.doubt = is_tested.then_some((Doubt::Returning, now));
+            });
+            tables.quiet.insert(node.clone(), until);
+        });
+    }
+
+    /// Whether a balancer may still send requests to a node that is drained.
+    pub(crate) fn may_get_requests(&self, node: &Name) -> bool {
+        let Some(cluster) = self.node(node).map(|it| &it.cluster) else { return false };
+        let has_balancers = !self.service_of(cluster).balancers.is_empty();
+        has_balancers && (self.is_listed(cluster, node) || !self.is_unlisted(cluster, node))
+            || self.may_drain(node) && self.is_set_up(node) && *self.attachment(node) != Attachment::Detached
+    }
+
+    /// Why a node does not serve yet, although its turn lets it. `None` if it serves, or if nobody expects that.
+    pub fn why_not_back(&self, node: &Name) -> Option<&'static str> {
+        let cluster = &self.node(node)?.cluster;
+        self.scaling.host(node).turn.filter(|turn| turn.must_return)?;
+        let absences = self.absences(node);
+        let is_for_health = |it: &Absence<'_>| {
+            matches!(it, Absence::Unproven | Absence::Unhealthy | Absence::Silent | Absence::Failed)
+        };
+        if !absences.is_empty() {
+            return absences.iter().all(is_for_health).then_some("it has had no healthy reading");
+        }
+        let is_detached = self.may_drain(node) && *self.attachment(node) != Attachment::Attached;
+        (self.is_unlisted(cluster, node) || is_detached).then_some("its balancers have not taken it")
+    }
+
+    /// Whether the alerts of a node wait: while it is drained, and until its readings are from after that.
+    pub(crate) fn is_quiet(&self, node: &Name) -> bool {
+        self.scaling.quiet.contains(node)
+    }
+
+    pub(crate) fn has_quiet_nodes(&self) -> bool {
+        !self.scaling.quiet.is_empty()
+    }
+
+    pub(crate) fn expire_quiet_times(&mut self) {
+        let now = self.globals.clock.wall;
+        let over = self.scaling.quiet.iter().filter(|(_, until)| ***until <= now).take(EXPIRED_MAX);
+        for node in over.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.scaling.quiet.remove(&node);
+            self.release_held_steps();
+        }
+    }
+
+    pub(crate) fn strand(&mut self, node: &Name, run: &Run) {
+        let Some(job) = run.job.as_ref().map(|job| job.name.clone()) else { return };
+        let stranding = Some(Stranding { run: run.id, job });
+        if self.scaling.host(node).stranding != stranding {
+            self.change_service(node, |tables| tables.change_host(node, |host| host.stranding = stranding));
+            let message =
+                format!("node `{node}` stays out of service, because run {} has not finished there", run.id);
+            self.record(Actor::System, EventKind::Machine(node.clone()), message);
+        }
+    }
+
+    /// Called when a job has done its work on a node, or has undone it.
+    pub(crate) fn end_stranding_by(&mut self, node: &Name, job: &Name) {
+        if self.scaling.host(node).stranding.as_ref().is_some_and(|it| it.job == *job) {
+            self.end_stranding(Actor::System.into(), node);
+        }
+    }
+
+    pub(super) fn end_stranding(&mut self, origin: Origin, node: &Name) {
+        let Some(Stranding { run, .. }) = self.scaling.host(node).stranding.clone() else { return };
+        let now = self.globals.clock.wall;
+        let is_tested = self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster))
+            && !self.is_drained_by_job(node);
+        self.change_service(node, |tables| {
+            tables.change_host(node, |host| {
+                host.stranding = None;
+                host.doubt = host.doubt.or(is_tested.then_some((Doubt::Returning, now)));
+            });
+        });
+        self.record(
+            origin,
+            EventKind::Machine(node.clone()),
+            format!("node `{node}` may serve again after run {run}"),
+        );
+    }
+}
