@@ -102,12 +102,13 @@ pub(crate) async fn create(client: &Client, format: Format, args: CreateArgs) ->
         Some(_) => Failure::from(error).naming(field_in_document),
         None => sources.explain(Failure::from(error)),
     };
-    let apply = async |dry_run| {
+    let apply = async |documents: &[Value], dry_run| {
         let options = ApplyOptions { dry_run, ..ApplyOptions::default() };
-        client.apply_values(&documents, &options).await.map_err(explain)
+        client.apply_values(documents, &options).await.map_err(explain)
     };
-    let plan = apply(true).await?;
-    if let Some(old) = plan.changes.iter().find(|change| change.effect != "created") {
+    let plan = apply(&documents, true).await?;
+    // A host that scaling has removed is left out of this plan, with version 0.
+    if let Some(old) = plan.changes.iter().find(|change| change.effect != "created" && change.version > 0) {
         return Err(Failure::Failed(format!(
             "{}/{} exists already, so nothing was created: change it with `apply`, `edit` or `patch`",
             old.kind, old.name
@@ -117,7 +118,11 @@ pub(crate) async fn create(client: &Client, format: Format, args: CreateArgs) ->
     if let (Some(subject), true, Format::Yaml) = (&args.kind, args.dry_run, format) {
         return output::documents(&[kind::document(subject.kind(), &documents[0])]);
     }
-    print_applied(format, &if args.dry_run { plan } else { apply(false).await? })
+    // This version asks for a new object. So such a host is added, and nothing that others have created meanwhile is replaced.
+    for fields in documents.iter_mut().filter_map(Value::as_object_mut) {
+        fields.insert("version".to_string(), json!(0));
+    }
+    print_applied(format, &apply(&documents, args.dry_run).await?)
 }
 
 pub(crate) async fn patch(client: &Client, format: Format, args: PatchArgs) -> Done {

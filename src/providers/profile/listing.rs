@@ -269,9 +269,14 @@ fn bare(text: &str) -> &str {
 }
 
 fn is_address(hostname: &str) -> bool {
-    let (port, ssh_profile, jvms, peer_labels) = Default::default();
-    let node =
-        Node { cluster: Name::first(), hostname: hostname.to_string(), port, ssh_profile, jvms, peer_labels };
+    let node = Node {
+        cluster: Name::first(),
+        hostname: hostname.to_string(),
+        port: None,
+        ssh_profile: None,
+        jvms: Default::default(),
+        peer_labels: Default::default(),
+    };
     let mut errors = ValidationErrors::default();
     node.check(&mut errors);
     errors.found.is_empty()

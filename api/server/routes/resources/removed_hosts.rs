@@ -1,4 +1,5 @@
 //! An old export has hosts that scaling has removed since. Applied again, they would be members without a machine.
+//! A document with `version: 0` is no export: it asks for a new host, as `rscaler create` does.
 
 use rscaler_access::VIEW;
 use rscaler_model::{Kind, Name, Spec};
@@ -17,6 +18,7 @@ impl RemovedHosts {
         let is_removed = |Wanted { kind, name, body }: &Wanted| {
             // Machines are named after their cluster. Other documents need not be read twice.
             let may_be = *kind == Kind::Node
+                && body["version"] != 0
                 && body["cluster"].as_str().is_some_and(|it| name.as_str().starts_with(&format!("{it}-")));
             let draft = may_be.then(|| convert::read(*kind, body.clone()).ok()).flatten();
             let Some(Fields::Ready(Spec::Node(node))) = draft.map(|draft| draft.spec) else { return false };
@@ -46,11 +48,10 @@ impl RemovedHosts {
             let warning = format!(
                 "host `{name}` is left out, because scaling has removed it. If you do want it, use `rscaler create`"
             );
-            let (kind, effect) = (Kind::Node.as_str().to_string(), "unchanged".to_string());
             let passed = Applied {
-                kind,
+                kind: Kind::Node.as_str().to_string(),
                 name: name.to_string(),
-                effect,
+                effect: "unchanged".to_string(),
                 version: 0,
                 diff: Vec::new(),
                 token: None,
