@@ -274,6 +274,11 @@ impl Request {
         Err(Problem::unavailable("too many large requests at the same time: try again in a moment"))
     }
 
+    /// The length of the body, if the client has said it.
+    pub(crate) fn declared_bytes(&self) -> Option<u64> {
+        self.headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
+    }
+
     /// Reads the whole body, at most `bytes_max`.
     pub(crate) async fn bytes(&mut self, bytes_max: usize) -> Result<Bytes, Problem> {
         // Without a token, only small bodies are accepted.
@@ -285,8 +290,7 @@ impl Request {
     pub(crate) async fn bytes_of_anybody(&mut self, bytes_max: usize) -> Result<Bytes, Problem> {
         let too_large =
             || Problem::too_large(format!("the body is too large: at most {} here", size_text(bytes_max)));
-        let declared = self.headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok());
-        if declared.and_then(|text| text.parse::<u64>().ok()).is_some_and(|bytes| bytes > bytes_max as u64) {
+        if self.declared_bytes().is_some_and(|bytes| bytes > bytes_max as u64) {
             return Err(too_large());
         }
         // Compressed bodies are refused, so that no body can be larger in memory than it was on the wire.

@@ -3,6 +3,7 @@
 mod payload;
 mod sender;
 
+use bytes::Bytes;
 use rscaler_access::Access;
 use rscaler_command::{Command, Reply, StartJob};
 use rscaler_model::{Actor, Job, Kind, MIB, Name, Scope};
@@ -10,19 +11,22 @@ use rscaler_types::{Problem, WebhookAnswer};
 use warp::http::StatusCode;
 
 use self::payload::{Payload, Wanted};
+use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 
+/// GitHub and GitLab send at most 25 MB.
+const BODY_BYTES_MAX: usize = 25 * MIB;
 /// A push with hundreds of commits, or a group of hundreds of alerts, takes a fraction of this.
-const BODY_BYTES_MAX: usize = MIB;
+const USUAL_BYTES_MAX: usize = MIB;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::post("/api/v1/jobs/{name}/webhook", Access::Public, "Starts a job for another program", deliver)
             .describe(
                 "It needs no token, but the secret of the job's `webhook`: as GitHub's signature, as GitLab's token or signature, \
-                 as a bearer token, or as the password of basic authentication. The body is JSON of at most 1 MiB.",
+                 as a bearer token, or as the password of basic authentication. The body is JSON of at most 25 MiB.",
             )
             .takes("application/json")
             .answers::<WebhookAnswer>(202, "It has started a run.")
@@ -33,9 +37,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 async fn deliver(mut request: Request) -> Answer {
     let name = request.name(0, Kind::Job)?;
     request.query()?.finish()?;
-    let body = request.bytes_of_anybody(BODY_BYTES_MAX).await?;
-    let job = authenticate(&request, &name, &body).await?;
-    let payload = Payload::read(&request.headers, &body)?;
+    let (job, body) = receive(&mut request, &name).await?;
+    let payload = parse(&request, body).await?;
     let mut answer = WebhookAnswer::default();
     let mut refusal = None;
     for wanted in payload.select(&job) {
@@ -67,6 +70,37 @@ async fn deliver(mut request: Request) -> Answer {
     let Some(last) = answer.runs.last().copied() else { return reply::ok(&answer) };
     request.ctx.wait_for(|state| state.run(rscaler_model::RunId(last)).map(drop)).await;
     reply::json(StatusCode::ACCEPTED, &answer)
+}
+
+/// Reads the body of a request that knows the secret. Unless the body is signed, the secret is checked first.
+async fn receive(request: &mut Request, name: &Name) -> Result<(Job, Bytes), Problem> {
+    if !sender::is_signed(&request.headers) {
+        let job = authenticate(request, name, &[]).await?;
+        return Ok((job, request.bytes_of_anybody(BODY_BYTES_MAX).await?));
+    }
+    let body = request.bytes_of_anybody(unproven_bytes_max(request)?).await?;
+    Ok((authenticate(request, name, &body).await?, body))
+}
+
+/// How much is read from a sender who may not know the secret. A large body counts as a guess, so an address can send only a few.
+fn unproven_bytes_max(request: &Request) -> Result<usize, Problem> {
+    let guess = || request.ctx.limiter().check_wrong_token(request.address).map(|()| BODY_BYTES_MAX);
+    match request.declared_bytes() {
+        Some(bytes) if bytes <= USUAL_BYTES_MAX as u64 => Ok(USUAL_BYTES_MAX),
+        Some(_) => guess(),
+        None => Ok(guess().unwrap_or(USUAL_BYTES_MAX)),
+    }
+}
+
+/// A large body keeps a thread busy for a while, and takes more memory than its text, so it waits for its turn.
+async fn parse(request: &Request, body: Bytes) -> Result<Payload, Problem> {
+    if body.len() <= USUAL_BYTES_MAX {
+        return Payload::read(&request.headers, &body);
+    }
+    let headers = request.headers.clone();
+    let turn = request.ctx.parsing().acquire(&Actor::System).await?;
+    let parsed = blocking::spawn(move || (Payload::read(&headers, &body), turn).0);
+    parsed.await.map_err(|error| Problem::internal(&error))?
 }
 
 /// Returns the job if the request knows its secret. The refusal does not tell whether there is such a job.

@@ -21,6 +21,9 @@ const ID_KEPT: Duration = Duration::from_secs(7 * DAY.as_secs());
 const BODY_KEPT: Duration = Duration::from_secs(600);
 /// The longest text that is compared with patterns.
 const COMPARED_BYTES_MAX: usize = 4096;
+/// The most values in a large body. An object or a list counts as several, because it takes that much more memory.
+const VALUES_MAX: usize = 2_000_000;
+const VALUES_PER_CONTAINER: usize = 20;
 
 /// A request to a webhook.
 pub(super) struct Payload {
@@ -44,9 +47,9 @@ impl Payload {
     pub(super) fn read(headers: &HeaderMap, bytes: &[u8]) -> Result<Payload, Problem> {
         // Unless it is told otherwise, GitHub sends a form with the JSON in one field.
         let body = match bytes.strip_prefix(b"payload=") {
-            Some(field) => json_of(unescape(&String::from_utf8_lossy(field))?.as_bytes())?,
+            Some(field) => parse(unescape(&String::from_utf8_lossy(field))?.as_bytes())?,
             None if bytes.is_empty() => Value::Null,
-            None => json_of(bytes)?,
+            None => parse(bytes)?,
         };
         let delivery = match ID_HEADERS.iter().find_map(|name| header(headers, name)) {
             Some(id) => Delivery { ids: vec![id_of(&[b"id/", id.as_bytes()])], kept_for: ID_KEPT },
@@ -75,6 +78,10 @@ impl Payload {
                     webhook.events.join(", ")
                 ));
             }
+        }
+        let is_deletion = self.event.as_deref() == Some("delete") || deletes_ref(&self.body) == Some(true);
+        if is_deletion && !asks_for_deletions(webhook, self.event.as_deref()) {
+            return ignored("a deleted ref starts no run, unless `match` has `deleted: \"true\"`");
         }
         if !self.has_alerts() {
             return vec![Fields { body: &self.body, alert: None }.select(
@@ -114,6 +121,37 @@ impl Payload {
             _ => vec![select(&alerts, None)],
         }
     }
+}
+
+/// Parses a body, unless that would take many times its size.
+fn parse(json: &[u8]) -> Result<Value, Problem> {
+    let weight = |byte: &u8| match byte {
+        b'{' | b'[' => VALUES_PER_CONTAINER,
+        b',' => 1,
+        _ => 0,
+    };
+    if json.len() > super::USUAL_BYTES_MAX && json.iter().map(weight).sum::<usize>() > VALUES_MAX {
+        return Err(Problem::too_large("the body has too many values: send fewer, or at most 1 MiB"));
+    }
+    json_of(json)
+}
+
+/// Whether a push deletes its ref. `None` if it is no push. GitHub says so, while GitLab and Gitea send a commit of zeros.
+fn deletes_ref(body: &Value) -> Option<bool> {
+    body["ref"].as_str()?;
+    let is_null = |commit: &str| commit.len() >= 40 && commit.bytes().all(|digit| digit == b'0');
+    body["deleted"].as_bool().or_else(|| body["after"].as_str().map(is_null))
+}
+
+/// Whether a webhook is written with deletions in mind. Its filters then decide.
+fn asks_for_deletions(webhook: &JobWebhook, event: Option<&str>) -> bool {
+    let is_field = |path: &str, field: &str| parts(path) == [field];
+    let names_field =
+        webhook.conditions.keys().chain(webhook.with.values()).any(|path| is_field(path, "deleted"));
+    let mut commits =
+        webhook.conditions.iter().filter(|(path, _)| is_field(path, "after")).flat_map(|(_, all)| all);
+    let names_event = event == Some("delete") && webhook.events.iter().any(|it| it == "delete");
+    names_field || names_event || commits.any(|pattern| pattern.starts_with('0'))
 }
 
 /// Alertmanager has no ids. It tells of the same alerts again at each interval, from each of its peers, and whenever their group changes.
@@ -188,6 +226,7 @@ impl Fields<'_> {
         });
         match found {
             None if path == "ref_name" => Ok(self.body["ref"].as_str().map(short_ref)),
+            None if parts == ["deleted"] => Ok(deletes_ref(self.body).map(|it| it.to_string())),
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.clone())),
             // The version 1.10 has become 1.1 by now.
@@ -268,6 +307,30 @@ mod tests {
             assert!(value(&[], path).unwrap_err().contains(why), "{path}");
         }
         assert_eq!(selected(&[], "a", "payload=%7B%22a%22%3A%22b+c%22%7D")[0].as_ref().unwrap().0, "b c");
+    }
+
+    #[test]
+    fn a_deleted_ref_starts_a_run_only_if_the_webhook_asks_for_that() {
+        let pushed = json!({"ref": "refs/tags/v1", "after": "1".repeat(40)});
+        let of_gitlab = json!({"ref": "refs/tags/v1", "after": "0".repeat(40)});
+        let of_github = json!({"ref": "refs/tags/v1", "after": "0".repeat(40), "deleted": true});
+        for (condition, expected) in [
+            (("ref", "refs/tags/*"), [true, false, false]),
+            (("after", "*"), [true, false, false]),
+            (("deleted", "false"), [true, false, false]),
+            (("deleted", "true"), [false, true, true]),
+            (("after", "0000*"), [false, true, true]),
+            (("deleted", "*"), [true, true, true]),
+        ] {
+            let starts = |body: &Value| selected(&[condition], "ref_name", &body.to_string())[0].is_ok();
+            assert_eq!([&pushed, &of_gitlab, &of_github].map(starts), expected, "{condition:?}");
+        }
+    }
+
+    #[test]
+    fn a_large_body_of_tiny_objects_is_not_parsed() {
+        let body = format!("[{}0]", r#"{"a":0},"#.repeat(200_000));
+        assert_eq!(parse(body.as_bytes()).unwrap_err().status, 413);
     }
 
     #[test]

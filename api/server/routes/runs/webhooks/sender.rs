@@ -17,6 +17,11 @@ pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
     headers.get(name)?.to_str().ok().map(str::trim).filter(|text| !text.is_empty())
 }
 
+/// Whether the proof of the secret may need the body.
+pub(super) fn is_signed(headers: &HeaderMap) -> bool {
+    ["x-hub-signature-256", "webhook-signature"].iter().any(|name| header(headers, name).is_some())
+}
+
 pub(super) fn knows(secret: &str, headers: &HeaderMap, body: &[u8], now: Timestamp) -> bool {
     let mut bearer = HeaderMap::new();
     bearer.extend(headers.get(AUTHORIZATION).map(|value| (AUTHORIZATION, value.clone())));
@@ -45,8 +50,9 @@ fn has_standard_signature(secret: &str, headers: &HeaderMap, body: &[u8], now: T
     }
     let decoded = secret.strip_prefix("whsec_").and_then(|key| BASE64_STANDARD.decode(key).ok());
     let key = hmac::Key::new(hmac::HMAC_SHA256, decoded.as_deref().unwrap_or(secret.as_bytes()));
-    let expected = hmac::sign(&key, &[id.as_bytes(), b".", time.as_bytes(), b".", body].concat());
-    let expected = hmac::sign(&key, expected.as_ref());
+    let mut signer = hmac::Context::with_key(&key);
+    [id.as_bytes(), b".", time.as_bytes(), b".", body].iter().for_each(|part| signer.update(part));
+    let expected = hmac::sign(&key, signer.sign().as_ref());
     let signatures = header(headers, "webhook-signature")?.split(' ').filter_map(|it| it.strip_prefix("v1,"));
     let mut signatures = signatures.filter_map(|it| BASE64_STANDARD.decode(it).ok());
     // The body is read once, however many signatures are offered.
