@@ -1,7 +1,9 @@
 //! Which objects callers may change, if they are not admins of the whole control plane.
 
 use rscaler_command::{Change, Expect};
-use rscaler_model::{Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Target, Via};
+use rscaler_model::{
+    Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Step, Target, Via,
+};
 use rscaler_state::State;
 
 use super::{ADMINISTER, Access, OPERATE, On};
@@ -148,15 +150,18 @@ impl Caller {
         {
             let (steps, call) = object.spec.steps();
             let of_job = call.map_or(Ok(()), |call| self.may_pass(state, &call.with));
-            for step in state.steps_behind(steps, call) {
+            let steps = state.steps_behind(steps, call);
+            for (position, step) in steps.iter().enumerate() {
                 let Target::Selected(selector) = &step.target else { continue };
                 let fits =
                     |meta: &Meta| selector.labels.matches(&meta.labels) && selector.name_filter()(node);
                 if selector.cluster.is_some() || !fits(after) || before.is_some_and(fits) {
                     continue;
                 }
-                let allowed =
-                    self.may_use_steps(state, ADMINISTER, std::slice::from_ref(step)).and(of_job.clone());
+                let allowed = self
+                    .may_use_steps(state, ADMINISTER, std::slice::from_ref(step))
+                    .and(of_job.clone())
+                    .and_then(|()| self.may_get_results(&steps[..position]));
                 allowed.map_err(|problem| {
                     let kind = object.spec.kind();
                     Problem::forbidden(format!(
@@ -167,5 +172,15 @@ impl Caller {
             }
         }
         Ok(())
+    }
+
+    /// A secret result belongs to no cluster, and later steps bring it to their nodes.
+    fn may_get_results(&self, earlier: &[Step]) -> Result<(), Problem> {
+        let has_secret = earlier.iter().any(|step| step.options.has_secret_result);
+        if !has_secret || self.has(Right::Secrets) {
+            return Ok(());
+        }
+        let lack = self.lacks(Right::Secrets, " for the whole control plane");
+        Err(Problem::forbidden(format!("this would hand out a secret result: {}", lack.detail)))
     }
 }

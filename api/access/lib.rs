@@ -2,13 +2,15 @@
 //!
 //! Each endpoint declares its [`Access`], which is checked before its handler runs. Unless it says otherwise, the right must
 //! hold everywhere, so a new endpoint is closed to callers whose rights are limited to clusters or labels. `places` says where
-//! things are, `acts` who may start which steps, and `changes` who may change which objects.
+//! things are, `shared` who sees what belongs to no cluster, `acts` who may start which steps, and `changes` who may change which
+//! objects.
 
 mod acts;
 pub mod caller;
 mod changes;
 mod former;
 mod places;
+mod shared;
 mod starter;
 
 use rscaler_model::{Alert, Event, EventKind, Grant, Kind, Name, Place, Revision, Right, Role};
@@ -51,6 +53,10 @@ pub enum On {
     Everything,
     /// Somewhere. The handler checks the rest, and leaves out what the caller may not see.
     Anywhere,
+    /// Somewhere, but not only for jobs. For what all clusters share.
+    Shared,
+    /// Somewhere, and the caller must see the object of this kind that the path names first.
+    Seen(Kind),
     /// For the object of this kind that the path names first.
     Object(Kind),
     /// For the run that the path names.
@@ -93,7 +99,7 @@ impl On {
     pub fn as_str(self) -> &'static str {
         match self {
             On::Everything => "everywhere",
-            On::Anywhere => "somewhere",
+            On::Anywhere | On::Shared | On::Seen(_) => "somewhere",
             On::Object(kind) => kind.as_str(),
             On::Run => "run",
             On::Task => "task",
@@ -124,6 +130,12 @@ impl Permit {
             On::Anywhere if caller.has_somewhere(*right) => return Ok(()),
             _ if !caller.has_somewhere(*right) => return Err(caller.lacks(*right, "")),
             On::Everything | On::Anywhere => return caller.need(*right),
+            On::Shared => return caller.need_to_see_shared(),
+            On::Seen(kind) => {
+                // The handler refuses what is not a name.
+                let Ok(name) = Name::new(parameter) else { return Ok(()) };
+                return caller.need_to_see(state, &ResourceRef::Object(kind, name));
+            }
             On::Object(kind) => Name::new(parameter).ok().map(|name| ResourceRef::Object(kind, name)),
             On::Run => parameter.parse().ok().map(ResourceRef::Run),
             On::Task => parameter.parse().ok().map(ResourceRef::Task),
@@ -192,8 +204,7 @@ impl Caller {
         self.has(right) || places::of(state, about).is_some_and(|places| self.has_in_every(right, &places))
     }
 
-    /// Whether the caller may read it. What all clusters share can be read by every caller, except for users and their rights.
-    /// A cluster is shown to those who may see one of its nodes.
+    /// Whether the caller may read it. A cluster is shown to those who may see one of its nodes.
     pub fn sees(&self, state: &State, about: &ResourceRef) -> bool {
         match about {
             _ if self.has_for(state, VIEW, about) => true,
@@ -214,10 +225,12 @@ impl Caller {
             ResourceRef::Object(Kind::Dashboard, name) => {
                 let dashboard =
                     state.spec(Kind::Dashboard, name).and_then(|spec| spec.get::<rscaler_model::Dashboard>());
-                dashboard.is_some_and(|dashboard| dashboard.cluster.is_none())
+                self.sees_shared() && dashboard.is_some_and(|dashboard| dashboard.cluster.is_none())
             }
-            ResourceRef::Object(kind, _) => !places::is_of_clusters(*kind) && !kind.is_of_access(),
-            ResourceRef::Run(_) | ResourceRef::Task(_) => false,
+            ResourceRef::Object(kind, name) if shared::is_shared(*kind) => {
+                self.sees_shared() || self.used_by_jobs(state).contains(&(*kind, name.clone()))
+            }
+            ResourceRef::Object(..) | ResourceRef::Run(_) | ResourceRef::Task(_) => false,
         }
     }
 

@@ -70,6 +70,11 @@ pub(crate) fn warning(mut response: Response, texts: &[String]) -> Response {
     response
 }
 
+/// The end of a list in a sentence that leaves out so many items.
+pub(crate) fn and_more(left_out: usize) -> String {
+    if left_out > 0 { format!(" and {left_out} more") } else { String::new() }
+}
+
 pub(crate) fn no_content() -> Answer {
     let mut response = warp::reply().into_response();
     *response.status_mut() = StatusCode::NO_CONTENT;

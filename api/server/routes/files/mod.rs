@@ -18,7 +18,7 @@ use super::reply;
 use crate::puts::SMALL_BYTES_MAX;
 use crate::request::{Request, missing};
 use crate::routes::resources::consequences;
-use rscaler_access::Access;
+use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::{FabricTasks, FileVersion, List, ListedTasks, Subject, sha256_hex};
 
@@ -26,19 +26,20 @@ use rscaler_types::{FabricTasks, FileVersion, List, ListedTasks, Subject, sha256
 const LISTING_MAX: Duration = Duration::from_secs(15);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
+    let viewer = Access::VIEWER.on(On::Seen(Kind::File));
     vec![
         Endpoint::get(
             "/api/v1/files/{name}/versions",
-            Access::VIEWER.somewhere(),
+            viewer,
             "Lists the stored versions of a file",
             versions,
         )
         .pages()
         .answers::<List<FileVersion>>(200, "Oldest first; at most 10."),
-        Endpoint::get("/api/v1/files/{name}/content", Access::VIEWER.somewhere(), "Returns the content of a file", content)
+        Endpoint::get("/api/v1/files/{name}/content", viewer, "Returns the content of a file", content)
             .query("version", "The number of a stored version. Default: the newest one.")
             .answers_as(200, "The content.", "application/octet-stream"),
-        Endpoint::get("/api/v1/files/{name}/tasks", Access::VIEWER.somewhere(), "Lists the tasks of a Fabric script", tasks)
+        Endpoint::get("/api/v1/files/{name}/tasks", viewer, "Lists the tasks of a Fabric script", tasks)
             .describe("The script is parsed, not run. Tasks that it imports or makes while it runs are missing.")
             .answers::<FabricTasks>(200, "Sorted by name."),
         Endpoint::put("/api/v1/files/{name}/content", Access::ADMIN, "Writes the content of a file", put)

@@ -22,7 +22,7 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::resources::consequences;
 use crate::routes::runs::act;
 use crate::routes::{ask, reply};
-use rscaler_access::Access;
+use rscaler_access::{Access, On};
 use rscaler_archive::{Entry, EntryKind};
 use rscaler_types::Problem;
 use rscaler_types::{
@@ -37,9 +37,9 @@ const VERSION: &str = "The number of a stored version. Default: the newest one."
 type Pieces = Vec<Arc<[u8]>>;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let viewer = Access::VIEWER.somewhere();
+    let viewer = Access::VIEWER.on(On::Seen(Kind::Project));
     vec![
-        Endpoint::get("/api/v1/project-states", viewer, "Lists the versions of all projects", states)
+        Endpoint::get("/api/v1/project-states", Access::VIEWER.somewhere(), "Lists the versions of all projects", states)
             .pages()
             .answers::<List<ProjectState>>(200, "Sorted by name."),
         Endpoint::get("/api/v1/projects/{name}/state", viewer, "Shows the versions of a project", state)
@@ -80,9 +80,12 @@ fn state_of(state: &State, name: &Name) -> ProjectState {
 }
 
 async fn states(request: Request) -> Answer {
-    let all =
-        |state: &State| state.objects_of(Kind::Project).map(|(name, _)| state_of(state, name)).collect();
-    let states: Vec<ProjectState> = request.ctx.handle().read(all);
+    let caller = request.caller()?;
+    let states: Vec<ProjectState> = request.ctx.handle().read(|state| {
+        let is_seen = caller.name_filter(state, Kind::Project);
+        let names = state.objects_of(Kind::Project).map(|(name, _)| name);
+        names.filter(|name| is_seen(name)).map(|name| state_of(state, name)).collect()
+    });
     reply::paged(request.query()?, states)
 }
 

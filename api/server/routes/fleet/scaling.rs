@@ -178,9 +178,13 @@ fn waiting(state: &State, node: &Name, machine: &rscaler_model::Machine) -> Opti
     let mut tasks = state.tasks_of(run.id).into_iter().filter_map(|id| state.task(id));
     let task =
         tasks.find(|task| task.finished.is_none() && (task.node.as_ref() == Some(node) || is_of_one))?;
-    let step = run.steps.get(task.step as usize)?.action.as_ref();
-    let step = step.map_or_else(|| format!("run {}", run.id), |action| format!("step `{action}`"));
-    let is_own = state.action_of(task.id)?.kind.changes_machines();
+    let action = state.action_of(task.id)?;
+    let is_own = action.kind.changes_machines();
+    let step = match &run.steps.get(task.step as usize)?.action {
+        Some(name) => format!("step `{name}`"),
+        None if action.script.is_inline => format!("step `{}`", action.summary()),
+        None => format!("run {}", run.id),
+    };
     let (reason, since) = match task.started {
         Some(_) if is_own => return None,
         Some(started) => (format!("{step} runs"), started),

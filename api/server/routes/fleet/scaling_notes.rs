@@ -5,11 +5,13 @@ use std::time::Duration;
 use rscaler_command::Attachment;
 use rscaler_decide::scale;
 use rscaler_model::{
-    Cause, Counter, CounterSource, Kind, MachineStage, MachineStep, Name, Purpose, Run, RunState,
-    ScalingPolicy, ScalingRule, Target,
+    Arguments, Cause, Counter, CounterSource, Kind, MachineStage, MachineStep, Name, Purpose, Run, RunId,
+    RunState, RunStep, ScalingPolicy, ScalingRule, Target,
 };
 use rscaler_state::{Absence, HostRelease, State};
 use rscaler_types::RuleWant;
+
+use crate::routes::reply::and_more;
 
 /// How long a machine may wait for the same thing before that is trouble: for its provider to make it, and for anything later.
 const ORDER: Duration = Duration::from_secs(30);
@@ -97,19 +99,26 @@ pub(crate) fn notes(
             format!("rscaler can't check whether its machines still exist: {}.", waiting.reason),
         ));
     }
+    all.extend(stranded_nodes(state, cluster).map(|text| (Some("stranded"), text)));
     all.extend(absent_nodes(state, cluster));
     all.extend(differing_releases(state, cluster).map(|text| (Some("release"), text)));
-    all.extend(state.releases_of(cluster).iter().filter_map(|release| {
-        let late = state.late_members(cluster, release);
-        let more = if late.len() > 1 { format!(" and {} more", late.len() - 1) } else { String::new() };
-        let text = format!("Host `{}`{more} came after the last run of job `{}`, and may lack its release: run the job again.", late.first()?, release.job);
+    let settled =
+        state.releases_of(cluster).iter().filter(|release| state.open_runs_of(&release.job).next().is_none());
+    all.extend(settled.filter_map(|release| {
+        let late = first_of(&state.late_members(cluster, release))?;
+        let text = format!(
+            "Host {late} came after the last run of job `{}`, and may lack its release: run the job again.",
+            release.job
+        );
         Some((Some("release"), text))
     }));
     if state.is_all_unhealthy(cluster) {
         let text = "All its hosts are unhealthy, so all stay in the balancers and none is replaced: the cause is probably something that they share.";
         all.push((Some("unhealthy"), text.to_string()));
-    } else if let Some(node) =
-        state.members_of(cluster).first().filter(|node| state.is_set_up(node) && !state.is_in_service(node))
+    } else if let Some(node) = state
+        .members_of(cluster)
+        .first()
+        .filter(|node| state.is_set_up(node) && !state.is_in_service(node) && state.turn_of(node).is_none())
     {
         let text =
             format!("No host is known to be healthy, so its balancers get host `{node}` all the same.");
@@ -120,7 +129,9 @@ pub(crate) fn notes(
     let desired = state.scaling(cluster).map_or(0, |row| row.desired);
     let wants_fewer = rules.iter().filter_map(|rule| rule.nodes).max().is_some_and(|wanted| wanted < desired);
     let may_shrink = state.scaling(cluster).is_some_and(|row| scale::bounds(policy, row).0 < desired);
-    if let Some(node) = state.silent_node(cluster).filter(|_| wants_fewer && may_shrink) {
+    if let Some(node) =
+        state.silent_node(cluster).filter(|node| wants_fewer && may_shrink && state.turn_of(node).is_none())
+    {
         all.push((
             Some("silent"),
             format!("It does not shrink while host `{node}` has no values: mend its readings, or cordon it."),
@@ -164,20 +175,48 @@ pub(crate) fn notes(
     all
 }
 
-/// The hosts that are out of service although no person wants that.
+/// Whether a host should serve. One that is cordoned, or in the present batch of a job, need not.
+pub(crate) fn is_expected(state: &State, node: &Name) -> bool {
+    state.is_set_up(node) && state.cordon(node).is_none() && state.turn_of(node).is_none()
+}
+
+/// Names the first of these hosts, and counts the others.
+fn first_of(nodes: &[&Name]) -> Option<String> {
+    Some(format!("`{}`{}", nodes.first()?, and_more(nodes.len() - 1)))
+}
+
+/// The run and the job that have left a host broken.
+fn stranding<'a>(state: &'a State, node: &'a Name) -> Option<(RunId, &'a Name)> {
+    state.absences(node).into_iter().find_map(|absence| match absence {
+        Absence::Stranded(run, job) => Some((run, job)),
+        _ => None,
+    })
+}
+
+/// The hosts that a job has left broken, unless a person has cordoned them. This lasts during the run that repairs them.
+pub(crate) fn stranded_nodes(state: &State, cluster: &Name) -> Option<String> {
+    let is_stranded = |node: &&Name| state.cordon(node).is_none() && stranding(state, node).is_some();
+    let nodes = Vec::from_iter(state.nodes_of(cluster).filter(is_stranded));
+    let first = nodes.first()?;
+    let (run, job) = stranding(state, first)?;
+    let others = and_more(nodes.len() - 1);
+    Some(format!(
+        "Run {run} has left host `{first}`{others} broken and out of service: run job `{job}` there again, \
+         or repair the host and run `rscaler uncordon {first}`."
+    ))
+}
+
+/// The other hosts that are out of service although no person wants that.
 fn absent_nodes(state: &State, cluster: &Name) -> Vec<(Option<&'static str>, String)> {
     let mut found = Vec::new();
     let results =
         state.fresh_readings(cluster).and_then(|it| it.results.get(&Purpose::Unhealthy)?.as_ref().ok());
     let is_named = |node: &Name| results.is_some_and(|it| it.contains_key(&Some(node.clone())));
-    let nodes =
-        || state.nodes_of(cluster).filter(|node| state.is_set_up(node) && state.cordon(node).is_none());
-    let has = |node: &Name, wanted: fn(&Absence<'_>) -> bool| state.absences(node).iter().any(wanted);
-    let some = |mut nodes: Vec<&Name>| {
-        let more = if nodes.len() > 1 { format!(" and {} more", nodes.len() - 1) } else { String::new() };
-        nodes.truncate(1);
-        nodes.pop().map(|first| (first.clone(), format!("host `{first}`{more}")))
+    let nodes = || {
+        state.nodes_of(cluster).filter(|node| is_expected(state, node) && stranding(state, node).is_none())
     };
+    let has = |node: &Name, wanted: fn(&Absence<'_>) -> bool| state.absences(node).iter().any(wanted);
+    let some = |nodes: Vec<&Name>| first_of(&nodes).map(|hosts| (nodes[0].clone(), format!("host {hosts}")));
     if let Some((first, hosts)) = some(nodes().filter(|node| is_named(node)).collect()) {
         let is_kept = state.machine(&first).is_none() && state.policy_of(cluster).is_some();
         let fate = if is_kept { " rscaler replaces only machines that it has made." } else { "" };
@@ -227,10 +266,9 @@ fn waiting_machine(state: &State, cluster: &Name) -> Option<String> {
 fn differing_releases<'a>(state: &'a State, cluster: &'a Name) -> impl Iterator<Item = String> + 'a {
     state.differing_releases(cluster).into_iter().map(move |(job, groups)| {
         let group = |(has, nodes): &(&HostRelease, Vec<&Name>)| {
-            let more = if nodes.len() > 1 { format!(" and {} more", nodes.len() - 1) } else { String::new() };
             let part = if has.is_whole { "" } else { "a part of " };
             let values = if has.values.is_empty() { String::new() } else { format!(" ({})", has.values) };
-            format!("{part}run {}{values} on `{}`{more}", has.run, nodes[0])
+            format!("{part}run {}{values} on {}", has.run, first_of(nodes).unwrap_or_default())
         };
         let groups: Vec<String> = groups.iter().take(GROUPS_MAX).map(group).collect();
         let wanted = state.releases_of(cluster).iter().find(|it| it.job == *job);
@@ -246,9 +284,8 @@ fn has_only_node_results(state: &State, cluster: &Name, rule: usize) -> bool {
 }
 
 fn failing_nodes(state: &State, cluster: &Name) -> Option<String> {
-    let mut failing = state.machines_of(cluster).filter(|(node, machine)| {
-        machine.is_failing() && state.is_set_up(node) && state.cordon(node).is_none()
-    });
+    let mut failing =
+        state.machines_of(cluster).filter(|(node, machine)| machine.is_failing() && is_expected(state, node));
     Some(match (failing.next()?, failing.count()) {
         ((node, _), 0) => format!("Host `{node}` does not work or can't be reached."),
         ((node, _), more) => format!("Host `{node}` and {more} more do not work or can't be reached."),
@@ -310,11 +347,11 @@ pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
             "cluster `{cluster}` remembers this release{but}: new hosts get it, and so do those that were left out"
         ));
     }
-    if run.state != RunState::Succeeded
-        || state.cluster_released_by(run).is_some()
-        || matches!(run.cause, Cause::Scaling { .. })
-    {
+    if run.state != RunState::Succeeded || matches!(run.cause, Cause::Scaling { .. }) {
         return None;
+    }
+    if let Some(cluster) = state.cluster_released_by(run) {
+        return partial_release(state, run, cluster);
     }
     if let Some(warning) = beside_release(state, run) {
         return Some(warning);
@@ -333,20 +370,44 @@ pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
             .inner_steps()
             .iter()
             .find(|own| step.action.as_ref() == Some(&own.action))?;
-        (has_missed || !step.with.is_empty() && *with != step.with).then_some(action)
+        (has_missed || gives_other_values(state, step, with)).then_some(action)
     })?;
     Some(format!(
         "new hosts of cluster `{cluster}` don't get `{action}` as in this run: for that, run it in a job with `release: true`"
     ))
 }
 
+/// A release for only some hosts does not count for new ones.
+fn partial_release(state: &State, run: &Run, cluster: &Name) -> Option<String> {
+    let job = &run.job.as_ref().filter(|job| job.choices.narrows())?.name;
+    let remembered = state.releases_of(cluster).iter().find(|release| release.job == *job);
+    let present = match remembered {
+        Some(release) if release.run > run.id => return None,
+        Some(release) => format!("still get the release of run {}", release.run),
+        None => "don't get this release".to_string(),
+    };
+    Some(format!(
+        "new hosts of cluster `{cluster}` {present}, because this run has left out some hosts: run job `{job}` on those, too"
+    ))
+}
+
+/// Whether a step gives its action a value that differs from `others`. The steps of a job also get values that are meant for others.
+fn gives_other_values(state: &State, step: &RunStep, others: &Arguments) -> bool {
+    let action = step.action.as_ref().and_then(|name| state.action(name));
+    let is_declared =
+        |name: &String| action.is_some_and(|action| action.parameters.iter().any(|it| it.name == *name));
+    step.with
+        .iter()
+        .any(|(name, value)| others.get(name).map_or_else(|| is_declared(name), |other| other != value))
+}
+
 /// A warning if a run has given an action of a release other values than the release has.
 fn beside_release(state: &State, run: &Run) -> Option<String> {
-    run.steps.iter().filter(|step| !step.is_inner && step.tasks.count > 0).find_map(|step| {
+    run.steps.iter().filter(|step| !step.is_inner && step.has_tasks()).find_map(|step| {
         let action = step.action.as_ref()?;
-        let first = state.task(step.tasks.first).and_then(|task| state.node(task.node.as_ref()?));
+        let first = state.task(step.all_tasks().next()?).and_then(|task| state.node(task.node.as_ref()?));
         let cluster = first.map(|node| &node.cluster).or(run.scope.cluster.as_ref())?;
-        let release = state.releases_of(cluster).iter().find(|it| it.values_for(action).is_some_and(|with| *with != step.with))?;
+        let release = state.releases_of(cluster).iter().find(|it| it.values_for(action).is_some_and(|with| gives_other_values(state, step, with)))?;
         Some(format!(
             "new hosts of cluster `{cluster}` still get `{action}` with the values of run {}: to change that, run job `{}`",
             release.run, release.job

@@ -11,7 +11,7 @@ use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::stream::{Form, StreamError, reserve};
-use rscaler_access::Access;
+use rscaler_access::{Access, On};
 use rscaler_types::{BackupStatus, Problem, SavedKeyring};
 
 /// How long it may take to create the snapshot for a backup.
@@ -34,7 +34,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "For `rscaler restore`. Secrets in it are encrypted. If the transfer is aborted, the backup is incomplete.",
         )
         .answers_as(200, "The backup.", "application/octet-stream"),
-        Endpoint::get("/api/v1/backups", Access::VIEWER.somewhere(), "Tells whether there are good backups", show)
+        Endpoint::get("/api/v1/backups", Access::VIEWER.on(On::Shared), "Tells whether there are good backups", show)
             .answers::<BackupStatus>(200, "The last backups, and what is wrong."),
         Endpoint::post("/api/v1/backups/written", Access::ADMIN, "Reports that a downloaded backup was stored", written)
             .describe("It then counts as the last good backup. `rscaler backup` sends this.")

@@ -12,7 +12,7 @@ use crate::request::{Guard, Request, read_as};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::{TRIES_MAX, merge};
-use rscaler_access::Access;
+use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::{Patch, Settings, Size, Span};
 
@@ -20,7 +20,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get(
             "/api/v1/settings",
-            Access::VIEWER.somewhere(),
+            Access::VIEWER.on(On::Shared),
             "Shows the control plane's settings",
             show,
         )

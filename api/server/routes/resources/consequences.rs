@@ -10,12 +10,14 @@ use rscaler_model::{
 use rscaler_promql::Query;
 use rscaler_state::State;
 
+use crate::routes::reply::and_more;
+
 /// The most clusters that a warning names.
 const NAMED_MAX: usize = 5;
 
 /// The objects as they will be after some changes.
-struct Future<'a> {
-    state: &'a State,
+pub(super) struct Future<'a> {
+    pub(super) state: &'a State,
     changed: BTreeMap<(Kind, &'a Name), Option<&'a Spec>>,
 }
 
@@ -47,7 +49,16 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
         });
         let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
         let all = [of_edit, guess, after.and_then(seeming_pattern), after.and_then(hostless_test)];
-        all.into_iter().flatten().map(|warning| format!("{kind} `{name}`: {warning}")).collect()
+        let of_steps = match after {
+            Some(Spec::Job(job)) => future.of_job(job, before.and_then(Spec::get)),
+            Some(Spec::Action(action)) => future.of_action(name, action),
+            _ => Vec::new(),
+        };
+        all.into_iter()
+            .flatten()
+            .chain(of_steps)
+            .map(|warning| format!("{kind} `{name}`: {warning}"))
+            .collect()
     };
     changes.iter().map(of_change).collect()
 }
@@ -73,11 +84,12 @@ fn parts(change: &Change) -> ((Kind, &Name), Option<&Spec>) {
 }
 
 impl<'a> Future<'a> {
-    fn spec(&self, kind: Kind, name: &'a Name) -> Option<&'a Spec> {
-        self.changed.get(&(kind, name)).copied().unwrap_or_else(|| self.state.spec(kind, name))
+    pub(super) fn spec(&self, kind: Kind, name: &Name) -> Option<&'a Spec> {
+        let changed: &BTreeMap<(Kind, &Name), Option<&'a Spec>> = &self.changed;
+        changed.get(&(kind, name)).copied().unwrap_or_else(|| self.state.spec(kind, name))
     }
 
-    fn all(&self, kind: Kind) -> impl Iterator<Item = &'a Spec> {
+    pub(super) fn all(&self, kind: Kind) -> impl Iterator<Item = &'a Spec> {
         let kept =
             self.state.objects_of(kind).filter(move |(name, _)| !self.changed.contains_key(&(kind, *name)));
         kept.map(|(_, object)| &object.spec).chain(self.put(kind))
@@ -95,11 +107,7 @@ impl<'a> Future<'a> {
         let clusters =
             self.state.objects_of(Kind::Cluster).map(|(name, _)| name).filter(|it| is_lost(it)).filter(stays);
         let lost: BTreeSet<&str> = clusters.map(Name::as_str).collect();
-        let more = if lost.len() > NAMED_MAX {
-            format!(" and {} more", lost.len() - NAMED_MAX)
-        } else {
-            String::new()
-        };
+        let more = and_more(lost.len().saturating_sub(NAMED_MAX));
         let named: Vec<&str> = lost.into_iter().take(NAMED_MAX).collect();
         (!named.is_empty()).then(|| named.join(", ") + &more)
     }

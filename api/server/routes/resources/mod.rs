@@ -11,6 +11,7 @@ mod documents;
 mod fuzz;
 mod grafana;
 mod history;
+mod job_warnings;
 mod kinds;
 mod mbean_names;
 mod overlap;
@@ -143,6 +144,7 @@ async fn list(kind: Kind, filters_of: fn(&mut Query) -> Filters, request: Reques
     query.finish()?;
     let caller = request.caller()?;
     let mut found: Vec<(Name, Arc<Object>)> = request.ctx.handle().read(|state| {
+        let is_seen = caller.name_filter(state, kind);
         state
             .objects_of(kind)
             .filter(|(name, _)| cursor.as_ref().is_none_or(|cursor| *name > cursor))
@@ -150,7 +152,7 @@ async fn list(kind: Kind, filters_of: fn(&mut Query) -> Filters, request: Reques
             .filter(|(name, object)| !caller::is_login(object) || caller::caller(state, name).is_some())
             .filter(|(_, object)| selector.matches(&object.meta.labels))
             .filter(|(_, object)| filters(state, object))
-            .filter(|(name, _)| caller.sees(state, &ResourceRef::Object(kind, (*name).clone())))
+            .filter(|(name, _)| is_seen(name))
             .take(limit + 1)
             .map(|(name, object)| (name.clone(), Arc::clone(object)))
             .collect()

@@ -41,8 +41,9 @@ async fn list(request: Request) -> Answer {
         state.object(used.0, &used.1).ok_or_else(|| missing(used.0, &used.1))?;
         let mut users = Vec::new();
         for kind in Kind::ALL.into_iter().filter(|kind| kind.info().refers) {
+            let is_seen = caller.name_filter(state, kind);
             for (name, _) in state.objects_of(kind).filter(|(_, object)| uses(&object.spec, &used)) {
-                if caller.sees(state, &ResourceRef::Object(kind, name.clone())) {
+                if is_seen(name) {
                     users.push(Reference::new(kind, name.clone()));
                 }
             }

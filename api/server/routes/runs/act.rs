@@ -72,7 +72,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             selected,
         )
         .query("cluster", "Only hosts of this cluster.")
-        .query("nodes", "Names with commas between them. They may contain `*` and `?`.")
+        .query("nodes", "Names with commas between them. They may contain `*` and `?`. One that begins with `!` leaves hosts out.")
         .query("labels", "Conditions such as `role=db,zone!=b`.")
         .answers::<Selected>(200, "The hosts in service that fit all parameters."),
     ]
@@ -103,6 +103,14 @@ fn seen(state: &State, caller: &Caller, selector: &NodeSelector) -> Vec<Name> {
 fn checked(selector: NodeSelector) -> Result<NodeSelector, Problem> {
     let mut errors = ValidationErrors::default();
     selector.check("", &mut errors);
+    // A list that has lost its hosts must not choose the rest of the fleet.
+    let chooses =
+        selector.included().next().is_some() || selector.cluster.is_some() || !selector.labels.0.is_empty();
+    errors.require(
+        chooses,
+        "/nodes",
+        "this only leaves hosts out: also give hosts, `labels` or `cluster`; `*` stands for all",
+    );
     match errors.found.into_iter().next() {
         Some((pointer, detail)) => {
             Err(Problem::field(if pointer.is_empty() { "/nodes" } else { &pointer }, detail))
@@ -174,14 +182,23 @@ async fn on_nodes(mut request: Request) -> Answer {
         ));
     }
     // A name without `*` and `?` that no node has is a mistake.
-    let named: Vec<Name> = selector.names.iter().filter_map(|name| Name::new(name).ok()).collect();
-    let are_there = |state: &State| match named.iter().find(|name| state.node(name).is_none()) {
-        Some(name) => Err(missing(Kind::Node, name)),
-        None => Ok(()),
-    };
+    let mut named: Vec<Name> = selector.included().filter_map(|name| Name::new(name).ok()).collect();
+    let excluded: Vec<Name> = selector.excluded().filter_map(|name| Name::new(name).ok()).collect();
+    let are_there =
+        |state: &State| match named.iter().chain(&excluded).find(|name| state.node(name).is_none()) {
+            Some(name) => Err(missing(Kind::Node, name)),
+            None => Ok(()),
+        };
     request.referred(are_there).await?;
-    let is_list = !named.is_empty() && named.len() == selector.names.len();
+    let is_list = !named.is_empty() && named.len() == selector.included().count();
     let (nodes, target) = if is_list && selector.cluster.is_none() && selector.labels.0.is_empty() {
+        // A list may be longer than a selector, so only its exclusions have to be one.
+        let exclusions = selector.names.iter().filter(|name| name.starts_with('!')).cloned();
+        let names = exclusions.chain(["*".to_string()]).collect();
+        named.retain(checked(NodeSelector { names, ..NodeSelector::default() })?.name_filter());
+        if named.is_empty() {
+            return Err(Problem::field("/nodes", "each of these hosts is also left out"));
+        }
         (named.clone(), Target::These(named))
     } else {
         let selector = checked(selector)?;

@@ -34,7 +34,9 @@ async fn list(request: Request) -> Answer {
     let caller = request.caller()?;
     let handle = request.ctx.handle();
     let mut tallies: BTreeMap<Name, Tally> = handle.read(|state| {
-        state.objects_of(Kind::Action).map(|(name, _)| (name.clone(), Tally::default())).collect()
+        let is_seen = caller.name_filter(state, Kind::Action);
+        let names = state.objects_of(Kind::Action).map(|(name, _)| name);
+        names.filter(|name| is_seen(name)).map(|name| (name.clone(), Tally::default())).collect()
     });
     let mut before = None;
     while let Some(last) = handle.read(|state| count_some(state, caller, before, &mut tallies)) {
@@ -79,7 +81,7 @@ struct Tally {
 impl Tally {
     /// Runs come newest first.
     fn add(&mut self, state: &State, run: &Run, step: &RunStep) {
-        let result = match step.state {
+        let result = match step.overall_state() {
             StepState::Running => RunState::Running,
             StepState::Succeeded => RunState::Succeeded,
             StepState::Failed => RunState::Failed,

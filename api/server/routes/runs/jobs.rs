@@ -13,7 +13,7 @@ use utoipa::openapi::Required;
 use super::{act, arguments};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::routes::reply;
+use crate::routes::reply::{self, and_more};
 use crate::routes::resources::cursor;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -46,17 +46,19 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 
 async fn run(mut request: Request) -> Answer {
     let start = read_start(&mut request).await?;
-    let reply = request.submit(0, Command::StartJob(Box::new(start))).await?;
+    let reply = request.submit(0, Command::StartJob(Box::new(start.clone()))).await;
+    let reply = reply.map_err(|problem| with_hosts(&request, &start, problem))?;
     act::started(&request, &reply).await
 }
 
 async fn plan(mut request: Request) -> Answer {
     let start = read_start(&mut request).await?;
     let mut plan = JobPlan::default();
-    let mut steps = request.ctx.handle().read(|state| {
+    let steps = request.ctx.handle().read(|state| {
         plan.open_runs = open_runs(state, &start.job);
         state.preview_job(&start)
-    })?;
+    });
+    let mut steps = steps.map_err(|rejection| with_hosts(&request, &start, rejection.into()))?;
     // After a step that adds a host, `last-node` is the new host, which has no name yet.
     let mut adds_host = false;
     for preview in steps.iter_mut().filter(|preview| !preview.is_skipped) {
@@ -70,6 +72,26 @@ async fn plan(mut request: Request) -> Answer {
         (0..).zip(&steps).filter(|(_, it)| it.step.part != StepPart::Once).map(|(index, _)| index).collect();
     plan.steps = steps.into_iter().map(planned_step).collect();
     reply::ok(&plan)
+}
+
+/// Adds the hosts to choose from to the refusal of a start that lacks one. With only a grant for the job, a person can't list them.
+fn with_hosts(request: &Request, start: &StartJob, mut problem: Problem) -> Problem {
+    /// The most hosts that are named.
+    const NAMED_MAX: usize = 50;
+    if start.scope.node.is_some() || problem.status != 422 || !problem.errors.is_empty() {
+        return problem;
+    }
+    let choice = request.ctx.handle().read(|state| {
+        let job = state.job(&start.job)?;
+        job.steps.iter().find(|step| step.target.needs_run_node())?;
+        let cluster = job.cluster.as_ref().or(start.scope.cluster.as_ref())?;
+        let nodes = Vec::from_iter(state.nodes_of(cluster).map(Name::as_str));
+        let named = nodes[..nodes.len().min(NAMED_MAX)].join(", ");
+        let more = and_more(nodes.len().saturating_sub(NAMED_MAX));
+        (!nodes.is_empty()).then(|| format!("; cluster `{cluster}` has {named}{more}"))
+    });
+    problem.detail.extend(choice);
+    problem
 }
 
 async fn read_start(request: &mut Request) -> Result<StartJob, Problem> {

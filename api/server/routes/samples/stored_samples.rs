@@ -14,7 +14,7 @@ use crate::routes::reply;
 use crate::routes::resources::cursor;
 use crate::sample_usage::{measure, sample_usage};
 use rscaler_access::caller::Caller;
-use rscaler_access::{ADMINISTER, Access, VIEW};
+use rscaler_access::{ADMINISTER, Access, On, VIEW};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 use rscaler_types::{DeleteSamples, FormerNode, List, SampleUsage, SamplesDeleted};
@@ -36,7 +36,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers::<List<FormerNode>>(200, "One page of the list."),
         Endpoint::get(
             "/api/v1/samples/usage",
-            Access::VIEWER.somewhere(),
+            Access::VIEWER.on(On::Shared),
             "Shows how much room the samples take, and whether some were deleted for lack of it",
             usage,
         )

@@ -194,6 +194,10 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
     let total = "{type: target, counter: backlog, value: 5}";
     let nightly = "{type: schedule, cron: '0 0 * * *', min: 2}";
     let target = "{type: target, counter: queue, value: 5}";
+    let patch = "kind: action, name: patch, type: command, script";
+    let paced = "{kind: job, name: roll, cluster: web, batch: 2";
+    let patches = "steps: [{action: patch}]}";
+    let with_key = "parameters: [{name: key, secret: true}], steps: [{script: 'true'}, {action: patch}]}";
     let idle = "{type: step, counter: queue, op: '<', threshold: 1, remove: 1}";
     for (document, warning) in [
         (format!("{{{playbook}, batch: 1}}"), Some("write `serial`")),
@@ -204,6 +208,16 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
         (format!("{policy}, rules: [{target}, {idle}]}}"), Some("shrinks only while")),
         (format!("{policy}, rules: [{total}]}}"), Some("is a total")),
         (format!("{policy}, rules: [{target}]}}"), None),
+        (format!("{{{patch}: reboot}}"), None),
+        (format!("{{{patch}: reboot, batch: 1}}"), Some("{reboot: true}")),
+        (format!("{paced}, steps: [{{script: reboot}}]}}"), Some("{reboot: true}")),
+        (format!("{paced}, drain: true, steps: [{{reboot: true}}]}}"), Some("only holds back alerts")),
+        (format!("{{{patch}: 'true', batch: 1}}\n---\n{paced}, {patches}"), None),
+        (
+            format!("{{{patch}: 'true', batch: 2, batch_pause: 1m}}\n---\n{paced}, {patches}"),
+            Some("does not hold"),
+        ),
+        (format!("{{{patch}: 'login $key'}}\n---\n{paced}, {with_key}"), Some("does not get this secret")),
     ] {
         let answer = apply(&fixture, "?dry_run=true", &document).await;
         assert_eq!(answer.status, 200, "{document}: {}", answer.text());

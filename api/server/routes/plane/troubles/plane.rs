@@ -15,7 +15,10 @@ const BUDGET_PERCENT_NEAR: u64 = 90;
 
 pub(super) fn scaling(state: &State) -> Vec<Found> {
     let mut found = Vec::new();
-    for (cluster, _) in state.objects_of(Kind::Cluster).filter(|(cluster, _)| state.is_managed(cluster)) {
+    // A job can leave a host broken in any cluster.
+    let has_notes =
+        |cluster: &Name| state.is_managed(cluster) || scaling_notes::stranded_nodes(state, cluster).is_some();
+    for (cluster, _) in state.objects_of(Kind::Cluster).filter(|(cluster, _)| has_notes(cluster)) {
         let Some(shown) = scaling::size_and_rules(state, cluster) else { continue };
         let mut notes = scaling_notes::notes(state, cluster, &shown.rules);
         notes.extend(
@@ -42,6 +45,7 @@ pub(super) fn scaling(state: &State) -> Vec<Found> {
             );
             let mut one = match cause {
                 Some("release") => one.alerting(RELEASES_DIFFER, "release"),
+                Some("stranded") => one.alerting(OUT_OF_SERVICE, "stranded"),
                 Some(cause @ ("unhealthy" | "balancers" | "outdated"))
                     if !shown.dry_run || state.has_own_service(cluster) =>
                 {
@@ -71,8 +75,7 @@ fn has_failing_check(state: &State, node: &Name) -> bool {
 }
 
 fn are_absent_ones_failing(state: &State, cluster: &Name) -> bool {
-    let is_absent =
-        |node: &&Name| state.is_set_up(node) && state.cordon(node).is_none() && !state.is_in_service(node);
+    let is_absent = |node: &&Name| scaling_notes::is_expected(state, node) && !state.is_in_service(node);
     state.nodes_of(cluster).filter(is_absent).all(|node| has_failing_check(state, node))
         && state.nodes_of(cluster).any(|node| is_absent(&node))
 }

@@ -22,6 +22,10 @@ pub(super) fn failing(state: &State) -> Vec<Found> {
     let mut found = Vec::new();
     for ((node, name), status) in state.troubled_checks_after(None, None) {
         let Some(counter) = state.counter(name).filter(|_| state.is_measured(node, name)) else { continue };
+        // A job restarts or reboots the hosts that it drains, and waits for their return itself.
+        if state.turn_of(node).is_some() && !state.is_in_service(node) {
+            continue;
+        }
         let check = Check::new(node.clone(), name.clone(), status, Some(counter), now, None);
         let (cause, words) = match (check.failure, check.plugin) {
             (Some(failure), _) => (failure.code, failure.detail),

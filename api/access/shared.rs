@@ -1,0 +1,52 @@
+//! What all clusters share, such as actions, files and settings. Any grant shows it, except one for jobs: such a token often lives
+//! in another company's CI, so it shows only what its jobs use.
+
+use std::collections::BTreeSet;
+
+use rscaler_model::{Kind, Name};
+use rscaler_state::State;
+use rscaler_types::{Problem, ResourceRef};
+
+use crate::caller::Caller;
+use crate::{VIEW, places};
+
+impl Caller {
+    /// Whether it may read all that the clusters share.
+    pub(crate) fn sees_shared(&self) -> bool {
+        self.grants.iter().any(|grant| grant.jobs.is_empty())
+    }
+
+    pub(crate) fn need_to_see_shared(&self) -> Result<(), Problem> {
+        if self.sees_shared() { Ok(()) } else { Err(self.lacks(VIEW, " for more than jobs")) }
+    }
+
+    /// Returns a function that tells whether it [`sees`](Caller::sees) an object of a kind. For lists, this is faster.
+    pub fn name_filter<'a>(&'a self, state: &'a State, kind: Kind) -> impl Fn(&Name) -> bool + 'a {
+        let used = (is_shared(kind) && !self.sees_shared()).then(|| self.used_by_jobs(state));
+        move |name| match &used {
+            Some(used) => used.contains(&(kind, name.clone())),
+            None => self.sees(state, &ResourceRef::Object(kind, name.clone())),
+        }
+    }
+
+    /// The shared objects that the jobs of its grants refer to, directly or through other shared objects.
+    pub(crate) fn used_by_jobs(&self, state: &State) -> BTreeSet<(Kind, Name)> {
+        let jobs = self.grants.iter().flat_map(|grant| &grant.jobs);
+        let jobs =
+            jobs.filter(|job| self.has_for(state, VIEW, &ResourceRef::Object(Kind::Job, (*job).clone())));
+        let mut unread: Vec<_> = jobs.filter_map(|job| state.spec(Kind::Job, job)).collect();
+        let mut used = BTreeSet::new();
+        while let Some(spec) = unread.pop() {
+            for ((kind, name), _) in spec.references() {
+                if is_shared(kind) && used.insert((kind, name.clone())) {
+                    unread.extend(state.spec(kind, &name));
+                }
+            }
+        }
+        used
+    }
+}
+
+pub(crate) fn is_shared(kind: Kind) -> bool {
+    !places::is_of_clusters(kind) && !kind.is_of_access()
+}

@@ -1,0 +1,190 @@
+//! Warns of jobs and actions that are valid, but would not go from host to host as their authors expect, or lack a secret.
+
+use std::borrow::Cow;
+
+use rscaler_model::{
+    ACTION_BYTES_MAX, Action, ActionKind, Cluster, HostCount, Job, Kind, Name, Pace, ScalingPolicy, Spec,
+    Value,
+};
+
+use super::consequences::Future;
+
+/// The warning for an action with `batch`, `canary` or `health` whose script reboots.
+fn rolling_reboot(action: &Action) -> Option<String> {
+    (action.spread.is_rolling() && reboots_unwatched(action)).then(|| {
+        "the script ends before its reboot begins, so all hosts may be down together: \
+         use a job with `batch` and the step `{reboot: true}`, which waits until the host is back"
+            .to_string()
+    })
+}
+
+/// A check of health that compares boot ids does wait for the reboot.
+fn reboots_unwatched(action: &Action) -> bool {
+    let waits = matches!(&action.spread.health, Some(Value::Inline(check)) if check.contains("boot_id"));
+    action.has_rebooting_script() && !waits
+}
+
+impl<'a> Future<'a> {
+    /// The warnings for a job that is new or changed.
+    pub(super) fn of_job(&self, job: &'a Job, before: Option<&Job>) -> Vec<String> {
+        let mut warnings = Vec::from_iter(self.idle_drain(job, before));
+        for (position, step) in job.steps.iter().enumerate() {
+            let Some(action) = step.action_in(|name| self.stored_action(name)) else { continue };
+            let of_step = of_step(job, position, &self.with_script(action));
+            warnings.extend(of_step.map(|warning| format!("in step {}, {warning}", position + 1)));
+        }
+        warnings
+    }
+
+    /// The same for an action, also as a step of the jobs that stay as they are.
+    pub(super) fn of_action(&self, name: &Name, action: &'a Action) -> Vec<String> {
+        let action = self.with_script(action);
+        let mut warnings = Vec::from_iter(rolling_reboot(&action));
+        for (job_name, object) in self.state.objects_of(Kind::Job) {
+            let Some(job) = object.spec.get::<Job>() else { continue };
+            let Some(position) = job.steps.iter().position(|step| step.named() == Some(name)) else {
+                continue;
+            };
+            if self.spec(Kind::Job, job_name) == Some(&object.spec) {
+                warnings.extend(
+                    of_step(job, position, &action).map(|warning| format!("in job `{job_name}`, {warning}")),
+                );
+            }
+        }
+        warnings
+    }
+
+    fn stored_action(&self, name: &Name) -> Option<&'a Action> {
+        self.spec(Kind::Action, name)?.get()
+    }
+
+    /// The action with the text of its script, if that is in a file.
+    fn with_script(&self, action: &'a Action) -> Cow<'a, Action> {
+        let mut action = Cow::Borrowed(action);
+        if let ActionKind::Command(command) = &action.kind
+            && let Value::File(name) = &command.script
+            && let Some(Spec::File(file)) = self.spec(Kind::File, name)
+            && file.content.len() <= ACTION_BYTES_MAX
+            && let ActionKind::Command(command) = &mut action.to_mut().kind
+        {
+            command.script = Value::Inline(String::from_utf8_lossy(&file.content).into_owned());
+        }
+        action
+    }
+
+    /// Holding back alerts is a good reason for `drain`, so this is said only when a job begins to drain a cluster.
+    fn idle_drain(&self, job: &'a Job, before: Option<&Job>) -> Option<String> {
+        let drains = |job: &Job| job.pace.is_some_and(|pace| pace.drains);
+        let is_new = !before.is_some_and(|before| drains(before) && before.cluster == job.cluster);
+        let cluster = job.cluster.as_ref().filter(|_| drains(job) && is_new)?;
+        (!self.has_balancers(cluster)).then(|| {
+            format!("cluster `{cluster}` has no `balancers`, so `drain` only holds back alerts: its hosts keep getting requests")
+        })
+    }
+
+    fn has_balancers(&self, cluster: &Name) -> bool {
+        let own = self.spec(Kind::Cluster, cluster).and_then(Spec::get::<Cluster>);
+        let mut policies = self.all(Kind::ScalingPolicy).filter_map(Spec::get::<ScalingPolicy>);
+        let policy = policies.find(|policy| policy.cluster == *cluster);
+        own.is_some_and(|own| !own.balancers.is_empty())
+            || policy
+                .is_some_and(|policy| !policy.balancers.is_empty() || self.registers_machines(&policy.deploy))
+    }
+
+    /// Whether the machines of a `deploy-node` action join load balancers of their provider.
+    fn registers_machines(&self, deploy: &Name) -> bool {
+        let references = self.spec(Kind::Action, deploy).map(Spec::references).unwrap_or_default();
+        references.iter().any(|((kind, name), _)| match self.spec(*kind, name) {
+            Some(Spec::Ec2Profile(profile)) => {
+                !profile.load_balancers.is_empty() || !profile.target_groups.is_empty()
+            }
+            _ => false,
+        })
+    }
+}
+
+fn of_step(job: &Job, position: usize, action: &Action) -> impl Iterator<Item = String> + use<> {
+    let reboots = job.pace.is_some() && reboots_unwatched(action);
+    let reboot = reboots.then(|| {
+        "the script ends before its reboot begins, so the next hosts don't wait for it: \
+         use the step `{reboot: true}`, which waits until the host is back"
+            .to_string()
+    });
+    let batches = job.pace.and_then(|pace| second_pace(pace, action));
+    [reboot, batches, undeclared_secret(job, position, action)].into_iter().flatten()
+}
+
+/// The groups of an action count only within one batch of its job. Mostly that does no harm.
+fn second_pace(pace: Pace, action: &Action) -> Option<String> {
+    let spread = &action.spread;
+    let is_larger = |size: u32| !matches!(pace.batch, Some(HostCount::Hosts(own)) if own <= size);
+    if pace.drains && spread.batch > 0 && is_larger(spread.batch) {
+        return Some(format!(
+            "the action has `batch: {}`, but all hosts of the job's batch are out of service together: give the job that `batch`",
+            spread.batch
+        ));
+    }
+    let first_group = if spread.canary > 0 { spread.canary } else { spread.batch };
+    let is_lost = !spread.pause.is_zero() && first_group > 0 && !is_larger(first_group);
+    is_lost.then(|| {
+        "the action's `batch_pause` does not hold between the batches of the job: remove it, and add a step that pauses".to_string()
+    })
+}
+
+/// A stored action gets a secret parameter, or a secret result, only if it declares that.
+fn undeclared_secret(job: &Job, position: usize, action: &Action) -> Option<String> {
+    let stored = job.steps[position].named()?;
+    let ActionKind::Command(command) = &action.kind else { return None };
+    let Value::Inline(script) = &command.script else { return None };
+    let parameters = job.parameters.iter().filter(|it| it.secret).map(|it| &it.name);
+    let earlier = job.steps[..position].iter().filter(|step| step.options.has_secret_result);
+    let results = earlier.filter_map(|step| step.options.result.as_ref());
+    let is_given =
+        |name: &String| command.env.contains_key(name) || action.parameters.iter().any(|it| it.name == *name);
+    let name = parameters.chain(results).find(|name| !is_given(name) && reads(script, name))?;
+    Some(format!(
+        "the script reads `${name}`, but does not get this secret: give action `{stored}` the parameter `{{name: {name}, secret: true}}`"
+    ))
+}
+
+/// Whether a script of a shell reads a variable that it does not set.
+fn reads(script: &str, name: &str) -> bool {
+    let is_inner = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let mut is_read = false;
+    for (at, _) in script.match_indices(name) {
+        let before = &script[..at];
+        let after = &script[at + name.len()..];
+        if before.ends_with(is_inner) || after.starts_with(is_inner) {
+            continue;
+        }
+        if before.ends_with('$') || before.ends_with("${") {
+            is_read = true;
+        } else if !is_read && after.starts_with('=') && ends_command(before) {
+            return false;
+        }
+    }
+    is_read
+}
+
+/// Whether an assignment can follow. Elsewhere `password=` is an argument.
+fn ends_command(text: &str) -> bool {
+    let text = text.trim_end_matches([' ', '\t']);
+    text.is_empty() || text.ends_with(['\n', ';'])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_script_reads_a_variable_unless_it_sets_it_first() {
+        for (script, expected) in [
+            ("login $key", true),
+            ("login --key=${key} key=$key", true),
+            ("key=$(cat file)\nlogin $key", false),
+            ("echo key $keys $my_key", false),
+        ] {
+            assert_eq!(reads(script, "key"), expected, "{script}");
+        }
+    }
+}
