@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use rscaler_model::{Kind, Name, Origin, Task};
+use rscaler_model::{Kind, Name, Origin, StepPart, Task};
 use rscaler_state::State;
 
 use rscaler_gateway::{Address, NotFound};
@@ -13,8 +13,8 @@ const USUAL_PORT: u16 = 22;
 /// How many nodes a message names.
 const NAMED_MAX: usize = 5;
 
-/// The nodes that a task may reach: those of its step, and those on which the person who started its run may run commands or
-/// its job. Runs of webhooks, triggers, schedules and scaling policies may reach all.
+/// The nodes that a task may reach: those of its step in all batches, and those on which the person who started its run may
+/// run commands or its job. Runs of webhooks, triggers, schedules and scaling policies may reach all.
 pub struct Reach<'a> {
     task: &'a Task,
     /// `None` if the run was deleted.
@@ -35,6 +35,14 @@ impl<'a> Reach<'a> {
                 rscaler_access::may_operate_in(state, origin, node, Some(self.task.run))
             })
             || self.step.get_or_init(|| self.nodes_of_step(state)).contains(node)
+    }
+
+    /// The nodes of all batches, past and future. `None` if the step of the task does not go batch by batch.
+    pub fn nodes_of_batches(state: &State, task: &Task) -> Option<BTreeSet<Name>> {
+        let run = state.run(task.run)?;
+        run.steps.get(task.step as usize).filter(|step| step.part != StepPart::Once)?;
+        let begun = run.rollout.as_ref()?.hosts.keys().cloned();
+        Some(begun.chain(state.hosts_to_come(run)).collect())
     }
 
     /// The node that has this address.
@@ -73,6 +81,9 @@ impl<'a> Reach<'a> {
     }
 
     fn nodes_of_step(&self, state: &State) -> BTreeSet<Name> {
+        if let Some(nodes) = Reach::nodes_of_batches(state, self.task) {
+            return nodes;
+        }
         if self.task.node.is_none() {
             return state.nodes_of_task(self.task).into_iter().flatten().collect();
         }

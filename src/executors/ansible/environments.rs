@@ -22,8 +22,8 @@ pub(super) static RUNNER: Environment = Environment {
     requirements: "",
     package: None,
     modules: modules![
-        "__init__" "__main__" "bundle" "confinement" "connection" "inventory" "job" "nodes" "playbook" "programs" "project" "questions"
-        "report" "requirements" "results" "settings" "targets" "templates" "variables" "vault"
+        "__init__" "__main__" "bundle" "confinement" "connection" "inventory" "job" "nodes" "outcome" "playbook" "programs" "project"
+        "questions" "report" "requirements" "results" "settings" "targets" "templates" "variables" "vault"
     ],
     preparing: Mutex::const_new(()),
 };

@@ -60,6 +60,11 @@ impl Job<'_> {
         let others = self.others(handle, &own);
         // Without a target, the playbook chooses among all.
         let (own, others) = if has_target { (own, others) } else { (others, own) };
+        let batches = handle.read(|state| Reach::nodes_of_batches(state, &work.task));
+        let mut nodes = self.nodes(handle, targets, (&own, &others), has_target)?;
+        if batches.is_some() || handle.read(|state| is_narrowed(state, work)) {
+            merge_by_name(&mut nodes);
+        }
         Ok(json!({
             "directory": tree.directory,
             "playbook": tree.script,
@@ -70,7 +75,8 @@ impl Job<'_> {
             "installed": self.installed.required,
             "bundled": self.installed.bundled,
             "ssh_config": self.ssh_config,
-            "nodes": self.nodes(handle, targets, (&own, &others), has_target)?,
+            "nodes": nodes,
+            "batches": batches.unwrap_or_default(),
             "has_target": has_target,
             "names_login": work.action.ssh_profile.is_some(),
             "is_job": handle.read(|state| state.job_of(work.task.run).is_some()),
@@ -128,6 +134,20 @@ impl Job<'_> {
     }
 }
 
+fn is_narrowed(state: &State, work: &Work) -> bool {
+    state.job_of(work.task.run).is_some_and(|job| job.choices.narrows())
+}
+
+/// Puts the targets among the other nodes, so that `groups['web'][0]` is the same host in each batch. They keep their own order.
+fn merge_by_name(nodes: &mut [serde_json::Value]) {
+    let is_target = |node: &serde_json::Value| node["is_target"] == true;
+    let targets: Vec<_> = nodes.iter().filter(|node| is_target(node)).cloned().collect();
+    nodes.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
+    for (place, target) in nodes.iter_mut().filter(|node| is_target(node)).zip(targets) {
+        *place = target;
+    }
+}
+
 fn node(state: &State, targets: &Targets, name: &Name, is_target: bool) -> Option<serde_json::Value> {
     let node = state.node(name)?;
     let object = state.object(Kind::Node, name)?;
@@ -141,4 +161,17 @@ fn node(state: &State, targets: &Targets, name: &Name, is_target: bool) -> Optio
         "user": targets.login_at(state, name).map(|profile| &profile.user),
         "is_target": is_target,
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn targets_take_their_places_among_the_other_nodes_and_keep_their_order() {
+        let nodes = [("d", true), ("b", true), ("a", false), ("c", false)];
+        let mut nodes = nodes.map(|(name, is_target)| json!({"name": name, "is_target": is_target}));
+        merge_by_name(&mut nodes);
+        assert_eq!(nodes.map(|node| node["name"].clone()), ["a", "d", "c", "b"]);
+    }
 }

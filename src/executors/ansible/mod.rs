@@ -11,6 +11,7 @@
 //! `ansible-playbook` to that, and runs it.
 
 mod environments;
+mod failures;
 mod job;
 mod requirements;
 
@@ -31,6 +32,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep_until;
 
 use self::environments::{ANSIBLE, RUNNER};
+use self::failures::Failures;
 use self::job::Job;
 use self::requirements::{Installed, Installer};
 use super::control::{close_gateway, open_gateway, talk};
@@ -74,6 +76,7 @@ impl AnsibleExecutor {
             cancelled: "it was cancelled before the playbook began",
             timed_out: "the playbook did not begin: this peer was still preparing Ansible. Does pip reach its package index?",
         };
+        let mut failures = Failures::begin(work).await;
         let Prepared { files, runner, runtime, installed } =
             while_wanted(work, reasons, self.prepare(action, work)).await?;
         for warning in work.action.playbook_warnings() {
@@ -102,11 +105,15 @@ impl AnsibleExecutor {
         let tree = files.copy(TREE, playbook.process.user).await?;
         let job = Job { action, work, tree: &tree, installed: &installed, ssh_config: &ssh_config };
         let job = job.describe(&self.handle, &targets)?;
+        let take = |result: serde_json::Value| {
+            failures.note(&result);
+            report(&work.output, &result);
+        };
         let mut result = tokio::select! {
             biased;
             () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled")),
             () = sleep_until(work.deadline) => Some(ending(EndingResult::TimedOut, None, "it exceeded its timeout")),
-            ended = talk(&gateway, &job, work, |result| report(&work.output, &result)) => ended,
+            ended = talk(&gateway, &job, work, take) => ended,
             () = playbook.ended() => None,
         };
         // First of all, this ends what the playbook does at the nodes.
@@ -116,6 +123,9 @@ impl AnsibleExecutor {
             files.keep_changes(&tree, work).await;
         } else if let Ok(below) = tree.directory.join(FETCHED).strip_prefix(files.path()) {
             keep_files(files.path(), below, work).await;
+        }
+        if result.as_ref().is_some_and(|ended| ended.result == EndingResult::Failed) {
+            failures.report().await;
         }
         let reason = exceeded.unwrap_or("Ansible's process ended without a result");
         Ok(result.unwrap_or_else(|| ending(EndingResult::Failed, None, reason)))

@@ -1,6 +1,9 @@
 //! What a job knows about the other nodes of its step. `python/rscaler_fabric/hosts.py` decides with it where the tasks run.
 
-use rscaler_model::{Fab, Name, Run, RunStep, Target};
+use std::collections::BTreeSet;
+
+use rscaler_inventory::Reach;
+use rscaler_model::{Fab, Kind, Name, Run, RunStep, Target};
 use rscaler_state::State;
 use serde::Serialize;
 
@@ -16,6 +19,10 @@ pub(super) struct Step {
     pub(super) nodes: Vec<Name>,
     /// The node whose job runs what must run once.
     pub(super) first: Option<Name>,
+    /// The nodes of all batches, if the step goes batch by batch. `nodes` are those of the present one.
+    batches: BTreeSet<Name>,
+    /// The other nodes of the target, if a batch or the start has narrowed it. The script's tasks leave them out.
+    spared: BTreeSet<Name>,
     /// Whether nodes were chosen for the step, and not a whole cluster.
     is_limited: bool,
     /// The field of the action that needs a job for each node, if there is one.
@@ -46,8 +53,9 @@ impl Step {
         let first = all.iter().flatten().cloned().chain(nodes_of(state, step)).next();
         let is_canary = (spread.parallelism != 1 || spread.tolerates_failures())
             && step.tasks.iter().take(spread.canary as usize).any(|canary| canary == task.id);
+        let batches = Reach::nodes_of_batches(state, task);
         for _ in 0..RETRIES_FOLLOWED {
-            let Some(earlier) = repeated(state, run, step) else { break };
+            let Some(earlier) = repeated(state, run, step).filter(|_| batches.is_none()) else { break };
             (run, step) = earlier;
         }
         let is_cluster = match &step.target {
@@ -62,10 +70,15 @@ impl Step {
             ("max_failures", spread.tolerates_failures() && spread.parallelism > 0),
             ("fab: each", fab == Some(Fab::Each)),
         ];
+        let nodes =
+            all.unwrap_or_else(|| nodes_of(state, step).filter(|node| state.node(node).is_some()).collect());
+        let mut spared = whole_target(state, run, step, batches.as_ref());
+        nodes.iter().for_each(|node| _ = spared.remove(node));
         Ok(Step {
-            nodes: all
-                .unwrap_or_else(|| nodes_of(state, step).filter(|node| state.node(node).is_some()).collect()),
+            nodes,
             first,
+            batches: batches.unwrap_or_default(),
+            spared,
             is_limited: !is_cluster && step.target != Target::Script,
             apart_for: fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field)),
             is_canary,
@@ -80,6 +93,33 @@ impl Step {
 
 fn nodes_of(state: &State, step: &RunStep) -> impl Iterator<Item = Name> {
     step.tasks.iter().filter_map(move |task| state.task(task)?.node.clone())
+}
+
+/// The nodes of a step before its batches and the start of its run have narrowed them. Empty if neither has.
+fn whole_target(
+    state: &State,
+    run: &Run,
+    step: &RunStep,
+    batches: Option<&BTreeSet<Name>>,
+) -> BTreeSet<Name> {
+    let start = run.job.as_ref().map(|job| &job.choices).filter(|choices| choices.narrows());
+    if start.is_none() && batches.is_none() {
+        return BTreeSet::new();
+    }
+    let mut nodes = batches.cloned().unwrap_or_default();
+    match (&step.target, &run.scope.cluster) {
+        (Target::Cluster | Target::OtherNodes, Some(cluster)) => {
+            nodes.extend(state.nodes_of(cluster).cloned())
+        }
+        (Target::Selected(selector), _) => nodes.extend(state.select(selector)),
+        _ => {}
+    }
+    // An exclusion holds for hosts outside the target, too.
+    if let Some(start) = start {
+        let all = state.objects_of(Kind::Node).map(|(name, _)| name);
+        nodes.extend(all.filter(|node| start.hosts.excludes(node)).cloned());
+    }
+    nodes
 }
 
 /// The step of an earlier run that `step` repeats on some of its nodes.

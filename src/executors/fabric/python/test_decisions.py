@@ -55,6 +55,11 @@ class Decisions(unittest.TestCase):
         self.assertTrue(traits_of("helper()", helper="global built; built = True").keeps_state)
         self.assertFalse(traits_of("built = True").keeps_state)
 
+    def test_a_pool_size_that_a_task_sets_may_be_as_small_as_one(self) -> None:
+        for body, size in {"env.pool_size = n": 1, "settings(pool_size=n)": 1, "render(pool_size=5)": 0}.items():
+            with self.subTest(body):
+                self.assertEqual(traits_of(body).pool_size, size)
+
     def test_questions_are_told_from_other_output(self):
         for output in "Go on? ", "ok\r\nName: ", "Continue [Y/n] ", "Sure? (y/n)\r\n", "mysql> ", "Press Enter to go on", "(END)":
             self.assertTrue(is_question(output), output)

@@ -20,6 +20,7 @@ def first_job(**fields: object) -> Step:
     """The job for `web01` in a step on three hosts."""
     flags = ("is_limited", "is_stated", "is_together", "is_canary", "is_project", "is_strict")
     step = {"nodes": ["web01", "web02", "web03"], "first": "web01", "apart_for": None, "parallelism": 1}
+    step |= {"batches": [], "spared": []}
     return Step({"host": "web01", "step": step | dict.fromkeys(flags, False) | fields}, Refused)
 
 
@@ -27,6 +28,15 @@ def warnings_of(act: Callable[[Step], object], step: Step) -> str:
     with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()) as warnings:
         act(step)
     return warnings.getvalue()
+
+
+def first_batch() -> Step:
+    """The job for `web01`, which is alone in its batch."""
+    return first_job(nodes=["web01"], batches=["web01", "web02", "web03"], spared=["web02", "web03"], is_strict=True)
+
+
+def named(*names: str) -> list[Host]:
+    return [Host(name, name, {"name": name}) for name in names]
 
 
 class Objections(unittest.TestCase):
@@ -71,3 +81,48 @@ class Objections(unittest.TestCase):
         step.turn = Turn()
         step.turn.use()
         self.assertIn("turns to web03", warnings_of(visit_others, step))
+
+    def test_a_group_is_refused_before_its_first_member_if_it_would_replace_the_turns(self) -> None:
+        for step in first_job(apart_for="batch"), first_batch():
+            step.turn = Turn()
+            step.visit_group("lb01", ["lb01", "lb02"])
+            with self.assertRaisesRegex(Refused, "a group of its own, with web01, web02.*batch"):
+                step.visit_group("web01", ["web01", "web02"])
+
+    def test_a_pool_size_gathers_the_jobs_or_gives_way_to_a_field(self) -> None:
+        self.assertEqual([first_job(parallelism=0).exceeds(size) for size in range(4)], [False, True, True, False])
+        self.assertFalse(first_job(parallelism=2).exceeds(2))
+        pool = Reason("it has a `pool_size`", advice="set `parallelism`")
+        for field, is_together in (None, True), ("fab: each", False):
+            step = first_job(apart_for=field, is_strict=True)
+            warnings = warnings_of(lambda it: it.gather([pool]), step)
+            self.assertEqual((step.is_together, "pool_size" in warnings), (is_together, not is_together))
+
+
+class Batches(unittest.TestCase):
+    def test_a_task_leaves_out_the_hosts_of_other_batches_whoever_has_chosen_them(self) -> None:
+        for choice in Choice.FILE, Choice.TASK, Choice.DECORATOR, Choice.ARGUMENT:
+            with self.subTest(choice), redirect_stdout(io.StringIO()):
+                self.assertEqual(first_batch().select("deploy", named("web01", "web02"), choice), named("web01"))
+
+    def test_a_batch_may_be_idle_only_if_another_one_has_work(self) -> None:
+        def deploy_elsewhere(step: Step) -> None:
+            step.select("deploy", named("web03"), Choice.DECORATOR)
+            step.require_work()
+
+        warnings_of(deploy_elsewhere, first_batch())
+        with self.assertRaisesRegex(Refused, "no task is for a host"):
+            warnings_of(deploy_elsewhere, first_job(nodes=["web01"], spared=["web02", "web03"]))
+
+    def test_a_task_for_a_host_in_no_batch_is_refused(self) -> None:
+        with self.assertRaisesRegex(Refused, "a step of its own"):
+            first_batch().select("migrate", [DATABASE], Choice.DECORATOR)
+
+    def test_only_a_task_that_works_for_its_host_may_connect_to_another_batch(self) -> None:
+        step = first_batch()
+        step.turn = Turn()
+        step.visit("db01")
+        with self.assertRaisesRegex(Refused, "turns to web02"):
+            step.visit("web02")
+        step.turn.use()
+        self.assertIn("connects to web02", warnings_of(lambda it: it.visit("web02"), step))

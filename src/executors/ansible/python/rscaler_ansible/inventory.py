@@ -1,6 +1,7 @@
 """Brings the project's own inventory and the nodes together, whenever Ansible reads or refreshes it.
 
-All nodes that the job may reach are known. Plays run only on those of the step, as with `--limit`.
+All nodes that the job may reach are known. Plays run only on those of the step, as with `--limit`. The nodes in other
+batches of the job are like those in other batches of `serial`: `ansible_play_hosts_all` has them.
 """
 
 import os
@@ -39,14 +40,16 @@ def adapt(nodes, job):
         foreign.clear()
         listed = match_hosts(manager, nodes, os.path.dirname(job["playbook"]), excluded, job)
         added = add_nodes(manager._inventory, nodes, listed, job["is_project"], job["has_target"])
-        clusters = {node.cluster for node in nodes.by_name.values() if node.is_target}
-        excluded.update(host for host, node in nodes.of_host.items() if not node.is_target)
+        clusters = {node.cluster for node in nodes.of_step}
+        excluded.update(host for host, node in nodes.of_host.items() if node not in nodes.of_step)
         # Templates often ask all hosts for their facts, and nobody gathers those of other clusters.
         foreign.update(node.name for node in added if node.cluster not in clusters)
         manager.reconcile_inventory()
 
-    def get_hosts(manager, pattern="all", ignore_limits=False, *arguments, **options):
-        hosts = GET_HOSTS(manager, pattern, ignore_limits, *arguments, **options)
+    def get_hosts(manager, pattern="all", ignore_limits=False, ignore_restrictions=False, *arguments, **options):
+        hosts = GET_HOSTS(manager, pattern, ignore_limits, ignore_restrictions, *arguments, **options)
+        if not (ignore_limits or ignore_restrictions):
+            hosts = [host for host in hosts if not nodes.is_of_other_batch(host.name)]
         return hosts if ignore_limits else [host for host in hosts if host.name not in excluded]
 
     def get_groups(inventory):
@@ -157,7 +160,7 @@ def add_nodes(inventory, nodes, listed, is_project, has_target):
             f"the project's inventory does not have {listing(node.name for node in left_out)}: "
             f"list each by its name or hostname, or declare the empty group `{left_out[0].cluster}`"
         )
-        if not any(node.is_target for node in nodes.of_host.values()):
+        if nodes.of_step.isdisjoint(nodes.of_host.values()):
             raise AnsibleError(text)
         Display().warning(text)
     return added

@@ -36,8 +36,11 @@ class Node:
 
 
 class Nodes:
-    def __init__(self, nodes: list[Node]) -> None:
+    def __init__(self, nodes: list[Node], batches: list[str]) -> None:
         self.by_name = {node.name: node for node in nodes}
+        in_batches = set(batches)
+        # Those on which the step runs, now or in another batch of its job.
+        self.of_step = {node for node in nodes if node.is_target or node.name in in_batches}
         self.by_hostname: dict[str, list[Node]] = defaultdict(list)
         for node in nodes:
             self.by_hostname[plain(node.hostname)].append(node)
@@ -49,6 +52,9 @@ class Nodes:
         self.others: set[str] = set()
         # The addresses and ports that the inventory has for each node.
         self.aliases: set[tuple[Node, str, str]] = set()
+
+    def is_of_other_batch(self, host: str) -> bool:
+        return self.of_host.get(host) in self.of_step and not self.of_host[host].is_target
 
     def find(self, address: str, port: object = None, name: str | None = None) -> Node | None:
         """The node with this name or hostname, by the rule of the gateway. Of several, it is the one with this `name`."""

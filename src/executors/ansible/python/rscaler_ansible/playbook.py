@@ -20,7 +20,7 @@ POLL_INTERVAL = 0.01
 
 
 def run(job, control):
-    nodes = Nodes([Node(**node) for node in job["nodes"]])
+    nodes = Nodes([Node(**node) for node in job["nodes"]], job["batches"])
     own = [node for node in nodes.by_name.values() if node.is_target]
     confinement.adapt()
     connection.adapt(nodes, job["ssh_config"], len(own), job["names_login"], job["is_job"])
@@ -45,7 +45,7 @@ def run(job, control):
         CLI.get_host_list = staticmethod(lambda *_: [])
         templates.watch()
     report = Report(control.send)
-    report.join()
+    report.join(nodes)
 
     sys.argv = [os.path.join(os.path.dirname(sys.executable), "ansible-playbook"), *arguments(job)]
     try:

@@ -12,6 +12,8 @@ from ansible.plugins.callback import CallbackBase
 from ansible.plugins.loader import callback_loader
 from ansible.utils.display import Display
 
+from .outcome import Outcome
+
 LOAD_CALLBACKS = TaskQueueManager.load_callbacks
 SHOW_ERROR = Display.error
 # In characters. A line on the control connection has at most 64 KiB, and JSON may need six bytes for a character.
@@ -24,6 +26,7 @@ class Report(CallbackBase):
     def __init__(self, send):
         super().__init__()
         self.send = send
+        self.inventory = None
         self.started = {}
         # By host. A failure may be rescued later.
         self.failures = defaultdict(list)
@@ -34,7 +37,7 @@ class Report(CallbackBase):
         self.errors = []
         self.failed_hosts = []
 
-    def join(self):
+    def join(self, nodes):
         """Makes Ansible call this before the plugin that prints its usual output."""
 
         def load_callbacks(manager):
@@ -45,8 +48,10 @@ class Report(CallbackBase):
                 self._display.warning(f"`stdout_callback = {manager._stdout_callback_name}` is not installed: the default is used")
                 manager._stdout_callback_name = "default"
             LOAD_CALLBACKS(manager)
-            self._init_callback_methods()
-            manager._callback_plugins.insert(0, self)
+            self.inventory = manager._inventory
+            for plugin in Outcome(manager, nodes, self.send), self:
+                plugin._init_callback_methods()
+                manager._callback_plugins.insert(0, plugin)
 
         def show_error(display, error, *arguments, **options):
             self.errors.append(error)
@@ -57,10 +62,8 @@ class Report(CallbackBase):
 
     def v2_playbook_on_play_start(self, play):
         self.patterns.append(", ".join(play.hosts))
-        self.plays_with_hosts += 1
-
-    def v2_playbook_on_no_hosts_matched(self):
-        self.plays_with_hosts -= 1
+        # Those in other batches of the job count, too.
+        self.plays_with_hosts += bool(self.inventory.get_hosts(play.hosts, ignore_restrictions=True))
 
     def v2_runner_on_start(self, host, task):
         self.started[host.name, task._uuid] = time.monotonic()

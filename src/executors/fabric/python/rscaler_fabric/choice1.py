@@ -32,6 +32,10 @@ class Share(list[str]):
         # For the processes of a parallel task.
         self.shared: IO[bytes] | None = None
 
+    def __bool__(self) -> bool:
+        """Fabric would run a task locally if all its hosts are left out."""
+        return bool(self.all)
+
 
 class Call(NamedTuple):
     """A task on the command line."""
@@ -99,12 +103,22 @@ class Chooser:
         working = [call for call in self.calls if not call.sets_stage]
         self.has_one_choice = all(call.own_choice == working[0].own_choice for call in working)
         self.step.gather(why_together(self.calls, self.has_one_choice))
+        self.step.gather(self.pools())
         self.step.tell_choice()
         self.names_hosts = any(call.traits.names_hosts or call.traits.chooses_hosts for call in self.calls)
+
+    def pools(self) -> Iterator[Reason]:
+        """Jobs that run side by side know nothing of each other, so only one `fab` can keep to a `pool_size`."""
+        for call in self.calls:
+            call.traits.limit_pool(getattr(call.task, "pool_size", None) or env.pool_size)
+            if self.step.exceeds(call.traits.pool_size):
+                why = f"`{call.name}` has a `pool_size`, which limits how many hosts run at once"
+                yield Reason(why, advice="give the action `parallelism`")
 
     def execute(self, execute: Callable[[], object]) -> None:
         call = self.starting = self.calls.pop(0)
         self.step.is_preparing, Watched.assigned = call.sets_stage, None
+        self.step.begin_task()
         own_uses, given_uses = Watched.own_uses, Watched.given_uses
         execute()
         # A task that uses a node of the step is meant for `fab --hosts`, with which the assignment ends with the task.
@@ -138,15 +152,16 @@ class Chooser:
             given, roles, choice = self.from_env(), env.roles, self.choice
         if call is None:
             if is_own or self.read_settings() != self.settings:
-                self.check_inner(getattr(task, "name", "execute"), self.resolve(given), choice if is_own else Choice.TASK)
-                return given, roles
+                return self.choose_inner(getattr(task, "name", "execute"), given, choice if is_own else Choice.TASK), roles
             if choice is Choice.STEP and is_chosen(env.host_string):
                 # As without `--hosts`, it stays on the host that the script has chosen.
                 return [], roles
-            kept = self.step.within_limits(getattr(task, "name", "execute"), self.resolve(given), choice)
-            if given and not kept:
+            named = self.resolve(given)
+            kept = self.step.within_limits(getattr(task, "name", "execute"), named, choice)
+            whole = [host.given for host in named if host in kept or host.node in self.step.spared]
+            if given and not whole:
                 raise self.step.failure(f"`execute` is only for {', '.join(given)}, by {choice.value}, and this step is not")
-            return Share([host.given for host in kept if self.step.is_own(host)], [host.given for host in kept], choice), roles
+            return Share([host.given for host in kept if self.step.is_own(host)], whole, choice), roles
         if call.sets_stage:
             return [], roles
         if not given and choice is Choice.FILE and not (env.roles or env.exclude_hosts or call.traits.executes):
@@ -168,10 +183,19 @@ class Chooser:
         own = self.step.select(call.name, self.resolve(given), choice, needs_nodes, is_whole_choice)
         if not own:
             raise Skipped
+        self.step.begin_task(not hasattr(task, "once_as") and any(host.node in self.step.nodes for host in own))
         return Share([host.given for host in own], given, choice), roles
 
-    def check_inner(self, name: str, hosts: Sequence[Host], choice: Choice) -> None:
+    def choose_inner(self, name: str, given: Sequence[str], choice: Choice) -> Share:
         """A task executes another one on hosts that it has chosen."""
+        hosts = self.resolve(given)
+        # A task that works for its own node may need a single other one, such as a balancer.
+        if not self.step.serves_node or len({host.node for host in hosts} & self.step.target) > 1:
+            hosts = self.step.without_spared(name, hosts)
+        self.check_inner(name, hosts, choice)
+        return Share([host.given for host in hosts], given, choice)
+
+    def check_inner(self, name: str, hosts: Sequence[Host], choice: Choice) -> None:
         self.step.require_agreement(name, hosts, choice, False)
         if not self.step.apart_for or all(host.is_local for host in hosts):
             return

@@ -37,9 +37,11 @@ class Chooser:
         traits = [(call, Traits(call.task)) for call in calls]
         self.names_hosts = any(it.connects_elsewhere or getattr(call, "hosts", None) for call, it in traits)
         self.step.gather([Reason("the tasks have no hosts, so they run once")] if self.is_local else why_together(traits))
+        if not self.step.apart_for:
+            self.step.gather(Reason(f"`{call.name}` has a group of its own") for call, it in traits if it.has_group)
         choices = [self.hosts_of(call) for call in calls]
         # Whether the script has chosen for all tasks, and never a node of the step.
-        is_whole_choice = not any(host.node in self.step.nodes for hosts, _ in choices for host in hosts)
+        is_whole_choice = not any(host.node in self.step.target for hosts, _ in choices for host in hosts)
         # Hosts that are left out don't show that the script is meant to run without `--hosts`.
         names_kept_hosts = any(
             choice is Choice.DECORATOR and any(self.step.stays(host, choice) for host in hosts) for hosts, choice in choices
@@ -52,7 +54,7 @@ class Chooser:
                 text = explain_local(call, "other tasks name theirs", OWN_STEP)
                 # As in `fab build deploy`: a script that names the target's hosts for a later task prepares that one locally.
                 later = [host for named, by in choices[at + 1 :] if by is Choice.DECORATOR for host in named]
-                if any(host.node in self.step.nodes for host in later):
+                if any(host.node in self.step.target for host in later):
                     self.step.doubt(text)
                 else:
                     self.step.object_to(text)
@@ -62,10 +64,12 @@ class Chooser:
         for call, it, hosts, choice in planned:
             if not hosts and not (choice is Choice.STEP and self.is_local):
                 continue
+            self.step.begin_task()
             yield from self.executor.expand_calls(call.pre, apply_hosts=False)
             if choice is Choice.STEP:
                 yield from self.on_step(call, it)
             else:
+                self.step.begin_task(any(host.node in self.step.nodes for host in hosts))
                 self.step.reached.update(host.node for host in hosts)
                 yield from (self.executor.parameterize(call, dict(host.given)) for host in hosts)
             yield from self.executor.expand_calls(call.post, apply_hosts=False)
@@ -98,7 +102,7 @@ class Chooser:
             on_host = self.executor.parameterize(call, {"host": host.given})
             given = Given(on_host, self.check_setting)
             self.step.turn = given.turn
-            if traits.connects_elsewhere and self.may_be_local(traits):
+            if traits.connects_elsewhere and self.may_be_local(traits) and not self.step.is_paced:
                 given.turn.before_use = partial(self.step.object_to, explain_local(call, "it opens connections of its own", EACH))
             own_uses = Given.own_uses
             yield on_host

@@ -4,9 +4,10 @@ import os
 import shlex
 import sys
 from difflib import get_close_matches
-from functools import cache, partialmethod
+from functools import cache, partial, partialmethod
 from itertools import chain
 from types import SimpleNamespace
+from typing import Any
 
 # Fabric imports this for its own tests, and with it `asyncio`, which takes a quarter of the time to start.
 sys.modules["unittest.mock"] = SimpleNamespace(Mock=None)
@@ -52,7 +53,7 @@ def run(job, control, step):
         "user": job["user"],
     }
     alias.install()
-    watch3.install()
+    watch3.install(partial(visit_group, step))
     Config.global_defaults = staticmethod(lambda: merge_dicts(FABRIC_DEFAULTS(), settings))
     Connection.open_gateway = lambda _: None
     Connection.__init__ = make_connection
@@ -121,6 +122,11 @@ def make_connection(connection, *arguments, **options):
 
 def node_of(connection):
     return look_up(connection.host, connection.port, connection.user)
+
+
+def visit_group(step: Any, connection: Any, members: list[Any]) -> None:
+    if step.apart_for or step.spared:
+        step.visit_group(node_of(connection).get("name"), [node_of(member).get("name") for member in members])
 
 
 def expand_calls(executor, step, calls, apply_hosts=True):

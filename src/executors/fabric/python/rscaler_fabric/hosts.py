@@ -6,12 +6,15 @@ hosts, and the others end. All jobs run the same script, so they come to the sam
 
 A script that may not do what its action means is refused only in a strict step. Other steps have a form that 0.1.0 ran, so
 they get a warning.
+
+In a job with `batch`, the step has only the nodes of the present batch. The tasks leave out the rest of the target, as they do
+if the start has narrowed it. A task that works for a node of the step may still connect to these.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from enum import Enum
 from typing import Any, NamedTuple
 
@@ -58,6 +61,8 @@ class Reason(NamedTuple):
     needs_only_turns: bool = False
     # Whether the code only hints at it. `fab: each` then knows better.
     is_guess: bool = False
+    # If there is one, the reason gives way to a field that needs a job for each node, and a warning has this advice.
+    advice: str | None = None
 
 
 class HandedOver(SystemExit):
@@ -73,6 +78,11 @@ class Step:
         # Empty if the step has no target.
         self.names: list[str] = step["nodes"]
         self.nodes = set(self.names)
+        # The nodes of all batches. Empty if the job has none.
+        self.batches: set[str] = set(step["batches"])
+        # The nodes of the target that are in other batches, or that the start has left out.
+        self.spared: set[str] = set(step["spared"])
+        self.target = self.nodes | self.spared
         self.first: str | None = step["first"]
         self.is_stated: bool = step["is_stated"]
         self.is_strict: bool = step["is_strict"]
@@ -81,6 +91,8 @@ class Step:
         self.is_together: bool = step["is_together"] or len(self.names) == 1
         # The field of the action that forbids to gather the jobs.
         self.apart_for: str | None = None if self.is_together else step["apart_for"]
+        # Whether the action or its job goes from host to host, even if only one is left.
+        self.is_paced: bool = bool(step["apart_for"] or self.batches)
         self.has_chosen_nodes: bool = step["is_limited"]
         self.is_limited: bool = self.has_chosen_nodes or self.apart_for is not None
         self.failure = failure
@@ -94,6 +106,8 @@ class Step:
         self.reached: set[str | None] = set()
         # The newest call of a task for a node of the step.
         self.turn: Turn | None = None
+        # Whether the script has chosen nodes of the step for the present task. It has no turns then.
+        self.is_on_nodes = False
         # The nodes of the step to which the script has turned by itself, while it ignored the node of its turn.
         self.self_chosen: set[str | None] = set()
 
@@ -101,6 +115,18 @@ class Step:
     def may_gather(self) -> bool:
         """Whether one `fab` may serve all hosts if the script needs that. In 0.1.0, `max_failures` did not forbid it."""
         return self.apart_for is None or self.apart_for == "max_failures" and not self.is_strict
+
+    @property
+    def serves_node(self) -> bool:
+        """Whether the present task works for a node of the step. Otherwise it would do the same in each batch."""
+        return self.turn.is_used if self.turn else self.is_on_nodes
+
+    @property
+    def narrowing(self) -> str:
+        return "this step is only for the hosts of its batch" if self.batches else "the start has narrowed the hosts"
+
+    def begin_task(self, is_on_nodes: bool = False) -> None:
+        self.turn, self.is_on_nodes = None, is_on_nodes
 
     def hosts(self) -> list[Host]:
         return [Host(name, name, {"name": name}) for name in self.names]
@@ -158,10 +184,16 @@ class Step:
                 return
             if self.apart_for and (reason.needs_only_turns and self.parallelism == 1 or reason.is_guess and self.is_stated):
                 continue
-            if self.may_gather:
+            if self.apart_for and reason.advice:
+                self.warn(f"{reason.text}. With `{self.apart_for}`, it has no effect: {reason.advice}")
+            elif self.may_gather:
                 self.hand_over(reason.text)
             else:
                 self.object_to(self.explain_conflict(reason.text))
+
+    def exceeds(self, pool_size: int) -> bool:
+        """Whether more jobs than this may run side by side."""
+        return 0 < pool_size < min(self.parallelism or len(self.names), len(self.names))
 
     def hand_over(self, why: str) -> None:
         if self.is_together:
@@ -178,6 +210,11 @@ class Step:
 
     def visit(self, node: str | None) -> None:
         """The script is about to work on a node. One that has a job of its own should wait for its turn."""
+        if node in self.spared:
+            if not self.serves_node:
+                advice = "Let the task work on the host that it is given, or at least read that host's name first"
+                raise self.failure(f"the script turns to {node} by itself, but {self.narrowing}. {advice}")
+            self.warn(f"the script connects to {node}, although {self.narrowing}")
         if self.apart_for and node in self.nodes:
             if self.turn and not self.turn.is_used:
                 self.self_chosen.add(node)
@@ -189,9 +226,20 @@ class Step:
                 self.object_to(self.explain_conflict(why))
         self.reached.add(node)
 
+    def visit_group(self, node: str | None, members: Collection[str | None]) -> None:
+        """The script is about to work on a member of a group. `visit` would refuse it only after the work on the first one."""
+        of_target = sorted(self.target.intersection(members))
+        if len(of_target) < 2:
+            return
+        why = f"the script goes through a group of its own, with {listed([Host(it, it, {}) for it in of_target])}"
+        if self.spared.intersection(members) and (node in self.spared or not self.serves_node):
+            raise self.failure(f"{why}, but {self.narrowing}. Let the task work on its `c` instead")
+        if self.apart_for and self.turn and not self.turn.is_used:
+            raise self.conflict(why)
+
     def require_agreement(self, task: str, hosts: Sequence[Host], choice: Choice, is_whole_choice: bool) -> None:
         """Objects to hosts that the script has chosen in place of the target. One task, like a migration, may have others."""
-        outside = [host for host in hosts if host.node not in self.nodes and not host.is_local]
+        outside = [host for host in hosts if host.node not in self.target and not host.is_local]
         replaces_target = choice in (Choice.FILE, Choice.TASK) or is_whole_choice and len(outside) == len(hosts)
         if self.nodes and outside and replaces_target:
             self.object_to(
@@ -204,7 +252,7 @@ class Step:
         if choice not in (Choice.DECORATOR, Choice.FILE) or host.is_local or host.found.get("is_ambiguous"):
             return True
         if self.is_limited:
-            return host.node in self.nodes
+            return host.node in self.target
         return choice is Choice.FILE or not host.found.get("is_unknown")
 
     def within_limits(self, task: str, hosts: Sequence[Host], choice: Choice) -> list[Host]:
@@ -213,7 +261,13 @@ class Step:
         if kept and len(kept) < len(hosts):
             why = "this step is only for the nodes that it names" if self.is_limited else "there is no such node"
             self.tell(f"`{task}` leaves out {listed([host for host in hosts if host not in kept])}: {why}")
-        return kept
+        return self.without_spared(task, kept)
+
+    def without_spared(self, task: str, hosts: Sequence[Host]) -> list[Host]:
+        spared = [host for host in hosts if host.node in self.spared]
+        if spared:
+            self.tell(f"`{task}` leaves out {listed(spared)}: {self.narrowing}")
+        return [host for host in hosts if host.node not in self.spared]
 
     def select(
         self, task: str, hosts: Sequence[Host], choice: Choice, needs_nodes: bool = True, is_whole_choice: bool = False
@@ -224,12 +278,15 @@ class Step:
         """
         kept = self.within_limits(task, hosts, choice)
         others = [host for host in kept if host.node not in self.nodes]
+        remote = [host for host in others if not host.is_local]
+        if self.batches and any(host.node for host in remote):
+            advice = "Give this task a step of its own, with that target"
+            raise self.failure(f"`{task}` is for {listed(remote)}, by {choice.value}, but {self.narrowing}. {advice}")
         if needs_nodes:
             for host in others:
                 if host.node is None and not host.is_local:
                     raise self.failure(f"`{task}` is for {host.shown}, by {choice.value}, but {host.found['error']}")
             self.require_agreement(task, kept, choice, is_whole_choice)
-        remote = [host for host in others if not host.is_local]
         if remote and needs_nodes and not self.may_gather:
             raise self.conflict(f"`{task}` is for {listed(remote)}, by {choice.value}")
         if others and not self.apart_for or remote and needs_nodes:
@@ -237,7 +294,7 @@ class Step:
         own = [host for host in kept if self.is_own(host)]
         self.is_idle_canary &= not own
         only_for = f"`{task}` is only for {listed(hosts)}" + ("" if choice is Choice.DECORATOR else f", by {choice.value}")
-        if kept:
+        if kept or any(host.node in self.batches for host in hosts):
             self.has_work = True
         else:
             self.idle.append(only_for)

@@ -23,6 +23,7 @@ CHANGING = {"append", "extend", "insert", "remove", "pop", "clear", "update", "s
 REMOTE = {"run", "sudo", "put", "open_shell", "reboot", "rsync_project", "upload_project", "upload_template"}
 LOCAL = {"local", "lcd", "open", "get", "system", "subprocess", "shutil", "tarfile", "write_text"}
 CONNECTING = {"Connection", "SerialGroup", "ThreadingGroup"}
+SETTING_POOL = {"env", "settings", "parallel"}
 ASKING = {"prompt", "confirm", "input", "getpass"}
 # Their code is not looked into.
 TOOLS = {"fabric", "invoke", "paramiko", "cryptography", "builtins", __name__.partition(".")[0]}
@@ -44,6 +45,9 @@ class Traits:
         self.names_tmp = False
         self.is_serial = False
         self.keeps_state = False
+        # The smallest `pool_size` of Fabric 1 that it may have, or 0.
+        self.pool_size = 0
+        self.has_group = False
         self.named = named
         seen: dict[int, object] = {}
         waiting = [task]
@@ -78,6 +82,7 @@ class Traits:
 
     def look_at(self, value: object) -> Iterator[object]:
         """Notes what an object says by itself, and yields those that it leads to."""
+        self.has_group |= is_group(value)
         if isinstance(value, str):
             self.texts.add(value)
             self.names_tmp |= is_tmp(value)
@@ -95,10 +100,16 @@ class Traits:
             self.once = self.once or marks.get("once_as")
             self.names_hosts |= bool(marks.get("hosts") or marks.get("roles"))
             self.is_serial |= marks.get("serial") is True
+            self.limit_pool(marks.get("pool_size"))
             # Fabric 1 marks all that connects to the current host like this.
             self.needs_host |= "undecorated" in marks
             yield from (marks[name] for name in ("wrapped", "__wrapped__", "body") if name in marks)
             yield from self.read(value) if isinstance(value, FunctionType) else [type(value)]
+
+    def limit_pool(self, size: object) -> None:
+        """Fabric accepts a text, too."""
+        if isinstance(size, (int, str)) and str(size).isdecimal() and int(size):
+            self.pool_size = min(self.pool_size or int(size), int(size))
 
     def read(self, function: FunctionType) -> Iterator[object]:
         if not is_own(str(function.__globals__.get("__name__"))):
@@ -119,6 +130,9 @@ class Traits:
             self.needs_host |= reads_host(code) or "env" in code.co_names and any(map(HOST_IN_FORMAT.search, texts))
             self.keeps_state |= any(step.opname == "STORE_GLOBAL" for step in dis.get_instructions(code))
             self.names_tmp |= any(map(is_tmp, texts)) and names_own_tmp(code)
+            if "pool_size" in {*code.co_names, *texts} and SETTING_POOL.intersection(code.co_names):
+                # Its value is only known when the task runs.
+                self.limit_pool(1)
             if "execute" in code.co_names:
                 yield from map(self.named, texts)
             yield from used(function.__globals__, code.co_names, set())
@@ -139,6 +153,12 @@ def is_own(module: str) -> bool:
     file = getattr(sys.modules.get(module), "__file__", None) or STANDARD_LIBRARY
     is_standard = file.startswith(STANDARD_LIBRARY) and "-packages" not in file
     return module.startswith("fabric.contrib.") or not is_standard and module.partition(".")[0] not in TOOLS
+
+
+def is_group(value: object) -> bool:
+    """Whether it is a group of Fabric 2 or 3, or its class under any name."""
+    kind = value if issubclass(type(value), type) else type(value)
+    return any(base.__module__ == "fabric.group" and base.__name__ == "Group" for base in getattr(kind, "__mro__", ()))
 
 
 def with_inner(code: CodeType) -> Iterator[CodeType]:

@@ -1,17 +1,20 @@
-"""Watches what a script of Fabric 2 or 3 does with the connection that a task gets: see `turns`."""
+"""Watches what a script of Fabric 2 or 3 does with the connection that a task gets (see `turns`), and with groups."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from functools import partialmethod
 from typing import Any
 
-from fabric import Connection  # type: ignore[import-not-found]
+from fabric import Connection, Group  # type: ignore[import-not-found]
 from rscaler_fabric.turns import Turn, is_script  # type: ignore[import-not-found]
 
 FABRIC_OPEN = Connection.open
 # The attribute of a connection that has its `Given`.
 MARK = "_rscaler_given"
+# The attribute of a connection that has the group which the script goes through.
+GROUP = "_rscaler_group"
 
 
 class Given:
@@ -56,18 +59,30 @@ class HostAttribute:
         vars(connection)[self.name] = value
 
 
-def open_connection(connection: Any) -> Any:
+def members_of(group: Any) -> Iterator[Any]:
+    """Both the methods of a group and a loop over it get its connections here."""
+    for connection in list.__iter__(group):
+        if isinstance(connection, Connection):
+            vars(connection)[GROUP] = group
+        yield connection
+
+
+def open_connection(connection: Any, visit_group: Callable[[Any, list[Any]], None]) -> Any:
     """Replaces the method that Fabric calls before each command and transfer."""
     given = vars(connection).get(MARK)
     if given and not given.is_redirected:
         given.turn.use()
     else:
+        if GROUP in vars(connection):
+            visit_group(connection, vars(connection)[GROUP].copy())
         Given.own_uses += 1
         if given:
             given.is_used_elsewhere = True
     return FABRIC_OPEN(connection)
 
 
-def install() -> None:
-    Connection.open = open_connection
+def install(visit_group: Callable[[Any, list[Any]], None]) -> None:
+    """`visit_group` gets a connection that is about to be used, and all members of its group. It may refuse that."""
+    Connection.open = partialmethod(open_connection, visit_group)
+    Group.__iter__ = members_of
     Connection.host, Connection.original_host = HostAttribute("host"), HostAttribute("original_host")
