@@ -219,9 +219,8 @@ test("a command runs on several nodes that are picked", async ({ page }) => {
   await page.getByRole("textbox", { name: "Command" }).fill("echo here; exit $((2 + 2))");
   await page.getByRole("button", { name: "Run on web00, web02" }).click();
   await expect(page).toHaveURL(/\/runs\/\d+$/);
-  await expect(page.getByRole("log")).toHaveCount(2);
-  await expect(page.locator("h1").getByText("failed")).toBeVisible();
-  await expect(page.getByText("exit 4")).toHaveCount(2);
+  await expect(page.locator("h1")).toContainText("failed on web00, web02");
+  await expect(page.getByText("exit 4")).toBeVisible();
   await shot(page, "run-several");
 });
 
@@ -242,10 +241,10 @@ test("an action asks for its parameters, and the step of a schedule waits for ap
   await page.getByLabel("pin", { exact: true }).fill("not-for-the-page");
   await page.getByRole("button", { name: "Run on 2 hosts" }).click();
   await expect(page.locator("h1").getByText("succeeded")).toBeVisible();
-  await page.getByText("Grouped", { exact: true }).click();
   await expect(page.getByRole("log")).toHaveText(["hello $(world)"]);
-  await page.getByRole("button", { name: "Run it again" }).click();
-  await expect(page.getByRole("dialog").getByLabel("pin")).toHaveValue("");
+  await page.getByRole("button", { name: "Edit and run again" }).click();
+  await expect(page.getByRole("textbox", { name: "who" })).toHaveValue("$(world)");
+  await expect(page.getByLabel("pin", { exact: true })).toHaveValue("");
 
   const steps = [{ action: "greet", target: { nodes: ["web00"] }, with: { who: "all" }, approve: true }];
   expect((await ask("POST", "schedules", { name: "often", every: "1s", steps })).ok).toBe(true);

@@ -1,4 +1,4 @@
-import { accessible, ask, expect, logIn, peer, shot, test } from "./fixture";
+import { accessible, ask, counted, expect, logIn, peer, shot, test } from "./fixture";
 
 test("a schedule is written with a preview, shows all mistakes at once, and is run by hand", async ({
   page,
@@ -61,6 +61,8 @@ test("an action is run from the list, its failed host comes first, and a search 
   await page.getByText("All hosts", { exact: true }).click();
   await page.getByRole("button", { name: /Run on all \d+ hosts/ }).click();
   await expect(page.locator("h1").getByText("failed")).toBeVisible();
+  await expect(page.getByRole("log")).toHaveText("pelican web01");
+  await page.getByRole("button", { name: /^Step 1, picky/ }).click();
   await expect(page.getByRole("log").filter({ hasText: /pelican web0[01]/ })).toHaveText([
     "pelican web01",
     "pelican web00",
@@ -82,36 +84,49 @@ test("an action is run from the list, its failed host comes first, and a search 
   await expect(page.getByRole("button", { name: /Run on \d+ hosts/ })).toBeEnabled();
 });
 
-test("a job is written, run with a value, and found in its history", async ({ page }) => {
-  const parameters = [{ name: "version", required: true }];
-  expect(
-    (await ask("POST", "actions", { name: "ship", type: "command", script: 'echo "shipped $version"', parameters }, 0))
-      .ok,
-  ).toBe(true);
+test("a release is written without a dialog, stops at its first failure, and shows its plan before a retry", async ({
+  page,
+}) => {
+  const effort = await counted(page);
   await logIn(page, "ada", 0, "/jobs");
+  await expect(page.getByRole("link", { name: "New job" })).toBeVisible();
+  Object.assign(effort, { click: 0, input: 0 });
   await page.getByRole("link", { name: "New job" }).click();
   await page.getByRole("textbox", { name: "Name" }).fill("shipping");
-  await page.getByRole("combobox", { name: "Action" }).fill("ship");
-  await page.getByRole("option", { name: "ship", exact: true }).click();
-  await page.getByRole("combobox", { name: "Runs on" }).click();
-  await page.getByRole("option", { name: "One host" }).click();
-  await page.getByRole("combobox", { name: "Host", exact: true }).fill("web01");
-  await page.getByRole("option", { name: "web01" }).click();
-  await page.getByRole("button", { name: "Let the job ask for version" }).click();
+  await page.getByRole("combobox", { name: "Cluster" }).click();
+  await page.getByRole("option", { name: "web", exact: true }).click();
+  await page.getByLabel("Hosts at a time").fill("1");
+  const scripts = page.getByRole("textbox", { name: "Script", exact: true });
+  await scripts.fill('echo "shipped $version"');
+  await page.getByRole("button", { name: "Make $version a parameter" }).click();
+  await page.getByRole("button", { name: "Add a script" }).click();
+  await scripts.nth(1).fill('echo "tried $version"; test "$RSCALER_NODE" != web01');
+  await page.getByRole("button", { name: "Add a rollback" }).click();
+  await scripts.nth(2).fill("echo undone");
+  await expect(page.getByRole("complementary")).toContainText("3 hosts in 3 batches");
   await accessible(page);
   await shot(page, "job-form");
   await page.getByRole("button", { name: "Create job" }).click();
+  await expect(page.getByText("On web, 1 at a time, stop after 1 failure.")).toBeVisible();
+  expect(effort).toEqual({ click: 7, input: 5 });
 
   await page.getByRole("button", { name: "Run shipping" }).click();
   const dialog = page.getByRole("dialog");
   await expect(dialog.getByRole("button", { name: "Run", exact: true })).toBeDisabled();
   await dialog.getByRole("textbox", { name: "version" }).fill("2.5");
-  await expect(dialog.getByRole("region", { name: "Plan" })).toHaveText("ship on web01 · version=2.5");
+  await expect(dialog.getByRole("list", { name: "Batches" })).toContainText("Batch 3 web02");
   await accessible(page);
   await dialog.getByRole("button", { name: "Run", exact: true }).click();
-  await expect(page.getByRole("log")).toHaveText("shipped 2.5");
+  await expect(page.locator("h1")).toContainText("shipping 2.5 failed at step 2 on web01");
+  await expect(page.getByRole("log")).toHaveText("tried 2.5");
+  await expect(page.getByRole("row", { name: /^web0/ })).toContainText(["done", "rolled back", "not reached"]);
+  await page.getByRole("button", { name: "web01, step 3: succeeded" }).click();
+  await expect(page.getByRole("log")).toHaveText("undone");
+  await accessible(page);
+  await page.getByRole("button", { name: "Retry failed" }).click();
+  await expect(dialog.getByRole("region", { name: "Plan" })).toContainText("2 hosts: web01, web02");
+  await page.keyboard.press("Escape");
 
   await page.getByRole("link", { name: "shipping", exact: true }).click();
-  await expect(page.getByRole("table", { name: "Runs of shipping" })).toContainText(/version=2\.5.*succeeded/);
-  await accessible(page);
+  await expect(page.getByRole("table", { name: "Runs of shipping" })).toContainText(/version=2\.5.*failed/);
 });

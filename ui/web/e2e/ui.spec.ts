@@ -72,7 +72,7 @@ test("the page of a host asks only about that host", async ({ page }) => {
   expect(lists.filter((url) => !url.includes("=web00"))).toEqual([]);
 });
 
-test("something is run on all hosts: live output side by side, colours, nothing interpreted", async ({ page }) => {
+test("something is run on all hosts: live output, colours, nothing interpreted", async ({ page }) => {
   await logIn(page, "otto", 0, "/run?cluster=web");
   const command = [
     'printf "\\033[1;32mgreen\\033[0m <b>bold?</b><script>alert(1)</script>\\n"',
@@ -84,23 +84,26 @@ test("something is run on all hosts: live output side by side, colours, nothing 
   await page.getByRole("button", { name: "Run on cluster web, 3 hosts" }).click();
   await expect(page).toHaveURL(/\/runs\/\d+$/);
   const logs = page.getByRole("log");
-  await expect(logs).toHaveCount(3);
-  await expect(logs.first()).toContainText("line 2");
+  await expect(logs).toContainText("line 2");
   await shot(page, "run-live");
-  for (let at = 0; at < 3; at += 1) {
-    await expect(logs.nth(at)).toContainText("done");
-    await expect(logs.nth(at)).toContainText("<b>bold?</b><script>alert(1)</script>");
+  for (const host of ["web00", "web01", "web02"]) {
+    await page.getByRole("button", { name: `${host}, step 1: succeeded` }).click();
+    await expect(page.getByRole("log", { name: `Output on ${host}` })).toContainText(
+      /<b>bold\?<\/b><script>alert\(1\)<\/script>.*done/,
+    );
   }
   await expect(logs.first().locator("span", { hasText: /^green$/ })).toHaveCSS("font-weight", "600");
   await expect(page.locator("h1").getByText("succeeded")).toBeVisible();
   await page.getByLabel("Search in all outputs").fill("line 3");
   await expect(page.locator(".term mark").first()).toHaveText("line 3");
   await accessible(page);
+  await page.getByRole("button", { name: "web00, web01, web02" }).click();
   const saved = page.waitForEvent("download");
-  await page.getByRole("button", { name: "Save as a file" }).first().click();
+  await page.getByRole("button", { name: "Save as a file" }).click();
   expect(readFileSync(await (await saved).path(), "utf8")).toContain("line 5");
-  await page.getByRole("button", { name: "Run it again" }).click();
-  await expect(page.getByText(/retry of/)).toBeVisible();
+  await page.getByRole("button", { name: "Edit and run again" }).click();
+  await expect(page.getByRole("textbox", { name: "Command" })).toHaveValue(command.join("\n"));
+  await expect(page.getByRole("button", { name: "Run on cluster web, 3 hosts" })).toBeEnabled();
 });
 
 test("a graph shows how fast values grow, also in a range that needs no steps", async ({ page }) => {

@@ -12,7 +12,7 @@ import { NameField, OFFERED_MAX } from "./NameField";
 import { SpanField } from "./SpanField";
 import { useCreate } from "./useCreate";
 
-const PROMQL = new Set(["query", "expr", "unhealthy", "busy"]);
+const PROMQL = new Set(["query", "expr", "unhealthy", "busy", "verify"]);
 
 /** The input for a text: a line, several lines, a time, a password or the name of an object. */
 export function Text(part: Part) {

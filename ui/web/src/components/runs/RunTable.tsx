@@ -2,7 +2,6 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { plural } from "../../lib/graphs/value";
 import { choicesOf, leftOutTexts } from "../../lib/jobs/jobs";
-import { jobPath } from "../../lib/navigation/paths";
 import { runState } from "../../lib/runs/questions";
 import { causeText, isTerminal, placeText, shortfallTexts, stepText, tasksOf } from "../../lib/runs/runs";
 import { Badge, When, Words } from "../parts";
@@ -14,15 +13,7 @@ type Run = Schemas["Run"];
 
 export function RunTable({ label, items }: { label: string; items: Run[] }) {
   const lostIn = useLost(items);
-  const columns = runColumns(lostIn);
-  return (
-    <Table
-      label={label}
-      items={items}
-      id={(run) => run.id}
-      columns={items.some(({ job }) => job) ? columns.toSpliced(1, 0, JOB) : columns}
-    />
-  );
+  return <Table label={label} items={items} id={(run) => run.id} columns={runColumns(lostIn)} />;
 }
 
 /** What a run waits for, and which hosts it has left out. */
@@ -47,19 +38,6 @@ function Notes({ run: { state, reason, left_out: left = [], more_left_out: more 
   );
 }
 
-const JOB: Column<Run> = {
-  title: "Job",
-  cell: ({ job, started_with: started }) =>
-    job && (
-      <>
-        <Link className="link" to={jobPath(job)}>
-          {job}
-        </Link>
-        <div className="desc">{choicesOf(started).join(" · ")}</div>
-      </>
-    ),
-};
-
 const runColumns = (lostIn: ReturnType<typeof useLost>): Column<Run>[] => [
   {
     title: "Run",
@@ -68,6 +46,7 @@ const runColumns = (lostIn: ReturnType<typeof useLost>): Column<Run>[] => [
         <Link to={isTerminal(run) ? `/sessions/${run.id}` : `/runs/${run.id}`}>
           <span className="quiet num">#{run.id}</span> {stepText(run)}
         </Link>
+        {run.job && <div className="desc">{choicesOf(run.started_with).join(" · ")}</div>}
         <Notes run={run} />
       </>
     ),

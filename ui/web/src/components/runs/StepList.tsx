@@ -3,22 +3,36 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { actionPath } from "../../lib/runs/actions";
-import { optionsOf, SCRIPT_CHOOSES, targetText } from "../../lib/runs/steps";
+import { optionsOf, SCRIPT_CHOOSES, stepLine, targetText } from "../../lib/runs/steps";
 import { choosesHosts } from "../../lib/schedules/form";
 
+interface Props {
+  steps: Schemas["Step"][];
+  cluster: string | null | undefined;
+  /** Whether they are those of a job that goes host by host. */
+  isPaced?: boolean;
+}
+
 /** The steps of a job, a trigger or a schedule, one on each line. */
-export function StepList({ steps, cluster }: { steps: Schemas["Step"][]; cluster: string | null | undefined }) {
+export function StepList({ steps, cluster, isPaced }: Props) {
   const actions = useQuery(objects("action")).data;
   return steps.map((step, index) => (
     // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
     <div key={index}>
       {steps.length > 1 && <span className="quiet num">{index + 1}. </span>}
-      <Link className="link" to={actionPath(step.action)}>
-        {step.action}
-      </Link>
+      {step.action ? (
+        <Link className="link" to={actionPath(step.action)}>
+          {step.action}
+        </Link>
+      ) : (
+        <code>{stepLine(step)}</code>
+      )}
       <span className="quiet">
         {step.target && ` on ${targetText(step.target, cluster)}`}
-        {!step.target && choosesHosts(actions?.find(({ name }) => name === step.action)) && ` on ${SCRIPT_CHOOSES}`}
+        {!step.target &&
+          !isPaced &&
+          choosesHosts(actions?.find(({ name }) => name === step.action)) &&
+          ` on ${SCRIPT_CHOOSES}`}
         {optionsOf(step).map((option) => ` · ${option}`)}
       </span>
     </div>

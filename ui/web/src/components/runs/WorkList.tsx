@@ -3,6 +3,7 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import type { Job, Work } from "../../lib/jobs/jobs";
+import { isPaced } from "../../lib/jobs/pace";
 import { jobPath } from "../../lib/navigation/paths";
 import { valuesOf } from "../../lib/runs/steps";
 import { StepList } from "./StepList";
@@ -30,7 +31,11 @@ export function WorkList({ work, cluster }: { work: Work; cluster: string | null
           <span className="quiet">{valuesOf(work.with, job?.parameters).map((value) => ` · ${value}`)}</span>
         </div>
       )}
-      <StepList steps={job?.steps ?? work.steps ?? []} cluster={job?.cluster ?? cluster} />
+      <StepList
+        steps={job?.steps ?? work.steps ?? []}
+        cluster={job?.cluster ?? cluster}
+        isPaced={job && isPaced(job)}
+      />
     </>
   );
 }

@@ -12,7 +12,7 @@ export function useScrollToEnd(count: number, updatedAt: number) {
       place.current.scrollTop = place.current.scrollHeight;
     }
   }, [count, follow, updatedAt]);
-  // All terminals of a row are as high as the highest, which changes when a question of another host is answered.
+  // Its height changes with the window.
   useEffect(() => (follow && place.current ? stayAtEnd(place.current) : undefined), [follow]);
   const onScroll = (event: UIEvent<HTMLDivElement>) => {
     setFollow(followsAfter(follow, scrolled.current, event.currentTarget));

@@ -14,8 +14,13 @@ it("names every field that a new host lacks", () => {
 });
 
 it("finds what is missing inside of lists and of what was chosen", () => {
-  const trigger = { name: "hot", cluster: "web", steps: [{ action: "" }], when: [{ counter: "load", op: ">" }] };
-  expect(lacks("trigger", trigger)).toEqual(["/steps/0/action", "/when/0/threshold"]);
+  const trigger = {
+    name: "hot",
+    cluster: "web",
+    steps: [{ script: { file: "" } }],
+    when: [{ counter: "load", op: ">" }],
+  };
+  expect(lacks("trigger", trigger)).toEqual(["/steps/0/script/file", "/when/0/threshold"]);
   const action = { name: "tidy", type: "command", script: { file: "" } };
   expect(lacks("action", action)).toEqual(["/script/file"]);
   expect(lacks("action", { ...action, script: "true", env: { KEY: { secret: "" } } })).toEqual([]);

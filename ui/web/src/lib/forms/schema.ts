@@ -59,6 +59,8 @@ export type Field = Base &
         isEntry?: true;
         /** It takes a number, or a share such as `50%`. */
         isAmount?: true;
+        /** It takes a text, or `true` or `false`. */
+        takesFlag?: true;
       }
     /** With `percent`, it is the value of a scaling rule, and may be typed as `60%`. */
     | { type: "number"; integer: boolean; min?: number; max?: number; percent?: number }
@@ -171,6 +173,9 @@ function fieldOfForms(base: Base, schema: Schema, forms: Schema[], all: Schemas,
   }
   if (shapes.length > 0) {
     return { ...base, type: "variants", words, free, shapes, secret };
+  }
+  if (variants.some((one) => typeOf(one) === "boolean")) {
+    return { ...base, type: "text", multiline: false, takesFlag: true };
   }
   if (!free) {
     return { ...base, type: "choice", options: words };
@@ -484,7 +489,10 @@ export function refitted(object: Record<string, unknown>, aside: Record<string, 
 }
 
 /** The value for a typed text; `undefined` removes the field. */
-export function typedInto(field: Field, text: string): string | number | undefined {
+export function typedInto(field: Field, text: string): string | number | boolean | undefined {
+  if (field.type === "text" && field.takesFlag && (text === "true" || text === "false")) {
+    return text === "true";
+  }
   if (field.type === "text" && field.isAmount && /^\d+$/.test(text)) {
     return Number(text);
   }

@@ -4,10 +4,14 @@ import { STEPS, WHEN_FIRING } from "./steps";
 
 export const job: Hints = {
   cluster:
-    "For steps that run on all hosts of the cluster. If empty, the cluster is chosen each time the job is started.",
-  parameters:
-    "Values that are given when the job is started. A step gets a value if its action has a parameter of the same name.",
+    "Steps without a target of their own run on its hosts. If empty, the cluster is chosen each time the job is started.",
+  parameters: "Values that are given when the job is started. Each script gets them as variables.",
   ...PARAMETERS,
+  batch: { label: "Hosts at a time", hint: "So many hosts, or a share, take all steps before the next ones begin." },
+  canary: { label: "Canaries", hint: "So many hosts go first, and none of them may fail." },
+  max_failures: { label: "Hosts that may fail", hint: "If empty, the first failure stops the job." },
+  drain: { label: "Take hosts out of service meanwhile", hint: "They serve again before a check." },
+  stop_on_alert: { label: "Stop if an alert begins on a changed host" },
   steps: "These steps run one after the other.",
   ...STEPS,
   "steps.when": WHEN_FIRING,

@@ -41,6 +41,25 @@ export const JOB_CALL: Hints = { job: "", with: { label: "Values for parameters"
 /** The steps of jobs, triggers and schedules. */
 export const STEPS: Hints = {
   "steps.action": "",
+  "steps.script": { hint: "In place of an action. It stops at the first failing command.", isRare: true },
+  "steps.script.file": { label: "Name of the file" },
+  "steps.script.secret": { label: "Name of the secret" },
+  "steps.sudo": { label: "With sudo", hint: "For a script: true for root, or the name of a user.", isRare: true },
+  "steps.verify": { label: "Check", hint: "In place of an action: PromQL that must hold for each host.", isRare: true },
+  "steps.for": { label: "Must hold for", hint: "For a check. If empty, for one new reading.", isRare: true },
+  "steps.reboot": { hint: "In place of an action: true, or if-required for hosts that ask for it.", isRare: true },
+  "steps.result": {
+    label: "Keep its output as",
+    hint: "The name of a variable for later steps.",
+    isRare: true,
+  },
+  "steps.secret": { label: "That output is secret", hint: "It is never shown.", isRare: true },
+  "steps.hosts": {
+    label: "Rolls back",
+    hint: "Only for a job that goes host by host.",
+    options: { batch: "the failed batch", changed: "all changed hosts" },
+    isRare: true,
+  },
   "steps.on_failure": {
     label: "If it fails",
     hint: "If empty, the run stops.",
@@ -66,8 +85,8 @@ export const STEPS: Hints = {
     hint: "Without an approval in this time, the step fails. If empty, 24h.",
     isRare: true,
   },
-  "steps.timeout": { hint: "If empty, the timeout of the action.", isRare: true },
-  "steps.retry": { hint: "If empty, the retry settings of the action.", isRare: true },
+  "steps.timeout": { hint: "If empty, that of the action, or 1h for a script.", isRare: true },
+  "steps.retry": { hint: "If empty, one attempt, or the retry settings of the action.", isRare: true },
   "steps.retry.attempts": "Including the first attempt.",
   "steps.retry.backoff": { label: "First pause", hint: "The pause doubles after each attempt, up to 1h." },
   "steps.retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },

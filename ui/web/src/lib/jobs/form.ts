@@ -2,15 +2,51 @@
 
 import type { Schemas } from "../../api/client";
 import { toPointer } from "../forms/pointer";
-import type { Draft } from "../schedules/form";
+import { choosesHosts, type Draft, needsHost, parametersOf, resultOf, scriptOf, stepsOf } from "../schedules/form";
 import type { Job } from "./jobs";
+import { isPaced, type Pace } from "./pace";
 import { asksForCluster, parametersOfJob } from "./start";
+import { variablesIn } from "./variables";
 
 type Value = Record<string, unknown>;
 
 /** The parameters of a job that is being typed. YAML may have anything in their place. */
 export function ownParameters({ parameters }: Value): Schemas["Parameter"][] {
   return Array.isArray(parameters) ? parameters.filter((one) => one && typeof one === "object") : [];
+}
+
+/**
+ * Gives the job's cluster to the first saved action that needs hosts and has none; `null` if there is no such step. Other steps get
+ * it by default, and so do all steps of a job that goes host by host. See `withTarget` for `fresh`.
+ */
+export function withTargetInJob(
+  job: Draft & Pace,
+  actions: readonly Schemas["Action"][],
+  fresh: number | null,
+): Draft | null {
+  const steps = stepsOf(job);
+  const at = steps.findIndex((step, index) => {
+    const action = actions.find(({ name }) => name === step.action);
+    return !step.target && needsHost(action) && (index === fresh || !choosesHosts(action));
+  });
+  return at < 0 || isPaced(job) ? null : { ...job, steps: steps.with(at, { ...steps[at], target: "cluster" }) };
+}
+
+/** The variables that the script of a step reads, and that neither the job, the step nor an earlier step gives it. */
+export function unknownVariables(
+  job: Value,
+  at: number,
+  actions: readonly Schemas["Action"][],
+): Schemas["Parameter"][] {
+  const steps = stepsOf(job);
+  const step = steps[at] ?? {};
+  const action = actions.find(({ name }) => name === step.action);
+  const known = [
+    ...[...ownParameters(job), ...parametersOf(step.action, actions)].map(({ name }) => name),
+    ...Object.keys({ ...step.with, ...(action?.type === "command" && action.env) }),
+    ...steps.slice(0, at).map((earlier) => resultOf(earlier, actions)),
+  ];
+  return variablesIn(scriptOf(step, actions)).filter(({ name }) => !known.includes(name));
 }
 
 /** A schedule or a trigger with a job in place of its steps, or the other way round. What it had is set aside. */

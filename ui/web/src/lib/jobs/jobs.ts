@@ -3,7 +3,7 @@
 import type { Schemas } from "../../api/client";
 import { listText, plural } from "../graphs/value";
 import { inPageWords } from "../plane/wording";
-import { valuesOf } from "../runs/steps";
+import { stepLine, valuesOf } from "../runs/steps";
 
 export type Job = Schemas["Job"];
 
@@ -16,16 +16,18 @@ export const JOB_OVERLAP = {
   allow: "the new run begins at once",
 };
 
-/** The names of what is run: of the job, or of the actions. */
+/** The names of what is run: of the job, or of the steps. */
 export function workOf({ job, steps = [] }: Work): string[] {
-  return job ? [`job ${job}`] : steps.map(({ action }) => action);
+  return job ? [`job ${job}`] : steps.map(stepLine);
 }
 
 /** The values and options with which a job was started. */
 export function choicesOf(started: Schemas["JobRequest"] | null | undefined): string[] {
-  const { with: given, ref, tags = [], skip_tags: skipped = [], check } = started ?? {};
+  const { with: given, ref, tags = [], skip_tags: skipped = [], check, nodes = [], labels } = started ?? {};
   const choices = [
     ...valuesOf(given),
+    ...nodes.map((name) => (name.startsWith("!") ? `without ${name.slice(1)}` : `host ${name}`)),
+    labels && `hosts with ${labels}`,
     ref && `ref ${ref}`,
     tags.length > 0 && `tags: ${tags.join(", ")}`,
     skipped.length > 0 && `without the tags ${skipped.join(", ")}`,

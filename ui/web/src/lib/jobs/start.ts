@@ -1,8 +1,11 @@
 /** The form that starts a job: what it asks for, and what the API gets of that. */
 
 import type { Schemas } from "../../api/client";
-import { needsCluster, needsHost, parametersOf } from "../schedules/form";
+import { typedValues } from "../runs/steps";
+import { needsCluster, needsHost, parametersOf, resultOf, scriptOf } from "../schedules/form";
 import type { Job } from "./jobs";
+import { isPaced } from "./pace";
+import { variablesIn } from "./variables";
 
 type Action = Schemas["Action"];
 type Parameter = Schemas["Parameter"];
@@ -22,20 +25,62 @@ export interface Start {
   values: Record<string, string>;
   cluster: string;
   node: string;
+  /** Patterns of names, conditions on labels, and patterns of the hosts to leave out, as they are typed. */
+  only: string;
+  labels: string;
+  without: string;
   ref: string;
   tags: string[];
   skipTags: string[];
   check: boolean;
 }
 
-export const NOTHING: Start = { values: {}, cluster: "", node: "", ref: "", tags: [], skipTags: [], check: false };
+export const NOTHING: Start = {
+  values: {},
+  cluster: "",
+  node: "",
+  only: "",
+  labels: "",
+  without: "",
+  ref: "",
+  tags: [],
+  skipTags: [],
+  check: false,
+};
 
 const ON_ITS_HOST: unknown[] = ["node", "firing-node", "other-nodes"];
 const CHANGES_HOSTS = ["add-node", "deploy-node", "remove-node"];
 
-/** The parameters of a job, each with what the actions that it reaches demand of it. */
+/** The form as it was filled in for an earlier run, but for its secrets. */
+export function startOf({ started_with: started, cluster, node }: Schemas["Run"], asked: Asked): Start {
+  // A host that no step asks for has narrowed the run.
+  const names = [...(started?.nodes ?? []), ...(node && !asked.node && !started?.nodes?.includes(node) ? [node] : [])];
+  return {
+    values: typedValues(started?.with),
+    cluster: cluster ?? "",
+    node: node ?? "",
+    only: names.filter((name) => !name.startsWith("!")).join(", "),
+    labels: started?.labels ?? "",
+    without: names.flatMap((name) => (name.startsWith("!") ? name.slice(1) : [])).join(", "),
+    ref: started?.ref ?? "",
+    tags: started?.tags ?? [],
+    skipTags: started?.skip_tags ?? [],
+    check: started?.check ?? false,
+  };
+}
+
+/** Whether the result of a step gives a parameter its value before any step reads it. */
+function isFilledByResult(name: string, steps: Job["steps"], actions: readonly Action[]): boolean {
+  const at = steps.findIndex((step) => resultOf(step, actions) === name);
+  const reads = (step: Schemas["Step"]) =>
+    [...parametersOf(step.action, actions), ...variablesIn(scriptOf(step, actions))].some((one) => one.name === name);
+  return at >= 0 && !steps.slice(0, at + 1).some(reads);
+}
+
+/** The parameters that a start gives a job, each with what the actions that it reaches demand of it. */
 export function parametersOfJob({ parameters = [], steps }: Job, actions: readonly Action[]): Parameter[] {
-  return parameters.map((own) => {
+  const open = parameters.filter(({ name }) => !isFilledByResult(name, steps, actions));
+  return open.map((own) => {
     const reached = steps
       .filter((step) => !Object.hasOwn(step.with ?? {}, own.name))
       .flatMap((step) => parametersOf(step.action, actions))
@@ -54,9 +99,9 @@ export function parametersOfJob({ parameters = [], steps }: Job, actions: readon
 
 /** Whether whoever starts this job has to name the cluster. */
 export function asksForCluster(job: Job | undefined): boolean {
-  return (
-    job !== undefined && !job.cluster && job.steps.some((step) => needsCluster(step) || step.target === "other-nodes")
-  );
+  const isOnCluster = (step: Schemas["Step"]) =>
+    step.target ? needsCluster(step) || step.target === "other-nodes" : !step.action || isPaced(job ?? {});
+  return job !== undefined && !job.cluster && job.steps.some(isOnCluster);
 }
 
 export function askedBy(job: Job, actions: readonly Action[], projects: readonly Schemas["Project"][]): Asked {
@@ -85,10 +130,15 @@ export function requestFor(asked: Asked, start: Start): Schemas["JobRequest"] {
     ([key, value]) => value !== "" && asked.parameters.some(({ name }) => name === key),
   );
   const ref = start.ref.trim();
+  const labels = start.labels.trim();
+  const words = (text: string) => text.split(/[\s,]+/).filter(Boolean);
+  const nodes = [...words(start.only), ...words(start.without).map((name) => name.replace(/^!?/, "!"))];
   return {
     ...(given.length > 0 && { with: Object.fromEntries(given) }),
     ...(asked.cluster && cluster && { cluster }),
     ...(asked.node && node && { node }),
+    ...(nodes.length > 0 && { nodes }),
+    ...(labels && { labels }),
     ...(asked.ref && ref && { ref }),
     ...(asked.tags && tags.length > 0 && { tags }),
     ...(asked.tags && skipTags.length > 0 && { skip_tags: skipTags }),

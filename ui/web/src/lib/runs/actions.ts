@@ -52,7 +52,7 @@ export function usesOf(
   action: string,
   { triggers, schedules, jobs = [], clusters = [], policies, actions, defaults, heartbeat }: Referrers,
 ): Use[] {
-  const inSteps = (steps: readonly { action: string }[] = []) =>
+  const inSteps = (steps: readonly { action?: string | null }[] = []) =>
     steps.map((step, at) => step.action === action && (steps.length > 1 ? `step ${at + 1}` : "its only step"));
   const inList = (names: readonly string[] | null | undefined, how: string) => names?.includes(action) && how;
   const used = (kind: string, name: string, to: string, ways: (string | false | undefined)[]): Use => ({

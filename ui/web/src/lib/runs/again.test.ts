@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { canRepeatFailed, changedActions, failedPartTexts, lostText, riskTexts } from "./again";
+import { canRepeatFailed, changedActions, filledForm, lostText, repeatedTexts, riskTexts } from "./again";
+import { requestOf, wantedFrom } from "./newRun";
 
 const STEP = { action: "release", type: "command", when: "succeeded", tasks: [1, 2, 3, 4], failed: 0, not_begun: 0 };
 const run = (...steps: object[]) =>
@@ -17,10 +18,39 @@ it.each([
   expect(canRepeatFailed(run(...steps))).toBe(can);
 });
 
-it("counts the hosts where it had not begun", () => {
-  expect(failedPartTexts(run({ failed: 1, not_begun: 2 }))).toEqual([
-    "release runs on 3 hosts: 1 where it failed and 2 where it had not begun.",
+it("names the hosts on which each step is repeated", () => {
+  const tasks = ["succeeded", "failed", "cancelled"].map((state, at) => ({
+    step: 1,
+    state,
+    node: `web${at}`,
+  })) as never;
+  expect(repeatedTexts(run({ action: "fetch", state: "succeeded" }, { failed: 1 }), tasks, true)).toEqual([
+    "fetch is left out: it has succeeded",
+    "release runs on 2 hosts: web1, web2",
   ]);
+});
+
+it("repeats a rollout on the hosts that are not done, also after a rollback", () => {
+  const hosts = ["done", "rolled-back"].map((state, at) => ({ node: `web${at}`, state }));
+  const rollout = { steps: [0, 1], hosts, to_come: ["web2"] };
+  const stopped = Object.assign({ rollout }, run({ failed: 1 }, { when: "failed" }));
+  expect(canRepeatFailed(stopped)).toBe(true);
+  expect(repeatedTexts(stopped, [], true)[0]).toBe("release runs batch by batch on 2 hosts: web1, web2");
+});
+
+it("fills the form with a command, unless the form would lose a part of it", () => {
+  const filled = (more: object) => {
+    const details = { type: "command", script: "restart", timeout: "1m", batch: 2, max_failures: "0%", ...more };
+    const step = { action: null, target: "cluster", details };
+    return filledForm(Object.assign({ cluster: "web", cause: { type: "person" } }, run(step)));
+  };
+  const request = (more: object) => requestOf({ ...wantedFrom(new URLSearchParams()), ...filled(more) });
+  expect(filled({})).toMatchObject({ cluster: "web", failures: "" });
+  expect(request({})).toEqual({ command: "restart", batch: 2, max_failures: "0%" });
+  expect(request({ max_failures: "100%" })).toMatchObject({ max_failures: "100%" });
+  const named = run({ target: null, nodes: ["a", "b"] });
+  expect(filledForm(Object.assign({ cause: { type: "person" } }, named))).toMatchObject({ nodes: ["a", "b"] });
+  expect([filled({ env: { A: "1" } }), filled({ script: { file: "x" } })]).toEqual([null, null]);
 });
 
 it("finds the actions of a run that were changed after it", () => {

@@ -3,12 +3,17 @@
 import type { Schemas } from "../../api/client";
 import { DELETED } from "../fleet/scaling";
 import { listText, plural } from "../graphs/value";
-import { doneText } from "./runs";
+import { parseSpan } from "../time";
+import { FIRST_FAILURE, sameHosts, type Wanted } from "./newRun";
+import { doneText, stepPlace } from "./runs";
+import { typedValues, whenText } from "./steps";
 import { WIDE } from "./target";
 
 type Run = Schemas["Run"];
 type Step = Schemas["RunStep"];
 
+/** The timeout of a command that gives none. */
+const TIMEOUT_MS = 60_000;
 const CHANGES_HOSTS = new Set(["add-node", "deploy-node", "remove-node"]);
 const WITHOUT_HOST = new Set(["pause", "webhook", "email"]);
 
@@ -18,39 +23,90 @@ function isUnfinished({ type, failed, not_begun: notBegun, tasks }: Step): boole
 }
 
 /** Whether a run has failed hosts, and the API would repeat it on them alone. */
-export function canRepeatFailed({ state, steps }: Run): boolean {
-  const isRefused = steps.some(
-    ({ type, when, tasks }) =>
-      CHANGES_HOSTS.has(type) || ((when === "failed" || when === "cancelled") && tasks.length > 0),
-  );
+export function canRepeatFailed({ state, steps, rollout }: Run): boolean {
+  // A rollout knows which hosts it has rolled back.
+  const hasUndone = ({ when, tasks }: Step, at: number) =>
+    (when === "failed" || when === "cancelled") && tasks.length > 0 && !rollout?.steps.includes(at);
+  const isRefused = steps.some((step, at) => CHANGES_HOSTS.has(step.type) || hasUndone(step, at));
   const hasSeveral = steps.flatMap(({ tasks }) => tasks).length > 1;
-  return state !== "succeeded" && !isRefused && hasSeveral && steps.some(isUnfinished);
+  return state !== "succeeded" && !isRefused && (Boolean(rollout) || (hasSeveral && steps.some(isUnfinished)));
 }
 
-/** On how many hosts the unfinished steps of a run are repeated, and what else runs. */
-export function failedPartTexts({ steps }: Run): string[] {
-  const texts = steps.filter(isUnfinished).map((step) => {
-    const { type, failed, not_begun: notBegun, when, details } = step;
-    if (
-      type === "ansible" ||
-      (type === "fabric" && step.tasks.length === 1) ||
-      when === "always" ||
-      when === "finally" ||
-      details?.result
-    ) {
-      return `${doneText(step)} runs again on all its hosts.`;
+const NAMED_MAX = 8;
+
+function hostsText(hosts: readonly string[]): string {
+  return hosts.length > 1 ? `${plural(hosts.length, "host")}: ${listText(hosts, NAMED_MAX)}` : (hosts[0] ?? "no host");
+}
+
+/** What a repetition runs, and where: a line for each step. */
+export function repeatedTexts(run: Run, tasks: readonly Schemas["Task"][], isFailedOnly: boolean): string[] {
+  const { steps, rollout } = run;
+  const left = [
+    ...(rollout?.hosts ?? []).filter(({ state }) => !isFailedOnly || state !== "done").map(({ node }) => node),
+    ...(rollout?.to_come ?? []),
+  ];
+  const placeOf = (step: Step, at: number) => {
+    const { type, when, state, details, target, nodes } = step;
+    if (rollout?.steps.slice(1).includes(at)) {
+      return "runs in the same batches";
     }
-    const parts =
-      notBegun === 0
-        ? ""
-        : failed === 0
-          ? " where it had not begun"
-          : `: ${failed} where it failed and ${notBegun} where it had not begun`;
-    return `${doneText(step)} runs on ${plural(failed + notBegun, "host")}${parts}.`;
-  });
-  const others =
-    "Three kinds of steps run on all their hosts: steps that were not reached, clean-up steps, and steps that pass on a result.";
-  return steps.length > 1 ? [...texts, others] : texts;
+    if (rollout?.steps.includes(at)) {
+      return left.length > 0 ? `runs batch by batch on ${hostsText(left)}` : "is left out: all hosts are done";
+    }
+    const whole = target || nodes?.length ? `runs on ${stepPlace(step, run)}` : "runs";
+    if (!isFailedOnly || when !== "succeeded" || details?.result) {
+      return whole;
+    }
+    const hosts = tasks.flatMap((task) => (task.step === at && task.state !== "succeeded" && task.node) || []);
+    const isPartial = hosts.length > 0 && type !== "ansible";
+    return state === "succeeded" ? "is left out: it has succeeded" : isPartial ? `runs on ${hostsText(hosts)}` : whole;
+  };
+  return steps.map((step, at) =>
+    [`${doneText(step)} ${placeOf(step, at)}`, whenText(step.when)].filter(Boolean).join(" · "),
+  );
+}
+
+/** The form for a new run, filled in as for this one; `null` if the form can't say all that the run did. */
+export function filledForm(run: Run): Partial<Wanted> | null {
+  const hosts = sameHosts(run);
+  const [step] = run.steps;
+  if (!hosts || !step || run.job || run.cause.type !== "person") {
+    return null;
+  }
+  const { action, details, with: given = {} } = step;
+  if (action) {
+    const isStored = Object.values(given).some((value) => typeof value === "object" && "secret" in value);
+    return isStored ? null : { ...hosts, kind: "action", action, values: typedValues(given) };
+  }
+  if (details?.type !== "command") {
+    return null;
+  }
+  const { script, health, args = [], env = {}, stdin } = details;
+  const hasMore = args.length > 0 || Object.keys(env).length > 0 || stdin || step.stdin_bytes;
+  if (
+    typeof script !== "string" ||
+    /… \(\d+ bytes more\)$/.test(script) ||
+    hasMore ||
+    (health && typeof health !== "string")
+  ) {
+    return null;
+  }
+  const isPaced = Boolean(details.parallelism || details.batch);
+  const failures = details.max_failures ?? "100%";
+  return {
+    ...hosts,
+    kind: "command",
+    command: script,
+    sudo: details.sudo ?? false,
+    timeout: parseSpan(details.timeout ?? "") === TIMEOUT_MS ? "" : (details.timeout ?? ""),
+    parallelism: details.parallelism || "",
+    batch: details.batch || "",
+    failures: failures === (isPaced ? FIRST_FAILURE : "100%") ? "" : failures,
+    canary: details.canary || "",
+    pause: parseSpan(details.batch_pause ?? "") ? (details.batch_pause ?? "") : "",
+    order: details.order ?? "",
+    health: health ?? "",
+  };
 }
 
 /** Warns that a repetition may do the work of lost tasks twice; `null` if none was lost. */
@@ -80,7 +136,7 @@ export function changedActions(
     .map(({ name }) => name);
 }
 
-/** Why a whole run is repeated only after a question. */
+/** What to consider before a whole run is repeated. */
 export function riskTexts({ steps }: Run): string[] {
   const has = (...types: string[]) => steps.some(({ type }) => types.includes(type));
   const most = Math.max(0, ...steps.map(({ tasks }) => tasks.length));

@@ -4,12 +4,7 @@ import type { Schemas } from "../../api/client";
 import { plural } from "../graphs/value";
 import { summaryText } from "../plane/wording";
 import { parseSpan, spanText } from "../time";
-import { approvalText, valuesOf, whenText } from "./steps";
-
-/** A text of an action, or the file or secret that holds it. */
-function textOf(text: Schemas["Text"]): string {
-  return typeof text === "string" ? text : "file" in text ? `{file: ${text.file}}` : `{secret: ${text.secret}}`;
-}
+import { approvalText, textOf, valuesOf, whenText } from "./steps";
 
 /** The fields that actions of all types have. */
 const COMMON = new Set([
@@ -40,15 +35,16 @@ type Action = NonNullable<Schemas["RunStep"]["details"]> & {
 };
 type Option = string | false | 0 | null | undefined;
 
-/** All that a step does: its options, and its script unless the name of the step says it already. */
-export function detailsOf(step: Schemas["RunStep"]): { script: string | null; options: string[] } {
+/** All that a step does: its script, or else its summary, and its options. */
+export function detailsOf(step: Schemas["RunStep"]): { script: string; options: string[] } {
   const { details } = step;
   if (!details) {
-    return { script: step.action ? summaryText(step.summary) : null, options: [] };
+    return {
+      script: summaryText(step.summary),
+      options: [whenText(step.when), approvalText(step)].filter((text) => text !== null),
+    };
   }
   const { script, options } = ownDetailsOf(details, step.stdin_bytes);
-  // The name of an action does not say what its script does.
-  const isTold = !step.action && !step.summary.endsWith("…") && !script?.trim().includes("\n");
   const all = [
     ...valuesOf(step.with, details.parameters),
     whenText(step.when),
@@ -57,7 +53,7 @@ export function detailsOf(step: Schemas["RunStep"]): { script: string | null; op
     ...commonOptionsOf(details),
   ].filter((option) => typeof option === "string" && option !== "");
   return {
-    script: isTold ? null : (script ?? (step.action ? summaryText(step.summary) : null)),
+    script: script ?? summaryText(step.summary),
     options: all as string[],
   };
 }
@@ -109,7 +105,9 @@ function commonOptionsOf(details: Action): Option[] {
     details.health && `health check: ${textOf(details.health)}`,
     details.max_failures &&
       details.max_failures !== "100%" &&
-      `stops if more than ${details.max_failures} of the hosts fail`,
+      (details.max_failures === "0%"
+        ? "stops at the first failure"
+        : `stops if more than ${details.max_failures} of the hosts fail`),
     attempts > 1 && `up to ${attempts} attempts`,
   ];
 }

@@ -14,7 +14,7 @@ it("begins with what the address asks for", () => {
 
 it("sends groups only for a command on several hosts, and nothing that was left empty", () => {
   const wanted = { ...asked("node=a&node=b&command=uptime"), batch: 2, timeout: "5s" } as const;
-  expect(requestOf(wanted)).toEqual({ command: "uptime", batch: 2, timeout: "5s" });
+  expect(requestOf(wanted)).toEqual({ command: "uptime", batch: 2, max_failures: "0%", timeout: "5s" });
   expect(requestOf({ ...wanted, nodes: ["a"] })).toEqual({ command: "uptime", timeout: "5s" });
   expect(requestOf({ ...wanted, kind: "action", action: "tidy" })).toEqual({ action: "tidy" });
   expect(isSpread(asked("cluster=web"))).toBe(true);

@@ -58,6 +58,14 @@ export function isSpread({ kind, target, nodes }: Wanted): boolean {
   return kind === "command" && (target !== "nodes" || nodes.length > 1);
 }
 
+/** The share of failures with which a run stops at the first. */
+export const FIRST_FAILURE = "0%";
+
+/** Whether a command goes through its hosts a few at a time. Unless a share is entered, it then stops at the first failure. */
+export function isPaced(wanted: Wanted): boolean {
+  return isSpread(wanted) && Boolean(wanted.parallelism || wanted.batch);
+}
+
 /** The request. Empty fields are left out, so that the defaults of the API apply. */
 export function requestOf(wanted: Wanted): Partial<Schemas["RunRequest"]> {
   if (wanted.kind === "command") {
@@ -84,7 +92,8 @@ export function missingValue({ values }: Wanted, parameters: readonly Schemas["P
 
 /** How a command runs. Runs and actions have the same fields for it. */
 function optionsOf(wanted: Wanted) {
-  const { sudo, timeout, parallelism, batch, failures, canary, pause, order, health } = wanted;
+  const { sudo, timeout, parallelism, batch, canary, pause, order, health } = wanted;
+  const failures = wanted.failures || (isPaced(wanted) ? FIRST_FAILURE : "");
   return {
     ...(sudo ? { sudo } : {}),
     ...(timeout ? { timeout } : {}),
@@ -135,12 +144,15 @@ export function hasInputs(
 
 /** What to enter to run where an earlier run did; `null` if the form can't say exactly that. */
 export function sameHosts({ cluster, node, steps: [step, second] }: Schemas["Run"]): Partial<Wanted> | null {
-  if (!step?.target || second) {
+  if (!step || second) {
     return null;
   }
   const { target, nodes } = step;
   if (nodes?.length) {
     return { target: "nodes", nodes };
+  }
+  if (!target) {
+    return null;
   }
   if (target === "cluster" && cluster) {
     return { target, cluster };

@@ -26,7 +26,7 @@ const step = (summary: string, details: object, more: object = {}) =>
 
 it("says which command was run, with its options", () => {
   const program = step("sudo uptime -p", { script: 'exec "$@"', args: ["uptime", "-p"], sudo: true });
-  expect(detailsOf(program)).toEqual({ script: null, options: ["as root, through sudo", "timeout 1 min"] });
+  expect(detailsOf(program)).toEqual({ script: "uptime -p", options: ["as root, through sudo", "timeout 1 min"] });
   const script = "set -e\nsystemctl stop app\ntar x\n";
   const long = step("systemctl stop app …", { script, env: { KEY: { secret: "k" } }, batch: 2 }, { stdin_bytes: 9 });
   expect(detailsOf(long)).toEqual({

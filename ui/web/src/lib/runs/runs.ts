@@ -16,7 +16,7 @@ export function doneText({ action, summary }: { action?: string | null; summary:
 
 const SCALING_VERBS: Record<string, string> = { "deploy-node": "Add", "remove-node": "Remove" };
 
-/** What a run does: its first steps, or what they are for if it scales a cluster. */
+/** What a run does: its job, its first steps, or what they are for if it scales a cluster. */
 export function stepText(run: Run): string {
   if (isMessage(run)) {
     return `Message: ${titleOf(run)}`;
@@ -25,7 +25,7 @@ export function stepText(run: Run): string {
   if (verb) {
     return `${verb} ${run.node ? `host ${run.node}` : "a host"}`;
   }
-  const text = listText(run.steps.map(doneText));
+  const text = run.job ?? listText(run.steps.map(doneText));
   return isTerminal(run) && text !== "terminal" ? `terminal: ${text}` : text;
 }
 

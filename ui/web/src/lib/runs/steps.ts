@@ -48,6 +48,30 @@ export function valuesOf(
   return [...values, ...defaults];
 }
 
+/** The values that a form can show again: all but the secrets. */
+export function typedValues(given: Record<string, Schemas["Argument"]> = {}): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(given).filter((pair): pair is [string, string] => typeof pair[1] === "string"),
+  );
+}
+
+/** A text of a step or an action, or the file or secret that holds it. */
+export function textOf(text: Schemas["Text"]): string {
+  return typeof text === "string" ? text : "file" in text ? `{file: ${text.file}}` : `{secret: ${text.secret}}`;
+}
+
+const LINE_MAX = 60;
+
+/** What a step of a document does, in one line. */
+export function stepLine({ action, script, verify, reboot }: Partial<Schemas["Step"]>): string {
+  if (action || reboot) {
+    return action || (reboot === true ? "reboot" : "reboot if required");
+  }
+  const all = (verify ? `check ${verify}` : textOf(script ?? "")).split("\n").map((line) => line.trim());
+  const [first = "", ...others] = all.filter((line) => line !== "" && !line.startsWith("#"));
+  return first.length > LINE_MAX || others.length > 0 ? `${first.slice(0, LINE_MAX)}…` : first;
+}
+
 /** After which results a step runs; `null` for the usual case. */
 export function whenText(when: Schemas["When"] | undefined): string | null {
   const words = {
@@ -66,7 +90,11 @@ export function optionsOf(step: Schemas["Step"]): string[] {
   const attempts = step.retry?.attempts ?? 1;
   const options = [
     ...valuesOf(step.with),
+    step.sudo && `as ${step.sudo === true ? "root" : step.sudo}`,
+    step.for && `for ${spanText(parseSpan(step.for) ?? 0)}`,
+    step.result && `its output becomes ${step.secret ? "the secret " : ""}$${step.result}`,
     whenText(step.when),
+    step.hosts === "changed" && "on all hosts that the run has changed",
     step.approve && `needs the approval of an ${step.approve_role ?? "operator"}`,
     step.timeout && `timeout ${spanText(parseSpan(step.timeout) ?? 0)}`,
     attempts > 1 && `up to ${attempts} attempts`,

@@ -19,17 +19,59 @@ export function choosesHosts(action: Action | undefined): boolean {
   return (action?.type === "ansible" || (action?.type === "fabric" && action.fab !== "each")) && !needsEach(action);
 }
 
+export type StepKind = "script" | "verify" | "reboot" | "action";
+
+/** What a step does. A new one is a script. */
+export function kindOf(step: Step): StepKind {
+  return (["action", "verify", "reboot"] as const).find((kind) => (step[kind] ?? null) !== null) ?? "script";
+}
+
+/** The fields that steps of only some kinds have. */
+export const FIELDS_OF: Record<StepKind, readonly string[]> = {
+  script: ["script", "sudo", "with", "result", "secret"],
+  verify: ["verify", "for"],
+  reboot: ["reboot"],
+  action: ["action", "with", "result", "secret"],
+};
+
+/** The step with which each kind begins. */
+export const NEW_STEP: Record<StepKind, Step> = {
+  script: { script: "" },
+  verify: { verify: "" },
+  reboot: { reboot: true },
+  action: { action: "" },
+};
+
+/** A step in two parts: the fields of its kind, and those that all kinds have. */
+export function splitByKind(step: Step): { own: Step; common: Step } {
+  const part = (isOwn: boolean) =>
+    Object.fromEntries(Object.entries(step).filter(([name]) => FIELDS_OF[kindOf(step)].includes(name) === isOwn));
+  return { own: part(true), common: part(false) };
+}
+
+/** The name of the variable in which later steps get the output of a step. */
+export function resultOf(step: Step, actions: readonly Action[]): string | undefined {
+  return step.result ?? actions.find(({ name }) => name === step.action)?.result ?? undefined;
+}
+
+/** The script of a step, or of the command that it names. Empty if it has none, or if a file holds it. */
+export function scriptOf(step: Step, actions: readonly Action[]): string {
+  const action = actions.find(({ name }) => name === step.action);
+  const script = action?.type === "command" ? action.script : step.script;
+  return typeof script === "string" ? script : "";
+}
+
 export function needsCluster({ target }: Step): boolean {
   return target === "cluster" || target === "last-node";
 }
 
 /** The steps of a draft. One that was typed as YAML may have anything in their place. */
-export function stepsOf({ steps }: Draft): Step[] {
+export function stepsOf({ steps }: Pick<Draft, "steps">): Step[] {
   return Array.isArray(steps) ? steps.map((step) => (step && typeof step === "object" ? step : {})) : [];
 }
 
 /** The parameters of an action, with those of the actions in its own steps. */
-export function parametersOf(name: string | undefined, actions: readonly Action[]): Schemas["Parameter"][] {
+export function parametersOf(name: string | null | undefined, actions: readonly Action[]): Schemas["Parameter"][] {
   const action = actions.find((one) => one.name === name);
   const inner = action && "steps" in action ? (action.steps ?? []) : [];
   const all = [action, ...inner.map((step) => actions.find((one) => one.name === step.action))].flatMap(
@@ -53,7 +95,8 @@ export function withTarget(
   const steps = stepsOf(draft);
   const at = steps.findIndex((step, index) => {
     const action = actions.find(({ name }) => name === step.action);
-    return !step.target && needsHost(action) && (index === fresh || !choosesHosts(action));
+    const isInline = Boolean(step.script || step.verify || step.reboot);
+    return !step.target && (isInline || (needsHost(action) && (index === fresh || !choosesHosts(action))));
   });
   if (at < 0) {
     return null;
@@ -94,7 +137,12 @@ export function mistakesInSteps(
   passed?: readonly string[],
 ): Map<string, string> {
   const found = new Map<string, string>();
-  for (const [at, { action, target, with: given = {} }] of stepsOf(draft).entries()) {
+  const results: (string | undefined)[] = [];
+  for (const [at, step] of stepsOf(draft).entries()) {
+    const { action, target, with: given = {} } = step;
+    if (!step[kindOf(step)]) {
+      found.set(`/steps/${at}/${kindOf(step)}`, "This field is required.");
+    }
     if (action && actions && !actions.some(({ name }) => name === action)) {
       found.set(`/steps/${at}/action`, `There is no action \`${action}\`.`);
     }
@@ -102,13 +150,15 @@ export function mistakesInSteps(
       found.set(`/steps/${at}/target`, "Enter a cluster, labels or names.");
     }
     for (const { name, required, default: fallback } of parametersOf(action, actions ?? [])) {
-      if (required && typeof fallback !== "string" && !Object.hasOwn(given ?? {}, name) && !passed?.includes(name)) {
+      const isGiven = Object.hasOwn(given ?? {}, name) || passed?.includes(name) || results.includes(name);
+      if (required && typeof fallback !== "string" && !isGiven) {
         found.set(
           toPointer(["steps", at, "with", name]),
           passed ? "Enter a value, or let the job ask for it." : "This field is required.",
         );
       }
     }
+    results.push(resultOf(step, actions ?? []));
   }
   return found;
 }

@@ -28,7 +28,7 @@ export function TaskPage() {
         {(task) => (
           <>
             <Facts task={task} />
-            <div className="terms one">
+            <div className="terms">
               <TaskTerminal task={task} search="" />
             </div>
             <Section title="Attempts">

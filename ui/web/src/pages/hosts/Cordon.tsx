@@ -19,13 +19,13 @@ function show(stand: Schemas["NodeState"]): void {
   client.setQueryData(nodeState(stand.node).queryKey, stand);
 }
 
-/** Takes a host out of service, or ends its cordon. */
+/** Takes a host out of service, or ends its cordon. That also ends the absence of a host that a job has stranded. */
 export function Cordon({ stand: { node, out_of_service: absences = [] } }: { stand: Schemas["NodeState"] }) {
   const [isOpen, setOpen] = useState(false);
   const end = useMutation({ mutationFn: () => uncordon(node), onSuccess: show, onError: sayProblem });
   return (
     <>
-      {absences.some(({ reason }) => reason === "cordoned") ? (
+      {absences.some(({ reason }) => reason === "cordoned" || reason === "stranded") ? (
         <Button loading={end.isPending} onClick={() => end.mutate()}>
           Uncordon
         </Button>

@@ -2,23 +2,29 @@ import { Checkbox, Switch } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../api/queries";
 import { FieldInput } from "../../components/form/FieldInput";
+import { Fold } from "../../components/form/Fold";
 import { type FormState, useAside } from "../../components/form/field";
 import { Section } from "../../components/parts";
 import { NotifyInput } from "../../components/receivers/NotifyInput";
 import { partsOf } from "../../lib/forms/fieldNames";
 import type { Field } from "../../lib/forms/schema";
 import { ownParameters } from "../../lib/jobs/form";
+import type { Job } from "../../lib/jobs/jobs";
+import { mistakesInPace } from "../../lib/jobs/pace";
 import { mistakesInSteps } from "../../lib/schedules/form";
 import { type FormProps, ObjectForm } from "../admin/edit/ObjectForm";
 import { ObjectPage } from "../admin/ObjectPage";
 import { errorAt, Inputs, MoreOptions, setAt } from "../schedules/form/inputs";
-import "../schedules/form/ScheduleForm.css";
 import { Steps } from "../schedules/form/Steps";
+import { Aside } from "./Aside";
+import { PACE_FIELDS, PaceInputs } from "./PaceInputs";
+import { ParameterRows } from "./ParameterRows";
+import { RunJob } from "./RunJob";
 
 /** The fields that have places of their own. All others are folded. */
 const OWN = [
   "name",
-  "cluster",
+  ...PACE_FIELDS,
   "description",
   "parameters",
   "steps",
@@ -38,25 +44,30 @@ export function JobEditor() {
 function JobForm({ edited, form }: FormProps) {
   const { fields, saved } = edited;
   const { state } = form;
-  const { notify } = state.value;
+  const { notify, webhook, refs, overlap = "queue" } = state.value;
+  const hasStartOptions = Boolean(webhook || refs) || overlap !== "queue" || state.errors.has("/overlap");
   const actions = useQuery(objects("action")).data;
   const passed = ownParameters(state.value).map(({ name }) => name);
-  const submit = () => form.submit(mistakesInSteps(state.value, actions, passed));
+  const submit = () =>
+    form.submit(new Map([...mistakesInPace(state.value), ...mistakesInSteps(state.value, actions, passed)]));
   const only = (...names: string[]) => names.flatMap((name) => fields.filter((one) => one.name === name));
   return (
-    <div className="schedule-form">
+    <div className="job-screen">
       <ObjectForm edited={edited} form={{ ...form, submit }}>
-        <Inputs fields={only(...(saved ? [] : ["name"]), "cluster", "description")} path={[]} state={state} />
-        <Inputs fields={only("parameters")} path={[]} state={state} />
-        <Section title="What it runs">
+        <Inputs fields={only(...(saved ? [] : ["name"]), "description")} path={[]} state={state} />
+        <PaceInputs state={state} />
+        <Section title="Steps">
           <Steps fields={only("steps").flatMap(partsOf)} state={state} isJob />
+        </Section>
+        <Section title="Parameters">
+          <ParameterRows fields={only("parameters").flatMap(partsOf)} state={state} />
         </Section>
         <Inputs
           fields={only("release", ...(state.value["release"] || state.value["pin_files"] ? ["pin_files"] : []))}
           path={[]}
           state={state}
         />
-        <Section title="How it starts">
+        <Fold title="Webhook, overlapping runs and git refs" isNeeded={hasStartOptions}>
           <div className="card pad stack">
             <div className="two">
               {only("overlap").map((field) => (
@@ -68,8 +79,11 @@ function JobForm({ edited, form }: FormProps) {
             </div>
             <Webhook fields={only("webhook").flatMap(partsOf)} state={state} />
           </div>
-        </Section>
-        <Section title="If a step needs approval, or a run started by the webhook fails">
+        </Fold>
+        <Fold
+          title="Who hears of approvals, and of failed runs of the webhook"
+          isNeeded={Boolean(notify) || state.errors.has("/notify")}
+        >
           <div className="card pad">
             <NotifyInput
               value={notify ? [notify].flat().map(String) : undefined}
@@ -77,9 +91,12 @@ function JobForm({ edited, form }: FormProps) {
               onChange={(names) => setAt(state, ["notify"], names)}
             />
           </div>
-        </Section>
+        </Fold>
         <MoreOptions title="Labels" fields={fields.filter(({ name }) => !OWN.includes(name))} path={[]} state={state} />
       </ObjectForm>
+      <Aside job={state.value} name={saved?.name}>
+        {saved && !form.edit.isDirty && <RunJob job={saved as unknown as Job} />}
+      </Aside>
     </div>
   );
 }

@@ -10,13 +10,16 @@ import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Section } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
 import { LastRuns } from "../../components/runs/LastRuns";
-import { StepList } from "../../components/runs/StepList";
 import { JOB_OVERLAP, type Job } from "../../lib/jobs/jobs";
+import { hostsOfJob, isPaced, paceText } from "../../lib/jobs/pace";
 import { parametersOfJob } from "../../lib/jobs/start";
 import { BASE_PATH } from "../../lib/plane/basePath";
 import { needToChange } from "../../lib/plane/rights";
-import { parameterText } from "../../lib/runs/steps";
+import { actionPath } from "../../lib/runs/actions";
+import { definitionOf } from "../../lib/runs/details";
+import { optionsOf, parameterText, stepLine, targetText, textOf } from "../../lib/runs/steps";
 import { DeleteButton } from "../admin/DeleteButton";
+import { Aside } from "./Aside";
 import { RunJob } from "./RunJob";
 
 const CRUMBS = [{ to: "/jobs", text: "Jobs" }];
@@ -48,24 +51,30 @@ export function JobPage() {
       <Loaded query={query}>
         {() =>
           job ? (
-            <>
-              <div className="columns">
-                <Section title="What it does">
-                  <Facts job={job} />
+            <div className="job-screen">
+              <div className="stack" style={{ gap: 22 }}>
+                <Section title="Steps">
+                  <Scripts job={job} />
                 </Section>
-                <Section title="Parameters">
-                  <Parameters job={job} />
+                <div className="columns even">
+                  <Section title="Parameters">
+                    <Parameters job={job} />
+                  </Section>
+                  <Section title="Options">
+                    <Facts job={job} />
+                  </Section>
+                </div>
+                {job.webhook && (
+                  <Section title="Webhook">
+                    <Webhook name={name} webhook={job.webhook} />
+                  </Section>
+                )}
+                <Section title="Runs">
+                  <LastRuns of="job" name={name} />
                 </Section>
               </div>
-              {job.webhook && (
-                <Section title="Webhook">
-                  <Webhook name={name} webhook={job.webhook} />
-                </Section>
-              )}
-              <Section title="Last runs">
-                <LastRuns of="job" name={name} />
-              </Section>
-            </>
+              <Aside job={job} name={name} />
+            </div>
           ) : (
             <Empty title="There is no such job.">
               <Link to="/jobs">All jobs</Link>
@@ -77,13 +86,57 @@ export function JobPage() {
   );
 }
 
-function Facts({ job: { steps, cluster, overlap, refs, notify, description } }: { job: Job }) {
+/** The pace, and each step with its script. */
+function Scripts({ job }: { job: Job }) {
+  const actions = useQuery(objects("action")).data ?? [];
+  const cluster = job.cluster ?? "the chosen cluster";
+  const hosts = hostsOfJob(job) ?? "cluster";
+  return (
+    <div className="card pad stack anywhere">
+      {isPaced(job) && (
+        <p>
+          <strong>{paceText(job, hosts === "cluster" ? cluster : targetText(hosts, cluster))}</strong>
+          {job.drain && " Hosts are out of service meanwhile."}
+          {job.stop_on_alert && " An alert on a changed host stops it."}
+        </p>
+      )}
+      {job.steps.map((step, at) => {
+        const action = actions.find(({ name }) => name === step.action);
+        const code = action ? definitionOf(action).script : step.script ? textOf(step.script) : step.verify;
+        const facts = [step.target && `on ${targetText(step.target, cluster)}`, ...optionsOf(step)].filter(Boolean);
+        return (
+          // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
+          <div key={at} className="stack" style={{ gap: 4 }}>
+            <p>
+              <span className="quiet num">{at + 1}. </span>
+              {step.action ? (
+                <Link className="link" to={actionPath(step.action)}>
+                  {step.action}
+                </Link>
+              ) : step.reboot ? (
+                stepLine(step)
+              ) : step.verify ? (
+                "check"
+              ) : (
+                "script"
+              )}
+              <span className="quiet">{facts.map((fact) => ` · ${fact}`)}</span>
+            </p>
+            {code && (
+              <pre className="block" tabIndex={0}>
+                {code}
+              </pre>
+            )}
+          </div>
+        );
+      })}
+    </div>
+  );
+}
+
+function Facts({ job: { overlap, refs, notify, description } }: { job: Job }) {
   return (
     <dl className="facts card pad">
-      <dt>Steps</dt>
-      <dd>
-        <StepList steps={steps} cluster={cluster ?? "the chosen cluster"} />
-      </dd>
       <dt>If still running</dt>
       <dd>{JOB_OVERLAP[overlap ?? "queue"]}</dd>
       {refs && (
@@ -110,7 +163,7 @@ function Facts({ job: { steps, cluster, overlap, refs, notify, description } }: 
 function Parameters({ job }: { job: Job }) {
   const parameters = parametersOfJob(job, useQuery(objects("action")).data ?? []);
   return parameters.length === 0 ? (
-    <p className="card pad quiet">This job has no parameters.</p>
+    <p className="card pad quiet">A start asks for no values.</p>
   ) : (
     <dl className="facts card pad">
       {parameters.map((one) => (

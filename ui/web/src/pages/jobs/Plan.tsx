@@ -4,8 +4,10 @@ import { LeftOut } from "../../components/runs/LeftOut";
 import { UnreachableHosts } from "../../components/Unreachable";
 import { listText, plural } from "../../lib/graphs/value";
 import type { Job } from "../../lib/jobs/jobs";
+import { paceText } from "../../lib/jobs/pace";
 import { inPageWords } from "../../lib/plane/wording";
 import { SCRIPT_CHOOSES, valuesOf, whenText } from "../../lib/runs/steps";
+import { Batches } from "./Batches";
 import { RunLinks } from "./RunLinks";
 
 const NAMED_MAX = 8;
@@ -17,17 +19,29 @@ const IF_OPEN = {
 };
 
 /** What a job would do if it were started now. */
-export function Plan({ job, plan: { steps, open_runs: open } }: { job: Job; plan: Schemas["JobPlan"] }) {
+export function Plan({ job, plan, isCheck }: { job: Job; plan: Schemas["JobPlan"]; isCheck: boolean }) {
+  const { steps, open_runs: open, batches = [], batch_steps: inBatches = [] } = plan;
+  const total = Math.max(0, ...inBatches.map((index) => steps[index]?.count ?? 0));
   return (
     <>
+      {batches.length > 0 && (
+        <>
+          <p>{paceText(job, plural(total, "host"))}</p>
+          <Batches batches={batches} total={total} hasCanary={Boolean(job.canary)} />
+        </>
+      )}
       <ol style={{ listStyle: "none", margin: 0, padding: 0 }}>
         {steps.map((step, index) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
           <li key={index}>
             {steps.length > 1 && <span className="quiet num">{index + 1}. </span>}
             {step.action ?? step.summary}
-            <span className="quiet">{step.skipped ? " · skipped, because it is not a playbook" : textOf(step)}</span>
-            {!step.skipped && <LeftOut hosts={step.left_out} />}
+            <span className="quiet">
+              {step.skipped
+                ? ` · skipped, because ${isCheck ? "it is not a playbook" : "all its hosts are left out"}`
+                : textOf(step, inBatches.includes(index))}
+            </span>
+            {!step.skipped && !inBatches.slice(1).includes(index) && <LeftOut hosts={step.left_out} />}
             {!step.skipped && step.problem && (
               <p className="field-error">
                 It would fail: <Words text={inPageWords(step.problem)} />
@@ -46,20 +60,16 @@ export function Plan({ job, plan: { steps, open_runs: open } }: { job: Job; plan
   );
 }
 
-function textOf({
-  count,
-  nodes,
-  script_chooses: isUpToScript,
-  with: given,
-  when,
-  approve,
-}: Schemas["PlannedStep"]): string {
+function textOf(
+  { count, nodes, script_chooses: isUpToScript, with: given, when, approve }: Schemas["PlannedStep"],
+  isInBatches: boolean,
+): string {
   const more = count > NAMED_MAX ? ", …" : "";
   const hosts =
     count > 1 ? `${plural(count, "host")}: ${nodes.slice(0, NAMED_MAX).join(", ")}${more}` : listText(nodes);
   const place = isUpToScript ? SCRIPT_CHOOSES : hosts;
   return [
-    place && ` on ${place}`,
+    isInBatches ? " in each batch" : place && ` on ${place}`,
     ...[...valuesOf(given), whenText(when), approve && "needs approval"].filter(Boolean),
   ].join(" · ");
 }

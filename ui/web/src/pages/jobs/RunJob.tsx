@@ -2,7 +2,7 @@ import { Button, type ButtonProps, Modal, Select, Switch, TagsInput, TextInput }
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useNavigate } from "react-router";
-import { api, fieldErrors, Once } from "../../api/client";
+import { api, fieldErrors, Once, type Schemas } from "../../api/client";
 import { jobPlan } from "../../api/jobs";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
@@ -16,9 +16,11 @@ import { onEnter } from "../../components/runs/onEnter";
 import { ParameterInput } from "../../components/runs/ParameterInput";
 import { StepList } from "../../components/runs/StepList";
 import type { Job } from "../../lib/jobs/jobs";
-import { type Asked, askedBy, lackOf, NOTHING, requestFor, type Start } from "../../lib/jobs/start";
+import { isPaced } from "../../lib/jobs/pace";
+import { type Asked, askedBy, lackOf, NOTHING, requestFor, type Start, startOf } from "../../lib/jobs/start";
 import { placeOfJob } from "../../lib/plane/rights";
 import { inPageWords } from "../../lib/plane/wording";
+import { Narrowing } from "./Narrowing";
 import { Plan } from "./Plan";
 
 const OPTIONS_MAX = 200;
@@ -45,7 +47,7 @@ export function RunJob({ job, ...look }: { job: Job } & ButtonProps) {
           size="lg"
           closeOnClickOutside={false}
         >
-          <Loader job={job} onCancel={() => setOpen(false)} />
+          <StartForm job={job} onCancel={() => setOpen(false)} />
         </Modal>
       </>
     )
@@ -54,11 +56,13 @@ export function RunJob({ job, ...look }: { job: Job } & ButtonProps) {
 
 interface Props {
   job: Job;
+  /** The run whose values the form begins with. */
+  earlier?: Schemas["Run"];
   onCancel: () => void;
 }
 
 /** What the form asks for depends on the job's actions and their projects. */
-function Loader(props: Props) {
+export function StartForm(props: Props) {
   const actions = useQuery(objects("action"));
   const projects = useQuery(objects("project"));
   if (!actions.data || !projects.data) {
@@ -68,11 +72,11 @@ function Loader(props: Props) {
   return <Form {...props} asked={askedBy(props.job, actions.data, projects.data)} />;
 }
 
-function Form({ job, asked, onCancel }: Props & { asked: Asked }) {
+function Form({ job, asked, earlier, onCancel }: Props & { asked: Asked }) {
   const navigate = useNavigate();
   const still = useStandstill();
   const [once] = useState(() => new Once());
-  const [start, setStart] = useState(NOTHING);
+  const [start, setStart] = useState(earlier ? startOf(earlier, asked) : NOTHING);
   const body = requestFor(asked, start);
   const lack = lackOf(asked, start);
   const text = JSON.stringify(body);
@@ -93,9 +97,17 @@ function Form({ job, asked, onCancel }: Props & { asked: Asked }) {
     }
     setStart((now) => ({ ...now, ...change }));
   };
+  const erased = Object.keys(earlier?.started_with?.with ?? {}).filter((name) => !(name in start.values));
   const error = run.error ?? plan.error;
   const errors = fieldErrors(error);
-  const inputs = [...asked.parameters.map(({ name }) => `/with/${name}`), "/cluster", "/node", "/ref"];
+  const inputs = [
+    ...asked.parameters.map(({ name }) => `/with/${name}`),
+    "/cluster",
+    "/node",
+    "/nodes",
+    "/labels",
+    "/ref",
+  ];
   const isAtInputs = errors.size > 0 && [...errors.keys()].every((pointer) => inputs.includes(pointer));
   return (
     <form
@@ -110,12 +122,18 @@ function Form({ job, asked, onCancel }: Props & { asked: Asked }) {
       }}
     >
       <Choices job={job} asked={asked} start={start} set={set} errors={errors} />
+      {erased.length > 0 && <p className="quiet small">Enter these secret values again: {erased.join(", ")}.</p>}
+      <Narrowing start={start} set={set} errors={errors} />
       <section className="card pad stack anywhere" aria-label="Plan">
         {plan.data ? (
-          <Plan job={job} plan={plan.data} />
+          <Plan job={job} plan={plan.data} isCheck={start.check} />
         ) : (
           <div>
-            <StepList steps={job.steps} cluster={job.cluster ?? (start.cluster || "the chosen cluster")} />
+            <StepList
+              isPaced={isPaced(job)}
+              steps={job.steps}
+              cluster={job.cluster ?? (start.cluster || "the chosen cluster")}
+            />
           </div>
         )}
       </section>

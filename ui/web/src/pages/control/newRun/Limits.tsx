@@ -3,12 +3,14 @@ import { useState } from "react";
 import { MONO } from "../../../components/form/field";
 import { NumberField } from "../../../components/form/NumberField";
 import { SpanField } from "../../../components/form/SpanField";
-import { isSpread } from "../../../lib/runs/newRun";
+import { isPaced, isSpread } from "../../../lib/runs/newRun";
 import type { Part } from "./part";
 
-/** How long a command may take, and how it goes from host to host. Closed until somebody asks for it. */
+const LIMITS = ["timeout", "parallelism", "batch", "failures", "canary", "pause", "order", "health"] as const;
+
+/** How long a command may take, and how it goes from host to host. Closed until somebody asks for it, or it has a value. */
 export function Limits({ wanted, set, wrong }: Part) {
-  const [isOpen, setOpen] = useState(false);
+  const [isOpen, setOpen] = useState(() => LIMITS.some((key) => wanted[key] !== ""));
   if (wanted.kind !== "command") {
     return null;
   }
@@ -43,7 +45,7 @@ export function Limits({ wanted, set, wrong }: Part) {
           <NumberField label="At most this many at once" {...count("parallelism")} />
           <TextInput
             label="Stop if more than this share fails"
-            placeholder="100%"
+            placeholder={isPaced(wanted) ? "0%: stop at the first failure" : "100%"}
             {...text("failures", "max_failures")}
           />
           <NumberField label="Canaries that go first" {...count("canary")} />

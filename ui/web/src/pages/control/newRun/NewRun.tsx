@@ -6,6 +6,7 @@ import { ApiError } from "../../../api/client";
 import { objects } from "../../../api/queries";
 import { useMay } from "../../../api/rights";
 import { Confirm } from "../../../components/Confirm";
+import { Caution } from "../../../components/runs/Caution";
 import { LeftOut } from "../../../components/runs/LeftOut";
 import { NoHosts } from "../../../components/runs/NoHosts";
 import { onEnter } from "../../../components/runs/onEnter";
@@ -40,25 +41,35 @@ export function NewRun() {
   );
 }
 
+/** What the page of a run gives the form, to run the same again. */
+interface Again {
+  wanted?: Partial<Wanted>;
+  warning?: string | null;
+}
+
 /** What is entered in the form. */
 function useWanted() {
   const [params] = useSearchParams();
-  const { key, hash } = useLocation();
+  const { key, hash, state } = useLocation();
+  const again: Again = state ?? {};
   // A long list of hosts is in the fragment.
-  const [wanted, setWanted] = useState(() => wantedFrom(new URLSearchParams(`${params}&${hash.slice(1)}`)));
+  const [wanted, setWanted] = useState(() => ({
+    ...wantedFrom(new URLSearchParams(`${params}&${hash.slice(1)}`)),
+    ...again.wanted,
+  }));
   const set = (change: Partial<Wanted>) => setWanted((now) => ({ ...now, ...change }));
   // The key `c` opens this page even if it is open already, for a command.
   // biome-ignore lint/correctness/useExhaustiveDependencies: once each time the page is opened
   useEffect(() => {
-    if (!params.get("action")) {
+    if (!params.get("action") && !again.wanted) {
       set({ kind: "command" });
     }
   }, [key]);
-  return { params, wanted, set };
+  return { params, wanted, set, again };
 }
 
 function NewRunForm() {
-  const { params, wanted, set } = useWanted();
+  const { params, wanted, set, again } = useWanted();
   const start = useStart(wanted);
   const still = useStandstill();
   const selected = useSelected(wanted);
@@ -107,6 +118,7 @@ function NewRunForm() {
         style={{ maxWidth: 820 }}
       >
         <NoHosts />
+        {again.warning && <Caution>{again.warning}</Caution>}
         <Where {...part} mayLeaveToScript={mayLeaveToScript} />
         {wanted.kind === "action" && wanted.action && "missing" in target && <AsLastTime {...part} />}
         {wanted.target === "selector" && <Selector {...part} selected={selected} />}
@@ -144,7 +156,9 @@ function NewRunForm() {
         onClose={() => setAsks(false)}
       />
       {/* Commands that were run can be chosen again, so they are not lost. */}
-      <Unsaved dirty={!["", params.get("command"), ...earlierCommands()].includes(wanted.command)} />
+      <Unsaved
+        dirty={!["", params.get("command"), again.wanted?.command, ...earlierCommands()].includes(wanted.command)}
+      />
     </>
   );
 }

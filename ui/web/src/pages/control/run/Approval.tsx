@@ -4,6 +4,7 @@ import { api, must } from "../../../api/client";
 import { useMay } from "../../../api/rights";
 import { say, sayProblem } from "../../../app/toast";
 import { When } from "../../../components/parts";
+import { listText } from "../../../lib/graphs/value";
 import { placesOfRun } from "../../../lib/plane/rights";
 import { awaited, stepPlace } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
@@ -18,12 +19,14 @@ export function Approval({ run }: { run: Run }) {
     return null;
   }
   const { step, index } = found;
+  const batch = step.target && run.rollout?.steps.includes(index) ? run.rollout.batch : [];
   const until = step.approval?.until;
   return (
     <section className="approval stack" aria-label="Approval">
       <h2>{run.steps.length > 1 ? `Step ${index + 1} needs approval` : "This run needs approval"}</h2>
       <p>
-        It would run <StepNames steps={[step]} /> on <strong>{stepPlace(step, run)}</strong>.
+        It would run {step.action ? <StepNames steps={[step]} /> : "this"} on{" "}
+        <strong>{batch.length > 0 ? listText(batch, 12) : stepPlace(step, run)}</strong>.
         {until && (
           <>
             {" "}
@@ -32,7 +35,7 @@ export function Approval({ run }: { run: Run }) {
         )}
       </p>
       <Details step={step} />
-      <Decide key={`${run.id}/${index}`} run={run} step={index} />
+      <Decide key={`${index}/${run.rollout?.batches}`} run={run} step={index} />
     </section>
   );
 }

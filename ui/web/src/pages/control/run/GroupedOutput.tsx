@@ -1,5 +1,4 @@
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "react-router";
 import type { Schemas } from "../../../api/client";
 import { runOutput } from "../../../api/queries";
 import { Highlighted } from "../../../components/Highlighted";
@@ -10,56 +9,61 @@ import { plainText } from "../../../lib/output/ansi";
 import { failedFirst, reasonsOf } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 
-const NAMED_MAX = 30;
+const NAMED_MAX = 12;
 
 type Group = Schemas["OutputGroup"];
 type Task = Schemas["Task"];
 
-/** The output of all tasks. What is the same on several hosts is shown once; with a search, only the lines that match. */
-export function GroupedOutput({
-  run,
-  tasks,
-  search,
-  isChosen,
-}: {
+interface Props {
   run: Run;
   tasks: Task[];
   search: string;
-  isChosen: (group: Group) => boolean;
-}) {
+  /** Opens the whole output of a task. */
+  onShow: (task: number) => void;
+}
+
+/** The output of a step, or of all. What is the same on several hosts is shown once; with a search, only the lines that match. */
+export function GroupedOutput({ step, ...props }: Props & { step: number | undefined }) {
+  const { run, search } = props;
   const query = useQuery(runOutput(run, useSettled(search)));
+  if (step !== undefined && run.steps[step]?.tasks.length === 0) {
+    return <Empty title={run.state === "running" ? "This step has not begun." : "This step has not run."} />;
+  }
   return (
     <Loaded query={query} lines={5}>
-      {({ groups, more }) => (
-        <>
-          {!groups.some(isChosen) && <Empty title={search ? "No output contains this." : "No task matches."} />}
-          <div className="terms one">
-            {failedFirst(groups.filter(isChosen)).map((group) => (
-              <Output key={group.task} run={run} group={group} tasks={tasks} search={search} />
-            ))}
-          </div>
-          <p className="quiet small">
-            This view shows standard error after standard output, so that equal outputs can be grouped. The view “Side
-            by side” shows the lines in the order in which they arrived.
-          </p>
-          {more > 0 && (
-            <p className="quiet">Not shown: {plural(more, "other output")}. Search to find what you need.</p>
-          )}
-        </>
-      )}
+      {({ groups, more }) => {
+        const own = groups.filter((group) => step === undefined || group.step === step);
+        // The API cuts the groups of the last steps.
+        const isCut = more > 0 && (step === undefined || step >= (groups.at(-1)?.step ?? 0));
+        return (
+          <>
+            {own.length === 0 && !isCut && <Empty title={search ? "No output contains this." : "Nothing yet."} />}
+            <div className="terms groups">
+              {failedFirst(own).map((group) => (
+                <Output key={group.task} group={group} {...props} />
+              ))}
+            </div>
+            {isCut && (
+              <p className="quiet">
+                The run has {plural(more, "more output")} than can be grouped. Search, or choose a cell of the grid.
+              </p>
+            )}
+          </>
+        );
+      }}
     </Loaded>
   );
 }
 
-function Output({ run, group, tasks, search }: { run: Run; group: Group; tasks: Task[]; search: string }) {
+function Output({ run, group, tasks, search, onShow }: Props & { group: Group }) {
   const { nodes, step, task, state, exit_code: code, text } = group;
   const names = listText(nodes, NAMED_MAX) || "no host";
   return (
     <div className="term">
       <header>
-        <Link to={`/tasks/${task}`} style={{ fontWeight: 500 }}>
+        <button type="button" className="linkish" style={{ textAlign: "left" }} onClick={() => onShow(task)}>
           {names}
-        </Link>
+        </button>
         <Badge bare state={state} text={code ? `exit ${code}` : undefined} />
         {nodes.length > 1 && <span className="quiet small">{plural(nodes.length, "host")}</span>}
         {run.steps.length > 1 && <span className="quiet small push">step {step + 1}</span>}
@@ -75,9 +79,9 @@ function Output({ run, group, tasks, search }: { run: Run; group: Group; tasks: 
       {group.is_cut && (
         <footer>
           This is only a part of the output.{" "}
-          <Link className="link" to={`/tasks/${task}`}>
+          <button type="button" className="linkish" onClick={() => onShow(task)}>
             See all of it
-          </Link>
+          </button>
         </footer>
       )}
     </div>

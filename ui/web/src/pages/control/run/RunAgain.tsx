@@ -1,32 +1,41 @@
 import { Button, Modal, PasswordInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { useNavigate } from "react-router";
+import { Link, useNavigate } from "react-router";
 import { api, fieldErrors, Once, type Schemas } from "../../../api/client";
 import { objects } from "../../../api/queries";
-import { sayProblem } from "../../../app/toast";
 import { useStandstill } from "../../../components/hooks/useStandstill";
 import { Icon } from "../../../components/Icon";
 import { Trouble, Words } from "../../../components/parts";
 import { Caution } from "../../../components/runs/Caution";
 import { listText } from "../../../lib/graphs/value";
-import { canRepeatFailed, changedActions, failedPartTexts, lostText, riskTexts } from "../../../lib/runs/again";
+import { jobPath } from "../../../lib/navigation/paths";
+import {
+  canRepeatFailed,
+  changedActions,
+  filledForm,
+  lostText,
+  repeatedTexts,
+  riskTexts,
+} from "../../../lib/runs/again";
 import { typedSecrets } from "../../../lib/runs/steps";
+import { StartForm } from "../../jobs/RunJob";
 import type { Run } from "../Runs";
 
-const ALL = "Run it again";
-const FAILED = "Again on the failed hosts";
-const AS_IT_WAS =
-  "The new run repeats each action as it was when this run was created. To use later changes, start the action or job afresh.";
+const ALL = "Run again";
+const FAILED = "Retry failed";
+const EDIT = "Edit and run again";
+const AS_IT_WAS = "The new run repeats each step as it was when this run was created.";
 
-/** Does the same as a run that has ended in a new run: everywhere, or only where it has not succeeded. */
+/** Repeats a run that has ended: where it has not succeeded, or from its filled form. Nothing starts before its plan was shown. */
 export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | undefined }) {
   const navigate = useNavigate();
   const still = useStandstill();
   const [once] = useState(() => new Once());
   const [asked, setAsked] = useState<string | null>(null);
-  const secrets = typedSecrets(run);
   const changed = changedActions(run, useQuery(objects("action")).data ?? []);
+  const jobs = useQuery({ ...objects("job"), enabled: Boolean(run.job) });
+  const job = jobs.data?.find(({ name }) => name === run.job);
   const again = useMutation({
     mutationFn: (body: Schemas["RetryRequest"]) =>
       once.ask(["again", run.id, body], (header) =>
@@ -36,21 +45,20 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
       once.done();
       void navigate(`/runs/${started.run}`);
     },
-    onError: (error) => asked === null && sayProblem(error),
     // The request may contain secrets.
     gcTime: 0,
   });
-  const start = (verb: string, values = {}) => again.mutate({ failed_only: verb === FAILED, with: values });
   const close = () => {
     setAsked(null);
     again.reset();
   };
-  const verbs = canRepeatFailed(run) ? [FAILED, ALL] : [ALL];
+  const wanted = filledForm(run);
   const lost = lostText(tasks ?? []);
-  const risks = riskTexts(run);
-  const mustAsk = (verb: string) => verb === FAILED || lost !== null || [...secrets, ...changed, ...risks].length > 0;
+  const verbs = [...(canRepeatFailed(run) ? [FAILED] : []), job || wanted ? EDIT : ALL];
+  const open = (verb: string) =>
+    verb === EDIT && wanted ? void navigate("/run", { state: { wanted, warning: lost } }) : setAsked(verb);
   const notes = [
-    ...(asked === FAILED ? failedPartTexts(run) : risks),
+    ...(asked === FAILED ? [] : riskTexts(run)),
     ...(changed.length > 0 ? [`Changed since this run: ${listText(changed)}.`] : []),
     AS_IT_WAS,
   ];
@@ -59,25 +67,39 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
       {verbs.map((verb) => (
         <Button
           key={verb}
-          leftSection={<Icon name="retry" size={14} />}
-          disabled={still !== null || !tasks}
-          title={still ? `Nothing can be started without a leader: ${still.answering}.` : AS_IT_WAS}
-          loading={again.isPending}
-          onClick={() => (mustAsk(verb) ? setAsked(verb) : start(verb))}
+          leftSection={<Icon name={verb === EDIT ? "edit" : "retry"} size={14} />}
+          disabled={still !== null || !tasks || jobs.isLoading}
+          title={still ? `Nothing can be started without a leader: ${still.answering}.` : undefined}
+          onClick={() => open(verb)}
         >
           {verb}
         </Button>
       ))}
-      <Modal opened={asked !== null} onClose={close} title={asked} size="sm">
-        {asked && (
-          <Question
-            notes={notes}
-            warning={lost}
-            names={secrets}
-            error={again.error}
-            isBusy={again.isPending}
-            onGive={(values) => start(asked, values)}
-          />
+      <Modal opened={asked !== null} onClose={close} title={asked} size="lg" closeOnClickOutside={false}>
+        {asked === EDIT && job ? (
+          <div className="stack">
+            {lost && <Caution>{lost}</Caution>}
+            <p className="quiet">
+              This starts the job with{" "}
+              <Link className="link" to={jobPath(job.name)}>
+                the steps that it has now
+              </Link>
+              .
+            </p>
+            <StartForm job={job} earlier={run} onCancel={close} />
+          </div>
+        ) : (
+          asked && (
+            <Question
+              plan={repeatedTexts(run, tasks ?? [], asked === FAILED)}
+              notes={notes}
+              warning={lost}
+              names={typedSecrets(run)}
+              error={again.error}
+              isBusy={again.isPending}
+              onGive={(values) => again.mutate({ failed_only: asked === FAILED, with: values })}
+            />
+          )
         )}
       </Modal>
     </>
@@ -85,6 +107,8 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
 }
 
 interface QuestionProps {
+  /** A line for each step. */
+  plan: string[];
   notes: string[];
   warning: string | null;
   /** The secrets to enter. */
@@ -94,7 +118,7 @@ interface QuestionProps {
   onGive: (values: Record<string, string>) => void;
 }
 
-function Question({ notes, warning, names, error, isBusy, onGive }: QuestionProps) {
+function Question({ plan, notes, warning, names, error, isBusy, onGive }: QuestionProps) {
   const [values, setValues] = useState<Record<string, string>>({});
   const errors = fieldErrors(error);
   const wrong = (name: string) => errors.get(`/with/${name}`);
@@ -106,6 +130,15 @@ function Question({ notes, warning, names, error, isBusy, onGive }: QuestionProp
         onGive(values);
       }}
     >
+      <section className="card pad anywhere" aria-label="Plan">
+        {plan.map((text, at) => (
+          // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
+          <p key={at}>
+            {plan.length > 1 && <span className="quiet num">{at + 1}. </span>}
+            {text}
+          </p>
+        ))}
+      </section>
       {[...new Set(notes)].map((note) => (
         <p key={note}>{note}</p>
       ))}

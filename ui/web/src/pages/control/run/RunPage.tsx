@@ -1,34 +1,41 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { useState } from "react";
+import { lazy, Suspense } from "react";
 import { Link, useParams } from "react-router";
 import { ApiError } from "../../../api/client";
-import { run as runQuery } from "../../../api/queries";
+import { objects, run as runQuery } from "../../../api/queries";
 import { useMay } from "../../../api/rights";
 import { Icon } from "../../../components/Icon";
 import { Badge, Empty, Head, Loaded, Trouble, Wait } from "../../../components/parts";
+import { isReadOn } from "../../../lib/fleet/fleet";
 import { placesOfRun } from "../../../lib/plane/rights";
-import { isAsking, NEEDS_ANSWER, runState } from "../../../lib/runs/questions";
-import { awaited, isTerminal } from "../../../lib/runs/runs";
+import { titleOf } from "../../../lib/runs/overview/title";
+import { runState } from "../../../lib/runs/questions";
+import { isTerminal } from "../../../lib/runs/runs";
+import { isMessage } from "../../../lib/triggers/messages";
+import type { Run } from "../Runs";
 import { Approval } from "./Approval";
 import { CancelRun, PauseRun } from "./actions";
-import { Details } from "./Details";
+import { Overview } from "./Overview";
 import { RunAgain } from "./RunAgain";
-import { RunTasks } from "./RunTasks";
-import { Steps } from "./Steps";
 import { Summary } from "./Summary";
 import { useTasks } from "./useTasks";
 
+const Cpu = lazy(() => import("./Cpu"));
+
 const CRUMBS = [{ to: "/runs", text: "Runs" }];
 
-/** One run: what it does, and the output of all hosts side by side. */
+/** One run: how it went, its hosts and steps, and their output. */
 export function RunPage() {
   const id = Number(useParams().id);
+  return <OneRun key={id} id={id} />;
+}
+
+function OneRun({ id }: { id: number }) {
   const query = useQuery(runQuery(id));
-  const { list, first, isRead } = useTasks(id);
-  const mayRun = useMay("operator", placesOfRun(query.data ?? {}, list));
-  const [search, setSearch] = useState("");
   const run = query.data;
+  const { list, first, isRead } = useTasks(id, run?.state);
+  const mayRun = useMay("operator", placesOfRun(run ?? {}, list));
   if (query.error instanceof ApiError && query.error.status === 404) {
     return (
       <>
@@ -40,12 +47,11 @@ export function RunPage() {
   if (!run) {
     return query.isError ? <Trouble error={query.error} /> : <Wait lines={6} />;
   }
-  const ordered = [...list].sort((a, b) => a.step - b.step || a.id - b.id);
-  const state = ordered.some(isAsking) ? NEEDS_ANSWER : runState(run);
+  const state = runState(run);
   return (
     <>
       <Head
-        title={`Run ${run.id}`}
+        title={titleOf(run, list)}
         crumbs={CRUMBS}
         actions={
           <>
@@ -57,28 +63,33 @@ export function RunPage() {
             {mayRun && run.state === "running" && !isTerminal(run) && <PauseRun run={run} />}
             {mayRun && run.state === "running" && <CancelRun run={run} />}
             {mayRun && run.state !== "running" && !isTerminal(run) && (
-              <RunAgain key={run.id} run={run} tasks={isRead ? list : undefined} />
+              <RunAgain run={run} tasks={isRead ? list : undefined} />
             )}
           </>
         }
       >
-        <span role="status">
-          <Badge state={state} />{" "}
-          {run.paused && run.state === "running" && state !== "paused" && <Badge state="paused" />}
-        </span>
+        <Badge state={state} text={`Run ${run.id}`} />
       </Head>
-      <Summary run={run} tasks={ordered} />
+      <span className="sr" role="status">
+        {state.replaceAll("-", " ")}
+      </span>
+      <Summary run={run} tasks={list} />
       <Approval run={run} />
-      {run.steps.length === 1 &&
-        !isTerminal(run) &&
-        !awaited(run) &&
-        run.steps.map((step) => <Details key={run.id} step={step} />)}
-      {run.steps.length > 1 && <Steps run={run} />}
-      {!isTerminal(run) && (
-        <Loaded query={first}>
-          {() => <RunTasks run={run} tasks={ordered} search={search} onSearch={setSearch} />}
-        </Loaded>
-      )}
+      {!isTerminal(run) && <Loaded query={first}>{() => <Overview run={run} tasks={list} />}</Loaded>}
+      {run.cluster && !isMessage(run) && (run.job || run.steps.length > 1) && <Load run={run} cluster={run.cluster} />}
     </>
+  );
+}
+
+/** The graph, if the cluster's CPU is measured. */
+function Load({ run, cluster }: { run: Run; cluster: string }) {
+  const maySee = useMay("viewer", { cluster });
+  const counters = useQuery({ ...objects("counter"), enabled: maySee }).data;
+  return (
+    counters?.some((counter) => counter.type === "linux" && isReadOn(counter, cluster)) && (
+      <Suspense>
+        <Cpu run={run} cluster={cluster} />
+      </Suspense>
+    )
   );
 }

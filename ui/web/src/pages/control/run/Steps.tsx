@@ -1,8 +1,8 @@
 import { Fragment } from "react";
 import { Link } from "react-router";
 import { Badge } from "../../../components/parts";
-import { Table } from "../../../components/Table";
 import { actionPath } from "../../../lib/runs/actions";
+import { stepName } from "../../../lib/runs/overview/title";
 import { doneText, stepPlace } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 import { Details } from "./Details";
@@ -31,31 +31,27 @@ export function StepNames({ steps }: { steps: Run["steps"] }) {
   );
 }
 
-/** All steps of a run, with how far each has come. */
-export function Steps({ run }: { run: Run }) {
+/** What a step does, where, and with which options. */
+export function StepFacts({ run, index }: { run: Run; index: number }) {
+  const step = run.steps[index];
+  if (!step) {
+    return null;
+  }
+  const isInBatches = run.rollout?.steps.includes(index);
+  const facts = [
+    isInBatches ? "in each batch" : (step.target || step.nodes?.length) && `on ${stepPlace(step, run)}`,
+    step.on_failure === "continue" && "may fail",
+  ];
   return (
-    <Table
-      label="Steps"
-      items={run.steps.map((step, index) => ({ step, index }))}
-      id={({ index }) => index}
-      columns={[
-        {
-          title: "Step",
-          cell: ({ step, index }) => (
-            <>
-              <span className="quiet num">{index + 1}. </span>
-              <StepNames steps={[step]} />
-              <Details step={step} />
-            </>
-          ),
-        },
-        { title: "State", tight: true, cell: ({ step }) => <Badge state={step.state} bare /> },
-        { title: "On", cell: ({ step }) => stepPlace(step, run) },
-        { title: "Tasks", number: true, cell: ({ step }) => `${step.ended}/${step.tasks.length}` },
-        { title: "Failed or lost", number: true, cell: ({ step }) => step.failed || "" },
-        { title: "Not begun", number: true, cell: ({ step }) => step.not_begun || "" },
-        { title: "On failure", cell: ({ step }) => <span className="quiet">{step.on_failure}</span> },
-      ]}
-    />
+    <>
+      {run.steps.length > 1 && (
+        <p className="anywhere">
+          <span className="quiet">Step {index + 1}: </span>
+          {step.action ? <StepNames steps={[step]} /> : stepName(step)}
+          <span className="quiet">{facts.map((fact) => (fact ? ` · ${fact}` : ""))}</span> <Badge state={step.state} />
+        </p>
+      )}
+      <Details step={step} />
+    </>
   );
 }

@@ -6,7 +6,6 @@ import { searchOf } from "../../../lib/graphs/range";
 import { choicesOf } from "../../../lib/jobs/jobs";
 import { jobPath, projectPath, scalingPath, schedulePath } from "../../../lib/navigation/paths";
 import { inPageWords } from "../../../lib/plane/wording";
-import { detailsOf } from "../../../lib/runs/details";
 import { causeText, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs/runs";
 import { isMessage, titleOf } from "../../../lib/triggers/messages";
 import type { Run } from "../Runs";
@@ -18,15 +17,24 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
   const { cause } = run;
   const reason = reasonText(run, tasks);
   const [first, ...others] = run.steps;
-  // A single command whose script is shown below is not named here, too.
-  const isShownBelow = first && others.length === 0 && !first.action && detailsOf(first).script !== null;
+  const waits = run.rollout?.waits;
   const place = placeText(run);
   const about = isMessage(run) ? `“${titleOf(run)}” · ` : place === "–" ? "" : `on ${place} · `;
   return (
-    <>
-      <div className="row wide">
-        {!isShownBelow && <StepNames steps={run.steps} />}
+    <div className="stack" style={{ gap: 6, marginTop: -10 }}>
+      <p className="anywhere">
+        {run.job && (
+          <span>
+            Job{" "}
+            <Link className="link" to={jobPath(run.job)}>
+              {run.job}
+            </Link>
+            <span className="quiet">{choicesOf(run.started_with).map((choice) => ` · ${choice}`)}</span>
+          </span>
+        )}
+        {!run.job && first?.action && others.length === 0 && <StepNames steps={run.steps} />}
         <span className="quiet">
+          {(run.job || (first?.action && others.length === 0)) && " · "}
           {about}
           <Cause run={run} /> · <When at={run.created} as="moment" /> ·{" "}
           <Took begin={run.created} end={run.state === "running" ? null : run.finished} />
@@ -37,24 +45,18 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
             </>
           )}
         </span>
-        {tasks.some(({ state }) => state === "lost") && (
-          <span>A lost task may have been done, in part or completely.</span>
-        )}
-        {reason && (
-          <span>
-            <Words text={reason} />
-          </span>
-        )}
-      </div>
-      {run.job && (
+      </p>
+      {reason && reason !== waits && (
         <p className="anywhere">
-          Job{" "}
-          <Link className="link" to={jobPath(run.job)}>
-            {run.job}
-          </Link>
-          <span className="quiet">{choicesOf(run.started_with).map((choice) => ` · ${choice}`)}</span>
+          <Words text={reason} />
         </p>
       )}
+      {waits && (
+        <p className="notice anywhere">
+          It waits: <Words text={inPageWords(waits)} />
+        </p>
+      )}
+      {tasks.some(({ state }) => state === "lost") && <p>A lost task may have been done, in part or completely.</p>}
       {run.for_new_machines && (
         <p className="quiet">
           <Words text={inPageWords(run.for_new_machines)} />
@@ -78,7 +80,7 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
           {cause.trigger} saw {evidenceText(cause.evidence)}.
         </p>
       )}
-    </>
+    </div>
   );
 }
 

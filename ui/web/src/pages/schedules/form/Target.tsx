@@ -37,9 +37,16 @@ const CHOICES = [
   { value: "none", label: "No host", target: undefined },
 ];
 
+interface Props extends Parts, Owner {
+  step: Step;
+  action: Schemas["Action"] | undefined;
+  /** Whether it runs on the hosts of its job if it has no target. */
+  hasDefault: boolean;
+}
+
 /** Chooses the hosts of the step at `path`. */
-export function Target(props: Parts & Owner & { step: Step; action: Schemas["Action"] | undefined }) {
-  const { step, action, fields, path, state, isTrigger, isJob, hasFiringHost } = props;
+export function Target(props: Props) {
+  const { step, action, hasDefault, fields, path, state, isTrigger, isJob, hasFiringHost } = props;
   const isUpToScript = choosesHosts(action);
   const clusters = useNames("cluster");
   const place = [...path, "target"];
@@ -47,9 +54,14 @@ export function Target(props: Parts & Owner & { step: Step; action: Schemas["Act
   const unfit = [
     ...(isJob ? [] : ["node"]),
     ...(hasFiringHost || isJob ? [] : ["firing-node", "other-nodes"]),
-    ...(needsHost(action) && !isUpToScript ? ["none"] : []),
+    ...(hasDefault ? ["cluster"] : (!step.action || needsHost(action)) && !isUpToScript ? ["none"] : []),
   ];
   const offered = CHOICES.filter(({ value }) => value === choice || !unfit.includes(value));
+  const withoutTarget = hasDefault
+    ? "The hosts of the job"
+    : isUpToScript
+      ? "Hosts that the script chooses"
+      : !step.action && "Not chosen yet";
   const aside = useRef(new Map<string | null, unknown>());
   const choose = (next: string | null) => {
     aside.current.set(choice, step.target);
@@ -64,7 +76,7 @@ export function Target(props: Parts & Owner & { step: Step; action: Schemas["Act
         allowDeselect={false}
         data={offered.map(({ value, label }) => ({
           value,
-          label: value === "none" && isUpToScript ? "Hosts that the script chooses" : label,
+          label: (value === "none" && withoutTarget) || label,
         }))}
         value={choice}
         error={errorAt(state, place)}

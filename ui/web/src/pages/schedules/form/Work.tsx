@@ -6,11 +6,13 @@ import type { FormState } from "../../../components/form/field";
 import { useNames } from "../../../components/hooks/useNames";
 import { StepList } from "../../../components/runs/StepList";
 import { switched } from "../../../lib/jobs/form";
+import { isPaced } from "../../../lib/jobs/pace";
 import { asksForCluster, parametersOfJob } from "../../../lib/jobs/start";
 import type { Draft } from "../../../lib/schedules/form";
 import { errorAt, type Parts, setAt } from "./inputs";
-import { Steps, Value } from "./Steps";
+import { Steps } from "./Steps";
 import type { Owner } from "./Target";
+import { Value } from "./Values";
 
 const KINDS = [
   { value: "steps", label: "Steps" },
@@ -85,7 +87,11 @@ function JobCall({ state, isTrigger }: { state: FormState; isTrigger: boolean })
       </div>
       {job && (
         <div>
-          <StepList steps={job.steps} cluster={job.cluster ?? draft.cluster ?? (isTrigger ? null : "the cluster")} />
+          <StepList
+            isPaced={isPaced(job)}
+            steps={job.steps}
+            cluster={job.cluster ?? draft.cluster ?? (isTrigger ? null : "the cluster")}
+          />
         </div>
       )}
       {parameters.length > 0 && (

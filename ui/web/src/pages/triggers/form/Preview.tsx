@@ -7,6 +7,7 @@ import { useSettled } from "../../../components/hooks/useSettled";
 import { Empty, Trouble } from "../../../components/parts";
 import { absolute, type Range } from "../../../lib/graphs/range";
 import { listText } from "../../../lib/graphs/value";
+import { stepLine } from "../../../lib/runs/steps";
 import { agoText, parseSpan, spanText } from "../../../lib/time";
 import { toneOf } from "../../../lib/tone";
 import { HAS_RESULT, isComplete, partsOf } from "../../../lib/triggers/form/expression";
@@ -108,7 +109,7 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
   const verdict = result && verdictOf(result, result.past, parts !== null && form.unknown.length === 0);
   const steps = value["job"]
     ? [`job ${value["job"]}`]
-    : (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => step?.action || []);
+    : (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => stepLine(step ?? {}) || []);
   const isOff = value["enabled"] === false;
   const { base } = form.edit;
   // An edit keeps the alerts that fire already, and runs no steps for them.

@@ -1,0 +1,155 @@
+import { useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { Link, useNavigate } from "react-router";
+import { objects, selectedNodes } from "../../api/queries";
+import { useMay } from "../../api/rights";
+import { useSettled } from "../../components/hooks/useSettled";
+import { Section } from "../../components/parts";
+import { LastRun } from "../../components/runs/LastRun";
+import { lastRuns } from "../../components/runs/LastRuns";
+import { listText, plural } from "../../lib/graphs/value";
+import { choicesOf, type Job } from "../../lib/jobs/jobs";
+import { batchSizes, hostsOfJob, isPaced } from "../../lib/jobs/pace";
+import { schedulePath } from "../../lib/navigation/paths";
+import { runState } from "../../lib/runs/questions";
+import { duration, tookText } from "../../lib/runs/runs";
+import { targetText } from "../../lib/runs/steps";
+import { choiceOf, stepsOf } from "../../lib/schedules/form";
+import { toneOf } from "../../lib/tone";
+import { Batches } from "./Batches";
+import "./Job.css";
+
+const BARS = 20;
+
+interface Props {
+  /** It may be half typed. */
+  job: Partial<Job>;
+  /** Only if it is stored. */
+  name: string | undefined;
+  /** What stands below the plan. */
+  children?: ReactNode;
+}
+
+/** Beside a job: where it runs, what starts it, and how its last runs went. */
+export function Aside({ job, name, children }: Props) {
+  return (
+    <aside className="stack" aria-label="Plan, starts and last runs">
+      <Section title="Plan">
+        <div className="card pad stack">
+          <Hosts job={job} />
+          {children}
+        </div>
+      </Section>
+      <Section title="Started by">
+        <Starts job={job} name={name} />
+      </Section>
+      {name && <Bars name={name} />}
+    </aside>
+  );
+}
+
+/** The API plans only stored jobs, and only with their values. So this is an estimate from the hosts that fit now. */
+function Hosts({ job }: Pick<Props, "job">) {
+  const main = hostsOfJob(job);
+  const parts =
+    main === "cluster" ? { cluster: job.cluster } : choiceOf(main) !== "host" && typeof main === "object" && main;
+  const given = Object.entries(parts || {}).filter(([, value]) => value);
+  const text = useSettled(JSON.stringify(Object.fromEntries(given.map(([key, value]) => [key, String(value)]))));
+  const maySee = useMay("viewer", job.cluster ? { cluster: job.cluster } : "somewhere");
+  const { data } = useQuery({ ...selectedNodes(JSON.parse(text)), enabled: maySee && text !== "{}" });
+  const place = (target: NonNullable<typeof main>) =>
+    targetText(target, job.cluster ?? "the cluster that each start chooses");
+  const others = stepsOf(job).flatMap(({ target }, at) =>
+    target && JSON.stringify(target) !== JSON.stringify(main) ? [`Step ${at + 1} runs on ${place(target)}.`] : [],
+  );
+  const sizes = isPaced(job) && data ? batchSizes(job, data.count) : [];
+  // Only the first names are known.
+  const names = [...(data?.nodes ?? [])];
+  const batches = sizes.slice(0, names.length).map((size) => names.splice(0, size));
+  return (
+    <>
+      {main && !data && <p>It runs on {place(main)}.</p>}
+      {data && (
+        <p>
+          {plural(data.count, "host")}
+          {isPaced(job)
+            ? ` in ${plural(sizes.length, "batch", "batches")}`
+            : `, step by step: ${listText(data.nodes, 8)}`}
+        </p>
+      )}
+      {data && isPaced(job) && (
+        <Batches
+          batches={batches.filter((hosts, at) => hosts.length === sizes[at])}
+          total={data.count}
+          hasCanary={Boolean(job.canary)}
+        />
+      )}
+      {others.map((line) => (
+        <p key={line}>{line}</p>
+      ))}
+      <p className="quiet small">Before each start, you see the exact plan, with the hosts that it leaves out.</p>
+    </>
+  );
+}
+
+function Starts({ job, name }: Pick<Props, "job" | "name">) {
+  const enabled = useMay("viewer", "somewhere") && name !== undefined;
+  const schedules = useQuery({ ...objects("schedule"), enabled }).data ?? [];
+  const triggers = useQuery({ ...objects("trigger"), enabled }).data ?? [];
+  const isIts = (one: { job?: string | null }) => name !== undefined && one.job === name;
+  const starts = [
+    ...schedules.filter(isIts).map((one) => ({ kind: "Schedule", to: schedulePath(one.name), one })),
+    ...triggers.filter(isIts).map((one) => ({ kind: "Trigger", to: `/triggers/${encodeURIComponent(one.name)}`, one })),
+  ];
+  return (
+    <ul className="card pad" aria-label="Started by">
+      <li>People and programs</li>
+      {job.webhook && <li>Its webhook</li>}
+      {job.release && <li>New hosts, which get its last release</li>}
+      {starts.map(({ kind, to, one }) => (
+        <li key={to}>
+          {kind}{" "}
+          <Link className="link" to={to}>
+            {one.name}
+          </Link>
+          {one.enabled === false && <span className="quiet"> · disabled</span>}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+/** The last runs, the newest at the right. The height of a bar is its duration. The list of runs has the same for keyboards. */
+function Bars({ name }: { name: string }) {
+  const navigate = useNavigate();
+  const runs = useQuery(lastRuns("job", name)).data?.items.slice(0, BARS) ?? [];
+  const bars = runs.map((run) => ({ run, ms: duration(run.created, run.finished, Date.now()) ?? 0 })).reverse();
+  const longest = Math.max(1, ...bars.map(({ ms }) => ms));
+  const failed = runs.filter(({ state }) => state === "failed").length;
+  const all = (
+    <Link className="more" to={`/runs?job=${encodeURIComponent(name)}`}>
+      All runs
+    </Link>
+  );
+  return (
+    runs.length > 0 && (
+      <Section title={runs.length > 1 ? `The last ${runs.length} runs` : "The last run"} more={all}>
+        <div className="card pad stack">
+          <div className="job-bars" role="img" aria-label={`${failed} of ${plural(runs.length, "run")} failed`}>
+            {bars.map(({ run, ms }) => (
+              <span
+                key={run.id}
+                aria-hidden="true"
+                className={`tone-${toneOf(runState(run))}`}
+                style={{ height: `${25 + (75 * ms) / longest}%` }}
+                title={[`#${run.id} ${run.state}`, ...choicesOf(run.started_with), tookText(ms)].join(" · ")}
+                onClick={() => void navigate(`/runs/${run.id}`)}
+              />
+            ))}
+          </div>
+          <LastRun run={runs[0]} />
+        </div>
+      </Section>
+    )
+  );
+}

@@ -1,0 +1,119 @@
+import { Checkbox, SegmentedControl, Select } from "@mantine/core";
+import { type ReactNode, useRef } from "react";
+import { optionText } from "../../../lib/forms/fieldNames";
+import { isPaced } from "../../../lib/jobs/pace";
+import {
+  FIELDS_OF,
+  kindOf,
+  NEW_STEP,
+  needsHost,
+  type Step,
+  type StepKind,
+  splitByKind,
+} from "../../../lib/schedules/form";
+import { errorAt, MoreOptions, setAt } from "./inputs";
+import { BODIES, type StepProps } from "./StepBodies";
+import "./StepCard.css";
+import { Reach, Target } from "./Target";
+
+const KINDS: { value: StepKind; label: string }[] = [
+  { value: "script", label: "Script" },
+  { value: "verify", label: "Check" },
+  { value: "reboot", label: "Reboot" },
+  { value: "action", label: "Saved action" },
+];
+
+/** The fields that have inputs of their own. The others are folded. */
+const OWN = ["action", "script", "sudo", "verify", "for", "reboot", "target", "when", "hosts", "approve"];
+const OF_SOME_KINDS = Object.values(FIELDS_OF).flat();
+
+/** One step, with all that it does in sight. `children` are the buttons that move and remove it. */
+export function StepCard({ children, ...props }: StepProps & { children: ReactNode }) {
+  const { step, at, actions, fields, path, state, isJob } = props;
+  const kind = kindOf(step);
+  const Body = BODIES[kind];
+  const action = actions.find(({ name }) => name === step.action);
+  const isOnHosts = kind !== "action" || needsHost(action);
+  // What was entered for the other kinds. It comes back with its kind.
+  const aside = useRef<Partial<Record<StepKind, Step>>>({});
+  const changeKind = (next: StepKind) => {
+    const { own, common } = splitByKind(step);
+    aside.current[kind] = own;
+    setAt(state, path, { ...common, ...NEW_STEP[next], ...aside.current[next] });
+  };
+  const isFolded = (name: string) =>
+    !OWN.includes(name) &&
+    (name === "with" ? kind === "script" : !OF_SOME_KINDS.includes(name) || FIELDS_OF[kind].includes(name)) &&
+    (!name.startsWith("approve_") || Boolean(step.approve) || name in step);
+  const approve = () => {
+    const { approve: was, approve_role: _role, approve_within: _within, ...rest } = step;
+    setAt(state, path, was ? rest : { ...step, approve: true });
+  };
+  return (
+    <section className={`card stack step-card when-${step.when ?? "succeeded"}`} aria-label={`Step ${at + 1}`}>
+      <div className="row">
+        <strong className="num">{at + 1}</strong>
+        <SegmentedControl size="xs" aria-label="Kind of step" data={KINDS} value={kind} onChange={changeKind} />
+        <Checkbox
+          ml={8}
+          label="Wait for approval"
+          checked={Boolean(step.approve)}
+          error={errorAt(state, [...path, "approve"])}
+          onChange={approve}
+        />
+        <span className="row tight push">{children}</span>
+      </div>
+      <Body {...props} />
+      <div className="step-options">
+        {(isOnHosts || step.target) && (
+          <Target
+            {...props}
+            action={action}
+            hasDefault={Boolean(isJob) && (kind !== "action" || isPaced(state.value))}
+          />
+        )}
+        <When {...props} />
+      </div>
+      {isOnHosts && step.target && <Reach target={step.target} cluster={state.value["cluster"]} type={action?.type} />}
+      <MoreOptions
+        title={
+          FIELDS_OF[kind].includes("result") ? "Timeout, result, failure and retries" : "Timeout, failure and retries"
+        }
+        fields={fields.filter(({ name }) => isFolded(name))}
+        path={path}
+        state={state}
+      />
+    </section>
+  );
+}
+
+/** After which results a step runs, and how far a rollback reaches. */
+function When({ step, fields, path, state, isJob }: StepProps) {
+  const select = (name: "when" | "hosts", label: string, usual: string) => {
+    const field = fields.find((one) => one.name === name);
+    const options =
+      field?.type === "choice" ? field.options.map((value) => ({ value, label: optionText(field, value) })) : [];
+    const choose = (value: string | null) => {
+      // Only a rollback has `hosts`.
+      const { hosts: _hosts, [name]: _was, ...rest } = step;
+      setAt(state, path, value === usual ? rest : { ...rest, [name]: value });
+    };
+    return (
+      <Select
+        label={label}
+        allowDeselect={false}
+        data={options}
+        value={step[name] ?? usual}
+        error={errorAt(state, [...path, name])}
+        onChange={choose}
+      />
+    );
+  };
+  const isRollback = isJob && step.when === "failed" && isPaced(state.value);
+  return (
+    <>
+      {select("when", "Runs if", "succeeded")}
+      {(isRollback || step.hosts) && select("hosts", "Rolls back", "batch")}
+    </>
+  );
+}
