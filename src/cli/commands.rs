@@ -91,6 +91,8 @@ pub enum FleetCommand {
     /// List the alerts that fire or are pending
     Alerts(monitoring::alerts::AlertsArgs),
     /// Silence a trigger, a host, a cluster or labels for a time
+    ///
+    /// This holds back the messages and steps of triggers. Jobs and commands still run on a muted host, unless you cordon it.
     Mute(monitoring::notifications::MuteArgs),
     /// End a mute early
     Unmute(monitoring::notifications::Muted),
@@ -110,7 +112,9 @@ pub enum FleetCommand {
     /// They leave their balancers. They are not repaired, replaced or deleted, and runs on their cluster leave them out. Their alerts
     /// still send messages, unless you mute them.
     Cordon(fleet::cordon::CordonArgs),
-    /// Let cordoned hosts return to service
+    /// Let hosts return to service
+    ///
+    /// This ends a cordon. It also brings back a host that a failed job has left out of service, so repair that host first.
     Uncordon(fleet::cordon::Hosts),
     /// Add hosts or running EC2 instances, and list hosts
     #[command(subcommand)]

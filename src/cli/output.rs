@@ -249,7 +249,7 @@ pub(crate) fn in_host_words(sentence: &str) -> String {
         match before_name {
             _ if at % 2 == 1 => part.to_string(),
             Some(before) => format!("{before}host `"),
-            None => part.replace(" no nodes", " no hosts"),
+            None => part.replace(" no nodes", " no hosts").replace(" no other nodes", " no other hosts"),
         }
     });
     parts.collect()

@@ -28,6 +28,14 @@ pub(crate) fn host_pattern(text: &str) -> Result<String, String> {
     without_kind(Kind::Node, text).map(str::to_string)
 }
 
+/// The same for `--exclude`. An empty one comes from an unset variable of a script.
+pub(crate) fn excluded_hosts(text: &str) -> Result<String, String> {
+    if text.is_empty() || text.starts_with('!') {
+        return Err("it takes the name of a host, or a pattern such as 'web1*'".to_string());
+    }
+    host_pattern(text)
+}
+
 fn without_kind(kind: Kind, text: &str) -> Result<&str, String> {
     match text.split_once('/') {
         None => Ok(text),

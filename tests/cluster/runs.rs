@@ -54,6 +54,11 @@ async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
         failure(&plane, &["run", "-l", "zone=c", "--", "true"]).contains("there are no hosts with `zone=c`")
     );
     assert!(failure(&plane, &["run", "--node", "db01,db99", "--", "true"]).contains("db99"));
+    assert_eq!(
+        plane.cli_ok(&["run", "--cluster", "db", "--exclude", "db0*,db10", "--dry-run", "--", "true"]),
+        "db11\n"
+    );
+    assert!(failure(&plane, &["run", "--cluster", "db", "--exclude", "db99", "--", "true"]).contains("db99"));
     assert!(failure(&plane, &["run", "-l", "", "--", "true"]).contains("--label is empty"));
 
     let script = r#"[ $RSCALER_NODE != db07 ] || [ -e "$RSCALER_DIR/mended" ] || { echo Disk full >&2; exit 3; }; echo fine"#;

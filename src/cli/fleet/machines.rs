@@ -39,7 +39,7 @@ pub(crate) async fn machines(client: &Client, format: Format, command: MachinesC
         chosen(Kind::SshProfile, ssh_profile).await?,
     );
     let started = client.check_machine_profile(profile.as_str(), &request).await?;
-    runs::run::attend(client, format, started.run, false).await?;
+    runs::run::attend(client, format, started.run, runs::follow::Layout::default()).await?;
     eprintln!("machine-profile `{profile}` works");
     Ok(())
 }

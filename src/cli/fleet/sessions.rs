@@ -12,6 +12,7 @@ use crate::complete;
 use crate::failure::{Done, Failure, for_each};
 use crate::list::{List, ListOptions};
 use crate::output::{Column, Format, cell, moment};
+use crate::suggest::NameFilters;
 use crate::values;
 
 /// A longer pause in a recording is shortened to this.
@@ -73,7 +74,9 @@ fn speed(text: &str) -> Result<f64, String> {
 pub(crate) async fn sessions(client: &Client, format: Format, command: SessionsCommand) -> Done {
     match command {
         SessionsCommand::List { node, limit, options } => {
-            let read = async || Ok(client.terminal_sessions(node.as_ref(), limit).await?);
+            let names = NameFilters::new(client).with(&[Kind::Node], node.as_ref());
+            let read =
+                async || Ok(names.checked(client.terminal_sessions(node.as_ref(), limit).await?).await);
             let list = List::new(COLUMNS, |session| format!("session/{}", session.id)).of_newest(limit);
             list.print(format, &options, read).await.map(|_| ())
         }

@@ -129,7 +129,15 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
     ),
     ("logs", &["logs 12", "logs job/release -f   # the newest run of the job", "logs task/40"]),
     ("runs", &["runs list --state failed --since 2d", "runs watch 12", "runs retry 12 --failed --wait"]),
-    ("jobs", &["jobs list", "jobs run release --with version=1.4 --dry-run", "jobs logs release"]),
+    (
+        "jobs",
+        &[
+            "jobs list",
+            "jobs run release --with version=1.4 --dry-run",
+            "jobs run release -l zone=a --exclude web03",
+            "jobs logs release",
+        ],
+    ),
     ("schedules", &["schedules next nightly", "schedules run nightly --wait", "schedules disable nightly"]),
     (
         "triggers",

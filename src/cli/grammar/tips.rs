@@ -3,7 +3,10 @@
 /// First words. `{name}` stands for the next word.
 const COMMANDS: &[(&[&str], &str)] = &[
     (&["port-forward", "proxy"], "use `rscaler ssh {name} -N -L 8080:localhost:80`"),
-    (&["silence"], "`rscaler mute host/{name} 2h` holds back the alerts and steps of a host"),
+    (
+        &["silence"],
+        "`rscaler mute host/{name} 2h` holds back the alerts of a host, and `rscaler cordon {name}` leaves it out of jobs",
+    ),
     (&["taint"], "`rscaler cordon {name}` takes a host out of service"),
     (&["restart", "reboot"], "run a command: `rscaler run --host {name} --sudo -- systemctl restart nginx`"),
     (
@@ -62,12 +65,12 @@ const VERBS: &[(&[&str], &[&str], &str)] = &[
     (
         &["drain", "taint", "disable", "pause", "stop"],
         &["host"],
-        "`rscaler cordon {name}` takes it out of service, and `rscaler mute host/{name} 2h` holds back its alerts and steps",
+        "`rscaler cordon {name}` takes it out of service and out of jobs, and `rscaler mute host/{name} 2h` holds back its alerts",
     ),
     (
         &["drain", "taint", "disable", "pause", "stop", "silence"],
         &["host", "cluster"],
-        "`rscaler mute {noun}/{name} 2h` holds back its alerts and steps",
+        "`rscaler mute {noun}/{name} 2h` holds back its alerts, and `rscaler cordon HOST` leaves a host out of jobs",
     ),
     (
         &["cordon", "uncordon"],
@@ -77,7 +80,7 @@ const VERBS: &[(&[&str], &[&str], &str)] = &[
     (
         &["enable", "resume"],
         &["host"],
-        "`rscaler uncordon {name}` ends a cordon, and `rscaler unmute host/{name}` a mute",
+        "`rscaler uncordon {name}` lets it return to service, and `rscaler unmute host/{name}` ends a mute",
     ),
     (&["enable", "resume"], &["cluster"], "`rscaler unmute cluster/{name}` ends a mute"),
     (
@@ -104,6 +107,9 @@ const OPTIONS: &[(&[&str], &[&str], &str)] = &[
     (&["-A", "--all-namespaces"], &[], "leave it out: a list has the objects of all clusters"),
     (&["--template", "-t"], &[], TEMPLATE),
     (&["--web"], &[], WEB),
+    (&["--except", "--skip", "--not", "--without"], &["run", "jobs"], "--exclude leaves hosts out"),
+    (&["--limit"], &["run"], "choose hosts with --host, --label and --exclude"),
+    (&["--stderr", "--split-stderr"], &[], "--separate-stderr keeps the standard error of hosts apart"),
     (&["--field-selector"], &[], "use --state, --cluster or --label, or `--jq '.[] | select(.port == 22)'`"),
     (&["--body", "-b", "--from-literal", "--from-file"], &["secrets"], STDIN),
     (

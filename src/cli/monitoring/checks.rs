@@ -9,6 +9,7 @@ use crate::failure::{Done, Failure};
 use crate::list::{List, ListOptions};
 use crate::output;
 use crate::output::{Column, Format, ago, cell, coloured};
+use crate::suggest::NameFilters;
 use crate::values;
 
 /// The most readings that are shown.
@@ -74,6 +75,10 @@ fn age(check: &Check) -> String {
 }
 
 pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) -> Done {
+    let names = NameFilters::new(client)
+        .with(&[Kind::Node], args.node.as_ref())
+        .with(&[Kind::Cluster], args.cluster.as_ref())
+        .with(&[Kind::Counter], args.counter.as_ref());
     let filter = CheckFilter {
         cluster: args.cluster,
         counter: args.counter,
@@ -87,7 +92,7 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
             _ => client.search_checks(&filter, SHOWN_MAX).await?,
         };
         checks.retain(|check| args.node.as_ref().is_none_or(|node| check.node == *node));
-        Ok::<_, Failure>(checks)
+        Ok::<_, Failure>(names.checked(checks).await)
     };
     // An older peer does not know them.
     let mut failures = client.cluster_failures().await.unwrap_or_default();

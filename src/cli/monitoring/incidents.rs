@@ -9,6 +9,7 @@ use super::notifications::{self, MuteOptions};
 use crate::failure::{Done, Failure};
 use crate::list::{List, ListOptions};
 use crate::output::{self, Column, Format, ago, cell, coloured, moment, printable, shortened};
+use crate::suggest::NameFilters;
 use crate::{complete, values};
 
 const SUMMARY_SHOWN_MAX: usize = 100;
@@ -132,7 +133,11 @@ async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
         Expiry::After(span) => format!("-{span}"),
     });
     let filter = json!({"from": from, "trigger": args.trigger, "cluster": args.cluster, "node": args.node});
-    let read = async || Ok::<_, Failure>(client.incidents(&filter).await?);
+    let names = NameFilters::new(client)
+        .with(&[Kind::Trigger], args.trigger.as_ref())
+        .with(&[Kind::Cluster], args.cluster.as_ref())
+        .with(&[Kind::Node], args.node.as_ref());
+    let read = async || Ok::<_, Failure>(names.checked(client.incidents(&filter).await?).await);
     if format != Format::Table || !args.options.is_empty() {
         return List::new(COLUMNS, |it| it.id.to_string()).print(format, &args.options, read).await.map(drop);
     }

@@ -12,6 +12,7 @@ use crate::failure::{Done, Failure};
 use crate::objects::kind;
 use crate::output;
 use crate::output::{Format, moment};
+use crate::runs::follow::Layout;
 use crate::runs::{arguments, run};
 use crate::{complete, values};
 
@@ -90,7 +91,7 @@ pub(crate) async fn actions(client: &Client, format: Format, command: ActionsCom
     let ActionsCommand::Test { name, with } = command;
     let with = arguments::complete(with, &run::parameters_of(client, &name).await)?;
     let started = client.test_action(name.as_str(), &TestAction { with }).await?;
-    run::show(client, format, started.run, false).await
+    run::show(client, format, started.run, Layout::default()).await
 }
 
 pub(crate) async fn mute(client: &Client, format: Format, MuteArgs { what, options }: MuteArgs) -> Done {
@@ -124,19 +125,24 @@ pub(super) async fn put_window(
         window["only"] = json!(only);
     }
     let held = match args.only.as_deref() {
-        Some("messages") => "no messages, but steps run",
-        Some(_) => "no steps, but messages are sent",
-        None => "no messages and no steps",
+        Some("messages") => "triggers send no messages, but run their steps",
+        Some(_) => "triggers run no steps, but send their messages",
+        None => "triggers send no messages and run no steps",
     };
     let window: Value = client.put(Kind::MaintenanceWindow, name, &window, None).await?;
     if field == "alert_labels" && client.alerts(None, Some(value)).await.is_ok_and(|alerts| alerts.is_empty())
     {
         eprintln!("No host and no alert has these labels now. Later alerts with these labels will be muted.");
     }
-    match format {
-        Format::Table => output::say(&format!("{value} is muted until {}: {held}", moment(&to))),
-        _ => output::object(format, &window),
+    if format != Format::Table {
+        return output::object(format, &window);
     }
+    output::say(&format!("{value} is muted until {}: {held}", moment(&to)))?;
+    if matches!(field, "node" | "cluster" | "node_labels") {
+        let host = if field == "node" { value } else { "HOST" };
+        eprintln!("jobs and commands still run there: `rscaler cordon {host}` leaves a host out of them");
+    }
+    Ok(())
 }
 
 /// Whether each label that a selector asks for is one that some host has.

@@ -7,6 +7,7 @@ use rscaler_types::{DeleteSamples, FormerNode, Kind, Name, SampleUsage, SamplesD
 use crate::failure::Done;
 use crate::output;
 use crate::output::{Column, Format, ago, moment};
+use crate::suggest::NameFilters;
 use crate::{complete, confirm, values};
 
 /// What can be done with stored samples.
@@ -59,7 +60,8 @@ pub(crate) async fn run(client: &Client, format: Format, command: SamplesCommand
         SamplesCommand::Delete(args) => delete(client, format, args).await,
         SamplesCommand::Former { cluster } => {
             let former = client.former_nodes(cluster.as_ref().map(Name::as_str), ITEMS_MAX).await?;
-            output::items(format, &former, COLUMNS)
+            let names = NameFilters::new(client).with(&[Kind::Cluster], cluster);
+            output::items(format, &names.checked(former).await, COLUMNS)
         }
         SamplesCommand::Usage => match client.sample_usage().await? {
             usage if format == Format::Table => {

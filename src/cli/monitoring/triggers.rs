@@ -240,7 +240,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                     None => failure,
                 }
             })?;
-            waiting.finish(client, format, started).await
+            waiting.finish(client, format, started, "run ").await
         }
         TriggerCommand::Acknowledge { name, note } => {
             let state = client.acknowledge(name.as_str(), &Acknowledge { note }).await?;

@@ -119,6 +119,10 @@ impl KindListArgs {
     async fn read(&self, client: &Client, kind: Kind, named: &[(Kind, Name)]) -> Result<Vec<Value>, Failure> {
         self.state.iter().try_for_each(|state| live::check_state(kind, state))?;
         let mut objects = self.selection.list(client, kind).await?;
+        // A watch would repeat the warning.
+        if objects.is_empty() && !self.options.watch {
+            self.selection.warn_of_mistyped_label(client, kind).await;
+        }
         objects.retain(|it| named.is_empty() || named.iter().any(|(_, name)| it["name"] == name.as_str()));
         live::add(client, kind, &mut objects).await?;
         objects.retain(|it| self.state.as_ref().is_none_or(|state| it["state"] == *state));

@@ -8,6 +8,7 @@ use super::selection::{Subject, SubjectParser};
 use super::{difference_text, heading, print_applied, warn};
 use crate::failure::{Done, Failure};
 use crate::output::{self, Column, Format, cell, moment, shortened};
+use crate::suggest::NameFilters;
 use crate::{complete, confirm};
 
 /// The most characters of the changed fields in a row of the table.
@@ -71,7 +72,8 @@ pub(crate) async fn history(client: &Client, format: Format, args: HistoryArgs) 
     let kind = object.as_ref().map(|(kind, _)| *kind).or(args.kind.as_ref().map(Subject::kind));
     let name = object.as_ref().map(|(_, name)| name.as_str());
     let entries = client.history(kind, name, false, usize::from(args.limit)).await?;
-    output::items(format, &entries, COLUMNS)
+    let names = NameFilters::new(client).with(kind.as_slice(), name);
+    output::items(format, &names.checked(entries).await, COLUMNS)
 }
 
 pub(crate) async fn undo(client: &Client, format: Format, args: UndoArgs) -> Done {

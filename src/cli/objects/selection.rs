@@ -155,6 +155,14 @@ impl Selection {
         values::slip_in_selector(label).or(cluster)
     }
 
+    pub(crate) async fn warn_of_mistyped_label(&self, client: &Client, kind: Kind) {
+        let Some(Ok(selector)) = self.label.as_deref().map(str::parse) else { return };
+        let objects = client.list(kind, None, ITEMS_MAX).await.unwrap_or_default();
+        if let Some(mistake) = crate::suggest::mistyped_label(&selector, &objects) {
+            eprintln!("warning: no {} has {}", kind::singular(kind), crate::output::printable(&mistake));
+        }
+    }
+
     /// Fails if the cluster does not exist, so that a mistyped name does not look like an empty cluster.
     pub(crate) async fn check(&self, client: &Client) -> Result<(), Error> {
         let Some(cluster) = &self.cluster else { return Ok(()) };

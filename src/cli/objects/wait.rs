@@ -124,7 +124,7 @@ async fn newest_runs_end(client: &Client, format: Format, kind: Kind, names: &[N
         eprintln!("run {id}");
         ids.push(id);
     }
-    runs::attach(client, format, &ids).await
+    runs::attach(client, format, &ids, runs::printer::Streams::default()).await
 }
 
 /// Returns when the condition holds for all objects at once. Meanwhile it tells of the first object that it waits for.

@@ -2,14 +2,18 @@
 
 use clap::{Args, Subcommand};
 use rscaler_client::Client;
-use rscaler_types::{
-    Argument, Job, JobPlan, JobRequest, Kind, Name, Parameter, PlannedStep, Resource, Target, When,
-};
+use rscaler_types::{Job, JobRequest, Kind, Name, Parameter, Resource};
 
-use super::{arguments, run};
-use crate::failure::{Done, Failure};
-use crate::output::{self, Format, cell, printable};
+use super::follow::Layout;
+use super::hosts::HostChoice;
+use super::printer::Streams;
+use super::{arguments, plan, run};
+use crate::failure::{Done, Failure, field_of};
+use crate::output::{self, Format, cell};
 use crate::{complete, values};
+
+const HOST_HELP: &str = "Run only on these hosts: names or patterns such as 'web*', with commas between them. \
+    If a step has the target `node`, `firing-node` or `other-nodes`: the one host that this refers to";
 
 #[derive(Subcommand, Debug)]
 pub enum JobsCommand {
@@ -18,6 +22,7 @@ pub enum JobsCommand {
 }
 
 #[derive(Args, Debug)]
+#[command(mut_arg("node", |node| node.help(HOST_HELP)))]
 pub struct StartArgs {
     /// The job
     #[arg(value_parser = values::name_of(Kind::Job), add = complete::names(Kind::Job))]
@@ -29,9 +34,8 @@ pub struct StartArgs {
     /// The cluster, for a job that has none of its own
     #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// The host for steps with the target `node` or `firing-node`
-    #[arg(long, value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
-    node: Option<Name>,
+    #[command(flatten)]
+    hosts: HostChoice,
     /// The branch, tag or commit of the job's projects, for this run only
     #[arg(long = "ref", value_name = "REF")]
     reference: Option<String>,
@@ -44,7 +48,9 @@ pub struct StartArgs {
     /// Let playbooks only show what would change, and skip all other steps
     #[arg(long)]
     check: bool,
-    /// Only list the steps and their hosts
+    #[command(flatten)]
+    streams: Streams,
+    /// Only list the steps, their hosts and the batches
     #[arg(long)]
     dry_run: bool,
     /// Do not wait for the run to end; print its number
@@ -58,79 +64,70 @@ pub struct StartArgs {
 pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) -> Done {
     let JobsCommand::Run(args) = command;
     let name = args.name.as_str();
+    args.hosts.check(client).await?;
     let mut request = JobRequest::default();
     request.with = arguments::complete(args.with, &parameters_of(client, name).await)?;
-    (request.cluster, request.node, request.reference) = (args.cluster, args.node, args.reference);
+    request.cluster = args.cluster;
+    // The peer knows whether a step needs this host. If none does, it narrows the hosts.
+    request.node = args.hosts.single();
+    request.nodes = args.hosts.names().split_off(usize::from(request.node.is_some()));
+    request.labels = args.hosts.labels();
+    request.reference = args.reference;
     (request.tags, request.skip_tags, request.check) = (args.tags, args.skip_tags, args.check);
     if args.dry_run {
-        let plan = client.plan_job(name, &request).await?;
+        let planned = client.plan_job(name, &request).await.map_err(refusal)?;
         if format == Format::Table {
-            print_plan(&plan)?
+            plan::lines(&planned, &request).iter().try_for_each(|line| output::say(line))?;
+            if !planned.open_runs.is_empty() {
+                eprintln!("these runs of the job have not ended: {}", cell(&planned.open_runs));
+            }
         } else {
-            output::object(format, &plan)?
-        };
-        let would_fail = plan.steps.iter().any(|step| step.problem.is_some() && !step.skipped);
+            output::object(format, &planned)?;
+        }
+        let would_fail = planned.steps.iter().any(|step| step.problem.is_some() && !step.skipped);
         return if would_fail { Err(Failure::Status(1)) } else { Ok(()) };
     }
-    let started = client.run_job(name, &request).await?;
+    let started = client.run_job(name, &request).await.map_err(refusal)?;
     if args.detach {
-        run::detached(format, started)
+        run::detached(format, started, "")
     } else {
-        run::attend(client, format, started.run, true).await
+        run::attend(client, format, started.run, Layout::with_hosts(args.streams)).await
     }
 }
 
-/// The parameters of a job. One is required if an action needs it. If the job can't be read, its start says why.
+/// A refusal in the words of the options. The field `nodes` stands for three of them, so its name would not help.
+fn refusal(error: rscaler_client::Error) -> Failure {
+    let failure = Failure::from(error)
+        .naming(|pointer| if pointer == "/nodes" { String::new() } else { field_of(pointer) });
+    if failure.message().is_some_and(|said| said.ends_with(" needs a host")) {
+        return failure.and(": give --host with exactly one name");
+    }
+    failure
+}
+
+/// The parameters of a job that no result of a step fills. One is required if an action needs it. If the job can't be read, its
+/// start says why.
 async fn parameters_of(client: &Client, name: &str) -> Vec<Parameter> {
     let Ok(Resource { spec: job, .. }) = client.get::<Resource<Job>>(Kind::Job, name).await else {
         return Vec::new();
     };
     let mut parameters = job.parameters;
     for step in &job.steps {
-        if parameters.iter().all(|own| own.required || own.default.is_some()) {
+        if parameters.iter().all(|own| own.default.is_some()) {
             break;
         }
-        let Some(action) = &step.action else { continue };
-        let theirs = run::parameters_of(client, action).await;
-        for own in parameters.iter_mut().filter(|own| !step.with.contains_key(&own.name)) {
-            own.required |=
-                theirs.iter().any(|it| it.name == own.name && it.required && it.default.is_none());
+        let mut result = step.result.clone();
+        if let Some(action) = &step.action {
+            if result.is_none() {
+                result = run::action(client, action).await.and_then(|action| action.rest.result);
+            }
+            let theirs = run::parameters_of(client, action).await;
+            for own in parameters.iter_mut().filter(|own| !step.with.contains_key(&own.name)) {
+                own.required |=
+                    theirs.iter().any(|it| it.name == own.name && it.required && it.default.is_none());
+            }
         }
+        parameters.retain(|own| Some(&own.name) != result.as_ref());
     }
     parameters
-}
-
-fn print_plan(plan: &JobPlan) -> Done {
-    for (step, number) in plan.steps.iter().zip(1..) {
-        output::say(&format!("step {number}: {} ({})", cell(&step.action), printable(&step.summary)))?;
-        facts(step).iter().try_for_each(|fact| output::say(&format!("  {}", printable(fact))))?;
-    }
-    if !plan.open_runs.is_empty() {
-        eprintln!("these runs of the job have not ended: {}", cell(&plan.open_runs));
-    }
-    Ok(())
-}
-
-fn facts(step: &PlannedStep) -> Vec<String> {
-    if step.skipped {
-        return vec!["is skipped in check mode".to_string()];
-    }
-    let mut facts = Vec::new();
-    match &step.problem {
-        Some(problem) => facts.push(format!("would fail: {problem}")),
-        None if step.script_chooses => facts.push("on the hosts that its script chooses".to_string()),
-        None if step.count > 0 => facts.push(format!("on {}", run::in_a_row(&step.nodes, step.count))),
-        None if step.target == Some(Target::LastNode) => {
-            facts.push("on the host that an earlier step adds".to_string())
-        }
-        None => {}
-    }
-    facts.extend(step.left_out.iter().map(|it| format!("not on {}: {}", it.node, it.reason)));
-    facts.extend(step.with.iter().map(|(name, argument)| match argument {
-        Argument::Text(text) => format!("with {name}={text}"),
-        Argument::Secret(_) | Argument::Hidden => format!("with {name}=***"),
-    }));
-    facts.extend((step.when != When::Succeeded).then(|| format!("when: {}", cell(&step.when))));
-    facts.extend(step.approve.then(|| "waits for approval".to_string()));
-    facts
 }

@@ -5,11 +5,13 @@ use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
 use rscaler_types::{Kind, Name, Run, Task, TaskState};
 use serde_json::Value;
 
-use super::{SESSION, follow, is_session, say_where_session_is};
+use super::printer::Streams;
+use super::{SESSION, follow, is_session, say_where_session_is, verdict};
 use crate::failure::{Done, Failure};
 use crate::grammar::Noun;
 use crate::objects::describe::newest_runs;
-use crate::output::{self, Format, cell};
+use crate::output::{self, Format};
+use crate::suggest::NameFilters;
 use crate::{complete, suggest, values};
 
 const RUNS: Noun = Noun::Record("runs");
@@ -48,6 +50,8 @@ pub struct LogsArgs {
     /// Print only the tasks on this host
     #[arg(long, conflicts_with = "follow", value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
     node: Option<Name>,
+    #[command(flatten)]
+    streams: Streams,
 }
 
 enum Source {
@@ -93,7 +97,9 @@ pub(crate) async fn logs(client: &Client, format: Format, args: LogsArgs) -> Don
     };
     match source {
         Source::Run(id) if args.is_filtered() => print_chosen(client, id, &args).await,
-        Source::Run(id) => super::print_output(client, format, id, args.follow, args.tail).await,
+        Source::Run(id) => {
+            super::print_output(client, format, id, args.follow, args.tail, args.streams).await
+        }
         Source::Task(id) if format != Format::Table => output::object(format, &client.output(id, 0).await?),
         Source::Task(id) => print_task(client, id, &args).await,
     }
@@ -109,10 +115,10 @@ async fn print_task(client: &Client, id: u64, args: &LogsArgs) -> Done {
         say_where_session_is(task.run);
     }
     if args.follow {
-        follow::follow_task(client, id, None).await?;
+        follow::follow_task(client, id, None, args.streams).await?;
         task = client.task(id).await?;
     } else {
-        follow::print_task(client, id, None, args.tail).await?;
+        follow::print_task(client, id, None, args.tail, args.streams).await?;
     }
     say_if_failed(&task);
     Ok(())
@@ -123,6 +129,7 @@ async fn print_chosen(client: &Client, id: u64, args: &LogsArgs) -> Done {
     client.run(id).await?;
     let tasks = tasks_of(client, id, args).await?;
     if let Some(host) = args.node.as_ref().filter(|_| tasks.is_empty()) {
+        NameFilters::new(client).with(&[Kind::Node], Some(host)).checked(tasks).await;
         return Err(Failure::Failed(format!("run {id} has no task on host `{host}`")));
     }
     if !tasks.iter().any(|task| args.chooses(task)) {
@@ -130,7 +137,7 @@ async fn print_chosen(client: &Client, id: u64, args: &LogsArgs) -> Done {
     }
     for task in tasks.iter().rev().filter(|task| args.chooses(task)) {
         let prefix = args.node.is_none().then(|| follow::subject(task));
-        follow::print_task(client, task.id, prefix.as_deref(), args.tail).await?;
+        follow::print_task(client, task.id, prefix.as_deref(), args.tail, args.streams).await?;
         say_if_failed(task);
     }
     Ok(())
@@ -144,7 +151,7 @@ async fn tasks_of(client: &Client, run: u64, args: &LogsArgs) -> Result<Vec<Task
 /// A task that could not reach its host has no output, and must not look like a quiet success.
 fn say_if_failed(task: &Task) {
     if has_failed(task) {
-        eprintln!("{}: {} {}", follow::subject(task), cell(&task.state), cell(&task.reason));
+        eprintln!("{}", verdict::failure(task));
     }
 }
 

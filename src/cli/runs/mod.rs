@@ -2,12 +2,18 @@
 
 pub(super) mod arguments;
 pub(super) mod common_answers;
+mod details;
 pub(super) mod follow;
+mod headings;
+mod hosts;
 pub(super) mod jobs;
 pub(super) mod logs;
+mod plan;
+pub(super) mod printer;
 pub(super) mod questions;
 pub(super) mod run;
 pub(super) mod schedules;
+mod verdict;
 
 use std::io::Write;
 
@@ -15,17 +21,19 @@ use clap::{Args, Subcommand};
 use rscaler_client::{Client, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
 use rscaler_model::Timestamp;
 use rscaler_types::{
-    Action, Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunOutput, RunState,
-    StepState, Stream, Target, Task, TaskFile, TaskState,
+    Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunOutput, RunState, StepState,
+    Stream, Target, Task, TaskFile, TaskState,
 };
 use serde::Serialize;
-use serde_json::Value;
 
+use self::follow::Layout;
+use self::printer::Streams;
 use super::complete;
 use super::failure::{Done, Failure, for_each};
 use super::list::{List, ListOptions};
 use super::monitoring::query;
 use super::output::{self, Column, Format, ago, cell, coloured, printable, shortened};
+use super::suggest::NameFilters;
 use super::values;
 
 /// The type of the step and the task that stand for a session.
@@ -52,6 +60,8 @@ pub enum RunsCommand {
         ids: Vec<u64>,
         #[command(flatten)]
         timeout: run::Timeout,
+        #[command(flatten)]
+        streams: Streams,
         // This is the default. The option is taken because `wait` has it for other nouns.
         #[arg(long = "for", hide = true, value_parser = ["state=succeeded", "condition=complete"], ignore_case = true)]
         _condition: Option<String>,
@@ -73,6 +83,8 @@ pub enum RunsCommand {
         /// Print only lines that contain this text, grouped in the same way
         #[arg(long, value_name = "TEXT")]
         search: Option<String>,
+        #[command(flatten)]
+        streams: Streams,
     },
     /// Cancel a run. Its cleanup steps still run; a second `cancel` ends them, too
     Cancel {
@@ -104,7 +116,7 @@ pub enum RunsCommand {
         #[arg(value_parser = values::number_of("run"), add = complete::runs())]
         id: u64,
     },
-    /// Repeat a run, and print the number of the new run
+    /// Repeat a run. On a terminal, follow the new run; otherwise print its number
     Retry {
         /// The run's number
         #[arg(value_parser = values::number_of("run"), add = complete::runs())]
@@ -142,6 +154,8 @@ pub enum TasksCommand {
         /// Only this stream: stdout, stderr, note, or results, which has a JSON object in each line
         #[arg(long, value_parser = values::stream)]
         stream: Option<Stream>,
+        #[command(flatten)]
+        streams: Streams,
     },
     /// Follow a task's output until it ends
     #[command(alias = "wait")]
@@ -149,6 +163,8 @@ pub enum TasksCommand {
         /// The task's number
         #[arg(value_parser = values::number_of("task"), add = complete::tasks())]
         id: u64,
+        #[command(flatten)]
+        streams: Streams,
     },
     /// Answer the question of a task, such as a prompt of a Fabric script
     Answer {
@@ -243,7 +259,7 @@ pub(crate) const RUN_COLUMNS: &[Column<Run>] = &[
     ("on", |run| place(run)),
     ("started by", |run| cause(&run.cause)),
     ("age", |run| ago(&run.created)),
-    ("reason", |run| follow::why_held(run).unwrap_or_else(|| cell(&run.reason))),
+    ("reason", |run| reason(run)),
 ];
 
 /// A task in a list.
@@ -268,7 +284,7 @@ pub(crate) const TASK_COLUMNS: &[Column<ListedTask>] = &[
     ("age", |it| ago(&it.task.created)),
     ("reason", |it| match &it.task.question {
         Some(question) => format!("asks: {}", cell(&question.text)),
-        None => cell(&it.task.reason),
+        None => cell(&it.task.reason.as_deref().map(output::in_host_words)),
     }),
 ];
 
@@ -286,15 +302,30 @@ pub(crate) fn state(state: &impl Serialize) -> String {
     }
 }
 
+/// Why a run waits or has failed, or else how far its rollout has come.
+fn reason(run: &Run) -> String {
+    let rollout = run.rollout.as_ref().filter(|rollout| run.state == RunState::Running && rollout.total > 0);
+    let progress =
+        rollout.map(|it| format!("{} of {} done", it.done, output::counted(it.total as usize, "host")));
+    let reason = follow::why_held(run).or_else(|| run.reason.as_deref().map(verdict::in_words));
+    reason.or(progress).unwrap_or_else(|| "-".to_string())
+}
+
 /// The host or the cluster of a run. A run for only some hosts of a cluster has their names and labels: `web: zone=b`.
 fn place(run: &Run) -> String {
-    let whole = cell(&run.node.as_ref().or(run.cluster.as_ref()));
-    let [step] = run.steps.as_slice() else { return whole };
-    let Some(Target::Selected(selector)) = &step.target else { return whole };
-    let labels = (!selector.labels.is_empty()).then(|| cell(&selector.labels));
-    let parts: Vec<String> = selector.nodes.iter().map(|name| printable(name)).chain(labels).collect();
+    let whole = run.node.as_ref().or(run.cluster.as_ref());
+    let targets: Vec<&Option<Target>> = run.steps.iter().map(|step| &step.target).collect();
+    let (cluster, nodes, labels) = match (&run.started_with, &targets[..]) {
+        (Some(start), _) if !start.nodes.is_empty() || !start.labels.is_empty() => {
+            (whole, &start.nodes, &start.labels)
+        }
+        (_, [Some(Target::Selected(it))]) => (it.cluster.as_ref(), &it.nodes, &it.labels),
+        _ => return cell(&whole),
+    };
+    let labels = (!labels.is_empty()).then(|| cell(labels));
+    let parts: Vec<String> = nodes.iter().map(|name| printable(name)).chain(labels).collect();
     let hosts = shortened(&parts.join(","), SELECTOR_SHOWN_MAX);
-    match &selector.cluster {
+    match cluster {
         None => hosts,
         Some(cluster) if parts.is_empty() => cluster.to_string(),
         Some(cluster) => format!("{cluster}: {hosts}"),
@@ -329,70 +360,6 @@ fn steps(run: &Run) -> String {
     steps.join(" > ")
 }
 
-/// Leaves out the fields without which the document of an action means the same.
-fn without_defaults(action: Value) -> Value {
-    let Value::Object(all) = &action else { return action };
-    let is_default = |name: &str| {
-        let mut rest = all.clone();
-        rest.remove(name);
-        let read = serde_json::from_value::<Action>(rest.into());
-        read.is_ok_and(|read| output::value(&read).is_ok_and(|read| read == action))
-    };
-    all.clone().into_iter().filter(|(name, _)| !is_default(name)).collect()
-}
-
-/// What each step of a run does.
-fn details(run: &Run) -> Result<String, Failure> {
-    let mut text = String::new();
-    for used in &run.projects {
-        let commit =
-            used.commit.as_ref().map(|hash| format!(", commit {}", printable(hash))).unwrap_or_default();
-        let stale = used
-            .sync_failure
-            .as_ref()
-            .map(|why| format!(", because it could not be fetched: {}", printable(why)));
-        let version = if used.version == 0 {
-            "the ref of its start".to_string()
-        } else {
-            format!("version {}", used.version)
-        };
-        text += &format!("\nproject {}, {version}{commit}{}\n", used.project, stale.unwrap_or_default());
-    }
-    for (step, number) in run.steps.iter().zip(1..) {
-        let name = step.action.as_ref().map(|name| format!(", {name}")).unwrap_or_default();
-        let target = match &step.target {
-            Some(Target::Named(node)) => format!(", on {node}"),
-            Some(Target::Selected(selector)) => {
-                format!(", on {}", rscaler_model::NodeSelector::from(selector.clone()))
-            }
-            Some(target) => format!(", on {}", cell(target)),
-            None => String::new(),
-        };
-        text += &format!("\nstep {number}{name}{}:\n", printable(&target));
-        for (name, argument) in &step.with {
-            let value = if let Argument::Text(text) = argument { printable(text) } else { "***".to_string() };
-            text += &format!("  # with {name}={value}\n");
-        }
-        if let Some((by, approved)) =
-            step.approval.as_ref().and_then(|approval| approval.by.as_ref().zip(approval.approved))
-        {
-            text += &format!("  # {} by {by}\n", if approved { "approved" } else { "rejected" });
-        }
-        let more = run.more_details.get(number - 1).cloned().unwrap_or_default();
-        let mut action = step.details.clone();
-        if let Some(action) = &mut action {
-            more.put_into(action);
-        }
-        for line in output::yaml(&without_defaults(output::value(&action)?))?.lines() {
-            text += &format!("  {}\n", printable(line));
-        }
-        if let Some(bytes) = step.stdin_bytes {
-            text += &format!("  # and {bytes} bytes on its standard input\n");
-        }
-    }
-    Ok(text)
-}
-
 pub(crate) async fn with_peers(client: &Client, tasks: Vec<Task>) -> Vec<ListedTask> {
     let peers = client.peers().await.unwrap_or_default();
     let with_peer = |task: Task| {
@@ -404,7 +371,14 @@ pub(crate) async fn with_peers(client: &Client, tasks: Vec<Task>) -> Vec<ListedT
 }
 
 /// Prints the output of a run: what its tasks have written so far, or with `follows` until the run ends.
-async fn print_output(client: &Client, format: Format, id: u64, follows: bool, tail: Option<usize>) -> Done {
+async fn print_output(
+    client: &Client,
+    format: Format,
+    id: u64,
+    follows: bool,
+    tail: Option<usize>,
+    streams: Streams,
+) -> Done {
     if format != Format::Table {
         let run = if follows { follow::end(client, id).await? } else { client.run(id).await? };
         return output::object(format, &follow::with_output(client, &run).await?);
@@ -415,19 +389,27 @@ async fn print_output(client: &Client, format: Format, id: u64, follows: bool, t
         say_where_session_is(id);
     }
     if follows {
-        say_why_failed(&follow::run(client, id, run.node.is_none()).await?);
+        // Steps with the target `other-nodes` take a rollout beyond its own host.
+        let layout = Layout { names_nodes: run.node.is_none() || run.rollout.is_some(), streams };
+        say_outcome(&follow::run(client, id, layout).await?);
         return Ok(());
     }
     let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
-    for task in tasks.iter().rev() {
-        let subject = follow::subject(task);
-        let prefix = (tasks.len() > 1).then_some(subject.as_str());
-        follow::print_task(client, task.id, prefix, tail).await?;
+    let tasks: Vec<Task> = tasks.into_iter().rev().collect();
+    let mut headings = headings::Headings::default();
+    for group in follow::groups(&tasks) {
+        let lines = headings.before(&run, group).filter(|_| run.rollout.is_some());
+        lines.iter().flatten().for_each(|line| eprintln!("{line}"));
+        for task in group {
+            let subject = follow::subject(task);
+            let prefix = (tasks.len() > 1).then_some(subject.as_str());
+            follow::print_task(client, task.id, prefix, tail, streams).await?;
+        }
     }
     if let Some(why) = follow::why_held(&run) {
         eprintln!("{why}");
     }
-    say_why_failed(&run);
+    say_outcome(&run);
     Ok(())
 }
 
@@ -443,9 +425,11 @@ fn say_where_session_is(run: u64) {
 }
 
 /// A run that could not reach its hosts has no output, and must not look like a quiet success.
-fn say_why_failed(run: &Run) {
+fn say_outcome(run: &Run) {
+    verdict::by_host(run).iter().for_each(|line| eprintln!("{line}"));
     if run.state == RunState::Failed {
-        eprintln!("run {0} failed: {1}; `rscaler runs show {0}` has the details", run.id, cell(&run.reason));
+        let why = verdict::in_words(run.reason.as_deref().unwrap_or("-"));
+        eprintln!("run {0} failed: {why}; `rscaler runs show {0}` has the details", run.id);
     }
 }
 
@@ -485,10 +469,10 @@ fn print_groups(found: &RunOutput) -> Done {
 }
 
 /// Follows runs one after the other. Fails with the highest exit status of all.
-pub(crate) async fn attach(client: &Client, format: Format, ids: &[u64]) -> Done {
+pub(crate) async fn attach(client: &Client, format: Format, ids: &[u64], streams: Streams) -> Done {
     let mut worst = 0;
     for id in ids {
-        match run::show(client, format, *id, true).await {
+        match run::show(client, format, *id, Layout::with_hosts(streams)).await {
             Err(Failure::Status(status)) => worst = worst.max(status),
             shown => shown?,
         }
@@ -500,8 +484,8 @@ async fn show(client: &Client, id: u64) -> Done {
     let run = client.run(id).await?;
     output::items(Format::Table, std::slice::from_ref(&run), RUN_COLUMNS)?;
     let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
-    output::say(&details(&run)?)?;
-    run::left_out(&run).try_for_each(|line| output::say(&line))?;
+    output::say(&details::text(&run)?)?;
+    verdict::left_out(&run).chain(verdict::by_host(&run)).try_for_each(|line| output::say(&line))?;
     output::items(Format::Table, &with_peers(client, tasks).await, TASK_COLUMNS)
 }
 
@@ -524,6 +508,14 @@ async fn print_each<T: Serialize>(
 pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) -> Done {
     match command {
         RunsCommand::List(args) => {
+            let names = NameFilters::new(client)
+                .with(&[Kind::Cluster], args.cluster.as_ref())
+                .with(&[Kind::Node], args.node.as_ref())
+                .with(&[Kind::Trigger], args.trigger.as_ref())
+                .with(&[Kind::Schedule], args.schedule.as_ref())
+                .with(&[Kind::Job], args.job.as_ref())
+                .with(&[Kind::Action], args.action.as_ref())
+                .with(&[Kind::User, Kind::Token], args.by.as_ref());
             let filter = RunFilter {
                 state: args.state,
                 cluster: args.cluster.map(|name| name.to_string()),
@@ -537,7 +529,9 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
                 [args.since, args.until].map(|time| Some(Timestamp(query::ms(time?, now)).into()));
             let search = RunSearch { action: args.action, by: args.by, text: args.text, from, to };
             let read = async || {
-                Ok(client.search_runs_of_job((&filter, &search, args.job.as_ref()), args.limit).await?)
+                let runs =
+                    client.search_runs_of_job((&filter, &search, args.job.as_ref()), args.limit).await?;
+                Ok(names.checked(runs).await)
             };
             let list = List::new(RUN_COLUMNS, |run| format!("run/{}", run.id)).of_newest(args.limit);
             list.print(format, &args.options, read).await.map(|_| ())
@@ -546,12 +540,16 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             for_each(&ids, async |id| show(client, id).await).await
         }
         RunsCommand::Show { ids } => print_each(format, &ids, async |id| client.run(id).await).await,
-        RunsCommand::Attach { ids, timeout, .. } => timeout.limit(attach(client, format, &ids)).await,
+        RunsCommand::Attach { ids, timeout, streams, .. } => {
+            timeout.limit(attach(client, format, &ids, streams)).await
+        }
         RunsCommand::Output { id, group, search, .. } if group || search.is_some() => {
             let found = client.run_output(id, search.as_deref()).await?;
             if format == Format::Table { print_groups(&found) } else { output::object(format, &found) }
         }
-        RunsCommand::Output { id, follow, .. } => print_output(client, format, id, follow, None).await,
+        RunsCommand::Output { id, follow, streams, .. } => {
+            print_output(client, format, id, follow, None, streams).await
+        }
         RunsCommand::Cancel { ids } => {
             for_each(&ids, async |id| {
                 Ok(client.cancel_run(id).await.map(|_| eprintln!("cancelling run {id}"))?)
@@ -590,11 +588,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             let request = RetryRequest { failed_only: failed, with };
             let (started, warnings) = client.retry_run_with_warnings(id, &request).await?;
             warnings.iter().for_each(|warning| eprintln!("warning: {}", printable(warning)));
-            if waiting.wait {
-                run::attend(client, format, started.run, true).await
-            } else {
-                run::detached(format, started)
-            }
+            waiting.finish(client, format, started, "").await
         }
     }
 }
@@ -602,9 +596,13 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
 pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand) -> Done {
     match command {
         TasksCommand::List(args) => {
+            let names = NameFilters::new(client).with(&[Kind::Node], args.node.as_ref());
             let filter =
                 TaskFilter { run: args.run, node: args.node, state: args.state, ..TaskFilter::default() };
-            let read = async || Ok(with_peers(client, client.tasks(&filter, args.limit).await?).await);
+            let read = async || {
+                let tasks = names.checked(client.tasks(&filter, args.limit).await?).await;
+                Ok(with_peers(client, tasks).await)
+            };
             let list = List::new(TASK_COLUMNS, |it| format!("task/{}", it.task.id)).of_newest(args.limit);
             list.print(format, &args.options, read).await.map(|_| ())
         }
@@ -612,11 +610,15 @@ pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand
         TasksCommand::Output { id, stream: stream @ Some(_), .. } => {
             Ok(std::io::stdout().write_all(&client.output_text(id, stream).await?)?)
         }
-        TasksCommand::Output { id, follow: true, .. } => follow::follow_task(client, id, None).await,
-        TasksCommand::Output { id, follow: false, .. } => follow::print_task(client, id, None, None).await,
-        TasksCommand::Attach { id } => {
+        TasksCommand::Output { id, follow: true, streams, .. } => {
+            follow::follow_task(client, id, None, streams).await
+        }
+        TasksCommand::Output { id, follow: false, streams, .. } => {
+            follow::print_task(client, id, None, None, streams).await
+        }
+        TasksCommand::Attach { id, streams } => {
             tokio::select! {
-                done = follow::follow_task(client, id, None) => done?,
+                done = follow::follow_task(client, id, None, streams) => done?,
                 failure = questions::watch(client, id) => return Err(failure),
             }
             let task = client.task(id).await?;

@@ -1,25 +1,27 @@
 //! `run`: runs a command or an action on the hosts that are chosen by cluster, name or labels.
 
-use std::collections::BTreeSet;
 use std::io::{IsTerminal, Read};
 use std::pin::pin;
 use std::time::Duration;
 
 use clap::Args;
-use rscaler_client::{Client, ITEMS_MAX, TaskFilter};
+use rscaler_client::Client;
+use rscaler_model::{ActionKind, CommandAction};
 use rscaler_types::{
-    Action, Kind, Labels, MachineStep, Name, Parameter, Resource, Run, RunRequest, RunStarted, RunState,
-    Selector, Span, TaskState, Text,
+    Action, Kind, MachineStep, Name, Parameter, Resource, RunRequest, RunStarted, Selector, Span, Text,
 };
 
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::arguments;
-use super::follow;
+use super::follow::{self, Layout};
+use super::hosts::{HostChoice, in_a_row};
+use super::printer::Streams;
+use super::verdict;
 use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::output;
-use crate::output::{Format, cell, coloured, printable};
+use crate::output::Format;
 use crate::values;
 use crate::values::Percentage;
 
@@ -29,16 +31,13 @@ const UNASKED_MAX: usize = 10;
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").multiple(true).args(["cluster", "node", "labels"]))]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["action", "command"]))]
+#[command(mut_arg("exclude", |exclude| exclude.requires("where")))]
 pub struct RunArgs {
     /// Run on all hosts of this cluster
     #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// Run on these hosts: names or patterns such as 'web*', with commas between them
-    #[arg(long, value_delimiter = ',', value_parser = values::host_pattern, add = complete::names(Kind::Node))]
-    node: Vec<String>,
-    /// Run on the hosts with these labels, such as role=db,zone!=b
-    #[arg(short, long, value_name = "LABELS", value_parser = values::selector)]
-    labels: Option<rscaler_model::LabelSelector>,
+    #[command(flatten)]
+    hosts: HostChoice,
     /// Run this action instead of a command. A Fabric script or a playbook that chooses its own hosts needs no --host or --cluster
     #[arg(long, value_parser = values::name_of(Kind::Action), add = complete::names(Kind::Action))]
     action: Option<Name>,
@@ -78,6 +77,8 @@ pub struct RunArgs {
     /// Pass standard input to the command
     #[arg(long, conflicts_with = "action")]
     stdin: bool,
+    #[command(flatten)]
+    streams: Streams,
     /// Only list the hosts that it would run on
     #[arg(long, requires = "where")]
     dry_run: bool,
@@ -92,26 +93,33 @@ pub struct RunArgs {
     command: Vec<String>,
 }
 
-/// The options of a command that starts a run, and by default does not wait for it.
+// The options of a command that starts a run, and waits for it by default only on a terminal.
 #[derive(Args, Debug)]
 pub struct Waiting {
-    /// Print the output of the run, and exit with its result
+    /// Print the output of the run, and exit with its result. This is the default on a terminal
     #[arg(short, long, alias = "watch", alias = "follow", short_alias = 'f')]
-    pub(super) wait: bool,
-    // This is the default. The flag is taken because `jobs run` has it.
-    #[arg(long = "detach", hide = true, conflicts_with = "wait")]
-    _detach: bool,
+    wait: bool,
+    /// Do not wait for the run to end; print its number. This is the default in a pipe, and with JSON or YAML
+    #[arg(long, conflicts_with = "wait")]
+    detach: bool,
+    #[command(flatten)]
+    streams: Streams,
 }
 
 impl Waiting {
-    /// Waits for the run, or prints its number.
-    pub(crate) async fn finish(&self, client: &Client, format: Format, started: RunStarted) -> Done {
-        match format {
-            _ if self.wait => attend(client, format, started.run, true).await,
-            Format::Table => {
-                output::say(&format!("run {}", started.run)).map(|()| say_how_to_follow(started.run))
-            }
-            _ => output::object(format, &started),
+    /// Waits for the run, or prints its number after `label`.
+    pub(crate) async fn finish(
+        &self,
+        client: &Client,
+        format: Format,
+        started: RunStarted,
+        label: &str,
+    ) -> Done {
+        let is_for_person = format == Format::Table && std::io::stdout().is_terminal();
+        if self.wait || (is_for_person && !self.detach) {
+            attend(client, format, started.run, Layout::with_hosts(self.streams)).await
+        } else {
+            detached(format, started, label)
         }
     }
 }
@@ -139,17 +147,23 @@ impl Timeout {
 
 impl RunArgs {
     fn selector(&self) -> Selector {
-        Selector {
-            cluster: self.cluster.clone(),
-            nodes: self.node.clone(),
-            labels: Labels(self.labels.clone().unwrap_or_default()),
-        }
+        Selector { cluster: self.cluster.clone(), nodes: self.hosts.names(), labels: self.hosts.labels() }
     }
 
     /// The host, if only a single one is named.
     fn single_node(&self) -> Option<Name> {
-        let ([node], None, None) = (&self.node[..], &self.cluster, &self.labels) else { return None };
-        Name::new(node).ok()
+        let Selector { cluster, nodes, labels } = self.selector();
+        self.hosts.single().filter(|_| cluster.is_none() && nodes.len() == 1 && labels.is_empty())
+    }
+
+    /// Whether it is meant to go some hosts at a time, although its script ends before its host goes down.
+    fn reboots_in_turns(&self) -> bool {
+        let has_turns =
+            [self.batch, self.canary, self.parallelism].into_iter().flatten().any(|hosts| hosts > 0);
+        let script = rscaler_model::Value::Inline(self.command.join(" "));
+        has_turns
+            && rscaler_model::Action::of(ActionKind::Command(CommandAction::of(script)))
+                .has_rebooting_script()
     }
 
     async fn start(self, client: &Client) -> Result<RunStarted, Failure> {
@@ -160,7 +174,7 @@ impl RunArgs {
             return Ok(client.run_action(action.as_str(), &self.request(client).await?.with).await?);
         }
         // A script that names a whole cluster means all its nodes, however many they have become.
-        let is_whole_cluster = self.node.is_empty() && self.labels.is_none();
+        let is_whole_cluster = !self.hosts.includes();
         let yes = self.yes || (is_whole_cluster && !std::io::stdin().is_terminal());
         let selector = self.selector();
         let request = self.request(client).await?;
@@ -223,15 +237,17 @@ fn has_unread_input() -> bool {
     !input.is_terminal() && is_at_start && rustix::io::ioctl_fionread(&input).is_ok_and(|bytes| bytes > 0)
 }
 
-/// The parameters of an action and of its inner steps. If one can't be read, the request to run it says why.
+/// A saved action. If it can't be read, the request to run it says why.
+pub(super) async fn action(client: &Client, name: &Name) -> Option<Action> {
+    Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
+}
+
+/// The parameters of an action and of its inner steps.
 pub(crate) async fn parameters_of(client: &Client, name: &Name) -> Vec<Parameter> {
-    let get = async |name: &Name| {
-        Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
-    };
-    let Some(action) = get(name).await else { return Vec::new() };
-    let mut parameters = action.rest.parameters.clone();
-    for MachineStep { action: step, with, .. } in action.of.steps() {
-        let asked = get(step).await.into_iter().flat_map(|action| action.rest.parameters);
+    let Some(outer) = action(client, name).await else { return Vec::new() };
+    let mut parameters = outer.rest.parameters.clone();
+    for MachineStep { action: step, with, .. } in outer.of.steps() {
+        let asked = action(client, step).await.into_iter().flat_map(|action| action.rest.parameters);
         parameters.extend(asked.filter(|parameter| !with.contains_key(&parameter.name)));
     }
     parameters
@@ -250,22 +266,27 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
-    if let Some(labels) = &args.labels {
-        values::warn_of_slip(&labels.to_string());
+    args.hosts.check(client).await?;
+    if args.reboots_in_turns() {
+        eprintln!(
+            "warning: the script reboots, and the next hosts begin before these are back, so all may be down together. \
+             Use a job with `batch` and the step `{{reboot: true}}`, which waits for each host"
+        );
     }
     if args.dry_run {
         return dry_run(client, format, &args).await;
     }
-    let names_nodes = args.single_node().is_none();
+    let layout = Layout { names_nodes: args.single_node().is_none(), streams: args.streams };
     let detach = args.detach;
     let started = args.start(client).await?;
-    if detach { detached(format, started) } else { attend(client, format, started.run, names_nodes).await }
+    if detach { detached(format, started, "") } else { attend(client, format, started.run, layout).await }
 }
 
 /// Prints the hosts of a run. Like the run, it fails if a name is unknown or no host fits.
 async fn dry_run(client: &Client, format: Format, args: &RunArgs) -> Done {
-    let selected = client.selected_nodes(&args.selector()).await?;
-    let hosts = args.node.iter().filter_map(|name| Name::new(name).ok());
+    let selector = args.selector();
+    let selected = client.selected_nodes(&selector).await?;
+    let hosts = selector.nodes.iter().filter_map(|name| Name::new(name).ok());
     let hosts = hosts.filter(|name| !selected.nodes.contains(name)).map(|name| (Kind::Node, name));
     let cluster = args.cluster.clone().filter(|_| selected.count == 0).map(|name| (Kind::Cluster, name));
     let action = args.action.clone().map(|name| (Kind::Action, name));
@@ -281,33 +302,20 @@ async fn dry_run(client: &Client, format: Format, args: &RunArgs) -> Done {
     output::say(&in_a_row(&selected.nodes, selected.count))
 }
 
-/// The names, and how many of `count` are not among them.
-pub(super) fn in_a_row(nodes: &[Name], count: usize) -> String {
-    let names = nodes.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
-    match count - nodes.len() {
-        _ if count == 0 => "no hosts".to_string(),
-        0 => names,
-        more => format!("{names} and {more} more"),
+/// Prints the number of a run that is not waited for. Scripts rely on the `label` that each command puts before it.
+pub(super) fn detached(format: Format, started: RunStarted, label: &str) -> Done {
+    if format != Format::Table {
+        return output::object(format, &started);
     }
-}
-
-/// Prints the number of a run that is not waited for.
-pub(super) fn detached(format: Format, started: RunStarted) -> Done {
-    if format == Format::Table {
-        output::say(&started.run.to_string()).map(|()| say_how_to_follow(started.run))
-    } else {
-        output::object(format, &started)
-    }
-}
-
-fn say_how_to_follow(id: u64) {
+    output::say(&format!("{label}{}", started.run))?;
     if std::io::stdout().is_terminal() {
-        eprintln!("`rscaler runs watch {id}` shows its output and its result");
+        eprintln!("`rscaler runs watch {}` shows its output and its result", started.run);
     }
+    Ok(())
 }
 
 /// Like [`show`], for a run that this command has started: an interrupt cancels it.
-pub(crate) async fn attend(client: &Client, format: Format, id: u64, names_nodes: bool) -> Done {
+pub(crate) async fn attend(client: &Client, format: Format, id: u64, layout: Layout) -> Done {
     let mut terminate = signal(SignalKind::terminate())?;
     // CI systems and `timeout` end a command with SIGTERM. The statuses are those of a shell.
     let mut interrupted = async || {
@@ -317,7 +325,7 @@ pub(crate) async fn attend(client: &Client, format: Format, id: u64, names_nodes
         }
     };
     eprintln!("run {id}");
-    let mut show = pin!(show(client, format, id, names_nodes));
+    let mut show = pin!(show(client, format, id, layout));
     let shown = tokio::select! {
         shown = &mut show => shown,
         _ = interrupted() => {
@@ -340,63 +348,14 @@ pub(crate) async fn attend(client: &Client, format: Format, id: u64, names_nodes
 
 /// Waits until a run ends, and prints its output: as a table as it is written, as JSON or YAML when the run has ended.
 /// Fails with the exit status of the worst task.
-pub(crate) async fn show(client: &Client, format: Format, id: u64, names_nodes: bool) -> Done {
+pub(crate) async fn show(client: &Client, format: Format, id: u64, layout: Layout) -> Done {
     let run = match format {
-        Format::Table => follow::run(client, id, names_nodes).await?,
+        Format::Table => follow::run(client, id, layout).await?,
         _ => {
             let run = follow::end(client, id).await?;
             output::object(format, &follow::with_output(client, &run).await?)?;
             run
         }
     };
-    verdict(client, &run).await
-}
-
-/// A line for each host that a step has left out, and one about the hosts that are yet to come.
-pub(super) fn left_out(run: &Run) -> impl Iterator<Item = String> {
-    let named = run
-        .left_out
-        .iter()
-        .map(|it| format!("step {} left out {}: {}", it.step + 1, it.node, printable(&it.reason)));
-    let more = run.more_left_out.map(|more| format!("{more} more hosts were left out"));
-    named.chain(more).chain(run.for_new_machines.as_deref().map(printable))
-}
-
-/// Prints which tasks of a run failed, and the warnings of the others. Fails with the exit status of the worst of them.
-async fn verdict(client: &Client, run: &Run) -> Done {
-    left_out(run).for_each(|line| eprintln!("{line}"));
-    let tasks = client.tasks(&TaskFilter::of_run(run.id), ITEMS_MAX).await?;
-    let mut worst = 0;
-    for task in &tasks {
-        if task.state == TaskState::Succeeded {
-            if let Some(warning) = &task.reason {
-                eprintln!("{}: {}", follow::subject(task), printable(warning));
-            }
-            continue;
-        }
-        let code = task.exit_code.and_then(|code| u8::try_from(code).ok()).filter(|code| *code != 0);
-        worst = worst.max(code.unwrap_or(1));
-        let why = task.reason.as_deref().unwrap_or_default();
-        let subject = follow::subject(task);
-        let state = cell(&task.state);
-        let why = printable(why);
-        match task.node {
-            Some(_) => eprintln!("{subject}: {state} {why}"),
-            None => eprintln!("{subject} {state}: {why}"),
-        }
-    }
-    if run.state != RunState::Succeeded {
-        worst = worst.max(1);
-        if let Some(reason) = &run.reason {
-            eprintln!("run {} {}: {}", run.id, cell(&run.state), printable(reason));
-        }
-    }
-    if worst > 0 {
-        return Err(Failure::Status(worst));
-    }
-    let nodes: BTreeSet<&Name> = tasks.iter().filter_map(|task| task.node.as_ref()).collect();
-    if nodes.len() > 1 && std::io::stderr().is_terminal() {
-        eprintln!("{} on {} hosts", coloured("succeeded", 32), nodes.len());
-    }
-    Ok(())
+    verdict::print(client, &run).await
 }

@@ -37,7 +37,7 @@ pub(crate) async fn schedules(client: &Client, format: Format, command: Schedule
             args.print(client, format, Kind::Schedule, |it| it["status"].clone()).await
         }
         SchedulesCommand::Run { name, waiting } => {
-            waiting.finish(client, format, client.run_schedule(name.as_str()).await?).await
+            waiting.finish(client, format, client.run_schedule(name.as_str()).await?, "run ").await
         }
         SchedulesCommand::Next { name } => {
             let state = client.schedule_state(name.as_str()).await?;

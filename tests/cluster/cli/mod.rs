@@ -246,6 +246,14 @@ async fn records_say_what_was_run_by_whom_and_from_where() {
     }
     assert!(plane.cli_ok(&["tasks", "list"]).contains("sudo uptime -p"));
     assert!(plane.cli_ok(&["runs", "show", "1"]).contains("timeout: 20s"));
+    for list in ["runs", "tasks", "events", "incidents", "sessions"] {
+        let mistyped = plane.cli(&["get", list, "--host", "web1"]);
+        let is_warned = stderr(&mistyped).contains("there is no host `web1`; did you mean `web01`?");
+        assert!(mistyped.status.success() && is_warned, "{list}: {mistyped:?}");
+    }
+    assert_eq!(stderr(&plane.cli(&["runs", "list", "--action", "tidy"])), "none\n");
+    let reboots = plane.cli(&["run", "--cluster", "web", "--batch", "1", "--dry-run", "--", "reboot"]);
+    assert!(stderr(&reboots).contains("{reboot: true}"), "{reboots:?}");
     let refused = plane.cli(&["trigger", "execute", "web-busy"]);
     let said = (refused.status.code(), stderr(&refused));
     assert_eq!(said, (Some(2), "rscaler: `firing-node` needs `--host`\n".to_string()));
@@ -443,6 +451,12 @@ async fn a_run_is_shown_whole_to_programs_and_says_what_is_missing() {
         let older = plane.cli(logs);
         assert!(stdout(&older).contains("out\n") && stderr(&older).contains("web00: failed"), "{logs:?}");
     }
+
+    let apart = plane.cli(&["logs", &failed, "--separate-stderr"]);
+    assert!(stdout(&apart) == "out\n" && stderr(&apart).starts_with("err\n"), "{apart:?}");
+    let file = std::fs::File::create(plane.path("dump")).unwrap();
+    let mixed = plane.cli_command(&["logs", &failed]).stdout(file).output().unwrap();
+    assert_eq!(stderr(&mixed).matches("--separate-stderr").count(), 1, "{mixed:?}");
 
     let much = "head -c 6000000 /dev/zero | tr '\\0' x";
     let run = plane.cli(&["run", "--node", "web00", "--", "sh", "-c", much]);

@@ -16,6 +16,7 @@ use crate::list::{List, ListOptions};
 use crate::objects::selection::kind_of;
 use crate::output;
 use crate::output::{Column, Format, cell, moment};
+use crate::suggest::NameFilters;
 use crate::{complete, values};
 
 /// How much of a changed value a table shows.
@@ -96,6 +97,14 @@ fn object(text: &str) -> Result<(Kind, Option<String>), String> {
     Ok((kind, name.map(values::name).transpose()?.map(|name| name.to_string())))
 }
 
+/// The object and the actor that a filter names.
+fn names_in<'a>(client: &'a Client, filter: &EventFilter) -> NameFilters<'a> {
+    let object = filter.object.as_deref().zip(filter.name.as_deref());
+    let actor = filter.actor.as_deref().and_then(|actor| actor.split_once('/'));
+    let named = object.into_iter().chain(actor).filter_map(|(kind, name)| Some((kind_of(kind).ok()?, name)));
+    named.fold(NameFilters::new(client), |names, (kind, name)| names.with(&[kind], Some(name)))
+}
+
 impl From<FilterArgs> for EventFilter {
     fn from(args: FilterArgs) -> EventFilter {
         let time = |time: Expiry| match time {
@@ -157,7 +166,8 @@ pub(crate) async fn events(
             let filter = EventFilter { audit: args.audit.then_some(true), ..args.filter.into() };
             let columns = if args.details { COLUMNS } else { &COLUMNS[..4] };
             let list = async |client: &Client| {
-                let read = async || Ok(client.events(&filter, args.limit).await?);
+                let names = names_in(client, &filter);
+                let read = async || Ok(names.checked(client.events(&filter, args.limit).await?).await);
                 let list = List::new(columns, |event| format!("event/{}", event.id)).of_newest(args.limit);
                 list.print(format, &args.options, read).await.map(|_| ())
             };

@@ -14,6 +14,7 @@ use super::kind::HASH_SHOWN;
 use crate::failure::Done;
 use crate::output;
 use crate::output::{Column, Format, ago, cell};
+use crate::runs::follow::Layout;
 use crate::runs::run;
 use crate::{complete, values};
 
@@ -88,7 +89,8 @@ pub(crate) async fn projects(client: &Client, format: Format, command: ProjectsC
         }
         ProjectsCommand::Push(args) => push::push(client, format, args).await,
         ProjectsCommand::Sync(Which { project }) => {
-            run::show(client, format, client.sync_project(project.as_str()).await?.run, false).await
+            run::show(client, format, client.sync_project(project.as_str()).await?.run, Layout::default())
+                .await
         }
         ProjectsCommand::Versions(Which { project }) => {
             output::items(format, &client.project_state(project.as_str()).await?.versions, VERSION_COLUMNS)

@@ -1,0 +1,87 @@
+//! What the steps of a run do, for `runs show`.
+
+use rscaler_types::{Action, Argument, Run, Target, When};
+use serde_json::Value;
+
+use super::plan;
+use crate::failure::Failure;
+use crate::output::{self, cell, printable};
+
+pub(super) fn text(run: &Run) -> Result<String, Failure> {
+    let mut text = String::new();
+    for used in &run.projects {
+        let commit =
+            used.commit.as_ref().map(|hash| format!(", commit {}", printable(hash))).unwrap_or_default();
+        let stale = used
+            .sync_failure
+            .as_ref()
+            .map(|why| format!(", because it could not be fetched: {}", printable(why)));
+        let version = if used.version == 0 {
+            "the ref of its start".to_string()
+        } else {
+            format!("version {}", used.version)
+        };
+        text += &format!("\nproject {}, {version}{commit}{}\n", used.project, stale.unwrap_or_default());
+    }
+    for (step, number) in run.steps.iter().zip(1..) {
+        let name = step.action.as_ref().map(|name| format!(", {name}")).unwrap_or_default();
+        let target = match &step.target {
+            Some(Target::Named(node)) => format!(", on {node}"),
+            Some(Target::Selected(selector)) => {
+                format!(", on {}", rscaler_model::NodeSelector::from(selector.clone()))
+                    .replacen("nodes", "hosts", 1)
+            }
+            Some(target) => format!(", on {}", cell(target)),
+            None => String::new(),
+        };
+        let turn = run.rollout.as_ref().map_or("", |rollout| plan::turn(&rollout.steps, number as u32 - 1));
+        text += &format!("\nstep {number}{name}{}{turn}:\n", printable(&target));
+        if step.when != When::Succeeded {
+            text += &format!("  # when: {}\n", cell(&step.when));
+        }
+        for (name, argument) in &step.with {
+            let value = if let Argument::Text(text) = argument { printable(text) } else { "***".to_string() };
+            text += &format!("  # with {name}={value}\n");
+        }
+        if let Some((by, approved)) =
+            step.approval.as_ref().and_then(|approval| approval.by.as_ref().zip(approval.approved))
+        {
+            text += &format!("  # {} by {by}\n", if approved { "approved" } else { "rejected" });
+        }
+        let more = run.more_details.get(number - 1).cloned().unwrap_or_default();
+        let document = match step.details.clone() {
+            Some(mut action) => {
+                more.put_into(&mut action);
+                let mut fields = without_defaults(output::value(&action)?);
+                if let Some(fields) = fields.as_object_mut().filter(|_| step.action.is_none()) {
+                    // Nobody has written these: the parameters are those of the job, and one attempt is the default.
+                    fields.retain(|name, value| {
+                        name != "parameters" && (name != "retry" || value["attempts"] != 1)
+                    });
+                }
+                output::yaml(&fields)?
+            }
+            // `verify` and `reboot` are not documents.
+            None => step.summary.clone(),
+        };
+        for line in document.lines() {
+            text += &format!("  {}\n", printable(line));
+        }
+        if let Some(bytes) = step.stdin_bytes {
+            text += &format!("  # and {bytes} bytes on its standard input\n");
+        }
+    }
+    Ok(text)
+}
+
+/// Leaves out the fields without which the document of an action means the same.
+fn without_defaults(action: Value) -> Value {
+    let Value::Object(all) = &action else { return action };
+    let is_default = |name: &str| {
+        let mut rest = all.clone();
+        rest.remove(name);
+        let read = serde_json::from_value::<Action>(rest.into());
+        read.is_ok_and(|read| output::value(&read).is_ok_and(|read| read == action))
+    };
+    all.clone().into_iter().filter(|(name, _)| !is_default(name)).collect()
+}

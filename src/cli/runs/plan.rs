@@ -1,0 +1,107 @@
+//! What a job would do, for people.
+
+use rscaler_types::{Argument, JobPlan, JobRequest, PlannedStep, Target, When};
+
+use super::hosts::in_a_row;
+use super::verdict::in_words;
+use crate::output::{cell, counted, printable};
+
+/// The steps, each with its facts below it, and then the batches.
+pub(super) fn lines(plan: &JobPlan, request: &JobRequest) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (step, index) in plan.steps.iter().zip(0..) {
+        let summary = printable(&step.summary);
+        let what = step.action.as_ref().map_or(summary.clone(), |action| format!("{action} ({summary})"));
+        lines.push(format!("step {}{}: {what}", index + 1, turn(&plan.batch_steps, index)));
+        let facts = match &step.problem {
+            Some(why) if step.skipped && !request.check => vec![format!("is skipped: {why}")],
+            _ if step.skipped => vec!["is skipped in check mode".to_string()],
+            _ => facts(step, plan.batch_steps.contains(&index)),
+        };
+        lines.extend(facts.iter().map(|fact| format!("  {}", printable(fact))));
+    }
+    lines.extend(batches(plan));
+    lines
+}
+
+/// When a step of a rollout runs, to follow its number. `batch_steps` are the indexes of the steps that run in each batch.
+pub(super) fn turn(batch_steps: &[u32], index: u32) -> &'static str {
+    match batch_steps.first() {
+        None => "",
+        Some(_) if batch_steps.contains(&index) => ", in each batch",
+        Some(first) if index < *first => ", once before the batches",
+        Some(_) => ", once after the batches",
+    }
+}
+
+/// The steps of a batch have the same hosts, which are named only once, with the batches.
+fn facts(step: &PlannedStep, is_in_batch: bool) -> Vec<String> {
+    let mut facts = Vec::new();
+    match &step.problem {
+        Some(problem) => facts.push(format!("would fail: {}", in_words(problem))),
+        None if is_in_batch => {}
+        None if step.script_chooses => facts.push("on the hosts that its script chooses".to_string()),
+        None if step.count > 0 => facts.push(format!("on {}", in_a_row(&step.nodes, step.count))),
+        None if step.target == Some(Target::LastNode) => {
+            facts.push("on the host that an earlier step adds".to_string())
+        }
+        None => {}
+    }
+    facts.extend(left_out(step).filter(|_| !is_in_batch));
+    facts.extend(step.with.iter().map(|(name, argument)| match argument {
+        Argument::Text(text) => format!("with {name}={text}"),
+        Argument::Secret(_) | Argument::Hidden => format!("with {name}=***"),
+    }));
+    facts.extend((step.when != When::Succeeded).then(|| format!("when: {}", cell(&step.when))));
+    facts.extend(step.approve.then(|| "waits for approval".to_string()));
+    facts
+}
+
+fn left_out(step: &PlannedStep) -> impl Iterator<Item = String> {
+    step.left_out.iter().map(|it| format!("not on {}: {}", it.node, printable(&it.reason)))
+}
+
+fn batches(plan: &JobPlan) -> Vec<String> {
+    let batches = plan.batches.iter().zip(1..);
+    let mut lines: Vec<String> =
+        batches.map(|(nodes, number)| format!("batch {number}: {}", in_a_row(nodes, nodes.len()))).collect();
+    let mut steps = plan.batch_steps.iter().filter_map(|index| plan.steps.get(*index as usize));
+    let Some(step) = steps.find(|step| step.count > 0 || !step.left_out.is_empty()) else { return lines };
+    let named: usize = plan.batches.iter().map(Vec::len).sum();
+    if step.count > named {
+        lines.push(format!("further batches: {}", counted(step.count - named, "host")));
+    }
+    lines.extend(left_out(step));
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_rollout_names_its_hosts_once_and_says_which_steps_run_once() {
+        let step = |action: Option<&str>, summary, nodes: &[&str]| {
+            json!({"action": action, "summary": summary, "script_chooses": false, "count": nodes.len(), "nodes": nodes,
+                   "left_out": [], "with": {}, "when": "succeeded", "approve": false, "skipped": false})
+        };
+        let mut reboot = step(None, "reboot", &["a", "b", "c"]);
+        reboot["left_out"] = json!([{"step": 1, "node": "d", "reason": "it is cordoned"}]);
+        let steps = [step(Some("dump"), "pg_dump", &["db"]), reboot, step(None, "purge", &["lb"])];
+        let plan = json!({"steps": steps, "open_runs": [], "batches": [["a", "b"]], "batch_steps": [1]});
+        let expected = [
+            "step 1, once before the batches: dump (pg_dump)",
+            "  on db",
+            "step 2, in each batch: reboot",
+            "step 3, once after the batches: purge",
+            "  on lb",
+            "batch 1: a, b",
+            "further batches: 1 host",
+            "not on d: it is cordoned",
+        ];
+        assert_eq!(lines(&serde_json::from_value(plan).unwrap(), &JobRequest::default()), expected);
+    }
+}

@@ -1,0 +1,230 @@
+//! Writes the output of a task to the streams of this process.
+
+use std::io::{IsTerminal, Write};
+use std::sync::Once;
+
+use clap::Args;
+use rscaler_types::{Output, Stream, TaskOutput, Transcript};
+use rustix::fs::{FileType, fstat};
+
+use crate::failure::Done;
+use crate::output::{self, printable_with_colours};
+
+// The option of all commands that print the output of tasks.
+#[derive(Args, Clone, Copy, Default, Debug)]
+pub struct Streams {
+    /// Write the standard error of hosts to standard error, instead of mixing it into standard output
+    #[arg(long)]
+    separate_stderr: bool,
+}
+
+/// Without a prefix, the bytes are written as they are, as `ssh` does. With several hosts, each line gets its host as a prefix;
+/// then whole lines are written, and control characters that could forge the line of another host are escaped on a terminal.
+pub(super) struct Printer<'a> {
+    task: u64,
+    bytes: TaskOutput,
+    prefix: Option<&'a str>,
+    /// Only so many lines at the end of each piece of output are written.
+    tail: Option<usize>,
+    out: Channel,
+    /// Only with `--separate-stderr`. It also gets the remarks of the control plane.
+    err: Option<Channel>,
+}
+
+/// The text for one stream of this process.
+struct Channel {
+    to: Stream,
+    transcript: Transcript,
+    /// The beginning of a line whose end has not arrived yet.
+    pending: Vec<u8>,
+}
+
+impl<'a> Printer<'a> {
+    pub(super) fn new(task: u64, prefix: Option<&'a str>, tail: Option<usize>, streams: Streams) -> Self {
+        let channel = |to, only| Channel { to, transcript: Transcript::new(0, only), pending: Vec::new() };
+        Printer {
+            task,
+            bytes: TaskOutput::default(),
+            prefix,
+            tail,
+            out: channel(Stream::Stdout, streams.separate_stderr.then_some(Stream::Stdout)),
+            err: streams.separate_stderr.then(|| channel(Stream::Stderr, None)),
+        }
+    }
+
+    /// The sequence number at which the next output must start.
+    pub(super) fn next(&self) -> u64 {
+        self.out.transcript.next()
+    }
+
+    pub(super) fn print(&mut self, output: &Output) -> Done {
+        self.bytes = output.bytes;
+        match &mut self.err {
+            Some(err) => err.print(&without_stdout(output), self.prefix, self.tail)?,
+            None if output.chunks.iter().any(|chunk| chunk.stream == Stream::Stderr) => {
+                warn_of_mix(self.prefix)
+            }
+            None => {}
+        }
+        self.out.print(output, self.prefix, self.tail)
+    }
+
+    pub(super) fn finish(mut self) -> Done {
+        for channel in std::iter::once(&mut self.out).chain(&mut self.err) {
+            if let Some(prefix) = self.prefix.filter(|_| !channel.pending.is_empty()) {
+                channel.pending.push(b'\n');
+                channel.write_lines(prefix, &channel.pending)?;
+            }
+        }
+        if self.out.transcript.has_gaps() {
+            warn_of_gaps(
+                &self.prefix.map_or_else(|| format!("task {}", self.task), str::to_string),
+                self.bytes,
+            );
+        }
+        Ok(())
+    }
+}
+
+impl Channel {
+    fn print(&mut self, output: &Output, prefix: Option<&str>, tail: Option<usize>) -> Done {
+        let text = self.transcript.push(output);
+        let text = tail.map_or(&text[..], |count| last_lines(&text, count));
+        let Some(prefix) = prefix else { return self.write(text) };
+        self.pending.extend_from_slice(text);
+        let Some(end) = self.pending.iter().rposition(|byte| *byte == b'\n') else { return Ok(()) };
+        let rest = self.pending.split_off(end + 1);
+        let lines = std::mem::replace(&mut self.pending, rest);
+        self.write_lines(prefix, &lines)
+    }
+
+    fn write_lines(&self, prefix: &str, lines: &[u8]) -> Done {
+        let is_terminal = if self.to == Stream::Stdout {
+            std::io::stdout().is_terminal()
+        } else {
+            std::io::stderr().is_terminal()
+        };
+        if is_terminal {
+            return self.write(for_terminal(prefix, lines).as_bytes());
+        }
+        let mut out = Vec::new();
+        for line in lines.split_inclusive(|byte| *byte == b'\n') {
+            out.extend_from_slice(format!("{prefix} | ").as_bytes());
+            out.extend_from_slice(line);
+        }
+        self.write(&out)
+    }
+
+    fn write(&self, bytes: &[u8]) -> Done {
+        if self.to == Stream::Stdout {
+            return output::bytes(bytes);
+        }
+        // A closed standard error must not cut standard output short.
+        let _ = std::io::stderr().write_all(bytes);
+        Ok(())
+    }
+}
+
+/// The chunks of standard output stay as empty ones, because a transcript takes a missing chunk for a gap.
+fn without_stdout(output: &Output) -> Output {
+    let mut output = output.clone();
+    for chunk in output.chunks.iter_mut().filter(|chunk| chunk.stream == Stream::Stdout) {
+        chunk.text = None;
+        chunk.base64 = None;
+    }
+    output
+}
+
+/// Warns once that a host's standard error goes into a file. A pipe counts if it gets the bare bytes, as for `| gzip`.
+fn warn_of_mix(prefix: Option<&str>) {
+    static WARNING: Once = Once::new();
+    let (Ok(out), Ok(err)) = (fstat(std::io::stdout()), fstat(std::io::stderr())) else { return };
+    let is_data = match FileType::from_raw_mode(out.st_mode) {
+        FileType::RegularFile => true,
+        FileType::Fifo => prefix.is_none(),
+        _ => false,
+    };
+    // With `2>&1`, the mix is wanted.
+    let is_wanted = out.st_dev == err.st_dev && out.st_ino == err.st_ino;
+    if is_data && !is_wanted {
+        WARNING.call_once(|| {
+            eprintln!(
+                "warning: a host's standard error is mixed into standard output: add --separate-stderr to keep it apart"
+            );
+        });
+    }
+}
+
+/// Warns on standard error if a part of a task's output is missing.
+pub(super) fn warn_of_gaps(who: &str, bytes: TaskOutput) {
+    if bytes.cut > 0 {
+        eprintln!(
+            "{who}: the output is not complete: {} bytes were cut from its middle, because only 4 MiB of a task are kept",
+            bytes.cut
+        );
+    }
+    if bytes.missed > 0 {
+        eprintln!(
+            "{who}: the output is not complete: {} bytes came faster than they could be kept",
+            bytes.missed
+        );
+    }
+}
+
+fn last_lines(text: &[u8], count: usize) -> &[u8] {
+    let bytes: usize = text.split_inclusive(|byte| *byte == b'\n').rev().take(count).map(<[u8]>::len).sum();
+    &text[text.len() - bytes..]
+}
+
+/// Adds the prefix to each line, and escapes control characters but those that set colours. Colours end with their line.
+fn for_terminal(prefix: &str, lines: &[u8]) -> String {
+    let mut shown = String::new();
+    for line in String::from_utf8_lossy(lines).lines() {
+        // After a carriage return, the terminal would overwrite the prefix. So the text after it, such as a progress
+        // bar, gets its own line.
+        for part in line.trim_matches('\r').split('\r') {
+            let end = if part.contains('\x1b') { "\x1b[0m" } else { "" };
+            shown += &format!("{prefix} | {}{end}\n", printable_with_colours(part));
+        }
+    }
+    shown
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn standard_error_gets_the_remarks_and_no_gap_for_standard_output() {
+        let chunk =
+            |seq, stream, text| serde_json::json!({"seq": seq, "attempt": 1, "stream": stream, "text": text});
+        let output = serde_json::json!({
+            "task": 1, "state": "running", "next": 3, "complete": false, "bytes": {"kept": 9, "cut": 0, "missed": 0},
+            "chunks": [chunk(0, "stdout", "data"), chunk(1, "stderr", "oops\n"), chunk(2, "note", "again")],
+        });
+        let output: Output = serde_json::from_value(output).expect("it has all fields");
+        assert_eq!(Transcript::new(0, None).push(&without_stdout(&output)), b"oops\n[rscaler: again]\n");
+    }
+
+    #[test]
+    fn the_last_line_counts_with_and_without_its_end() {
+        for (text, count, tail) in
+            [("a\nb\nc\n", 2, "b\nc\n"), ("a\nb", 1, "b"), ("a\n", 5, "a\n"), ("a\n", 0, "")]
+        {
+            assert_eq!(last_lines(text.as_bytes(), count), tail.as_bytes());
+        }
+    }
+
+    #[test]
+    fn a_node_cannot_forge_another_nodes_line_on_a_terminal() {
+        for (said, shown) in [
+            ("fine\r\n\nok\n", "web01 | fine\nweb01 | \nweb01 | ok\n"),
+            ("\r10%\r20%\n", "web01 | 10%\nweb01 | 20%\n"),
+            ("x\rweb02 | down\n", "web01 | x\nweb01 | web02 | down\n"),
+            ("\x1b[A\x1b[31mred\n", "web01 | \\u{1b}[A\x1b[31mred\x1b[0m\n"),
+        ] {
+            assert_eq!(for_terminal("web01", said.as_bytes()), shown);
+        }
+        assert_eq!(for_terminal("web01", b"\x9b2A\n"), "web01 | \u{fffd}2A\n");
+    }
+}
