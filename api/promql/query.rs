@@ -68,6 +68,18 @@ impl Query {
         Ok(Query { expr: Arc::new(prepare::parse(text)?) })
     }
 
+    /// Parses a query for the series that the conditions of `text` judge: for `errors < 1`, that is `errors`.
+    ///
+    /// # Errors
+    /// As for [`Query::parse`].
+    pub fn parse_judged(text: &str) -> Result<Query> {
+        let expr = match prepare::parse(text)? {
+            Expr::Vector(vector) => Expr::Vector(Box::new(vector.judged())),
+            other => other,
+        };
+        Ok(Query { expr: Arc::new(expr) })
+    }
+
     /// What [`Query::instant`] yields.
     pub fn value_type(&self) -> ValueType {
         match *self.expr {

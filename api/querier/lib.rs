@@ -8,6 +8,7 @@
 
 mod bounds;
 mod candidates;
+pub mod condition;
 pub mod evidence;
 mod instance;
 mod lists;
@@ -215,7 +216,11 @@ impl Querier {
             }
         })?;
         if found.len() <= SORTED_MAX {
-            found.sort_by(|(one, _), (other, _)| (one.get("node"), one).cmp(&(other.get("node"), other)));
+            // Finding a label takes longer than comparing it, so that is done once for each series.
+            let mut by_node =
+                Vec::from_iter(found.iter().map(|(labels, part)| (labels.get("node"), labels, *part)));
+            by_node.sort_by(|one, other| (one.0, one.1).cmp(&(other.0, other.1)));
+            found = by_node.into_iter().map(|(_, labels, part)| (labels.clone(), part)).collect();
         }
         if let Some(metric) = matchers.iter().find(|it| it.name() == NAME).filter(|_| found.is_empty()) {
             self.unmatched.get_or_init(|| metric.value().to_string());

@@ -245,9 +245,10 @@ impl<'a> Selection<'a> {
             return None;
         }
         let node = stored.node().and_then(|node| Name::new(node).ok());
+        let host = node.as_ref().and_then(|node| state.node(node));
         let cluster = OnceCell::new();
         let owner = match stored {
-            Stored::Node(_) => Owner::Node(node.as_ref()?, &state.node(node.as_ref()?)?.cluster),
+            Stored::Node(_) => Owner::Node(node.as_ref()?, &host?.cluster),
             Stored::FormerNode(..) => Owner::Former(state.former_node(&key.node)?),
             Stored::Cluster(name) => {
                 let name = cluster.get_or_init(|| Name::new(name).ok()).as_ref()?;
@@ -257,13 +258,16 @@ impl<'a> Selection<'a> {
         };
         let is_other =
             owner.cluster().zip(self.exact("cluster")).is_some_and(|(its, asked)| its.as_str() != asked);
+        if is_other || !(self.querier.sees)(state, owner) {
+            return None;
+        }
+        let name = Name::new(counter).ok();
+        let definition = name.as_ref().and_then(|name| state.counter(name));
         // Queries of earlier releases wrote no marker, and a counter that is no longer read here writes none.
         let is_unmarked = |counter: &&Counter| {
             matches!(counter.source, CounterSource::Query(_))
                 || match owner {
-                    Owner::Node(node, _) => {
-                        Name::new(&key.counter).is_ok_and(|it| !state.is_measured(node, &it))
-                    }
+                    Owner::Node(..) => host.is_none_or(|host| !state.measures(counter, host)),
                     Owner::Cluster(_) => !counter.has_cluster_series(state.level_in_log()),
                     Owner::Former(_) | Owner::Rule(_) | Owner::Nobody => false,
                 }
@@ -275,7 +279,7 @@ impl<'a> Selection<'a> {
                     state.trigger(&trigger).is_some_and(|it| it.enabled && it.expression().is_some());
                 return (!is_evaluated).then_some(DELETED_COUNTS_MS);
             }
-            match state.counter(&Name::new(counter).ok()?) {
+            match name.as_ref().map(|_| definition)? {
                 // The next result may take an interval to be due, and its timeout to come.
                 Some(it) => {
                     Some(it).filter(is_unmarked).map(|it| (it.interval + it.timeout).as_millis() as i64)
@@ -283,17 +287,14 @@ impl<'a> Selection<'a> {
                 None => Some(DELETED_COUNTS_MS),
             }
         };
-        if is_other || !(self.querier.sees)(state, owner) {
-            return None;
-        }
         let store = state.series();
         if self.from_ms < store.raw_since() && !store.rolls_up_counter(counter, key.is_labelled()) {
             self.querier.lacks_rollups.store(true, Ordering::Relaxed);
         }
-        let definition =
-            Name::new(counter).ok().filter(|_| self.is_of_latest).and_then(|it| state.counter(&it));
         Some(Place {
-            longer_ms: definition.map_or(0, |it| (2 * it.interval.as_millis() as i64 - LOOKBACK_MS).max(0)),
+            longer_ms: definition
+                .filter(|_| self.is_of_latest)
+                .map_or(0, |it| (2 * it.interval.as_millis() as i64 - LOOKBACK_MS).max(0)),
             node: node.clone(),
             is_match: OnceCell::new(),
             last_counts_ms: last_counts_ms(),

@@ -312,7 +312,7 @@ fn task() -> Task {
     }
 }
 
-fn run() -> Run {
+pub(crate) fn run() -> Run {
     let cause = Cause::Person(rscaler_model::testing::origin(Actor::User(name("ada"))));
     let scope = Scope { cluster: Some(name("web")), node: None };
     Run {
@@ -335,6 +335,9 @@ fn run() -> Run {
                 deadline: Some(Elapsed(300)),
                 decision: Some((Actor::User(name("ada")), true)),
             }),
+            part: StepPart::Once,
+            past: PastBatches::default(),
+            excused: 0,
         }],
         current: 0,
         state: RunState::Running,

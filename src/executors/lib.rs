@@ -44,6 +44,7 @@ mod temporary;
 mod terminal;
 mod tree;
 mod variables;
+mod verify;
 mod workspace;
 
 use std::sync::Arc;
@@ -140,6 +141,7 @@ pub struct Executors {
     machines: machines::MachineExecutor,
     messages: messages::MessageExecutor,
     projects: projects::ProjectExecutor,
+    verify: verify::VerifyExecutor,
     terminals: Arc<Terminals>,
 }
 
@@ -164,6 +166,7 @@ impl Executors {
             add_node: add_node::AddNodeExecutor::new(handle.clone(), targets.clone(), pool.clone()),
             messages: messages::MessageExecutor(handle.clone()),
             projects: projects::ProjectExecutor::new(handle.clone()),
+            verify: verify::VerifyExecutor::new(handle.clone()),
             machines: machines::MachineExecutor::new(handle, targets, pool, providers),
             terminals,
         }
@@ -188,9 +191,8 @@ impl Executor<ActionKind> for Executors {
             ActionKind::Webhook(action) => self.messages.execute(action, work).await,
             ActionKind::Email(action) => self.messages.execute(action, work).await,
             ActionKind::SyncProject(action) => self.projects.execute(action, work).await,
-            ActionKind::Verify(_) | ActionKind::Reboot(_) => {
-                ending(EndingResult::Failed, None, "not supported")
-            }
+            ActionKind::Verify(action) => self.verify.execute(action, work).await,
+            ActionKind::Reboot(action) => self.command.execute(action, work).await,
             ActionKind::InProject(action) => {
                 match (self.projects.prepare(&action.project, work).await, &action.tool) {
                     (Err(ended), _) => ended,

@@ -38,6 +38,7 @@ impl Variables {
             parameter.map_or(Ok(()), |parameter| parameter.accept(&text))?;
             parameters.insert(name, text);
         }
+        check_required_results(handle, work, &parameters)?;
         Ok(Variables { parameters, context })
     }
 
@@ -45,6 +46,36 @@ impl Variables {
     pub(super) fn environment(&self) -> BTreeMap<String, String> {
         self.parameters.clone().into_iter().chain(self.context.clone()).collect()
     }
+}
+
+/// A required parameter without a value is met by a result of its name, which must fit it as a value would.
+fn check_required_results(
+    handle: &Handle,
+    work: &Work,
+    given: &BTreeMap<String, String>,
+) -> Result<(), String> {
+    let task = &work.task;
+    let open = Vec::from_iter(
+        work.action.parameters.iter().filter(|it| it.is_needed() && !given.contains_key(&it.name)),
+    );
+    if open.is_empty() {
+        return Ok(());
+    }
+    let nodes = if task.node.is_some() {
+        Vec::new()
+    } else {
+        handle.read(|state| state.nodes_of_task(task)).unwrap_or_default()
+    };
+    for node in nodes.iter().map(Some).chain(nodes.is_empty().then_some(task.node.as_ref())) {
+        let mut results = handle.read(|state| state.results_on(task, node))?;
+        for parameter in &open {
+            let Some(result) = results.remove(&parameter.name) else { continue };
+            parameter
+                .accept(&result?)
+                .map_err(|why| format!("the result of an earlier step does not fit: {why}"))?;
+        }
+    }
+    Ok(())
 }
 
 /// How a task deals with the results of earlier steps. Steps of a form that 0.1.0 had get warnings instead of refusals.

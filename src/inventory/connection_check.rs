@@ -226,7 +226,7 @@ impl Trial {
     }
 
     async fn become_root(&mut self, connection: &Connection, password: Secret) -> Result<(), Stopped> {
-        let sudo = Some(Sudo { password: Some(password) });
+        let sudo = Some(Sudo::root(Some(password)));
         let request = Request { sudo, timeout: SCRIPT_TIMEOUT, ..Request::new("id -u") };
         let ran = async { connection.exec(request).await?.collect(QUOTE_BYTES_MAX).await };
         match ran.await {

@@ -285,6 +285,7 @@ pub fn command(script: &str) -> Action {
         on_executor_loss: OnExecutorLoss::Fail,
         spread: Spread::default(),
         result: None,
+        script: Default::default(),
         peer_labels: Default::default(),
         parameters: Vec::new(),
         ssh_profile: None,

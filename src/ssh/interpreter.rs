@@ -57,6 +57,16 @@ done
     )
 }
 
+/// Gives the code of [`wrap_command`] a temporary file, for a user who can't use that of [`place_for_command`].
+pub(super) fn with_own_file(wrapper: &str) -> String {
+    format!(
+        r#"_f=$(mktemp -p /dev/shm 2>/dev/null || mktemp)
+trap : HUP TERM
+( {wrapper})
+_c=$?; rm -f "$_f"; exit $_c"#
+    )
+}
+
 /// Exits if the script can't be written to a file.
 const NOT_SAVED: &str = "echo 'the script could not be saved: the home directory, /var/tmp and /dev/shm are full or not writable' >&2; exit 126";
 

@@ -62,6 +62,7 @@ pub(crate) fn action(kind: ActionKind, is_repeatable: bool) -> Action {
         on_executor_loss: if is_repeatable { OnExecutorLoss::Retry } else { OnExecutorLoss::Fail },
         spread: Spread::default(),
         result: None,
+        script: Default::default(),
         peer_labels: Default::default(),
         parameters: Vec::new(),
     }
@@ -118,6 +119,7 @@ pub(crate) fn all() -> Command {
         cooldown: Duration::ZERO,
         enabled: true,
         steps: vec![Step {
+            inline: None,
             action: name("tidy"),
             target: Target::FiringNode,
             on_failure: OnFailure::Stop,

@@ -37,6 +37,7 @@ fn trigger(change: impl FnOnce(&mut Trigger)) -> Trigger {
     };
     let mut trigger = Trigger {
         steps: vec![Step {
+            inline: None,
             action: name("tidy"),
             target: Target::Cluster,
             on_failure: OnFailure::Stop,

@@ -67,17 +67,95 @@ pub(super) fn job() -> Job {
         webhook: Some(webhook),
         is_release: false,
         pins_files: false,
+        pace: None,
     }
 }
 
 pub fn job_run() -> JobRun {
     let [tags, skip_tags] = ["config", "slow"].map(|tag| vec![tag.to_string()]);
-    let choices = JobChoices { reference: Some("v2".to_string()), tags, skip_tags, check: true };
+    let choices = JobChoices {
+        reference: Some("v2".to_string()),
+        tags,
+        skip_tags,
+        check: true,
+        ..JobChoices::default()
+    };
     JobRun {
         name: name("release"),
         cluster: Some(name("web")),
         overlap: Overlap::Skip,
         with: with(),
         choices,
+        pace: None,
+        is_continued: false,
     }
+}
+
+fn pace() -> Pace {
+    Pace {
+        batch: Some(HostCount::Percent(25)),
+        canary: 1,
+        max_failures: HostCount::Hosts(2),
+        drains: true,
+        stops_on_alert: true,
+    }
+}
+
+pub(super) fn paced_job() -> Job {
+    let script = ScriptOptions { is_inline: true, user: Some("app".to_string()), has_secret_result: true };
+    let mut step = trigger().steps.remove(0);
+    step.inline = Some(Action { script, ..action() }.into());
+    step.options.result = Some("key".to_string());
+    step.options.has_secret_result = true;
+    step.options.is_full_rollback = true;
+    Job { steps: vec![step], pace: Some(pace()), ..job() }
+}
+
+pub(super) fn paced_job_run() -> JobRun {
+    let hosts = NodeSelector { names: vec!["!web02".to_string()], ..NodeSelector::default() };
+    JobRun {
+        choices: JobChoices { hosts, ..JobChoices::default() },
+        pace: Some(pace()),
+        is_continued: true,
+        ..job_run()
+    }
+}
+
+variants!(pub step_parts: StepPart {
+    StepPart::Once => StepPart::Once,
+    StepPart::Batch => StepPart::Batch,
+    StepPart::FullRollback => StepPart::FullRollback,
+});
+
+variants!(host_states: HostState {
+    HostState::Running => HostState::Running,
+    HostState::Done => HostState::Done,
+    HostState::Failed => HostState::Failed,
+    HostState::Unfinished => HostState::Unfinished,
+    HostState::Unverified => HostState::Unverified,
+    HostState::AwaitsRollback => HostState::AwaitsRollback,
+    HostState::RolledBack => HostState::RolledBack,
+    HostState::RollbackFailed => HostState::RollbackFailed,
+    HostState::LeftOut => HostState::LeftOut,
+});
+
+pub fn rollouts() -> Vec<Rollout> {
+    let host = |(number, state)| {
+        (
+            name(&format!("web{number}")),
+            RolloutHost { batch: 2, changed: Some(Timestamp(1)), has_failed: true, state },
+        )
+    };
+    let rollout = |stop| Rollout {
+        hosts: host_states().into_iter().enumerate().map(host).collect(),
+        batch: vec![name("web1")],
+        batches: 2,
+        total: 9,
+        failures: 1,
+        is_rolling_back: true,
+        stop: Some(stop),
+        waits_since: Some(Elapsed(300)),
+        ..Rollout::new(pace())
+    };
+    [Stop::Failure, Stop::Refusal].map(rollout).into()
 }

@@ -152,6 +152,8 @@ variants!(pub action_kinds: ActionKind {
     }),
     ActionKind::InProject(_) => ActionKind::InProject(Box::new(crate::testing::projects::action())),
     ActionKind::SyncProject(_) => ActionKind::SyncProject(SyncProjectAction { project: name("shop") }),
+    ActionKind::Verify(_) => ActionKind::Verify(VerifyAction { expression: "up == 1".to_string(), hold: Duration::from_secs(120) }),
+    ActionKind::Reboot(_) => ActionKind::Reboot(RebootAction { only_if_required: true }),
 });
 variants!(presets: Preset {
     Preset::Slack => Preset::Slack,
@@ -238,6 +240,7 @@ pub fn action() -> Action {
             health: Some(Value::Inline("true".to_string())),
         },
         result: Some("printed".to_string()),
+        script: Default::default(),
         peer_labels: ["zone=eu-1".to_string()].into(),
         parameters: vec![Parameter {
             name: "version".to_string(),
@@ -503,6 +506,7 @@ pub fn trigger() -> Trigger {
         give_up: None,
         enabled: true,
         steps: vec![Step {
+            inline: None,
             action: name("tidy"),
             target: Target::FiringNode,
             on_failure: OnFailure::Continue,
@@ -512,6 +516,7 @@ pub fn trigger() -> Trigger {
                 approval: Some(approval()),
                 timeout: Some(Duration::from_secs(9)),
                 retry: Some(action().retry),
+                ..StepOptions::default()
             },
         }],
         notify: Notify {
@@ -1007,6 +1012,11 @@ pub fn family() -> Vec<Entry> {
         entries("executor-loss", losses()),
         entries("action-kind", action_kinds()),
         entries("action-with-later-fields", jobs::actions_with_later_fields()),
+        entries("job-that-goes-host-by-host", vec![jobs::paced_job()]),
+        entries("run-of-such-a-job", vec![jobs::paced_job_run()]),
+        entries("rollout", jobs::rollouts()),
+        entries("step-part", jobs::step_parts()),
+        entries("left-out-for-its-cluster", vec![LeftOutFor::OtherCluster]),
         entries("object-with-later-fields", jobs::objects_with_later_fields()),
         entries("host-key-policy", host_keys()),
         entries("ssh-profile-with-options", vec![ssh_profile_with_options()]),

@@ -44,6 +44,12 @@ impl State {
         for (number, step, variable) in self.steps_with_results(task) {
             if self.has_secret_result(step) {
                 results.remove(variable);
+                if self.secret_result(task, variable).is_none() {
+                    results.insert(
+                        variable.clone(),
+                        Err(format!("step {number} has no secret result `{variable}` for this host")),
+                    );
+                }
                 continue;
             }
             let is_own = self.task_on(step, node).or(self.task_on(step, None)).is_some();

@@ -410,9 +410,12 @@ impl State {
     pub fn is_measured(&self, node: &Name, counter: &Name) -> bool {
         let node = self.node(node);
         let counter = self.counter(counter);
-        node.zip(counter).is_some_and(|(node, it)| {
-            it.is_measured_on(node) && !(self.has_incidents() && it.passes_over(node))
-        })
+        node.zip(counter).is_some_and(|(node, counter)| self.measures(counter, node))
+    }
+
+    /// The same for a caller that has looked both up.
+    pub fn measures(&self, counter: &rscaler_model::Counter, node: &rscaler_model::Node) -> bool {
+        counter.is_measured_on(node) && !(self.has_incidents() && counter.passes_over(node))
     }
 
     /// The result of the last check of each counter on a node, in the order of the counters' names.

@@ -10,7 +10,7 @@ use rscaler_command::{Command, EndingResult, MachineSeen, MachineState, PolicyRe
 use rscaler_model::*;
 
 /// An action whose summary is its name.
-pub(super) fn put_command(driver: &mut Driver, action: &str, parameter: Option<&str>) {
+pub(crate) fn put_command(driver: &mut Driver, action: &str, parameter: Option<&str>) {
     let spec = command(|it| {
         if let ActionKind::Command(command) = &mut it.kind {
             command.script = Value::Inline(action.to_string());
@@ -22,7 +22,7 @@ pub(super) fn put_command(driver: &mut Driver, action: &str, parameter: Option<&
     driver.put(action, Spec::Action(Arc::new(spec)));
 }
 
-pub(super) fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPolicy)) {
+pub(crate) fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPolicy)) {
     let policy = policy(|it| {
         (it.min, it.rules) = (0, Vec::new());
         change(it);
@@ -31,7 +31,7 @@ pub(super) fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPo
 }
 
 /// A cluster of machines, the node `lb` beside it, and the job `release`, which migrates on `lb` and installs on the cluster.
-pub(super) fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
+pub(crate) fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
     let mut driver = driver();
     driver.use_level();
     driver.put("edge", cluster());
@@ -52,7 +52,7 @@ pub(super) fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy))
 }
 
 /// Lets the action `add` take its machines from these hosts.
-pub(super) fn use_pool(driver: &mut Driver, hosts: Vec<String>) {
+pub(crate) fn use_pool(driver: &mut Driver, hosts: Vec<String>) {
     let supply = Supply::Pool { hosts, start: None, stop: None };
     let profile = MachineProfile { supply, node: None, sudo: false, env: BTreeMap::new(), timeout: secs(5) };
     driver.put("spare", Spec::MachineProfile(Box::new(profile)));
@@ -63,11 +63,11 @@ pub(super) fn use_pool(driver: &mut Driver, hosts: Vec<String>) {
     driver.put("add", Spec::Action(Arc::new(action)));
 }
 
-pub(super) fn balanced(policy: &mut ScalingPolicy) {
+pub(crate) fn balanced(policy: &mut ScalingPolicy) {
     policy.balancers = vec![step("balance", Target::Named(name("lb")), |_| ())];
 }
 
-pub(super) fn start_release(driver: &mut Driver, version: &str) -> RunId {
+pub(crate) fn start_release(driver: &mut Driver, version: &str) -> RunId {
     let with = [("version".to_string(), Argument::Text(version.to_string()))].into();
     let Ok(Reply::Run(run)) = driver.apply(start_job("release", |start| start.with = with)) else {
         panic!("it is refused")
@@ -76,7 +76,7 @@ pub(super) fn start_release(driver: &mut Driver, version: &str) -> RunId {
 }
 
 /// A task with its node, its values, and what it is told about machines.
-pub(super) fn describe(driver: &Driver, (task, what, node): &(u64, String, String)) -> String {
+pub(crate) fn describe(driver: &Driver, (task, what, node): &(u64, String, String)) -> String {
     let task = driver.task(*task);
     let values = driver
         .state
@@ -91,7 +91,7 @@ pub(super) fn describe(driver: &Driver, (task, what, node): &(u64, String, Strin
 }
 
 /// Does all tasks of five seconds, except those whose description has the words `left`. Returns the descriptions.
-pub(super) fn work(driver: &mut Driver, left: &str) -> Vec<String> {
+pub(crate) fn work(driver: &mut Driver, left: &str) -> Vec<String> {
     let mut done = Vec::new();
     for _ in 0..5 {
         while let Some(task) = open(driver).into_iter().find(|task| !describe(driver, task).contains(left)) {
@@ -104,21 +104,21 @@ pub(super) fn work(driver: &mut Driver, left: &str) -> Vec<String> {
     done
 }
 
-pub(super) fn fail(driver: &mut Driver, words: &str) {
+pub(crate) fn fail(driver: &mut Driver, words: &str) {
     let (task, ..) = open(driver).into_iter().find(|task| describe(driver, task).contains(words)).unwrap();
     driver.carry_out(task, EndingResult::Failed);
 }
 
-pub(super) fn only(done: &[String], words: &str) -> Vec<String> {
+pub(crate) fn only(done: &[String], words: &str) -> Vec<String> {
     done.iter().filter(|line| line.contains(words)).cloned().collect()
 }
 
 /// Reports that an expression has these results, and that all nodes were just measured. An empty name stands for the cluster.
-pub(super) fn read(driver: &mut Driver, purpose: Purpose, values: &[(&str, f64)]) {
+pub(crate) fn read(driver: &mut Driver, purpose: Purpose, values: &[(&str, f64)]) {
     read_with(driver, purpose, values, |_, now| Sign::Measured(now));
 }
 
-pub(super) fn read_with(
+pub(crate) fn read_with(
     driver: &mut Driver,
     purpose: Purpose,
     values: &[(&str, f64)],
@@ -140,7 +140,7 @@ pub(super) fn read_with(
     driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
 }
 
-pub(super) fn see(driver: &mut Driver, node: &str, state: MachineState) {
+pub(crate) fn see(driver: &mut Driver, node: &str, state: MachineState) {
     let seen = MachineSeen { node: name(node), instance: format!("i-{node}"), state, reason: String::new() };
     driver.apply(Command::SeeMachines(vec![seen])).unwrap();
 }

@@ -24,7 +24,7 @@ pub(super) mod tables;
 pub(super) mod zones;
 
 #[cfg(test)]
-mod application_test;
+pub(crate) mod application_test;
 #[cfg(test)]
 mod closed_loop_test;
 #[cfg(test)]

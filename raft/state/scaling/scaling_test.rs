@@ -65,7 +65,7 @@ pub(crate) fn policy(change: impl FnOnce(&mut ScalingPolicy)) -> Spec {
 }
 
 /// A cluster `web` with the action `add` and a peer that can make machines.
-pub(super) fn driver() -> Driver {
+pub(crate) fn driver() -> Driver {
     let mut driver = Driver::new();
     driver.admit(1);
     let work = ["ssh".to_string(), DEMO.to_string()].into();
@@ -76,7 +76,7 @@ pub(super) fn driver() -> Driver {
     driver
 }
 
-pub(super) fn open(driver: &Driver) -> Vec<(u64, String, String)> {
+pub(crate) fn open(driver: &Driver) -> Vec<(u64, String, String)> {
     let state = &driver.state;
     let tasks = state.open_tasks().filter(|task| task.state != TaskState::Queued);
     tasks
@@ -88,7 +88,7 @@ pub(super) fn open(driver: &Driver) -> Vec<(u64, String, String)> {
 }
 
 /// Does all that peers are asked to do. Returns what that was, in order.
-pub(super) fn work(driver: &mut Driver) -> Vec<String> {
+pub(crate) fn work(driver: &mut Driver) -> Vec<String> {
     let mut done = Vec::new();
     while let Some(task) = open(driver).first() {
         do_task(driver, task);
@@ -98,7 +98,7 @@ pub(super) fn work(driver: &mut Driver) -> Vec<String> {
 }
 
 /// Does one of the tasks that [`open`] lists.
-pub(super) fn do_task(driver: &mut Driver, (task, what, node): &(u64, String, String)) {
+pub(crate) fn do_task(driver: &mut Driver, (task, what, node): &(u64, String, String)) {
     if !driver.task(*task).has_begun() {
         driver.begin(*task);
     }
@@ -120,16 +120,16 @@ pub(super) fn do_task(driver: &mut Driver, (task, what, node): &(u64, String, St
     driver.finish(*task, EndingResult::Succeeded);
 }
 
-pub(super) fn nodes(driver: &Driver) -> Vec<String> {
+pub(crate) fn nodes(driver: &Driver) -> Vec<String> {
     driver.state.nodes_of(&name("web")).map(Name::to_string).collect()
 }
 
-pub(super) fn desired(driver: &Driver) -> u32 {
+pub(crate) fn desired(driver: &Driver) -> u32 {
     driver.state.scaling(&name("web")).unwrap().desired
 }
 
 /// Lets time pass while each node reports this load every ten seconds.
-pub(super) fn load(driver: &mut Driver, seconds: u64, load: f64) {
+pub(crate) fn load(driver: &mut Driver, seconds: u64, load: f64) {
     for _ in 0..seconds / 10 {
         let at = driver.state.clock().wall.0 / 1000 - BEGIN;
         let all = nodes(driver);
@@ -469,7 +469,7 @@ fn a_dry_run_only_records_what_it_would_do() {
     assert!(open(&driver).is_empty());
 }
 
-pub(super) fn set_desired(driver: &mut Driver, nodes: u32) {
+pub(crate) fn set_desired(driver: &mut Driver, nodes: u32) {
     driver.apply(Command::SetDesired { cluster: name("web"), nodes }).unwrap();
 }
 
@@ -623,7 +623,7 @@ fn the_size_and_the_load_of_a_cluster_are_known_after_its_nodes_are_gone() {
 }
 
 /// A cluster with this many machines in service, and without rules.
-pub(super) fn serving(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
+pub(crate) fn serving(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
     let mut driver = driver();
     driver.put(
         "web",
@@ -636,7 +636,7 @@ pub(super) fn serving(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) ->
     driver
 }
 
-pub(super) fn settle(driver: &mut Driver, seconds: u32) {
+pub(crate) fn settle(driver: &mut Driver, seconds: u32) {
     for _ in 0..seconds {
         driver.pass(1_000);
         work(driver);

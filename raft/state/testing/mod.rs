@@ -456,6 +456,7 @@ pub fn command(change: impl FnOnce(&mut Action)) -> Action {
         on_executor_loss: OnExecutorLoss::Fail,
         spread: Spread::default(),
         result: None,
+        script: Default::default(),
         peer_labels: Default::default(),
         parameters: Vec::new(),
         ssh_profile: None,
@@ -493,6 +494,7 @@ pub fn trigger(change: impl FnOnce(&mut Trigger)) -> Spec {
         enabled: true,
         notify: Notify::default(),
         steps: vec![Step {
+            inline: None,
             action: name("tidy"),
             target: Target::FiringNode,
             on_failure: OnFailure::Stop,
@@ -509,7 +511,7 @@ pub fn trigger(change: impl FnOnce(&mut Trigger)) -> Spec {
 pub fn step(action: &str, target: Target, change: impl FnOnce(&mut StepOptions)) -> Step {
     let mut options = StepOptions::default();
     change(&mut options);
-    Step { action: name(action), target, on_failure: OnFailure::Stop, options }
+    Step { action: name(action), target, on_failure: OnFailure::Stop, options, inline: None }
 }
 
 /// Runs `tidy` on cluster `web` every ten seconds.
@@ -548,6 +550,7 @@ pub fn job(change: impl FnOnce(&mut rscaler_model::Job)) -> Spec {
     let mut job = rscaler_model::Job {
         is_release: false,
         pins_files: false,
+        pace: None,
         cluster: Some(name("web")),
         parameters: Vec::new(),
         steps: vec![step("tidy", Target::Cluster, |_| ())],

@@ -155,6 +155,7 @@ mod tests {
             peer_labels: Default::default(),
             parameters: Vec::new(),
             ssh_profile: None,
+            script: Default::default(),
         }
     }
 

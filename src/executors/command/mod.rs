@@ -14,8 +14,10 @@
 mod health;
 mod history;
 mod missing;
+mod reboot;
 mod resolve;
 mod resume;
+mod secret_result;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,6 +32,7 @@ use tracing::{debug, info};
 
 use self::history::History;
 use self::missing::Missing;
+use self::secret_result::SecretResult;
 use super::output::PATIENT_BYTES;
 use super::variables::{ResultRules, Variables};
 use super::{Executor, Work, ending};
@@ -74,6 +77,8 @@ struct ScriptAttempt<'a> {
     request: Request,
     history: History,
     warnings: Vec<String>,
+    /// Takes the output in place of the task.
+    secret_result: Option<SecretResult>,
 }
 
 #[async_trait]
@@ -97,7 +102,17 @@ impl CommandExecutor {
     pub(super) async fn run(&self, action: &CommandAction, input: Option<Vec<u8>>, work: &Work) -> Ending {
         match self.prepare(work, action, input) {
             Ok(mut attempt) => {
-                let ended = attempt.run().await;
+                let mut ended = attempt.run().await;
+                if let Some(secret) = attempt.secret_result
+                    && let Err(why) =
+                        secret.keep(&self.handle, work, ended.result == EndingResult::Succeeded).await
+                {
+                    ended = ending(
+                        EndingResult::Failed,
+                        ended.exit_code,
+                        format!("the script has no secret result: {why}"),
+                    );
+                }
                 // Not notes in the output, which may be the result of the step.
                 let reasons: Vec<String> = ended.reason.into_iter().chain(attempt.warnings).collect();
                 Ending { reason: (!reasons.is_empty()).then(|| reasons.join("; ")), ..ended }
@@ -122,12 +137,13 @@ impl CommandExecutor {
         // The scripts that copy files and run Puppet are our own, and use no results.
         if matches!(work.action.kind, ActionKind::Command(_)) {
             let rules = ResultRules::of(&self.handle, work);
-            warnings = missing.check(&mut request, &rules)?;
+            request.is_strict = work.action.script.is_inline;
+            request.sudo.iter_mut().for_each(|sudo| sudo.user.clone_from(&work.action.script.user));
             let given = self.handle.read(|state| state.arguments_of(&work.task));
-            let results = request
-                .env
-                .iter()
-                .filter(|(name, _)| !given.contains_key(name) && !action.env.contains_key(name));
+            let is_given = |name: &str| given.contains_key(name) || action.env.contains_key(name);
+            warnings = missing.check_empty(&request, is_given)?;
+            warnings.extend(missing.check(&mut request, &rules)?);
+            let results = request.env.iter().filter(|(name, _)| !is_given(name));
             warnings.extend(results.filter_map(|(name, value)| rules.warning_of_replaced(name, value)));
         }
         request.patient_bytes = PATIENT_BYTES;
@@ -145,6 +161,7 @@ impl CommandExecutor {
             request,
             history,
             warnings,
+            secret_result: work.action.script.has_secret_result.then(SecretResult::default),
         })
     }
 
@@ -284,6 +301,9 @@ impl ScriptAttempt<'_> {
     }
 
     fn print(&self, piece: OutputPiece) {
+        if let Some(secret) = &self.secret_result {
+            return secret.add(&piece);
+        }
         match piece {
             OutputPiece::Stdout(bytes) => self.work.output.write(Stream::Stdout, &bytes),
             OutputPiece::Stderr(bytes) => self.work.output.write(Stream::Stderr, &bytes),

@@ -59,7 +59,7 @@ pub(super) fn request(
         );
     }
     if action.sudo {
-        request.sudo = Some(Sudo { password: targets.sudo_password(node)? });
+        request.sudo = Some(Sudo::root(targets.sudo_password(node)?));
     }
     Ok(request)
 }

@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::debug;
 
 use super::history::Next;
+use super::secret_result::SecretResult;
 use super::{GRACE, PROBE_EVERY, STARTS_MAX, ScriptAttempt, VOLATILE_MARKER, cancelled, judge};
 use crate::ending;
 use rscaler_lease::awake;
@@ -178,6 +179,7 @@ impl ScriptAttempt<'_> {
 
     /// Forwards the output of the script with this marker, and returns what the markers say when it has ended.
     async fn attach(&self, epoch: u64) -> Result<Probe, Error> {
+        self.secret_result.iter().for_each(SecretResult::note_gap);
         let mut output = std::pin::pin!(self.forward_output(epoch));
         let mut has_all = false;
         loop {

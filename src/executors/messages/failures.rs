@@ -1,26 +1,34 @@
-//! What a message says of the command that has made a run fail.
+//! What a message says of the task that has made a run fail.
 
-use rscaler_model::{RunId, Task, TaskState};
+use rscaler_model::{RunId, RunStep, Task, TaskState};
 use rscaler_state::State;
+
+use super::message::Detail;
 
 const LINES_MAX: usize = 5;
 const BYTES_MAX: usize = 600;
 /// How many tasks of a run are searched for one that has failed.
 const TASKS_MAX: usize = 10_000;
 
-/// The exit status and the last lines of the first task of a run that has failed.
-pub(super) fn of_run(state: &State, run: RunId) -> Option<(Option<i32>, String)> {
-    let tasks =
-        state.run(run)?.steps.iter().filter(|step| step.failed > 0).flat_map(|step| step.tasks.iter());
-    let has_failed = |task: &&Task| matches!(task.state, TaskState::Failed | TaskState::TimedOut);
-    let task = tasks.take(TASKS_MAX).filter_map(|id| state.task(id)).map(|task| &**task).find(has_failed)?;
-    let printed = state.last_lines_of(task, LINES_MAX, BYTES_MAX);
-    Some((
-        task.exit_code,
-        if printed.is_empty() && task.exit_code.is_none() {
-            task.reason.clone().unwrap_or_default()
-        } else {
-            printed
-        },
-    ))
+/// Adds the exit status, the last lines and rscaler's own reason of the first task of a run that has failed.
+pub(super) fn explain(state: &State, run: RunId, detail: &mut Detail) {
+    let Some(task) = first_failed(state, run) else { return };
+    detail.exit_status = task.exit_code;
+    detail.output = state.last_lines_of(task, LINES_MAX, BYTES_MAX);
+    let repeats_status =
+        |reason: &&String| task.exit_code.is_some_and(|code| **reason == format!("exit code {code}"));
+    let Some(reason) = task.reason.as_ref().filter(|reason| !repeats_status(reason)) else { return };
+    if detail.output.is_empty() && task.exit_code.is_none() {
+        detail.output.clone_from(reason);
+    } else if !detail.text.contains(reason) {
+        detail.text = format!("{}: {}", detail.text, &reason[..reason.floor_char_boundary(BYTES_MAX)]);
+    }
+}
+
+fn first_failed(state: &State, run: RunId) -> Option<&Task> {
+    let steps = state.run(run)?.steps.iter().filter(|step| step.failed + step.past.failed > 0);
+    let tasks = steps.flat_map(RunStep::all_tasks).take(TASKS_MAX).filter_map(|id| state.task(id));
+    tasks
+        .map(|task| &**task)
+        .find(|task| matches!(task.state, TaskState::Failed | TaskState::TimedOut | TaskState::Lost))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_model::{Kind, Name, Named, Notification, Occasion, Severity, Task, Timestamp};
+use rscaler_model::{Kind, Name, Named, Notification, Occasion, Run, Severity, Task, Timestamp, When};
 use rscaler_state::{AnnouncedAlert, Announcement, State};
 use rscaler_types::Time;
 use serde::Serialize;
@@ -166,8 +166,29 @@ impl Message {
         } else {
             message.alert.is_test =
                 matches!(run.cause, rscaler_model::Cause::Person(_)) && run.steps.len() == 1;
+            if run.steps.get(task.step as usize).is_some_and(|step| step.when == When::Failed) {
+                message.tell_of_failure(state, run);
+            }
         }
         Some(message)
+    }
+
+    /// For a step that runs because an earlier one has failed.
+    fn tell_of_failure(&mut self, state: &State, run: &Run) {
+        let job = run.job.as_ref().map(|job| format!(" of job `{}`", job.name)).unwrap_or_default();
+        self.status = "failed";
+        self.title = format!("Run {}{job} has failed", run.id);
+        let text = run.reason.clone().unwrap_or_default();
+        let mut detail = Detail {
+            text,
+            at: state.clock().wall.into(),
+            run: Some(run.id.0),
+            url: self.url.clone(),
+            ..Detail::default()
+        };
+        failures::explain(state, run.id, &mut detail);
+        self.details = vec![detail];
+        self.name_at_most(usize::MAX);
     }
 
     /// What the setting `heartbeat` sends.
@@ -344,8 +365,7 @@ impl Message {
         for (shown, run) in
             self.details.iter_mut().zip(&notification.details).filter(|_| self.status == "failed")
         {
-            (shown.exit_status, shown.output) =
-                run.run.and_then(|run| failures::of_run(state, run)).unwrap_or_default();
+            run.run.into_iter().for_each(|run| failures::explain(state, run, shown));
             if let Some(repaired) = run.run.and_then(|run| state.alerts_of_run(state.run(run)?).0.first()) {
                 shown.text =
                     format!("{}; it ran because {}", shown.text, alerts::cut(&repaired.alert.summary()));

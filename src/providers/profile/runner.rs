@@ -109,7 +109,7 @@ impl Runner {
         let endpoint = self.targets.endpoint(node).map_err(|error| error.to_string())?;
         if sudo {
             request.sudo =
-                Some(Sudo { password: self.targets.sudo_password(node).map_err(|error| error.to_string())? });
+                Some(Sudo::root(self.targets.sudo_password(node).map_err(|error| error.to_string())?));
         }
         request.patient_bytes = request.output_bytes_max;
         let fence = request.fence.clone();

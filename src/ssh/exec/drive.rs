@@ -96,7 +96,17 @@ impl Drive {
         let writer = session.writer();
         let line = script::payload(&self.request);
         let stdin = std::mem::take(&mut self.request.stdin);
+        let fence = self.request.fence.as_ref().filter(|_| self.request.other_user().is_some());
+        let mark = fence.map(|fence| Request::new(script::mark_start(fence, self.group)));
+        let inner = Arc::clone(&self.inner);
         let feeding = tokio::spawn(async move {
+            // Without the mark, a later attempt would run the script again. At the end of its input, the command runs nothing.
+            if let Some(mark) = mark
+                && !run_beside(&inner, mark).await.is_ok_and(|it| it.outcome == CommandEnd::Exited(0))
+            {
+                let _ = writer.eof().await;
+                return;
+            }
             // This fails if the command does not read all its input, or the connection is gone. The reading side
             // finds out which.
             if writer.data_bytes(line).await.is_ok() && writer.data_bytes(stdin).await.is_ok() {
@@ -258,26 +268,28 @@ async fn signal_with_sudo(inner: Arc<Inner>, signal: &str, group: u32, sudo: Sud
         start_within: KILL_TIMEOUT,
         ..Request::new(script::KILL)
     };
-    let sent = timeout(SUDO_SIGNAL_TIMEOUT, async {
-        let soon = Instant::now() + KILL_TIMEOUT / 5;
-        match start::begin(inner.clone(), request.clone(), soon).await {
-            Ok(running) => running.wait().await,
-            // If no session is free, use another connection.
-            Err(refused) => {
-                let Some(another) = inner.another().await else { return Err(refused) };
-                let deadline = Instant::now() + KILL_TIMEOUT;
-                let sent = match start::begin(another.clone(), request, deadline).await {
-                    Ok(running) => running.wait().await,
-                    Err(error) => Err(error),
-                };
-                another.close();
-                sent
-            }
-        }
-    })
-    .await;
+    let sent = timeout(SUDO_SIGNAL_TIMEOUT, run_beside(&inner, request)).await;
     if !matches!(sent, Ok(Ok(_))) {
         debug!(host = %inner.endpoint.address(), group, signal, "a signal could not be sent");
+    }
+}
+
+/// Runs a short script that serves a command, and so must not wait behind other commands.
+async fn run_beside(inner: &Arc<Inner>, request: Request) -> Result<Finished, Error> {
+    let soon = Instant::now() + KILL_TIMEOUT / 5;
+    match start::begin(inner.clone(), request.clone(), soon).await {
+        Ok(running) => running.wait().await,
+        // If no session is free, use another connection.
+        Err(refused) => {
+            let Some(another) = inner.another().await else { return Err(refused) };
+            let deadline = Instant::now() + KILL_TIMEOUT;
+            let finished = match start::begin(another.clone(), request, deadline).await {
+                Ok(running) => running.wait().await,
+                Err(error) => Err(error),
+            };
+            another.close();
+            finished
+        }
     }
 }
 

@@ -26,6 +26,7 @@ pub(crate) mod probe;
 mod script;
 mod spare;
 mod start;
+mod strict;
 
 use std::fmt;
 use std::time::Duration;
@@ -65,7 +66,9 @@ pub struct Request {
     pub env: Vec<(String, String)>,
     /// The whole stdin of the script.
     pub stdin: Bytes,
-    /// If set, the script runs as root.
+    /// Whether a shell script stops at the first failing command or unset variable. Without a first line, it runs in bash if that exists.
+    pub is_strict: bool,
+    /// If set, the script runs as root or another user.
     pub sudo: Option<Sudo>,
     /// How long the script may run. After this time it is ended. If the connection is lost, the node ends it somewhat later.
     pub timeout: Duration,
@@ -89,6 +92,7 @@ impl Request {
             args: Vec::new(),
             env: Vec::new(),
             stdin: Bytes::new(),
+            is_strict: false,
             sudo: None,
             timeout: Duration::from_secs(60),
             grace: Duration::from_secs(5),
@@ -97,6 +101,11 @@ impl Request {
             patient_bytes: 0,
             fence: None,
         }
+    }
+
+    /// Such a user can write to no file of the user that has logged in.
+    fn other_user(&self) -> Option<&str> {
+        self.sudo.as_ref()?.user.as_deref()
     }
 
     fn validate(&self) -> Result<(), Error> {
@@ -116,10 +125,15 @@ impl Request {
         if let Some((name, _)) = self.env.iter().find(|(name, _)| !quote::is_variable_name(name)) {
             return invalid(format!("{name:?} can't be the name of an environment variable"));
         }
-        if let Some(Sudo { password: Some(password) }) = &self.sudo
+        if let Some(Sudo { password: Some(password), .. }) = &self.sudo
             && password.expose().contains(['\n', '\0'])
         {
             return invalid("the sudo password can't hold a newline or a NUL byte".into());
+        }
+        let is_in_name = |byte: u8| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte);
+        if let Some(user) = self.other_user().filter(|user| user.is_empty() || !user.bytes().all(is_in_name))
+        {
+            return invalid(format!("{user:?} can't be the name of a user"));
         }
         match &self.fence {
             Some(fence) => fence.validate(),

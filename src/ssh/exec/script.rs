@@ -94,12 +94,17 @@ case $_t in *t*) set -- "$@" timeout -k {grace} {seconds};; esac
             format!("_t=-; set --\n{setsid}\nset -- \"$@\" {timeout}\n")
         }
     };
+    let as_user = request.other_user().map_or_else(String::new, |user| format!("-H -u {user} "));
     let sudo = match &request.sudo {
         None => String::new(),
-        Some(sudo) if sudo.password.is_some() => format!("set -- sudo -S -p {ask} -- \"$@\"\n"),
-        Some(_) => "set -- sudo -n -- \"$@\"\n".to_owned(),
+        Some(sudo) if sudo.password.is_some() => format!("set -- sudo {as_user}-S -p {ask} -- \"$@\"\n"),
+        Some(_) => format!("set -- sudo {as_user}-n -- \"$@\"\n"),
     };
-    let place = interpreter::place_for_command(&request.script, nonce);
+    // Another user makes its own file for the script, and the peer marks the start for it; see `mark_start`.
+    let (place, marker) = match request.other_user() {
+        None => (interpreter::place_for_command(&request.script, nonce), "$_f"),
+        Some(_) => (String::new(), ""),
+    };
     let own_group = match tools {
         None => format!("case $_t in *[sg]*) ;; *) {PLAIN_SETSID}; esac\n"),
         Some(Tools { setsid: false, has_group: false, .. }) => format!("{PLAIN_SETSID}\n"),
@@ -107,12 +112,12 @@ case $_t in *t*) set -- "$@" timeout -k {grace} {seconds};; esac
     };
     let inner = word(INNER);
     let run = match terminal {
-        Terminal::No => format!(r#"{own_group}"$@" sh -c {inner} sh {nonce} "$_f" "$_t$_v $_u" "$_i""#),
+        Terminal::No => format!(r#"{own_group}"$@" sh -c {inner} sh {nonce} "{marker}" "$_t$_v $_u" "$_i""#),
         // A terminal of the session would echo the password, cut long lines and mix stdout with stderr. That of `script` is
         // only there to be found: input and output pass it by.
         Terminal::Yes | Terminal::AfterRefusal => format!(
             r#"command -v script >/dev/null || echo {NO_SCRIPT} >&2
-_p={inner} _f=$_f _t="$_t$_v $_u" _i=$_i SHELL=/bin/sh script -qec "exec $* "'sh -c "$_p" sh {nonce} "$_f" "$_t" "$_i" \
+_p={inner} _f={marker} _t="$_t$_v $_u" _i=$_i SHELL=/bin/sh script -qec "exec $* "'sh -c "$_p" sh {nonce} "$_f" "$_t" "$_i" \
 <&3 >&4 2>&5 3<&- 4>&- 5>&-' /dev/null 3<&0 4>&1 5>&2 </dev/null >/dev/null 2>&1"#
         ),
     };
@@ -161,7 +166,12 @@ pub(super) fn payload(request: &Request) -> String {
         line.push(' ');
         line.push_str(&line_word(arg));
     }
-    let wrapper = interpreter::wrap_command(&request.script);
+    let mut wrapper = interpreter::wrap_command(&request.script);
+    if request.other_user().is_some() {
+        // It may not be allowed to read the home of the user that has logged in.
+        line.push_str("; cd 2>/dev/null || cd /");
+        wrapper = wrapper.as_deref().map(interpreter::with_own_file);
+    }
     if wrapper.is_some() {
         line.push_str("; _i=");
         line.push_str(&line_word(&request.script));
@@ -185,6 +195,17 @@ pub(super) fn payload(request: &Request) -> String {
     }
     line.push_str("; eval \" $_s\"\n");
     line
+}
+
+/// Writes into the marker of an attempt that its script starts in this process group.
+pub(super) fn mark_start(Fence { token, epoch, .. }: &Fence, group: u32) -> String {
+    format!(
+        r#"_u=$(id -u)
+for _d in "$HOME/.rscaler" "/var/tmp/rscaler-$_u" "/dev/shm/rscaler-$_u"; do
+  [ -O "$_d/{token}@{epoch}" ] && echo 'started {group}' >>"$_d/{token}@{epoch}" && exit 0
+done
+exit 1"#
+    )
 }
 
 /// Whether to delete old markers before the command starts.

@@ -14,7 +14,7 @@ use super::super::error::{Error, SAID_CHARS_MAX};
 use super::super::state::Tools;
 use super::super::{line_endings, quote};
 use super::script::{self, Sweep, Terminal};
-use super::{Request, Running, Sudo, drive};
+use super::{Request, Running, Sudo, drive, strict};
 use rscaler_lease::awake;
 
 /// How many bytes the login may print before the script is ready.
@@ -44,6 +44,9 @@ impl Prepared {
 pub(super) async fn prepare(connection: &Connection, mut request: Request) -> Result<Prepared, Error> {
     request.validate()?;
     request.script = line_endings::to_unix(&request.script).into_owned();
+    if request.is_strict {
+        request.script = strict::script(&request.script);
+    }
     let inner = &connection.inner;
     let deadline = Instant::now() + request.start_within;
     let place = match timeout_at(deadline, inner.commands.clone().acquire_owned()).await {
@@ -168,7 +171,7 @@ impl<'a> Dialogue<'a> {
     /// Sends the password to sudo. If sudo asks again, the password was wrong.
     async fn answer_sudo(&self, asked: bool) -> Result<(), Error> {
         match &self.request.sudo {
-            Some(Sudo { password: Some(password) }) if !asked => {
+            Some(Sudo { password: Some(password), .. }) if !asked => {
                 self.send(format!("{}\n", password.expose())).await
             }
             _ => Err(self.inner.refused("sudo does not accept the password")),

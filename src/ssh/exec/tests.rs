@@ -513,8 +513,7 @@ async fn killed_wrapper_leaves_an_unknown_outcome() {
 async fn attempt_that_could_not_start_counts_as_never_started() {
     let node = Node::start("/bin/dash").await;
     let token = token("aborted");
-    let request =
-        Request { sudo: Some(Sudo { password: None }), env: vec![], ..fenced("echo 1", &token, 1, None) };
+    let request = Request { sudo: Some(Sudo::root(None)), env: vec![], ..fenced("echo 1", &token, 1, None) };
     // A `sudo` that refuses, found first in `PATH`.
     let sudo = node.sshd.dir().join("bin/sudo");
     std::fs::write(&sudo, "#!/bin/sh\necho 'sudo: a password is required' >&2\nexit 1\n").unwrap();
@@ -544,10 +543,7 @@ async fn impossible_requests_are_refused_before_anything_is_sent() {
         ("long script", Request::new("x".repeat(2 << 20))),
         ("bad token", fenced("", "../x", 1, None)),
         ("token without a place", fenced("", "x", 1, None)),
-        (
-            "newline in password",
-            Request { sudo: Some(Sudo { password: Some("a\nb".into()) }), ..Request::new("") },
-        ),
+        ("newline in password", Request { sudo: Some(Sudo::root(Some("a\nb".into()))), ..Request::new("") }),
     ];
     for (name, request) in requests {
         assert!(matches!(node.connection.exec(request).await, Err(Error::Invalid(_))), "{name}");
@@ -687,7 +683,7 @@ fn debug_of_a_request_shows_no_secret() {
     let request = Request {
         env: vec![("TOKEN".into(), "sesame".into())],
         stdin: "sesame".into(),
-        sudo: Some(Sudo { password: Some("sesame".into()) }),
+        sudo: Some(Sudo::root(Some("sesame".into()))),
         ..Request::new("echo")
     };
     let shown = format!("{request:?}");
@@ -718,7 +714,7 @@ mod sudo {
     }
 
     fn request(script: &str, password: Option<&str>) -> Request {
-        Request { sudo: Some(Sudo { password: password.map(Into::into) }), ..Request::new(script) }
+        Request { sudo: Some(Sudo::root(password.map(Into::into))), ..Request::new(script) }
     }
 
     #[tokio::test(flavor = "multi_thread")]
@@ -746,6 +742,31 @@ mod sudo {
             let (finished, stdout, _) = node.run(request("id -u; cat", password)).await;
             assert_eq!((finished.outcome, stdout.as_str()), (CommandEnd::Exited(0), "0\n"));
         }
+        node.end().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd, sudo"]
+    async fn a_command_runs_once_as_another_user_without_any_right_to_root() {
+        let Some(node) = node("ALL=(nobody) NOPASSWD: ALL").await else { return };
+        let sudo = Some(Sudo { password: None, user: Some("nobody".to_string()) });
+        let token = format!("0/other-{}", rand::random::<u64>());
+        let request = Request {
+            sudo,
+            is_strict: true,
+            ..fenced("#!/bin/bash\nid -un; pwd; false; echo never", &token, 1, None)
+        };
+        let (finished, stdout, stderr) = node.run(request.clone()).await;
+        assert_eq!((finished.outcome, stdout.as_str()), (CommandEnd::Exited(1), "nobody\n/\n"), "{stderr}");
+        assert_eq!(node.connection.probe(&token).await.unwrap(), Probe::Finished { epoch: 1, code: 1 });
+
+        let endless = Request {
+            script: "sleep 600".to_string(),
+            fence: None,
+            timeout: Duration::from_millis(300),
+            ..request
+        };
+        assert_eq!(node.run(endless).await.0.outcome, CommandEnd::TimedOut);
         node.end().await;
     }
 

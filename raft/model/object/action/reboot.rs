@@ -18,7 +18,7 @@ impl ActionContent for RebootAction {
         "reboot"
     }
 
-    /// The next attempt finds the old boot id in the task, and the marker of the request on the node.
+    /// The next attempt finds the old boot id in the task, and reboots only a node that still has it.
     fn is_harmless_twice(&self) -> bool {
         true
     }

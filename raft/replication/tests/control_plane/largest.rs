@@ -42,6 +42,7 @@ fn action(stdin: String, number: usize) -> Action {
         on_executor_loss: OnExecutorLoss::Fail,
         spread: Spread::default(),
         result: None,
+        script: Default::default(),
         peer_labels: Default::default(),
         parameters: Vec::new(),
     }
@@ -172,6 +173,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 recover: None,
             };
             let step = |number| Step {
+                inline: None,
                 action: name(&format!("largest-{number}")),
                 target: Target::Named(name("largest")),
                 on_failure: OnFailure::Continue,
@@ -213,6 +215,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
         }),
         Kind::Job => filled(bytes, |filling| {
             let step = Step {
+                inline: None,
                 action: name("largest"),
                 target: Target::Cluster,
                 on_failure: OnFailure::Stop,
@@ -225,6 +228,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
             Spec::Job(Box::new(Job {
                 is_release: false,
                 pins_files: false,
+                pace: None,
                 cluster: Some(name("web")),
                 parameters: Vec::new(),
                 steps: vec![step],
@@ -236,6 +240,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
         }),
         Kind::Schedule => filled(bytes, |time_zone| {
             let step = Step {
+                inline: None,
                 action: name("largest"),
                 target: Target::Cluster,
                 on_failure: OnFailure::Stop,

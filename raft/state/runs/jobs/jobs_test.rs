@@ -52,12 +52,12 @@ fn states(driver: &Driver, run: RunId) -> Vec<StepState> {
 }
 
 #[test]
-fn a_value_reaches_the_steps_that_ask_for_it_and_a_missing_one_is_refused_before_the_first() {
+fn a_value_reaches_all_scripts_and_a_missing_one_is_refused_before_the_first() {
     let mut driver = plane(installing);
     assert!(driver.apply(start_job("release", |_| ())).unwrap_err().message.contains("`version`"));
     let run = start(&mut driver, start_job("release", |it| it.with = with("2")));
     let steps = &driver.state.run(run).unwrap().steps;
-    assert_eq!((&steps[0].with, &steps[1].with), (&Arguments::new(), &with("2")));
+    assert_eq!((&steps[0].with, &steps[1].with), (&with("2"), &with("2")));
     assert!(driver.state.context_of(driver.task(1)).contains(&("RSCALER_JOB", "release".to_string())));
 }
 

@@ -1,1 +1,327 @@
+//! Jobs that go host by host. `work` restarts the state after each call, so every test also survives a restart.
+#![allow(clippy::unwrap_used)]
 
+use std::sync::Arc;
+
+use crate::Absence;
+use crate::scaling::application_test::{describe, fail, only, read, start_release, work};
+use crate::scaling::scaling_test::{do_task, open};
+use crate::scaling::service::service_test::{cordon, hosts, listed};
+use crate::testing::*;
+use rscaler_command::{Command, Ending, EndingResult, Progress, Reply, RetryRun};
+use rscaler_model::*;
+
+fn inline(action: Action) -> Step {
+    Step { inline: Some(Arc::new(action)), ..step("unused", Target::Cluster, |_| ()) }
+}
+
+fn script(text: &str) -> Step {
+    let action = Action::of(ActionKind::Command(CommandAction::of(Value::Inline(text.to_string()))));
+    inline(Action {
+        timeout: secs(3600),
+        script: ScriptOptions { is_inline: true, ..ScriptOptions::default() },
+        ..action
+    })
+}
+
+fn verify() -> Step {
+    inline(Action::of(ActionKind::Verify(VerifyAction { expression: "up".to_string(), hold: secs(60) })))
+}
+
+fn rollback(is_full_rollback: bool) -> Step {
+    Step {
+        options: StepOptions { when: When::Failed, is_full_rollback, ..StepOptions::default() },
+        ..script("undo")
+    }
+}
+
+fn on_lb(text: &str) -> Step {
+    Step { target: Target::Named(name("lb")), ..script(text) }
+}
+
+/// The hosts `a` to `d` behind a balancer, and the release of these steps, one host at a time.
+fn plane(steps: Vec<Step>, change: impl FnOnce(&mut Pace)) -> Driver {
+    let mut driver = hosts(&["a", "b", "c", "d"]);
+    let mut pace = Pace {
+        batch: Some(HostCount::Hosts(1)),
+        canary: 0,
+        max_failures: HostCount::Hosts(0),
+        drains: false,
+        stops_on_alert: false,
+    };
+    change(&mut pace);
+    let release = job(|it| {
+        it.is_release = true;
+        it.parameters = vec![Parameter { name: "version".to_string(), ..Parameter::default() }];
+        it.steps = steps;
+        it.pace = Some(pace);
+    });
+    driver.put("release", release);
+    driver
+}
+
+/// Does all work up to a task that has these words, and returns it in one line. Each host that is asked reads as healthy.
+fn until(driver: &mut Driver, words: &str) -> String {
+    let mut done = Vec::new();
+    for _ in 0..6 {
+        done.extend(work(driver, words));
+        read(driver, Purpose::Unhealthy, &[]);
+    }
+    done.join("; ").replace(".example", "").replace("lb: balance ", "")
+}
+
+fn finish(driver: &mut Driver) -> String {
+    until(driver, "nothing")
+}
+
+fn states(driver: &Driver, run: RunId) -> Vec<HostState> {
+    driver.state.run(run).unwrap().rollout.as_ref().unwrap().hosts.values().map(|host| host.state).collect()
+}
+
+fn start(driver: &mut Driver, command: Command) -> RunId {
+    let started = driver.apply(command);
+    let Ok(Reply::Run(run)) = started else { panic!("{started:?}") };
+    run
+}
+
+#[test]
+fn a_batch_takes_all_steps_before_the_next_and_steps_with_another_target_run_once() {
+    let steps =
+        vec![on_lb("migrate"), script("install"), script("restart"), rollback(false), on_lb("announce")];
+    let mut driver = plane(steps, |pace| {
+        pace.canary = 1;
+        pace.batch = Some(HostCount::Percent(50));
+    });
+    let run = start_release(&mut driver, "2");
+    let expected = "lb: migrate 2; a: install 2; a: restart 2; b: install 2; c: install 2; b: restart 2; c: restart 2; \
+                    d: install 2; d: restart 2; lb: announce 2";
+    assert_eq!(finish(&mut driver), expected);
+    assert_eq!(driver.run_state(run), RunState::Succeeded);
+    assert_eq!(driver.state.releases_of(&name("web"))[0].run, run);
+}
+
+#[test]
+fn the_first_failure_stops_the_job_and_only_its_batch_is_rolled_back() {
+    let mut driver = plane(vec![script("install"), script("restart"), rollback(false)], |_| ());
+    let run = start_release(&mut driver, "2");
+    until(&mut driver, "b: restart");
+    fail(&mut driver, "b: restart");
+    assert_eq!(finish(&mut driver), "b: undo 2");
+    assert_eq!(
+        (driver.run_state(run), states(&driver, run)),
+        (RunState::Failed, vec![HostState::Done, HostState::RolledBack])
+    );
+    assert!(driver.state.releases_of(&name("web")).is_empty());
+
+    let again =
+        start(&mut driver, Command::RetryRun(RetryRun { run, failed_only: true, ..RetryRun::default() }));
+    assert_eq!(
+        finish(&mut driver),
+        "b: install 2; b: restart 2; c: install 2; c: restart 2; d: install 2; d: restart 2"
+    );
+    assert_eq!(driver.state.releases_of(&name("web"))[0].run, again);
+}
+
+#[test]
+fn a_full_rollback_goes_back_through_the_changed_hosts_and_no_others() {
+    let mut driver = plane(vec![script("install"), rollback(true)], |_| ());
+    let run = start_release(&mut driver, "2");
+    until(&mut driver, "c: install");
+    fail(&mut driver, "c: install");
+    assert_eq!(finish(&mut driver), "c: undo 2; b: undo 2; a: undo 2");
+    assert_eq!(states(&driver, run), [HostState::RolledBack; 3]);
+}
+
+#[test]
+fn a_host_that_fails_within_the_limit_leaves_the_set_and_the_others_go_on() {
+    let mut driver = plane(vec![script("fetch"), script("switch"), rollback(false)], |pace| {
+        pace.batch = Some(HostCount::Hosts(2));
+        pace.max_failures = HostCount::Hosts(1);
+    });
+    let run = start_release(&mut driver, "2");
+    fail(&mut driver, "a: fetch");
+    assert_eq!(
+        finish(&mut driver),
+        "b: fetch 2; b: switch 2; a: undo 2; c: fetch 2; d: fetch 2; c: switch 2; d: switch 2"
+    );
+    assert_eq!(driver.run_state(run), RunState::Failed);
+}
+
+#[test]
+fn a_drained_host_leaves_the_balancer_first_serves_during_verify_and_leaves_again_if_that_fails() {
+    let mut driver = plane(vec![script("install"), verify(), rollback(false)], |pace| pace.drains = true);
+    let run = start_release(&mut driver, "2");
+    assert_eq!(until(&mut driver, "install"), "[b b, c c, d d]");
+    assert_eq!(driver.state.absences(&name("a")), [Absence::Drained(run)]);
+    assert!(driver.state.is_quiet(&name("a")));
+    assert_eq!(until(&mut driver, "verify"), "a: install 2; [a a, b b, c c, d d]");
+    fail(&mut driver, "verify");
+    assert_eq!(finish(&mut driver), "[b b, c c, d d]; a: undo 2; [a a, b b, c c, d d]");
+    assert_eq!(
+        (driver.run_state(run), states(&driver, run)),
+        (RunState::Failed, vec![HostState::RolledBack])
+    );
+    driver.pass(100_000);
+    assert!(!driver.state.is_quiet(&name("a")));
+}
+
+#[test]
+fn the_next_batch_waits_for_a_healthy_reading_and_a_host_that_never_has_one_is_rolled_back() {
+    let mut driver = plane(vec![script("install"), rollback(false)], |pace| pace.drains = true);
+    let run = start_release(&mut driver, "2");
+    assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["a: install 2"]);
+    assert!(driver.state.why_held(run).unwrap().contains("no healthy reading"));
+    driver.pass(300_000);
+    assert_eq!(finish(&mut driver), "a: undo 2; [a a, b b, c c, d d]");
+    assert!(
+        driver.state.run(run).unwrap().reason.as_ref().unwrap().contains("`a` has not returned to service")
+    );
+}
+
+#[test]
+fn a_host_whose_rollback_fails_stays_out_until_a_person_or_the_job_brings_it_back() {
+    for is_by_hand in [true, false] {
+        let mut driver = plane(vec![script("install"), rollback(false)], |pace| pace.drains = true);
+        let run = start_release(&mut driver, "2");
+        for words in ["install", "undo"] {
+            until(&mut driver, words);
+            fail(&mut driver, words);
+        }
+        finish(&mut driver);
+        assert_eq!(listed(&mut driver), ["b", "c", "d"]);
+        assert_eq!(driver.state.absences(&name("a")), [Absence::Stranded(run, &name("release"))]);
+        if is_by_hand {
+            driver.apply(Command::Uncordon(name("a"))).unwrap();
+        } else {
+            start_release(&mut driver, "3");
+        }
+        finish(&mut driver);
+        assert_eq!(listed(&mut driver), ["a", "b", "c", "d"]);
+    }
+}
+
+#[test]
+fn a_cancel_ends_the_drain_and_starts_no_further_host() {
+    let mut driver = plane(vec![script("install")], |pace| pace.drains = true);
+    let run = start_release(&mut driver, "2");
+    driver.apply(Command::CancelRun(run)).unwrap();
+    assert!(!finish(&mut driver).contains("install"));
+    assert_eq!(driver.run_state(run), RunState::Cancelled);
+    assert_eq!(listed(&mut driver), ["a", "b", "c", "d"]);
+}
+
+#[test]
+fn cordoned_and_dead_hosts_stop_no_release_and_catch_up() {
+    let mut driver = plane(vec![script("install"), verify(), rollback(false)], |_| ());
+    cordon(&mut driver, "c", None);
+    let run = start_release(&mut driver, "2");
+    until(&mut driver, "b: install");
+    let (task, ..) = open(&driver)[0];
+    let reason = Some("b.example:22: unreachable: connection refused".to_string());
+    driver.begin(task);
+    driver.report(
+        task,
+        Progress::Finished(Ending {
+            result: EndingResult::Failed,
+            exit_code: None,
+            reason,
+            added_node: None,
+        }),
+    );
+    let done = finish(&mut driver);
+    assert!(
+        done.contains("d: install 2; d: verify up") && !done.contains("undo") && !done.contains("c: "),
+        "{done}"
+    );
+    assert_eq!(driver.state.releases_of(&name("web"))[0].run, run);
+    driver.apply(Command::Uncordon(name("c"))).unwrap();
+    let done = finish(&mut driver);
+    assert!(done.contains("c: install 2") && !done.contains("verify"), "{done}");
+}
+
+#[test]
+fn an_approval_is_asked_once_and_a_refusal_rolls_nothing_back() {
+    for approved in [true, false] {
+        let mut install = script("install");
+        install.options.approval = Some(Approval { role: Role::Operator, within: secs(3600) });
+        let mut driver = plane(vec![install, rollback(true)], |pace| pace.drains = true);
+        let run = start_release(&mut driver, "2");
+        assert_eq!(finish(&mut driver), "", "no host leaves the balancer while the run waits");
+        driver.apply(Command::DecideStep { run, step: 0, approved }).unwrap();
+        let done = finish(&mut driver);
+        assert_eq!(
+            (done.matches("install").count(), done.contains("undo")),
+            (if approved { 4 } else { 0 }, false)
+        );
+        assert_ne!(driver.run_state(run), RunState::Running);
+    }
+}
+
+#[test]
+fn an_alert_on_a_changed_host_stops_a_job_that_asks_for_it() {
+    let mut driver = plane(vec![script("install"), rollback(false)], |pace| pace.stops_on_alert = true);
+    driver.put("full", expression(|_| ()));
+    let run = start_release(&mut driver, "2");
+    until(&mut driver, "b: install");
+    driver.evaluate("full", &[("d", 95.0)]);
+    driver.pass(1000);
+    assert_eq!(driver.state.run(run).unwrap().reason, None, "the run has not changed `d`");
+    driver.evaluate("full", &[("a", 95.0), ("d", 95.0)]);
+    driver.pass(1000);
+    assert_eq!(finish(&mut driver), "b: install 2; b: undo 2; a: undo 2");
+    assert_eq!(driver.state.run(run).unwrap().reason.as_deref(), Some("alert `full` has begun on `a`"));
+}
+
+#[test]
+fn a_start_narrows_the_hosts_and_a_release_counts_once_all_have_it() {
+    let mut driver = plane(vec![on_lb("migrate"), script("install")], |_| ());
+    let narrowed = |names: &[&str]| {
+        start_job("release", |start| {
+            start.with = [("version".to_string(), Argument::Text("2".to_string()))].into();
+            start.choices.hosts.names = names.iter().map(ToString::to_string).collect();
+        })
+    };
+    assert!(driver.apply(narrowed(&["e"])).unwrap_err().message.contains("`e`"));
+    start(&mut driver, narrowed(&["b"]));
+    assert_eq!(finish(&mut driver), "lb: migrate 2; b: install 2");
+    assert!(driver.state.releases_of(&name("web")).is_empty());
+    let rest = start(&mut driver, narrowed(&["!b", "!lb"]));
+    assert_eq!(finish(&mut driver), "a: install 2; c: install 2; d: install 2");
+    assert_eq!(driver.state.releases_of(&name("web"))[0].run, rest);
+}
+
+#[test]
+fn two_jobs_never_drain_one_cluster_at_once() {
+    let mut driver = plane(vec![script("install")], |pace| pace.drains = true);
+    let patch = Job {
+        is_release: false,
+        steps: vec![script("patch")],
+        ..driver.state.job(&name("release")).unwrap().clone()
+    };
+    driver.put("patch", Spec::Job(Box::new(patch)));
+    let runs = [start_release(&mut driver, "2"), start(&mut driver, start_job("patch", |_| ()))];
+    for _ in 0..60 {
+        let absent = ["a", "b", "c", "d"].into_iter().filter(|host| !driver.state.is_in_service(&name(host)));
+        assert!(
+            absent.count() <= 1,
+            "{:?}",
+            open(&driver).iter().map(|it| describe(&driver, it)).collect::<Vec<_>>()
+        );
+        open(&driver).first().into_iter().for_each(|task| do_task(&mut driver, task));
+        read(&mut driver, Purpose::Unhealthy, &[]);
+    }
+    assert_eq!(runs.map(|run| driver.run_state(run)), [RunState::Succeeded; 2]);
+}
+
+#[test]
+fn a_selector_stays_in_the_cluster_that_the_start_has_chosen_and_the_run_names_the_others() {
+    let mut driver = hosts(&["a"]);
+    let everywhere =
+        Target::Selected(Box::new(NodeSelector { names: vec!["*".to_string()], ..NodeSelector::default() }));
+    let steps = vec![Step { target: everywhere, ..script("migrate") }, script("install")];
+    driver.put("any", job(|it| (it.cluster, it.steps) = (None, steps)));
+    let run = start(&mut driver, start_job("any", |start| start.scope.cluster = Some(name("web"))));
+    assert_eq!(work(&mut driver, "nothing"), ["a: migrate", "a: install"]);
+    let left_out = driver.state.run(run).unwrap().left_out.iter().map(|it| (it.node.as_str(), it.reason));
+    assert_eq!(left_out.collect::<Vec<_>>(), [("lb", Some(LeftOutFor::OtherCluster))]);
+}

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::turns::{Stranding, Turn};
 use super::{Doubt, Host, Leaving};
 use crate::golden::row;
 use crate::prefix;
@@ -27,6 +28,8 @@ pub(crate) fn rows() -> Vec<Entry> {
         attachment,
         notice: Some(at),
         leaving: Leaving { unlisted_at: Some(at), busy_at: Some(at), is_idle: true },
+        turn: None,
+        stranding: None,
     };
     let kinds = [
         (Doubt::New, Attachment::Attached),
@@ -54,7 +57,19 @@ pub(crate) fn rows() -> Vec<Entry> {
         (Some(name("web02")), Sign::Silent),
     ];
     let readings = PolicyReadings { signs: [(Purpose::Busy, signs.into())].into(), ..policy_readings() };
+    let turn = Some(Turn { run: RunId(7), is_drained: true, must_return: true });
+    let stranding = Some(Stranding { run: RunId(6), job: name("release") });
+    let mut rollout = crate::golden::run();
+    rollout.rollout = testing::jobs::rollouts().pop().map(Box::new);
+    let step = &mut rollout.steps[0];
+    step.part = StepPart::Batch;
+    step.past =
+        PastBatches { tasks: vec![step.tasks], failed: 2, unbegun: 1, state: Some(StepState::Failed) };
+    step.excused = 1;
     let others = [
+        row("host-in-a-batch", prefix::HOSTS, name("web01"), Host { turn, stranding, ..Host::default() }),
+        row("quiet-host", prefix::QUIET_HOSTS, name("web01"), at),
+        row("run-with-a-rollout", prefix::RUNS, RunId(7), rollout),
         row("cordon", prefix::CORDONS, name("web01"), cordon),
         row("pins", prefix::PINS, RunId(7), pins),
         row("pool-keys", prefix::POOL_KEYS, name("spare"), BTreeMap::from([("a".to_string(), keys)])),

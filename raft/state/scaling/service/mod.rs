@@ -8,7 +8,7 @@ pub(crate) mod cordons;
 pub(crate) mod golden;
 mod health;
 #[cfg(test)]
-mod service_test;
+pub(crate) mod service_test;
 mod silence;
 #[cfg(test)]
 mod storm_test;

@@ -10,7 +10,7 @@ use rscaler_command::{CheckBatch, CheckReport, Command, MachineState};
 use rscaler_model::*;
 
 /// Hosts that a person has added, with a balancer and a test of health, and without a policy.
-fn hosts(names: &[&str]) -> Driver {
+pub(crate) fn hosts(names: &[&str]) -> Driver {
     let mut driver = cluster_of(0, |_| ());
     driver.try_delete(Kind::ScalingPolicy, "web").unwrap();
     names.iter().for_each(|host| driver.put(host, node("web")));
@@ -25,12 +25,12 @@ fn hosts(names: &[&str]) -> Driver {
 }
 
 /// Those that the balancer has taken, after all work is done.
-fn listed(driver: &mut Driver) -> Vec<String> {
+pub(crate) fn listed(driver: &mut Driver) -> Vec<String> {
     work(driver, "nothing");
     nodes(driver).into_iter().filter(|node| driver.state.is_listed(&name("web"), &name(node))).collect()
 }
 
-fn cordon(driver: &mut Driver, node: &str, seconds: Option<u64>) {
+pub(crate) fn cordon(driver: &mut Driver, node: &str, seconds: Option<u64>) {
     driver
         .apply(Command::Cordon {
             node: name(node),
@@ -205,19 +205,16 @@ fn a_release_leaves_out_a_host_that_is_known_to_be_dead_but_none_that_has_answer
 }
 
 #[test]
-fn a_host_that_a_person_adds_after_a_release_is_known_to_lack_it() {
+fn a_host_that_a_person_adds_after_a_release_gets_it_before_the_balancer_gets_the_host() {
     let mut driver = hosts(&["a"]);
-    let late = |driver: &Driver| {
-        driver.state.late_members(&name("web"), &driver.state.releases_of(&name("web"))[0]).len()
-    };
     start_release(&mut driver, "1");
     work(&mut driver, "nothing");
     driver.put("b", node("web"));
     read(&mut driver, Purpose::Unhealthy, &[]);
-    assert_eq!(late(&driver), 1);
-    start_release(&mut driver, "1");
-    work(&mut driver, "nothing");
-    assert_eq!(late(&driver), 0);
+    assert_eq!(only(&work(&mut driver, "install"), "b b."), [""; 0]);
+    assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["b: install 1"]);
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    assert_eq!(listed(&mut driver), ["a", "b"]);
 }
 
 #[test]

@@ -1,0 +1,174 @@
+//! Reboots a node, and waits until it has a new boot id and takes a login.
+//!
+//! The old boot id is stored as the task's stage before anything happens, and the node reboots only while it has that id. So a
+//! later attempt never reboots it a second time.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use rscaler_command::{Ending, EndingResult};
+use rscaler_model::{Name, RebootAction};
+use rscaler_ssh::exec::{CommandEnd, Request, Sudo};
+use rscaler_ssh::{Error, Urgency};
+use rscaler_types::Span;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::CommandExecutor;
+use crate::{Executor, Work, ending};
+
+const LOOK: &str = include_str!("reboot.sh");
+const REBOOT: &str = r#"[ "$(cat /proc/sys/kernel/random/boot_id)" = "$1" ] || exit 0
+PATH=$PATH:/sbin:/usr/sbin
+reboot"#;
+const STAGE: &str = "rebooting from boot ";
+const PAUSE: Duration = Duration::from_secs(2);
+/// How long the services of a node are waited for after its first login. One that hangs must not fail the reboot.
+const START_UP_MAX: Duration = Duration::from_secs(120);
+
+/// What `reboot.sh` prints.
+struct Look {
+    boot: String,
+    is_root: bool,
+    is_starting: bool,
+    needs_reboot: Option<bool>,
+}
+
+struct Reboot<'a> {
+    executor: &'a CommandExecutor,
+    node: &'a Name,
+    work: &'a Work,
+    /// What is waited for.
+    state: String,
+}
+
+#[async_trait]
+impl Executor<RebootAction> for CommandExecutor {
+    async fn execute(&self, action: &RebootAction, work: &Work) -> Ending {
+        let Some(node) = &work.task.node else {
+            return ending(EndingResult::Failed, None, "a reboot needs a host");
+        };
+        let mut reboot = Reboot { executor: self, node, work, state: "it has not answered".to_string() };
+        tokio::select! {
+            biased;
+            () = work.cancel.cancelled() => ending(EndingResult::Cancelled, None, "it was ended on request; a reboot that has begun goes on"),
+            done = reboot.run(action) => match done {
+                Ok(()) => ending(EndingResult::Succeeded, None, ""),
+                Err(why) => ending(EndingResult::Failed, None, why),
+            },
+            () = sleep_until(work.deadline) => {
+                let reason = format!("the host is not back within the timeout of {}: {}", Span(work.action.timeout), reboot.state);
+                ending(EndingResult::TimedOut, None, reason)
+            }
+        }
+    }
+}
+
+impl Reboot<'_> {
+    async fn run(&mut self, action: &RebootAction) -> Result<(), String> {
+        if let Some(old) = self.work.task.stage.as_deref().and_then(|stage| stage.strip_prefix(STAGE)) {
+            self.wait_for_return(old, false).await;
+            return Ok(());
+        }
+        let before = self.look(action.only_if_required).await?;
+        match before.needs_reboot.filter(|_| action.only_if_required) {
+            Some(false) => {
+                self.work.output.note("the host asks for no reboot");
+                return Ok(());
+            }
+            None if action.only_if_required => {
+                return Err(
+                    "the host can't tell whether it needs a reboot: install `needs-restarting` (dnf-utils)"
+                        .to_string(),
+                );
+            }
+            _ => {}
+        }
+        if !self.work.reports.reached(format!("{STAGE}{}", before.boot)).await {
+            // Another attempt has the task, and this one is about to be dropped.
+            std::future::pending::<()>().await;
+        }
+        self.work.output.note("rebooting");
+        let is_requested = self.request(&before).await?;
+        self.wait_for_return(&before.boot, is_requested).await;
+        Ok(())
+    }
+
+    /// Asks the node to reboot. Returns false if it is not known whether the request has arrived.
+    async fn request(&self, before: &Look) -> Result<bool, String> {
+        let mut request = Request { args: vec![before.boot.clone()], ..Request::new(REBOOT) };
+        if !before.is_root {
+            let password = self.executor.targets.for_action(&self.work.action).sudo_password(self.node);
+            request.sudo = Some(Sudo::root(password.map_err(|error| error.to_string())?));
+        }
+        if !self.work.may_act().await {
+            std::future::pending::<()>().await;
+        }
+        match self.exec(request).await? {
+            Ok((CommandEnd::Exited(code @ 1..128), said)) => {
+                Err(format!("`reboot` has failed with exit code {code}: {said}"))
+            }
+            // The reboot may end the script, or its connection.
+            Ok(_) => Ok(true),
+            Err(Error::ConnectionLost { .. } | Error::Unreachable { .. }) => Ok(false),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+
+    async fn wait_for_return(&mut self, old_boot: &str, mut is_requested: bool) {
+        let began = Instant::now();
+        let mut first_login = None;
+        loop {
+            sleep(PAUSE).await;
+            self.state = match self.look(false).await {
+                Err(why) => why,
+                Ok(look) if look.boot == old_boot => {
+                    // A host that is already going down may refuse this.
+                    is_requested = is_requested || self.request(&look).await.unwrap_or(true);
+                    "it still has its old boot id".to_string()
+                }
+                Ok(look)
+                    if look.is_starting
+                        && first_login.get_or_insert_with(Instant::now).elapsed() < START_UP_MAX =>
+                {
+                    "it is still starting its services".to_string()
+                }
+                Ok(_) => {
+                    return self
+                        .work
+                        .output
+                        .note(&format!("the host is back after {} s", began.elapsed().as_secs()));
+                }
+            };
+        }
+    }
+
+    async fn look(&self, asks_if_required: bool) -> Result<Look, String> {
+        let args = Vec::from_iter(asks_if_required.then(|| "required".to_string()));
+        let (end, said) =
+            self.exec(Request { args, ..Request::new(LOOK) }).await?.map_err(|error| error.to_string())?;
+        match (end, said.lines().last().unwrap_or_default().split(' ').collect::<Vec<_>>().as_slice()) {
+            (CommandEnd::Exited(0), [boot, user, phase, required]) if (1..=64).contains(&boot.len()) => {
+                Ok(Look {
+                    boot: (*boot).to_string(),
+                    is_root: *user == "0",
+                    is_starting: *phase == "starting",
+                    needs_reboot: (*required != "unknown").then_some(*required == "yes"),
+                })
+            }
+            _ => Err(format!("the boot id of the host can't be read: {said}")),
+        }
+    }
+
+    /// How a short script has ended, and what it has printed. The outer error says why the node has no address or login.
+    async fn exec(&self, request: Request) -> Result<Result<(CommandEnd, String), Error>, String> {
+        let targets = self.executor.targets.for_action(&self.work.action);
+        let endpoint = targets.endpoint(self.node).map_err(|error| error.to_string())?;
+        let ran = async {
+            let connection =
+                self.executor.pool.connection(&targets.slot(self.node), &endpoint, Urgency::Now).await?;
+            let (finished, stdout, stderr) = connection.exec(request).await?.collect(4 << 10).await?;
+            Ok((finished.outcome, String::from_utf8_lossy(&[stderr, stdout].concat()).trim().to_string()))
+        };
+        Ok(ran.await)
+    }
+}

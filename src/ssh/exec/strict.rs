@@ -1,0 +1,65 @@
+//! Makes a shell script stop at the first failing command or unset variable, as CI systems do.
+
+use super::super::quote::word;
+
+/// It stands in front of the script's first line of code, so that errors keep their line numbers. Some shells lack `pipefail`.
+const OPTIONS: &str = "(set -o pipefail) 2>/dev/null && set -o pipefail; set -eu; ";
+const SHELLS: [&str; 7] = ["sh", "bash", "dash", "ash", "ksh", "mksh", "zsh"];
+/// Linux takes an environment variable of at most 128 KiB.
+const VARIABLE_BYTES_MAX: usize = 100 << 10;
+
+/// The strict form of a script. One for another interpreter than a shell stays as it is.
+pub(super) fn script(script: &str) -> String {
+    if !script.starts_with("#!") {
+        return in_bash_or_sh(script);
+    }
+    match script.split_once('\n') {
+        Some((first, rest)) if first.split([' ', '\t', '/']).any(|it| SHELLS.contains(&it)) => {
+            format!("{first}\n{OPTIONS}{rest}")
+        }
+        _ => script.to_string(),
+    }
+}
+
+/// The script reaches bash in a variable: `ps` would show an argument, and a file needs a disk that is not full.
+fn in_bash_or_sh(script: &str) -> String {
+    if script.len() > VARIABLE_BYTES_MAX {
+        return format!("#!/usr/bin/env bash\n{OPTIONS}{script}");
+    }
+    format!(
+        r#"_s={script}
+if command -v bash >/dev/null; then
+  export _s
+  exec bash --norc -c 'export -n _s; set -euo pipefail; eval " $_s"' script "$@"
+fi
+{OPTIONS}eval " $_s""#,
+        script = word(script),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::process::Command;
+
+    fn output(script: &str, path: &str) -> (bool, String) {
+        let strict = super::script(script);
+        let shell = if strict.starts_with("#!/bin/bash") { "/bin/bash" } else { "/bin/sh" };
+        let done = Command::new(shell).args(["-c", &strict, "sh", "a b"]).env("PATH", path).output().unwrap();
+        (done.status.success(), String::from_utf8(done.stdout).unwrap())
+    }
+
+    #[test]
+    fn a_script_stops_at_a_failing_command_or_an_unset_variable_with_and_without_bash() {
+        for path in ["/usr/bin:/bin", "/nowhere"] {
+            for first in ["", "#!/bin/sh\n", "#!/bin/bash\n"] {
+                let run = |script: &str| output(&format!("{first}{script}"), path);
+                assert_eq!(run("echo 'one'\ncd /nowhere\necho two"), (false, "one\n".to_string()));
+                assert_eq!(run("echo rm /srv/$release"), (false, String::new()));
+                assert_eq!(run("# it's fine\nfalse || echo \"$1${release:-}\""), (true, "a b\n".to_string()));
+            }
+        }
+        assert_eq!(output("false | true; echo dumped", "/usr/bin:/bin"), (false, String::new()));
+        assert_eq!(super::script("#!/usr/bin/python3\nprint(1)"), "#!/usr/bin/python3\nprint(1)");
+    }
+}
