@@ -8,6 +8,9 @@ import java.nio.charset.StandardCharsets;
 
 /** Keeps a thread busy for a quarter of a second, as a slow database would. It answers with its host and its version. */
 public class Shop extends HttpServlet {
+    /** This version starts well, and then answers each request with status 500. */
+    private static final String BROKEN = "500";
+
     private String answer;
 
     @Override
@@ -26,6 +29,9 @@ public class Shop extends HttpServlet {
             Thread.sleep(250);
         } catch (InterruptedException error) {
             throw new ServletException(error);
+        }
+        if (answer.endsWith(" " + BROKEN)) {
+            response.setStatus(HttpServletResponse.SC_INTERNAL_SERVER_ERROR);
         }
         response.setContentType("text/plain");
         response.getWriter().println(answer);

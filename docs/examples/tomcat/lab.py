@@ -16,6 +16,7 @@ import urllib.request
 import zipfile
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -161,22 +162,30 @@ class Plane:
         self.binary = os.environ["RSCALER"]
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.urls: dict[str, str] = {}
+        self.killed: dict[str, str] = {}
+        self.directory = directory
+        self.addresses: dict[str, list[str]] = {}
         self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         directory.mkdir()
         for number, (api, peer) in enumerate(zip(ports[::2], ports[1::2], strict=True), 1):
             name = f"p{number}"
             flags = ["--name", name, "--api", f"127.0.0.1:{api}", "--peer", f"127.0.0.1:{peer}"]
+            self.addresses[name] = flags.copy()
             if number == 1:
                 flags.append("--bootstrap")
             else:
                 token = directory / f"{name}.token"
                 token.write_text(json.loads(self.cli("peers", "token", "-o", "json"))["token"])
                 flags += ["--join", f"127.0.0.1:{ports[1]}", "--join-token-file", str(token)]
-            self.processes[name] = start(directory / f"{name}.log", self.binary, "server", "--data-dir", directory / name, *flags)
+            self.start_peer(name, flags)
             self.urls[name] = f"http://127.0.0.1:{api}"
             if number == 1:
                 self.token = until("the first peer", lambda: (directory / "p1/admin.token").read_text().strip())
             until(f"the vote of {name}", self.all_vote)
+
+    def start_peer(self, name: str, flags: list[str]) -> None:
+        data = self.directory / name
+        self.processes[name] = start(self.directory / f"{name}.log", self.binary, "server", "--data-dir", data, *flags)
 
     def all_vote(self) -> bool:
         return sum(peer["role"] != "learner" for peer in self.get("peers")["items"]) == len(self.urls)
@@ -196,9 +205,21 @@ class Plane:
             return json.load(response)
 
     def kill(self, name: str) -> None:
-        del self.urls[name]
+        self.killed[name] = self.urls.pop(name)
         self.processes[name].kill()
         self.processes[name].wait()
+
+    def revive(self) -> None:
+        """Starts the peers again that were killed."""
+        while self.killed:
+            name, url = self.killed.popitem()
+            self.start_peer(name, self.addresses[name])
+            until(f"the return of {name}", partial(self.is_ready, url))
+            self.urls[name] = url
+
+    def is_ready(self, url: str) -> bool:
+        with self.opener.open(f"{url}/readyz", timeout=10):
+            return True
 
 
 def install_fabric(work: Path) -> None:
@@ -212,10 +233,10 @@ def install_fabric(work: Path) -> None:
 
 
 def start_builds(work: Path) -> None:
-    """Builds two versions of the application, and serves them on port 8000."""
+    """Builds the versions of the application, and serves them on port 8000."""
     builds = work / "builds"
     run("javac", "-J-XX:TieredStopAtLevel=1", "-cp", SERVLET_API, "-d", builds, HERE / "Shop.java")
-    for version in ("1", "2"):
+    for version in ("1", "2", "3", "500"):
         with zipfile.ZipFile(builds / f"shop-{version}.war", "w") as war:
             war.write(builds / "Shop.class", "WEB-INF/classes/Shop.class")
             war.writestr("WEB-INF/web.xml", WEB_XML)
@@ -257,7 +278,7 @@ def start_lb(work: Path) -> Path:
 
 @dataclass
 class Request:
-    """A request that has ended: with the host and the version that answered, or with an error."""
+    """A request that has ended: with the host and the version that answered, with an error, or with both."""
 
     began: float
     host: str = ""
@@ -292,9 +313,9 @@ class Customers:
             try:
                 connection.request("GET", "/")
                 response = connection.getresponse()
-                if response.status == 200:
+                if response.status in (200, 500):
                     request.host, _, request.version = response.read().decode().split()
-                else:
+                if response.status != 200:
                     request.error = f"status {response.status}"
             except (OSError, ValueError, http.client.HTTPException) as error:
                 request.error = repr(error)

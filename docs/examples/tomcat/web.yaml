@@ -6,7 +6,7 @@
 {kind: jvm-profile, name: tomcat, port: 9010, transport: rmi-over-ssh}
 ---
 # A reading that times out makes `up` 0, and the policy then finds the host unhealthy. So a slow one gets plenty of time.
-{kind: counter, name: jvm, type: jvm, interval: 2s, timeout: 30s, keep: [tomcat_threadpool_.*], clusters: [web]}
+{kind: counter, name: jvm, type: jvm, interval: 2s, timeout: 30s, keep: [tomcat_threadpool_.*, tomcat_errorcount_total], clusters: [web]}
 ---
 kind: action
 name: set-up-tomcat
@@ -49,6 +49,24 @@ manifest: |
         -Dcom.sun.management.jmxremote.host=127.0.0.1 -Dcom.sun.management.jmxremote.port=9010
         -Dcom.sun.management.jmxremote.authenticate=false -Dcom.sun.management.jmxremote.ssl=false"
       CATALINA_OPTS=$(echo $CATALINA_OPTS)
+      | END
+  }
+
+  # For rollout.yaml: restarts Tomcat with the WAR that it is given, and waits for its first answer.
+  file { "${base}/bin/restart-with":
+    mode    => '0755',
+    content => @(END),
+      #!/bin/sh -eu
+      export CATALINA_BASE=/srv/tomcat
+      cd "$CATALINA_BASE"
+      pid=$(cat temp/pid)
+      if kill "$pid"; then
+        while [ -e "/proc/$pid" ]; do sleep 0.1; done
+      fi
+      rm -rf temp/pid webapps/*
+      cp "$1" webapps/ROOT.war
+      setsid --wait /usr/share/tomcat10/bin/catalina.sh start
+      until curl -s -o /dev/null http://127.0.0.1:8080/; do sleep 0.5; done
       | END
   }
 
