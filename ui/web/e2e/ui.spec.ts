@@ -84,7 +84,7 @@ test("something is run on all hosts: live output, colours, nothing interpreted",
   await page.getByRole("button", { name: "Run on cluster web, 3 hosts" }).click();
   await expect(page).toHaveURL(/\/runs\/\d+$/);
   const logs = page.getByRole("log");
-  await expect(logs).toContainText("line 2");
+  await expect(logs.first()).toContainText("line 2");
   await shot(page, "run-live");
   for (const host of ["web00", "web01", "web02"]) {
     await page.getByRole("button", { name: `${host}, step 1: succeeded` }).click();

@@ -28,6 +28,12 @@ export function useMay(right: Right, where: Where = "everywhere"): boolean {
   return useRights()(right, where);
 }
 
+/** Whether all grants of the person are for jobs. The API then refuses the settings, and the state of the control plane. */
+export function useHasOnlyJobs(): boolean {
+  const now = useSession();
+  return now.phase === "in" && now.session.grants.length > 0 && now.session.grants.every(isForJobs);
+}
+
 /** Whether the person may cancel a task, answer it and read its files. Only its run knows to which job it belongs. */
 export function useMayOperate(task: { run: number; node?: string | null }): boolean {
   const now = useSession();

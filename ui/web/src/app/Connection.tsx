@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { elsewhere, useLive } from "../api/live";
 import { peers } from "../api/queries";
+import { useHasOnlyJobs } from "../api/rights";
 import { useSession } from "../api/session";
 import { steadiness } from "../api/steadiness";
 import { useStandstill } from "../components/hooks/useStandstill";
@@ -16,7 +17,7 @@ export function Connection() {
   const all = useQuery(peers).data ?? [];
   const here = all.find((peer) => session.phase === "in" && peer.id === session.session.peer);
   const alive = all.filter((peer) => peer.alive).length;
-  const disturbances = useQuery(steadiness).data;
+  const disturbances = useQuery({ ...steadiness, enabled: !useHasOnlyJobs() }).data;
   const warning = disturbances?.unsteady ? `. The control plane is unsteady: ${disturbances.message}` : "";
   const isTroubled = live.unready !== null || live.refused !== null || warning !== "";
   const tone = live.phase === "live" ? (isTroubled ? "pending" : "ok") : live.phase === "lost" ? "firing" : "idle";

@@ -1,16 +1,18 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { settings } from "../../api/queries";
+import { useHasOnlyJobs } from "../../api/rights";
 import { Badge } from "../parts";
 import { useUndelivered } from "./useUndelivered";
 
 /** Who gets the messages of a trigger or a schedule with this `notify`. It warns if they reach nobody. */
 export function Notified({ notify }: { notify: readonly string[] | null | undefined }) {
-  const usual = useQuery(settings).data;
+  const hasOnlyJobs = useHasOnlyJobs();
+  const usual = useQuery({ ...settings, enabled: !hasOnlyJobs }).data;
   const names = notify ?? usual?.notify ?? [];
   const undelivered = useUndelivered(names);
   if (!notify && !usual) {
-    return "…";
+    return hasOnlyJobs ? "the default receivers" : "…";
   }
   if (names.length === 0) {
     return notify ? (

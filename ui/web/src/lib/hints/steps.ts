@@ -85,7 +85,10 @@ export const STEPS: Hints = {
     hint: "Without an approval in this time, the step fails. If empty, 24h.",
     isRare: true,
   },
-  "steps.timeout": { hint: "If empty, that of the action, or 1h for a script.", isRare: true },
+  "steps.timeout": {
+    hint: "If empty: 1h for a script, 15m for a reboot, 5m more than a check must hold, or that of the action.",
+    isRare: true,
+  },
   "steps.retry": { hint: "If empty, one attempt, or the retry settings of the action.", isRare: true },
   "steps.retry.attempts": "Including the first attempt.",
   "steps.retry.backoff": { label: "First pause", hint: "The pause doubles after each attempt, up to 1h." },

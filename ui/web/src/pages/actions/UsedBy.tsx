@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects, settings } from "../../api/queries";
-import { useMay } from "../../api/rights";
+import { useHasOnlyJobs, useMay } from "../../api/rights";
 import { Trouble, Wait } from "../../components/parts";
 import { usesOf } from "../../lib/runs/actions";
 
@@ -16,9 +16,18 @@ export function UsedBy({ name }: { name: string }) {
   const clusters = useQuery(objects("cluster"));
   const policies = useQuery(objects("scaling-policy"));
   const actions = useQuery(objects("action"));
-  const defaults = useQuery(settings);
+  const hasOnlyJobs = useHasOnlyJobs();
+  const defaults = useQuery({ ...settings, enabled: !hasOnlyJobs });
   if (
-    !(triggers.data && schedules.data && jobs.data && clusters.data && policies.data && actions.data && defaults.data)
+    !(
+      triggers.data &&
+      schedules.data &&
+      jobs.data &&
+      clusters.data &&
+      policies.data &&
+      actions.data &&
+      (defaults.data || hasOnlyJobs)
+    )
   ) {
     const failed = [triggers, schedules, jobs, clusters, policies, actions, defaults].find(({ isError }) => isError);
     return failed ? <Trouble error={failed.error} again={() => void failed.refetch()} /> : <Wait lines={2} />;
@@ -30,8 +39,8 @@ export function UsedBy({ name }: { name: string }) {
     clusters: clusters.data,
     policies: policies.data,
     actions: actions.data,
-    defaults: defaults.data.notify ?? [],
-    heartbeat: defaults.data.heartbeat,
+    defaults: defaults.data?.notify ?? [],
+    heartbeat: defaults.data?.heartbeat,
   });
   if (uses.length === 0) {
     return (

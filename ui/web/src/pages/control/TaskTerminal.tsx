@@ -3,7 +3,7 @@ import { Link } from "react-router";
 import { api, must, type Schemas } from "../../api/client";
 import { useMayOperate } from "../../api/rights";
 import { sayProblem } from "../../app/toast";
-import { Badge } from "../../components/parts";
+import { Badge, Words } from "../../components/parts";
 import { Took } from "../../components/runs/Took";
 import { Terminal } from "../../components/terminal/Terminal";
 import { useOutput } from "../../components/terminal/useOutput";
@@ -49,7 +49,13 @@ export function TaskTerminal({ task, search, showsStep }: { task: Task; search: 
           )}
         </>
       }
-      foot={task.reason && task.reason !== `exit code ${task.exit_code}` ? <span>{task.reason}</span> : undefined}
+      foot={
+        task.reason && task.reason !== `exit code ${task.exit_code}` ? (
+          <span>
+            <Words text={task.reason} />
+          </span>
+        ) : undefined
+      }
     >
       <TaskFiles task={task} />
       <TaskQuestion task={task} lines={output.lines} />

@@ -3,15 +3,13 @@ import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { lazy, Suspense } from "react";
 import { Link, Navigate } from "react-router";
 import { events, objects } from "../../api/queries";
-import { useMay } from "../../api/rights";
-import { useSession } from "../../api/session";
+import { useHasOnlyJobs, useMay } from "../../api/rights";
 import { terminalSessions } from "../../api/terminalSessions";
 import { Feed } from "../../components/Feed";
 import { Icon } from "../../components/Icon";
 import { Head, Loaded, Section, Trouble, Wait } from "../../components/parts";
 import { notable } from "../../lib/home/feed";
 import { isNews, withoutRepeats } from "../../lib/plane/events";
-import { isForJobs } from "../../lib/plane/rights";
 import { Clusters } from "./Clusters";
 import { Concerns } from "./Concerns";
 import { Plane } from "./Plane";
@@ -21,9 +19,7 @@ const Welcome = lazy(() => import("../setup/Welcome"));
 
 /** Who has grants only for jobs sees no clusters, and begins at the jobs. */
 export function Home() {
-  const now = useSession();
-  const grants = now.phase === "in" ? now.session.grants : [];
-  return grants.length > 0 && grants.every(isForJobs) ? <Navigate replace to="/jobs" /> : <Overview />;
+  return useHasOnlyJobs() ? <Navigate replace to="/jobs" /> : <Overview />;
 }
 
 /** What needs attention, then the state of all clusters, and the last events. */

@@ -1,11 +1,12 @@
 import { useQuery } from "@tanstack/react-query";
+import { useHasOnlyJobs } from "../../api/rights";
 import { steadiness } from "../../api/steadiness";
 import { Badge, Section, When, Words } from "../../components/parts";
 import { Table } from "../../components/Table";
 
 /** Unplanned elections, expired leases and lost sessions of the last hour, with their likely causes. */
 export function Disturbances() {
-  const found = useQuery(steadiness).data;
+  const found = useQuery({ ...steadiness, enabled: !useHasOnlyJobs() }).data;
   if (!found) {
     return null;
   }
