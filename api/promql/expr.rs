@@ -49,21 +49,6 @@ pub(crate) enum Vector {
 }
 
 impl Vector {
-    /// The series that its outermost conditions judge, whether they pass or not.
-    pub(crate) fn judged(self) -> Vector {
-        match self {
-            Vector::WithScalar(inner, operation, _) if operation.is_filter => *inner,
-            Vector::Join(join) => {
-                Vector::Join(Join { operation: Operation { is_filter: false, ..join.operation }, ..join })
-            }
-            Vector::Set(left, SetOp::Unless, ..) => left.judged(),
-            Vector::Set(left, op, matching, right) => {
-                Vector::Set(Box::new(left.judged()), op, matching, Box::new(right.judged()))
-            }
-            other => other,
-        }
-    }
-
     pub(crate) fn filters(&self) -> bool {
         match self {
             Vector::Selector(_) | Vector::SampleTimes(_) | Vector::Of(_) => false,

@@ -7,6 +7,7 @@ mod aggregate;
 mod budget;
 mod calls;
 mod column;
+mod condition;
 mod eval;
 mod expr;
 mod histogram;
@@ -31,6 +32,7 @@ mod text;
 mod tokens;
 
 pub use budget::Options;
+pub use condition::Verdict;
 pub use inputs::{Input, Inputs, Need};
 pub use memory::{Memory, expand_values};
 pub use prepare::selectors;

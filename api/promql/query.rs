@@ -9,7 +9,7 @@ use crate::column::{Grid, OVERHEAD_BYTES, is_present};
 use crate::eval::{Evaluator, Notes};
 use crate::expr::{Expr, Range, Selector, Shift, TIME_MS_MAX, Vector};
 use crate::text::DURATION_MS_MAX;
-use crate::{Options, Result, Samples, Storage, bad, prepare};
+use crate::{Options, Result, Samples, Storage, Verdict, bad, prepare};
 
 /// The most steps of a range query after its first, as in Prometheus.
 const STEPS_MAX: i64 = 11_000;
@@ -66,18 +66,6 @@ impl Query {
     /// If it is not valid, too long or too deep, or needs native histograms or experimental features.
     pub fn parse(text: &str) -> Result<Query> {
         Ok(Query { expr: Arc::new(prepare::parse(text)?) })
-    }
-
-    /// Parses a query for the series that the conditions of `text` judge: for `errors < 1`, that is `errors`.
-    ///
-    /// # Errors
-    /// As for [`Query::parse`].
-    pub fn parse_judged(text: &str) -> Result<Query> {
-        let expr = match prepare::parse(text)? {
-            Expr::Vector(vector) => Expr::Vector(Box::new(vector.judged())),
-            other => other,
-        };
-        Ok(Query { expr: Arc::new(expr) })
     }
 
     /// What [`Query::instant`] yields.
@@ -138,6 +126,20 @@ impl Query {
             Ok(Value::Scalar(at_ms, evaluator.table(inner, grid)?.drain().count() as f64))
         })?;
         Ok(paired.value == Value::Scalar(at_ms, 0.0))
+    }
+
+    /// Takes the query for a condition that each series must meet at one time.
+    ///
+    /// # Errors
+    /// As for [`Query::instant`]; also if the query yields neither a scalar nor a vector.
+    pub fn judge(&self, storage: &dyn Storage, at_ms: i64, options: &Options) -> Result<Verdict> {
+        let grid = Grid { start_ms: at_ms, step_ms: 1, len: 1 };
+        let mut verdict = Verdict::NoData(None);
+        answer(storage, at_ms, at_ms, options, |evaluator| {
+            verdict = evaluator.judge(&self.expr, grid)?;
+            Ok(Value::Scalar(at_ms, 0.0))
+        })?;
+        Ok(verdict)
     }
 
     /// Evaluates the query at `start_ms` and then every `step_ms`, up to `end_ms`. The value is always a matrix.

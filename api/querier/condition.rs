@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
-use rscaler_labels::{Labels, NAME};
+use rscaler_labels::Labels;
 use rscaler_model::{Name, Sign, Timestamp, rounded};
-use rscaler_promql::{Query, Storage, Value};
+use rscaler_promql::{Query, Verdict};
 
 use crate::signs::Question;
 use crate::{Owner, Querier};
@@ -29,64 +29,24 @@ pub fn check(handle: &Handle, expression: &str, node: &Name, at: Timestamp) -> R
         Arc::default(),
         move |_, owner| matches!(owner, Owner::Node(it, _) if *it == own),
     );
-    let inputs = Query::parse(expression).map_err(|error| error.to_string())?.inputs();
+    let query = Query::parse(expression).map_err(|error| error.to_string())?;
     // Asked first, so that a reading that comes during the evaluation is not counted without being judged.
     let question =
         Question { cluster: &cluster, at, nodes: &BTreeSet::from([node.clone()]), is_strict: true };
-    let sign = querier.signs(&inputs, &question).map_err(|error| error.to_string())?.of_nodes.remove(node);
-    match (judge(&querier, &querier.options(), expression, at)?, querier.unmatched()) {
-        (Verdict::Fails(why), _) => Err(why),
-        (Verdict::NoData, Some(metric)) => {
-            Err(format!("there is no data: the host has no current series `{metric}`"))
-        }
-        (Verdict::NoData, None) => {
-            Err("there is no data: the expression has no result for this host".to_string())
-        }
-        (Verdict::Holds, _) => {
+    let sign =
+        querier.signs(&query.inputs(), &question).map_err(|error| error.to_string())?.of_nodes.remove(node);
+    match query.judge(&querier, at.0, &querier.options()).map_err(|error| error.to_string())? {
+        Verdict::Holds => {
             sign.map_or(Some(at), Sign::measured).ok_or("its series have no current samples".to_string())
         }
+        Verdict::Fails(labels, value) => Err(in_words(&labels, value)),
+        Verdict::NoData(Some(metric)) => {
+            Err(format!("there is no data: the selector of `{metric}` finds no current series of the host"))
+        }
+        Verdict::NoData(None) => {
+            Err("there is no data: the expression has no result for this host".to_string())
+        }
     }
-}
-
-#[derive(PartialEq, Eq, Debug)]
-enum Verdict {
-    Holds,
-    Fails(String),
-    NoData,
-}
-
-fn judge(
-    storage: &dyn Storage,
-    options: &rscaler_promql::Options,
-    expression: &str,
-    at: Timestamp,
-) -> Result<Verdict, String> {
-    let results = |query: &Query| match query
-        .instant(storage, at.0, options)
-        .map_err(|error| error.to_string())?
-        .value
-    {
-        // A division by zero has measured nothing.
-        Value::Vector(_, found) => Ok(Vec::from_iter(found.into_iter().filter(|(_, value)| !value.is_nan()))),
-        Value::Scalar(_, value) => Ok(Vec::from_iter((!value.is_nan()).then(|| (Labels::default(), value)))),
-        _ => Err("its result is neither a number nor a value for each series".to_string()),
-    };
-    let query = Query::parse(expression).map_err(|error| error.to_string())?;
-    let passed = results(&query)?;
-    let failed = if query.filters() {
-        let without_name = |labels: &Labels| labels.filter(|name| name != NAME);
-        let passed: BTreeSet<Labels> = passed.iter().map(|(labels, _)| without_name(labels)).collect();
-        let judged = results(&Query::parse_judged(expression).map_err(|error| error.to_string())?)?;
-        judged.into_iter().find(|(labels, _)| !passed.contains(&without_name(labels)))
-    } else {
-        // Without a comparison, as in `probe_success`, zero is false.
-        passed.iter().find(|(_, value)| *value == 0.0).cloned()
-    };
-    Ok(match failed {
-        Some((labels, value)) => Verdict::Fails(in_words(&labels, value)),
-        None if passed.is_empty() => Verdict::NoData,
-        None => Verdict::Holds,
-    })
 }
 
 fn in_words(labels: &Labels, value: f64) -> String {

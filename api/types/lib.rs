@@ -114,7 +114,7 @@ pub use problem::Problem;
 pub use resource_ref::ResourceRef;
 pub use runs::action_state::ActionState;
 pub use runs::fabric_tasks::{FabricArgument, FabricTask, FabricTasks};
-pub use runs::job_run::{JobPlan, JobRequest, JobState, LeftOutNode, PlannedStep, WebhookAnswer};
+pub use runs::job_run::{JobPlan, JobRequest, JobState, LeftOutNode, Narrowing, PlannedStep, WebhookAnswer};
 pub use runs::question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
 pub use runs::rollout::{HostState, Rollout, RolloutHost};
 pub use runs::run::{

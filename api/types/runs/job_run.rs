@@ -54,6 +54,27 @@ impl JobRequest {
     }
 }
 
+/// The hosts to which a start has narrowed its run.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Narrowing {
+    /// Names and patterns. Those that begin with `!` leave hosts out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
+    /// Conditions on their labels.
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    #[schema(value_type = String)]
+    pub labels: Labels,
+}
+
+impl Narrowing {
+    pub(super) fn of(choices: &JobChoices) -> Option<Narrowing> {
+        let NodeSelector { names, labels, .. } = &choices.hosts;
+        choices.narrows().then(|| Narrowing { nodes: names.clone(), labels: Labels(labels.clone()) })
+    }
+}
+
 /// What a job would do if it were started now.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
@@ -170,13 +191,14 @@ pub struct WebhookAnswer {
 
 impl From<&JobRun> for JobRequest {
     fn from(job: &JobRun) -> JobRequest {
-        let JobChoices { reference, tags, skip_tags, check, hosts } = job.choices.clone();
+        let JobChoices { reference, tags, skip_tags, check, .. } = job.choices.clone();
         JobRequest {
             with: show_arguments(&job.with),
             cluster: None,
             node: None,
-            nodes: hosts.names,
-            labels: Labels(hosts.labels),
+            // Earlier clients refuse unknown fields here, so a run has these as its `Narrowing`.
+            nodes: Vec::new(),
+            labels: Labels::default(),
             reference,
             tags,
             skip_tags,

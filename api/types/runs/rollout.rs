@@ -60,7 +60,7 @@ pub struct RolloutHost {
 /// - `done`: it has taken all steps.
 /// - `failed`: a step has failed on it, it has not returned to service, or an alert has begun on it.
 /// - `unfinished`: the run stopped before all steps had worked on it.
-/// - `unverified`: all steps have worked on it, but the run stopped before its last checks.
+/// - `unverified`: all steps have worked on it, but one with `on_failure: continue` failed, or the run stopped before its last checks.
 /// - `awaits-rollback`, `rolled-back`, `rollback-failed`: how far its rollback has come.
 /// - `left-out`: it was cordoned, or did not answer a release.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
@@ -74,7 +74,7 @@ pub enum HostState {
     Failed,
     /// The run stopped before all steps had worked on it.
     Unfinished,
-    /// All steps have worked on it, but the run stopped before its last checks.
+    /// All steps have worked on it, but one with `on_failure: continue` failed, or the run stopped before its last checks.
     Unverified,
     /// It is rolled back in a later batch.
     AwaitsRollback,

@@ -9,8 +9,8 @@ use crate::documents::variants::same_variants;
 use crate::objects::parameter::show_arguments;
 use crate::objects::target::target_of;
 use crate::{
-    Action, Argument, Arguments, Evidence, HostOptions, JobRequest, Labels, LeftOutNode, OnFailure, Percent,
-    Role, Rollout, Span, Target, Text, Time, When,
+    Action, Argument, Arguments, Evidence, HostOptions, JobRequest, Labels, LeftOutNode, Narrowing,
+    OnFailure, Percent, Role, Rollout, Span, Target, Text, Time, When,
 };
 
 /// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of hosts
@@ -186,6 +186,9 @@ pub struct Run {
     /// With `job`: the values, the ref, the tags and check mode that it was started with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_with: Option<JobRequest>,
+    /// With `job`: the hosts that its start has chosen, unless it is for all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub narrowed_to: Option<Narrowing>,
     /// The first 100 hosts that fit the target of a step, but were not in service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<LeftOutNode>,
@@ -447,6 +450,7 @@ impl Run {
             finished: run.finished.map(Into::into),
             job: run.job.as_ref().map(|job| job.name.clone()),
             started_with: run.job.as_deref().map(Into::into),
+            narrowed_to: run.job.as_ref().and_then(|job| Narrowing::of(&job.choices)),
             left_out: run.left_out.iter().map(Into::into).collect(),
             more_left_out: Some(run.more_left_out).filter(|count| *count > 0),
             more_details: Vec::new(),

@@ -96,13 +96,19 @@ impl Job {
         }
         parameters.retain(|it| with.contains_key(&it.name) || !results.contains(it.name.as_str()));
         Parameter::check_arguments(&parameters, with, "/with", errors);
-        let is_unset =
-            |it: &&&Parameter| !it.required && it.default.is_none() && !with.contains_key(&it.name);
-        for Parameter { name, .. } in parameters.iter().filter(is_unset) {
-            // The script would stop there, perhaps after it has changed a host.
+        let lacks_value = |it: &&&Parameter| {
+            let is_empty = with
+                .get(&it.name)
+                .is_none_or(|value| matches!(value, Argument::Text(text) if text.is_empty()));
+            is_empty && !it.required && it.default.is_none()
+        };
+        for Parameter { name, .. } in parameters.iter().filter(lacks_value) {
+            // The script would stop there, perhaps after it has changed a host. With an empty text, it might act on the wrong files.
             if let Some(position) = self.steps.iter().position(|step| needs_value(step, name)) {
-                let detail =
-                    format!("give a value for the parameter `{name}`: step {} reads it", position + 1);
+                let step = position + 1;
+                let detail = format!(
+                    "give a value for the parameter `{name}`: step {step} reads it. If it may be empty, write `${{{name}:-}}` there"
+                );
                 errors.fail(&format!("/with/{name}"), detail);
             }
         }
@@ -139,9 +145,7 @@ fn needs_value(step: &Step, name: &str) -> bool {
     let places: Vec<_> = places
         .filter(|(before, after)| !before.ends_with(is_inner) && !after.starts_with(is_inner))
         .collect();
-    let reads = |(before, after): &(&str, &str)| {
-        before.ends_with('$') || before.ends_with("${") && after.starts_with('}')
-    };
+    let reads = |(before, _): &(&str, &str)| before.ends_with('$') || before.ends_with("${");
     let provides = |(before, after): &(&str, &str)| {
         after.starts_with('=') && !before.ends_with(['-', '$'])
             || before.ends_with("${") && after.trim_start_matches(':').starts_with(['-', '+', '='])

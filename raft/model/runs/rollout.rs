@@ -52,6 +52,13 @@ impl Rollout {
         }
     }
 
+    /// Whether the batch with this number has the canaries. Hosts that were left out have proved nothing.
+    pub fn is_canary(&self, batch: u32) -> bool {
+        let has_gone_first =
+            |host: &RolloutHost| (1..batch).contains(&host.batch) && host.state != HostState::LeftOut;
+        self.pace.canary > 0 && !self.hosts.values().any(has_gone_first)
+    }
+
     /// The hosts of the present batch that still exist.
     pub fn in_batch(&self) -> impl Iterator<Item = (&Name, &RolloutHost)> {
         self.batch.iter().filter_map(|node| self.hosts.get_key_value(node))
@@ -94,7 +101,7 @@ pub enum HostState {
     Failed,
     /// The run has stopped before all steps had worked on it.
     Unfinished,
-    /// All steps have worked on it, but the run has stopped before its last checks.
+    /// All steps have worked on it, but one that may fail has failed, or the run has stopped before its last checks.
     Unverified,
     /// It is rolled back in a later batch.
     AwaitsRollback,

@@ -6,8 +6,8 @@ use super::plans::Planned;
 use crate::State;
 use rscaler_command::{Outcome, Rejection, Reply, RetryRun};
 use rscaler_model::{
-    Action, ActionKind, Approval, Argument, Cause, JobRun, Kind, LeftOutFor, Name, Origin, Run, RunState,
-    RunStep, StepPart, StepState, Target, TaskState, Value, When,
+    Action, ActionKind, Approval, Argument, Cause, HostState, JobRun, Kind, LeftOutFor, Name, Origin, Run,
+    RunState, RunStep, StepPart, StepState, Target, TaskState, Value, When,
 };
 
 impl State {
@@ -110,9 +110,23 @@ impl State {
             let may_read =
                 |step: &&RunStep| self.plan(&step.plan).is_some_and(|action| may_read(action, variable));
             let mut readers = run.steps[index + 1..].iter().filter(may_read);
-            if readers.any(|step| step.when == When::Succeeded && has_succeeded(step))
-                && readers.any(is_repeated)
-            {
+            let is_mixed = match &run.rollout {
+                // The hosts that are not done take all steps of the batches again.
+                Some(rollout) => {
+                    let has_done_host = rollout.hosts.values().any(|host| host.state == HostState::Done);
+                    let is_kept = |step: &RunStep| {
+                        step.when == When::Succeeded
+                            && if step.part == StepPart::Once { has_succeeded(step) } else { has_done_host }
+                    };
+                    readers.clone().any(is_kept)
+                        && readers.any(|step| step.part != StepPart::Once || is_repeated(step))
+                }
+                None => {
+                    readers.any(|step| step.when == When::Succeeded && has_succeeded(step))
+                        && readers.any(is_repeated)
+                }
+            };
+            if is_mixed {
                 return Some(format!(
                     "some hosts have used the result `{variable}` of run {}, which may differ next time",
                     run.id

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use crate::{Notice, State};
-use rscaler_model::{Elapsed, Name, RunId, RunStep, StepPart, StepState, Task, TaskId, TaskState};
+use rscaler_model::{
+    Elapsed, LeftOutFor, Name, Run, RunId, RunStep, StepPart, StepState, Task, TaskId, TaskState,
+};
 
 impl State {
     /// Releases as many tasks of a step as its spread allows, in order. Gives up the rest if too many have failed, and ends
@@ -142,7 +144,10 @@ impl State {
         if step.state == StepState::Failed {
             let step = step.clone();
             let reason = self.why_failed(&step);
+            let outranks_dead_hosts =
+                step.has_failed() && self.run(id).is_some_and(|run| has_only_missed_dead_hosts(run, index));
             if let Some(run) = self.runs.by_id.get_mut(&id) {
+                run.reason.take_if(|_| outranks_dead_hosts);
                 run.reason.get_or_insert(reason);
             }
         }
@@ -182,9 +187,19 @@ impl State {
     }
 
     /// In a rollout, a count would be that of one batch.
-    fn first_failed_host(&self, step: &RunStep) -> Option<&Name> {
+    fn first_failed_host(&self, step: &RunStep) -> Option<Name> {
         let mut tasks =
             step.tasks.iter().filter(|_| step.part != StepPart::Once).filter_map(|task| self.task(task));
-        tasks.find(|task| matches!(task.state, TaskState::Failed | TaskState::TimedOut))?.node.as_ref()
+        let task = tasks.find(|task| matches!(task.state, TaskState::Failed | TaskState::TimedOut))?;
+        task.node.clone().or_else(|| task.failed_nodes()?.nodes.into_iter().next())
+    }
+}
+
+/// Whether all that has failed in a run before its step `index` were hosts that it goes on without.
+fn has_only_missed_dead_hosts(run: &Run, index: u32) -> bool {
+    let has_missed = run.left_out.iter().any(|it| it.reason == Some(LeftOutFor::Unreachable));
+    match &run.rollout {
+        Some(rollout) => has_missed && rollout.failures == 0 && rollout.stop.is_none(),
+        None => has_missed && !run.steps[..index as usize].iter().any(RunStep::has_failed),
     }
 }

@@ -151,7 +151,7 @@ fn a_new_machine_gets_the_last_successful_release_before_it_serves_and_no_step_o
     let run = start_release(&mut driver, "2");
     assert_eq!(
         (work(&mut driver, "nothing"), driver.run_state(run)),
-        (vec!["lb: migrate".to_string()], RunState::Succeeded)
+        (vec!["lb: migrate 2".to_string()], RunState::Succeeded)
     );
     start_release(&mut driver, "3");
     fail(&mut driver, "migrate");

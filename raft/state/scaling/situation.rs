@@ -191,11 +191,11 @@ impl State {
         })
     }
 
-    /// Whether a node may be chosen when its cluster shrinks.
+    /// Whether a node may be chosen when its cluster shrinks. While a job drains some nodes, the others carry their load.
     pub(super) fn may_go(&self, cluster: &Name, node: &Name) -> bool {
         !self.is_protected(node)
             && !self.is_set_aside(node)
-            && self.turn_of(node).is_none()
+            && !self.has_turn_in(cluster)
             && !self.is_busy(cluster, node)
     }
 

@@ -315,10 +315,8 @@ fn reason(run: &Run) -> String {
 fn place(run: &Run) -> String {
     let whole = run.node.as_ref().or(run.cluster.as_ref());
     let targets: Vec<&Option<Target>> = run.steps.iter().map(|step| &step.target).collect();
-    let (cluster, nodes, labels) = match (&run.started_with, &targets[..]) {
-        (Some(start), _) if !start.nodes.is_empty() || !start.labels.is_empty() => {
-            (whole, &start.nodes, &start.labels)
-        }
+    let (cluster, nodes, labels) = match (&run.narrowed_to, &targets[..]) {
+        (Some(it), _) => (whole, &it.nodes, &it.labels),
         (_, [Some(Target::Selected(it))]) => (it.cluster.as_ref(), &it.nodes, &it.labels),
         _ => return cell(&whole),
     };

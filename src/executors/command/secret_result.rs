@@ -62,7 +62,10 @@ impl SecretResult {
             stderr.truncate(STDERR_BYTES_MAX - RESULT_BYTES_MAX);
             stderr.truncate(stderr.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
         }
-        work.output.write(Stream::Stderr, &stderr);
+        // With `set -x`, a shell shows the secret before it prints it, and a script that fails never does print it.
+        for line in stderr.split_inclusive(|byte| *byte == b'\n').filter(|line| !line.starts_with(b"+")) {
+            work.output.write(Stream::Stderr, line);
+        }
         if text.is_empty() { Err("it printed nothing") } else { Ok(text.to_string()) }
     }
 

@@ -1,9 +1,11 @@
 //! Makes a shell script stop at the first failing command or unset variable, as CI systems do.
 
+use super::super::interpreter;
 use super::super::quote::word;
 
-/// It stands in front of the script's first line of code, so that errors keep their line numbers. Some shells lack `pipefail`.
-const OPTIONS: &str = "(set -o pipefail) 2>/dev/null && set -o pipefail; set -eu; ";
+/// It stands in front of the script's first line of code, so that errors keep their line numbers. Some shells lack the first two.
+const OPTIONS: &str =
+    "(set -o pipefail) 2>/dev/null && set -o pipefail; shopt -s inherit_errexit 2>/dev/null || :; set -eu; ";
 const SHELLS: [&str; 7] = ["sh", "bash", "dash", "ash", "ksh", "mksh", "zsh"];
 /// Linux takes an environment variable of at most 128 KiB.
 const VARIABLE_BYTES_MAX: usize = 100 << 10;
@@ -11,7 +13,11 @@ const VARIABLE_BYTES_MAX: usize = 100 << 10;
 /// The strict form of a script. One for another interpreter than a shell stays as it is.
 pub(super) fn script(script: &str) -> String {
     if !script.starts_with("#!") {
-        return in_bash_or_sh(script);
+        return in_bash_or_sh(script, "");
+    }
+    if interpreter::wrap_command(script).is_none() {
+        // Debian's `sh` lacks `pipefail`, so bash stands in for it, with an `echo` that reads backslashes as that of `sh` does.
+        return in_bash_or_sh(script, "-O xpg_echo ");
     }
     match script.split_once('\n') {
         Some((first, rest)) if first.split([' ', '\t', '/']).any(|it| SHELLS.contains(&it)) => {
@@ -22,7 +28,7 @@ pub(super) fn script(script: &str) -> String {
 }
 
 /// The script reaches bash in a variable: `ps` would show an argument, and a file needs a disk that is not full.
-fn in_bash_or_sh(script: &str) -> String {
+fn in_bash_or_sh(script: &str, flags: &str) -> String {
     if script.len() > VARIABLE_BYTES_MAX {
         return format!("#!/usr/bin/env bash\n{OPTIONS}{script}");
     }
@@ -30,7 +36,7 @@ fn in_bash_or_sh(script: &str) -> String {
         r#"_s={script}
 if command -v bash >/dev/null; then
   export _s
-  exec bash --norc -c 'export -n _s; set -euo pipefail; eval " $_s"' script "$@"
+  exec bash --norc {flags}-c 'export -n _s; {OPTIONS}eval " $_s"' script "$@"
 fi
 {OPTIONS}eval " $_s""#,
         script = word(script),
@@ -59,7 +65,13 @@ mod tests {
                 assert_eq!(run("# it's fine\nfalse || echo \"$1${release:-}\""), (true, "a b\n".to_string()));
             }
         }
-        assert_eq!(output("false | true; echo dumped", "/usr/bin:/bin"), (false, String::new()));
+        for script in [
+            "false | true; echo dumped",
+            "#!/bin/sh\nfalse | true; echo dumped",
+            "v=$(false; echo a); echo $v",
+        ] {
+            assert_eq!(output(script, "/usr/bin:/bin"), (false, String::new()), "{script}");
+        }
         assert_eq!(super::script("#!/usr/bin/python3\nprint(1)"), "#!/usr/bin/python3\nprint(1)");
     }
 }

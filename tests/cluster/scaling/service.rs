@@ -108,4 +108,7 @@ async fn a_pool_with_recorded_keys_shrinks_on_evidence_and_an_old_export_brings_
 
     plane.apply(&export);
     assert!(!plane.cli_ok(&["get", "hosts"]).contains("web-1"));
+    std::fs::write(plane.path("export.yaml"), export).unwrap();
+    plane.cli_ok(&["create", "-f", plane.path("export.yaml").to_str().unwrap()]);
+    assert!(plane.cli_ok(&["get", "hosts"]).contains("web-1"));
 }

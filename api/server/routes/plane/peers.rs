@@ -16,7 +16,7 @@ use crate::routes::ask::{ask, peer_name};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::derive_secret;
-use rscaler_access::{Access, On};
+use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{
     Diagnosis, IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Steadiness, Subject, Time,
@@ -42,7 +42,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("The log positions come from the leader, if it answers within half a second.")
             .pages()
             .answers::<List<Peer>>(200, "Sorted by number."),
-        Endpoint::get("/api/v1/steadiness", Access::VIEWER.on(On::Shared), "Tells what has disturbed the control plane", steadiness)
+        Endpoint::get("/api/v1/steadiness", Access::VIEWER.somewhere(), "Tells what has disturbed the control plane", steadiness)
             .describe(
                 "Unplanned elections, expired leases and lost sessions of the last hour, with their likely causes. All peers are \
                  asked for what they have measured. It needs no leader.",

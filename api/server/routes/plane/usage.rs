@@ -3,7 +3,7 @@
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use rscaler_access::{Access, On, VIEW};
+use rscaler_access::{Access, VIEW};
 use rscaler_types::ResourceRef;
 use rscaler_types::{Counts, Kind, List, Usage};
 
@@ -11,7 +11,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get(
             "/api/v1/usage",
-            Access::VIEWER.on(On::Shared),
+            Access::VIEWER.somewhere(),
             "Shows how much space stored data takes, and how much it may take",
             show,
         )

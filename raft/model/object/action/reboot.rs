@@ -49,14 +49,34 @@ impl Action {
 
 /// Whether a simple command of a shell reboots.
 fn reboots(command: &str) -> bool {
-    const BEFORE_PROGRAM: [&str; 12] =
-        ["sudo", "doas", "exec", "$@", "nohup", "setsid", "systemd-run", "sh", "bash", "then", "else", "do"];
+    const BEFORE_PROGRAM: [&str; 14] = [
+        "if",
+        "root",
+        "sudo",
+        "doas",
+        "exec",
+        "$@",
+        "nohup",
+        "setsid",
+        "systemd-run",
+        "sh",
+        "bash",
+        "then",
+        "else",
+        "do",
+    ];
     let words = command.split_whitespace().map(|word| word.trim_matches(['\'', '"']));
-    let mut words = words.skip_while(|word| BEFORE_PROGRAM.contains(word) || word.starts_with('-'));
+    let mut words = words.skip_while(|word| {
+        BEFORE_PROGRAM.contains(word) || word.starts_with('-') || word.starts_with(char::is_numeric)
+    });
     match words.next().and_then(|program| program.rsplit('/').next()) {
         Some("reboot") => true,
         Some("systemctl") => words.any(|word| matches!(word, "reboot" | "soft-reboot" | "kexec")),
-        Some("shutdown") => words.any(|word| matches!(word, "-r" | "--reboot")),
+        Some("shutdown") => words.any(|word| {
+            word == "--reboot"
+                || word.starts_with("-r")
+                || word.ends_with('r') && word.starts_with('-') && word.len() == 3
+        }),
         Some("init" | "telinit") => words.next() == Some("6"),
         _ => false,
     }
@@ -75,6 +95,8 @@ mod tests {
             ("if true; then systemctl --no-wall reboot; fi", true),
             ("nohup sh -c 'sleep 2; reboot' &", true),
             ("cat /run/reboot-required; echo no reboot; last reboot", false),
+            ("if sudo -u root shutdown -rf now; then date; fi", true),
+            ("systemd-run --on-active 5 reboot", true),
             ("# reboot\nsystemctl restart app; shutdown -c", false),
         ] {
             let action =

@@ -39,6 +39,9 @@ impl ActionContent for VerifyAction {
     fn summarize(&self, summary: &mut Summary) {
         summary.push("verify ");
         summary.push(self.expression.trim());
+        if !self.hold.is_zero() {
+            summary.push(&format!(" for {:?}", self.hold));
+        }
     }
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {

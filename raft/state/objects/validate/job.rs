@@ -18,7 +18,8 @@ pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors)
         errors.fail(&format!("/steps/{position}/target"), why);
     }
     for (position, (step, action)) in with_actions.iter().enumerate().filter(|_| job.is_release) {
-        let is_repeated = matches!(step.target, Target::Cluster | Target::Selected(_));
+        let is_like_later = job.steps[position..].iter().all(|later| later.target == step.target);
+        let is_repeated = step.target == Target::Cluster || is_like_later;
         let detail = "new hosts need this value after the run has ended: store it as a secret";
         errors.require(
             is_repeated || !step.options.has_secret_result,

@@ -112,15 +112,17 @@ fn a_schedule_runs_the_job_that_it_names_and_keeps_it_from_changes_that_would_br
 #[test]
 fn a_parameter_or_a_choice_that_no_step_would_follow_is_refused() {
     let mut driver = plane(|_| ());
-    let idle =
-        job(|it| (it.parameters, it.steps) = (vec![version(false)], vec![step("plain", ONE(), |_| ())]));
+    let idle = job(|it| {
+        (it.parameters, it.steps) =
+            (vec![Parameter { secret: true, ..version(false) }], vec![step("plain", ONE(), |_| ())])
+    });
     assert_eq!(driver.refused("idle", idle).fields[0].pointer, "/parameters/0/name");
     driver.put("anywhere", job(|it| (it.cluster, it.steps) = (None, vec![step("plain", ONE(), |_| ())])));
     for (pointer, start) in [
         ("/check", start_job("release", |it| it.choices.check = true)),
         ("/tags", start_job("release", |it| it.choices.tags = vec!["a".to_string()])),
         ("/ref", start_job("release", |it| it.choices.reference = Some("v2".to_string()))),
-        ("/node", start_job("release", |it| it.scope.node = Some(name("web02")))),
+        ("/nodes", start_job("release", |it| it.scope.node = Some(name("web02")))),
         ("/cluster", start_job("release", |it| it.scope.cluster = Some(name("db")))),
         ("/cluster", start_job("anywhere", |it| it.scope.cluster = Some(name("web")))),
     ] {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::State;
 use rscaler_command::StartJob;
-use rscaler_model::{Action, Job, Name, NodeSelector, Run, Target, ValidationErrors};
+use rscaler_model::{Action, Job, Name, NodeSelector, Run, RunStep, StepPart, Target, ValidationErrors};
 
 pub(in crate::runs) const NONE_LEFT: &str = "the start has left out all its hosts";
 
@@ -113,6 +113,18 @@ impl State {
             targets.iter().flat_map(|(target, _)| self.nodes_at(target, run).unwrap_or_default()).collect();
         let named = |pattern: &str| Name::new(pattern).ok();
         let is_chosen = hosts.name_filter();
+        let matches_nothing = |pattern: &&str| {
+            self.select_among(
+                &NodeSelector { names: vec![pattern.to_string()], ..NodeSelector::default() },
+                |_| true,
+            )
+            .is_empty()
+        };
+        let has_no_batch = |step: &RunStep| {
+            step.part != StepPart::Once
+                && step.target.is_many()
+                && self.nodes_at(&step.target, run).is_err_and(|why| why == NONE_LEFT)
+        };
         let detail = if targets
             .iter()
             .any(|(target, action)| **target == Target::Script || action.kind.changes_nodes())
@@ -121,7 +133,11 @@ impl State {
         } else if let Some(node) =
             hosts.included().chain(hosts.excluded()).filter_map(named).find(|node| self.node(node).is_none())
         {
-            format!("there is no node `{node}`")
+            format!("there is no host `{node}`")
+        } else if let Some(pattern) = hosts.excluded().find(matches_nothing) {
+            format!("no host matches `{pattern}`, so that would exclude nothing")
+        } else if run.steps.iter().any(has_no_batch) {
+            format!("the batches of the job have no {}", NodeSelector { cluster: None, ..hosts.clone() })
         } else if let Some(node) = hosts
             .included()
             .filter_map(named)

@@ -33,8 +33,9 @@ pub(in crate::runs) fn share(
             if !takes(&action, name, parameter.secret || is_result == Some(&true)) {
                 continue;
             }
-            let default = || parameter.default.clone().filter(|_| is_result.is_none()).map(Argument::Text);
-            let value = given.get(name).cloned().or_else(default);
+            // A result wins: it may be what a step has made of the given value.
+            let value = given.get(name).cloned().or_else(|| parameter.default.clone().map(Argument::Text));
+            let value = value.filter(|_| is_result.is_none());
             if value.is_none() && is_result.is_none() && all_results.contains(name) {
                 continue;
             }

@@ -35,7 +35,11 @@ impl State {
             return self.end_batches(id);
         }
         let total = rollout.hosts.len() + if is_rolling_back { 0 } else { waiting.len() };
-        let batch = self.next_batch(&rollout.pace, waiting, (rollout.batches == 0, total));
+        let batch = self.next_batch(
+            &rollout.pace,
+            waiting,
+            (!is_rolling_back && rollout.is_canary(rollout.batches + 1), total),
+        );
         if let Some(why) = self.why_batch_waits(run, &batch) {
             self.hold_run(id, run.current, Hold::Machine(why));
             return false;
@@ -99,15 +103,19 @@ impl State {
         let total = hosts.len();
         let mut batches: Vec<Vec<Name>> = Vec::new();
         while !hosts.is_empty() && batches.len() < count_max {
-            let batch = self.next_batch(pace, hosts.clone(), (batches.is_empty(), total));
+            let batch = self.next_batch(pace, hosts.clone(), (batches.is_empty() && pace.canary > 0, total));
             hosts.retain(|node| batch.binary_search(node).is_err());
             batches.push(batch);
         }
         batches
     }
 
-    fn next_batch(&self, pace: &Pace, mut waiting: Vec<Name>, (is_first, total): (bool, usize)) -> Vec<Name> {
-        let is_canary = is_first && pace.canary > 0;
+    fn next_batch(
+        &self,
+        pace: &Pace,
+        mut waiting: Vec<Name>,
+        (is_canary, total): (bool, usize),
+    ) -> Vec<Name> {
         // Those that don't serve cost no capacity, and may serve again afterwards. But they would prove nothing as canaries.
         if pace.drains {
             waiting.sort_by_cached_key(|node| self.is_in_service(node) != is_canary);
@@ -187,10 +195,10 @@ impl State {
 
     /// The rollout of a new run. One that continues another begins with the hosts that are done there.
     pub(in crate::runs) fn new_rollout(&self, pace: Pace, continued: Option<RunId>) -> Box<Rollout> {
-        let earlier =
-            continued.and_then(|id| self.rollout_of(id)).into_iter().flat_map(|(_, rollout)| &rollout.hosts);
-        let done =
-            earlier.filter(|(node, host)| host.state == HostState::Done && self.is_same_host(node, host));
+        let earlier = continued.and_then(|id| self.rollout_of(id)).into_iter();
+        let done = earlier.flat_map(|(run, rollout)| {
+            rollout.hosts.iter().filter(|(node, host)| self.is_still_done(run, node, host))
+        });
         let kept = RolloutHost { batch: 0, changed: None, has_failed: false, state: HostState::Done };
         Box::new(Rollout {
             hosts: done.map(|(node, _)| (node.clone(), kept)).collect(),
@@ -198,8 +206,12 @@ impl State {
         })
     }
 
-    fn is_same_host(&self, node: &Name, host: &RolloutHost) -> bool {
-        self.joined(node).is_some_and(|joined| host.changed.is_none_or(|changed| joined <= changed))
+    /// Another host may have got its name since, and a later run of a release may have changed it.
+    fn is_still_done(&self, run: &Run, node: &Name, host: &RolloutHost) -> bool {
+        let is_same =
+            self.joined(node).is_some_and(|joined| host.changed.is_none_or(|changed| joined <= changed));
+        let has = run.job.as_ref().and_then(|job| self.releases_on(node).get(&job.name));
+        host.state == HostState::Done && is_same && has.is_none_or(|has| has.run <= run.id && has.is_whole)
     }
 
     /// A node has left its cluster, and another one may get its name.

@@ -6,9 +6,7 @@ use std::time::Duration;
 use super::super::brakes::Hold;
 use crate::State;
 use crate::clock::in_words;
-use rscaler_model::{
-    HostState, MachineFacts, Name, RolloutHost, Run, RunId, StepPart, StepState, Stop, When,
-};
+use rscaler_model::{HostState, MachineFacts, Name, RolloutHost, Run, RunId, StepPart, Stop};
 
 /// How long a batch waits for its balancers, and for healthy readings.
 const WAIT_MAX: Duration = Duration::from_secs(300);
@@ -160,14 +158,12 @@ impl State {
 
     fn stays_out(&self, run: &Run, node: &Name, host: &RolloutHost) -> bool {
         let is_tested = || self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster));
-        let has_cleaned_up =
-            || run.steps.iter().any(|step| step.when == When::Finally && step.state == StepState::Succeeded);
         match host.state {
             HostState::RollbackFailed => true,
             HostState::RolledBack => false,
             _ if host.changed.is_none() || !self.drains(run) => false,
             _ if host.has_failed => true,
-            HostState::Running | HostState::Unfinished => !is_tested() && !has_cleaned_up(),
+            HostState::Running | HostState::Unfinished => !is_tested(),
             _ => false,
         }
     }

@@ -30,6 +30,10 @@ impl State {
         Some((run, run.rollout.as_deref()?))
     }
 
+    pub(crate) fn open_rollouts(&self) -> impl Iterator<Item = &Rollout> {
+        self.runs.rollouts.iter().filter_map(|id| self.run(*id)?.rollout.as_deref())
+    }
+
     fn change_rollout(&mut self, id: RunId, change: impl FnOnce(&mut Rollout)) {
         if let Some(rollout) = self.runs.by_id.get_mut(&id).and_then(|run| run.rollout.as_deref_mut()) {
             change(rollout);
@@ -64,8 +68,10 @@ impl State {
             (StepPart::Once, When::Succeeded | When::Firing) => rollout.stop.is_none(),
             (StepPart::Once, When::Failed) => {
                 let has_failed = |step: &RunStep| step.part == StepPart::Once && super::can_be_undone(step);
+                // Within `max_failures` the other hosts keep the change, so people are told, but nothing that they share is undone.
+                let only_tells = self.plan(&step.plan).is_some_and(|action| !action.kind.works_on_nodes());
                 rollout.stop == Some(Stop::Failure)
-                    || rollout.failures > 0
+                    || rollout.failures > 0 && only_tells
                     || run.steps.iter().any(has_failed)
             }
             (StepPart::Once, When::Always | When::Finally) => true,

@@ -15,6 +15,8 @@ struct Effect {
     /// When it began, if it may have changed the host.
     changed: Option<Timestamp>,
     is_left_out: bool,
+    /// Whether it was cancelled before it began.
+    is_void: bool,
 }
 
 impl State {
@@ -32,11 +34,16 @@ impl State {
             if step.has_failed() && when.is_forward() && (!is_optional || has_reached_nobody) {
                 let stop = if super::super::can_be_undone(step) { Stop::Failure } else { Stop::Refusal };
                 self.stop_rollout(id, stop);
+                if has_reached_nobody && is_work {
+                    self.change_rollout(id, |rollout| {
+                        change_batch(rollout, HostState::Running, HostState::Unfinished)
+                    });
+                }
             }
             return;
         }
         let effects: Vec<Effect> = step.tasks.iter().flat_map(|task| self.effects_of(run, task)).collect();
-        for Effect { node, has_succeeded, changed, is_left_out } in effects {
+        for Effect { node, has_succeeded, changed, is_left_out, is_void } in effects {
             let mut has_failed = false;
             let mut has_broken_good_host = false;
             self.change_rollout(id, |rollout| {
@@ -47,10 +54,9 @@ impl State {
                     _ if is_left_out => host.state = HostState::LeftOut,
                     HostState::RollbackFailed => {}
                     _ if is_rollback && has_succeeded && is_work => host.state = HostState::RolledBack,
-                    _ if has_succeeded || is_optional => {}
-                    HostState::Running if is_cancelled && is_work => host.state = HostState::Unfinished,
-                    HostState::Running if is_cancelled && !is_rollback => {}
-                    HostState::Running if !is_rollback => has_failed = true,
+                    _ if has_succeeded || if is_rollback { is_void } else { is_optional } => {}
+                    HostState::Running if !is_rollback && !is_cancelled => has_failed = true,
+                    HostState::Running if !is_rollback && is_work => host.state = HostState::Unfinished,
                     state if is_rollback || state == HostState::RolledBack => {
                         host.state = HostState::RollbackFailed;
                         has_broken_good_host = rollout.is_rolling_back && !host.has_failed;
@@ -84,6 +90,7 @@ impl State {
                 is_left_out: task.state != TaskState::Succeeded
                     && !is_spared
                     && self.has_left_out(run, task.step, &node),
+                is_void: task.state == TaskState::Cancelled && !task.has_begun(),
                 node,
             }
         };
@@ -138,7 +145,8 @@ impl State {
         let Some((run, rollout)) = self.rollout_of(id) else { return };
         // Without all its steps, such as a `verify`, a host is changed but not done.
         let is_whole = |(index, step): (u32, &rscaler_model::RunStep)| {
-            let was_cut = matches!(step.state, StepState::Cancelled | StepState::Skipped)
+            let was_refused = step.state == StepState::Failed && step.tasks.count == 0;
+            let was_cut = (was_refused || matches!(step.state, StepState::Cancelled | StepState::Skipped))
                 && (run.cancel_requested || rollout.stop.is_some());
             step.part == StepPart::Once
                 || !step.when.is_forward()
@@ -150,7 +158,18 @@ impl State {
         if rollout.waits_since.is_some() {
             return;
         }
+        let steps = run
+            .steps
+            .iter()
+            .filter(|step| step.part != StepPart::Once && step.when.is_forward() && step.failed > 0);
+        let effects = steps.flat_map(|step| step.tasks.iter()).flat_map(|task| self.effects_of(run, task));
+        // These have gone on only because of `on_failure: continue`.
+        let flawed: Vec<Name> = effects.filter(|it| !it.has_succeeded).map(|it| it.node).collect();
         self.change_rollout(id, |rollout| {
+            for node in flawed {
+                let host = rollout.hosts.get_mut(&node).filter(|host| host.state == HostState::Running);
+                host.into_iter().for_each(|host| host.state = HostState::Unverified);
+            }
             change_batch(rollout, HostState::Running, state);
             if is_rolling_back {
                 // No step has changed them, so they must not wait for another batch.
@@ -167,7 +186,8 @@ impl State {
             host.has_failed = true;
             host.state = HostState::Failed;
             rollout.failures += 1;
-            let is_canary = rollout.pace.canary > 0 && host.batch == 1;
+            let batch = host.batch;
+            let is_canary = rollout.is_canary(batch);
             is_too_many =
                 is_canary || rollout.failures as usize > rollout.pace.max_failures.of(rollout.total as usize);
         });
@@ -201,7 +221,7 @@ impl State {
             }
             rollout.stop = Some(stop);
             let is_changed = |host: &&mut rscaler_model::RolloutHost| {
-                host.state == HostState::Done && host.changed.is_some()
+                matches!(host.state, HostState::Done | HostState::Unverified) && host.changed.is_some()
             };
             for host in rollout.hosts.values_mut().filter(is_changed).filter(|_| is_full) {
                 host.state = HostState::AwaitsRollback;

@@ -4,8 +4,10 @@
 use std::sync::Arc;
 
 use crate::Absence;
-use crate::scaling::application_test::{describe, fail, only, read, start_release, work};
-use crate::scaling::scaling_test::{do_task, open};
+use crate::scaling::application_test::{
+    balanced, cluster_of, describe, fail, only, read, start_release, work,
+};
+use crate::scaling::scaling_test::{do_task, nodes, open, set_desired};
 use crate::scaling::service::service_test::{cordon, hosts, listed};
 use crate::testing::*;
 use rscaler_command::{Command, Ending, EndingResult, Progress, Reply, RetryRun};
@@ -67,7 +69,7 @@ fn until(driver: &mut Driver, words: &str) -> String {
         done.extend(work(driver, words));
         read(driver, Purpose::Unhealthy, &[]);
     }
-    done.join("; ").replace(".example", "").replace("lb: balance ", "")
+    done.join("; ").replace(" 10.0.0.11", "").replace("lb: balance ", "")
 }
 
 fn finish(driver: &mut Driver) -> String {
@@ -76,6 +78,26 @@ fn finish(driver: &mut Driver) -> String {
 
 fn states(driver: &Driver, run: RunId) -> Vec<HostState> {
     driver.state.run(run).unwrap().rollout.as_ref().unwrap().hosts.values().map(|host| host.state).collect()
+}
+
+/// Ends the only open task as if its host did not answer.
+fn find_dead(driver: &mut Driver) {
+    let (task, ..) = open(driver)[0];
+    let reason = Some("host:22: unreachable: connection refused".to_string());
+    driver.begin(task);
+    driver.report(
+        task,
+        Progress::Finished(Ending {
+            result: EndingResult::Failed,
+            exit_code: None,
+            reason,
+            added_node: None,
+        }),
+    );
+}
+
+fn retry_failed(run: RunId) -> Command {
+    Command::RetryRun(RetryRun { run, failed_only: true, ..RetryRun::default() })
 }
 
 fn start(driver: &mut Driver, command: Command) -> RunId {
@@ -113,8 +135,7 @@ fn the_first_failure_stops_the_job_and_only_its_batch_is_rolled_back() {
     );
     assert!(driver.state.releases_of(&name("web")).is_empty());
 
-    let again =
-        start(&mut driver, Command::RetryRun(RetryRun { run, failed_only: true, ..RetryRun::default() }));
+    let again = start(&mut driver, retry_failed(run));
     assert_eq!(
         finish(&mut driver),
         "b: install 2; b: restart 2; c: install 2; c: restart 2; d: install 2; d: restart 2"
@@ -151,12 +172,12 @@ fn a_host_that_fails_within_the_limit_leaves_the_set_and_the_others_go_on() {
 fn a_drained_host_leaves_the_balancer_first_serves_during_verify_and_leaves_again_if_that_fails() {
     let mut driver = plane(vec![script("install"), verify(), rollback(false)], |pace| pace.drains = true);
     let run = start_release(&mut driver, "2");
-    assert_eq!(until(&mut driver, "install"), "[b b, c c, d d]");
+    assert_eq!(until(&mut driver, "install"), "[b, c, d]");
     assert_eq!(driver.state.absences(&name("a")), [Absence::Drained(run)]);
     assert!(driver.state.is_quiet(&name("a")));
-    assert_eq!(until(&mut driver, "verify"), "a: install 2; [a a, b b, c c, d d]");
+    assert_eq!(until(&mut driver, "verify"), "a: install 2; [a, b, c, d]");
     fail(&mut driver, "verify");
-    assert_eq!(finish(&mut driver), "[b b, c c, d d]; a: undo 2; [a a, b b, c c, d d]");
+    assert_eq!(finish(&mut driver), "[b, c, d]; a: undo 2; [a, b, c, d]");
     assert_eq!(
         (driver.run_state(run), states(&driver, run)),
         (RunState::Failed, vec![HostState::RolledBack])
@@ -172,7 +193,7 @@ fn the_next_batch_waits_for_a_healthy_reading_and_a_host_that_never_has_one_is_r
     assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["a: install 2"]);
     assert!(driver.state.why_held(run).unwrap().contains("no healthy reading"));
     driver.pass(300_000);
-    assert_eq!(finish(&mut driver), "a: undo 2; [a a, b b, c c, d d]");
+    assert_eq!(finish(&mut driver), "a: undo 2; [a, b, c, d]");
     assert!(
         driver.state.run(run).unwrap().reason.as_ref().unwrap().contains("`a` has not returned to service")
     );
@@ -216,18 +237,7 @@ fn cordoned_and_dead_hosts_stop_no_release_and_catch_up() {
     cordon(&mut driver, "c", None);
     let run = start_release(&mut driver, "2");
     until(&mut driver, "b: install");
-    let (task, ..) = open(&driver)[0];
-    let reason = Some("b.example:22: unreachable: connection refused".to_string());
-    driver.begin(task);
-    driver.report(
-        task,
-        Progress::Finished(Ending {
-            result: EndingResult::Failed,
-            exit_code: None,
-            reason,
-            added_node: None,
-        }),
-    );
+    find_dead(&mut driver);
     let done = finish(&mut driver);
     assert!(
         done.contains("d: install 2; d: verify up") && !done.contains("undo") && !done.contains("c: "),
@@ -263,10 +273,10 @@ fn an_alert_on_a_changed_host_stops_a_job_that_asks_for_it() {
     driver.put("full", expression(|_| ()));
     let run = start_release(&mut driver, "2");
     until(&mut driver, "b: install");
-    driver.evaluate("full", &[("d", 95.0)]);
+    driver.evaluate("full", &[("node=d", 95.0)]);
     driver.pass(1000);
     assert_eq!(driver.state.run(run).unwrap().reason, None, "the run has not changed `d`");
-    driver.evaluate("full", &[("a", 95.0), ("d", 95.0)]);
+    driver.evaluate("full", &[("node=a", 95.0), ("node=d", 95.0)]);
     driver.pass(1000);
     assert_eq!(finish(&mut driver), "b: install 2; b: undo 2; a: undo 2");
     assert_eq!(driver.state.run(run).unwrap().reason.as_deref(), Some("alert `full` has begun on `a`"));
@@ -282,6 +292,8 @@ fn a_start_narrows_the_hosts_and_a_release_counts_once_all_have_it() {
         })
     };
     assert!(driver.apply(narrowed(&["e"])).unwrap_err().message.contains("`e`"));
+    assert!(driver.apply(narrowed(&["lb"])).unwrap_err().message.contains("batches"));
+    assert!(driver.apply(narrowed(&["!wbe*"])).unwrap_err().message.contains("exclude nothing"));
     start(&mut driver, narrowed(&["b"]));
     assert_eq!(finish(&mut driver), "lb: migrate 2; b: install 2");
     assert!(driver.state.releases_of(&name("web")).is_empty());
@@ -324,4 +336,106 @@ fn a_selector_stays_in_the_cluster_that_the_start_has_chosen_and_the_run_names_t
     assert_eq!(work(&mut driver, "nothing"), ["a: migrate", "a: install"]);
     let left_out = driver.state.run(run).unwrap().left_out.iter().map(|it| (it.node.as_str(), it.reason));
     assert_eq!(left_out.collect::<Vec<_>>(), [("lb", Some(LeftOutFor::OtherCluster))]);
+}
+
+#[test]
+fn a_dead_host_is_no_canary_and_not_the_reason_of_a_later_failure() {
+    let mut driver = plane(vec![script("install")], |pace| (pace.canary, pace.batch) = (1, None));
+    let run = start_release(&mut driver, "2");
+    find_dead(&mut driver);
+    assert_eq!(open(&driver).len(), 1);
+    fail(&mut driver, "b: install");
+    assert_eq!(finish(&mut driver), "");
+    assert_eq!(driver.state.run(run).unwrap().reason.as_deref(), Some("`install` failed on `b`"));
+}
+
+#[test]
+fn a_host_is_not_done_after_a_rejected_step_or_one_that_may_fail_and_has() {
+    let mut activate = script("activate");
+    activate.options.approval = Some(Approval { role: Role::Operator, within: secs(3600) });
+    let mut driver = plane(vec![script("stage"), activate], |_| ());
+    let run = start_release(&mut driver, "2");
+    finish(&mut driver);
+    driver.apply(Command::DecideStep { run, step: 1, approved: false }).unwrap();
+    assert_eq!(states(&driver, run), [HostState::Unfinished]);
+
+    let mut driver = plane(vec![Step { on_failure: OnFailure::Continue, ..script("install") }], |_| ());
+    let run = start_release(&mut driver, "2");
+    fail(&mut driver, "a: install");
+    finish(&mut driver);
+    assert!(driver.state.releases_of(&name("web")).is_empty());
+    start(&mut driver, retry_failed(run));
+    assert_eq!(finish(&mut driver), "a: install 2");
+}
+
+#[test]
+fn a_failed_rollback_is_one_on_each_host_of_the_batch_also_if_its_step_may_fail() {
+    let undo = Step { on_failure: OnFailure::Continue, ..rollback(false) };
+    let mut driver = plane(vec![script("install"), undo], |pace| pace.batch = Some(HostCount::Hosts(2)));
+    let run = start_release(&mut driver, "2");
+    fail(&mut driver, "a: install");
+    until(&mut driver, "undo");
+    ["a: undo", "b: undo"].into_iter().for_each(|words| fail(&mut driver, words));
+    assert_eq!(states(&driver, run), [HostState::RollbackFailed; 2]);
+}
+
+#[test]
+fn a_failure_within_the_limit_undoes_nothing_that_the_hosts_share() {
+    let undo = Step { target: Target::Named(name("lb")), ..rollback(false) };
+    let mut driver = plane(vec![script("install"), undo], |pace| pace.max_failures = HostCount::Hosts(1));
+    start_release(&mut driver, "2");
+    fail(&mut driver, "a: install");
+    assert_eq!(finish(&mut driver), "b: install 2; c: install 2; d: install 2");
+}
+
+#[test]
+fn a_retry_mixes_no_results_and_repeats_a_host_that_a_later_run_has_changed() {
+    let mut build = on_lb("build");
+    build.options.result = Some("artifact".to_string());
+    let mut driver = plane(vec![build, script("install $artifact")], |_| ());
+    let run = start_release(&mut driver, "2");
+    until(&mut driver, "b: install");
+    fail(&mut driver, "b: install");
+    assert!(driver.apply(retry_failed(run)).unwrap_err().message.contains("`artifact`"));
+
+    let mut driver = plane(vec![script("install")], |_| ());
+    let [first, _] = ["2", "3"].map(|version| {
+        let run = start_release(&mut driver, version);
+        until(&mut driver, "b: install");
+        fail(&mut driver, "b: install");
+        run
+    });
+    start(&mut driver, retry_failed(first));
+    assert!(finish(&mut driver).starts_with("a: install 2"));
+}
+
+#[test]
+fn a_cluster_does_not_shrink_while_a_job_drains_one_of_its_hosts() {
+    let mut driver = cluster_of(2, balanced);
+    let pace =
+        plane(vec![script("patch")], |pace| pace.drains = true).state.job(&name("release")).unwrap().pace;
+    driver.put("patch", job(|it| (it.steps, it.pace) = (vec![script("patch")], pace)));
+    start(&mut driver, start_job("patch", |_| ()));
+    work(&mut driver, "patch");
+    set_desired(&mut driver, 1);
+    assert_eq!(work(&mut driver, "patch"), [""; 0]);
+    let done = [(); 3].map(|()| work(&mut driver, "nothing"));
+    assert_eq!(nodes(&driver).len(), 1, "{done:?}");
+}
+
+#[test]
+fn a_script_gets_the_result_in_place_of_the_given_value_and_no_empty_value() {
+    let mut resolve = on_lb("resolve $version");
+    resolve.options.result = Some("version".to_string());
+    let mut driver = plane(vec![resolve, script("install")], |_| ());
+    let empty = [("version".to_string(), Argument::Text(String::new()))].into();
+    assert!(
+        driver
+            .apply(start_job("release", |start| start.with = empty))
+            .unwrap_err()
+            .message
+            .contains("step 1 reads it")
+    );
+    start_release(&mut driver, "latest");
+    assert!(finish(&mut driver).starts_with("lb: resolve $version latest; a: install;"));
 }

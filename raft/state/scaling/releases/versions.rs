@@ -127,6 +127,12 @@ impl State {
             *got = Got::All;
         }
         let undone = self.rolled_back(run);
+        // A host that had these values before may have been rolled back further.
+        for node in undone.iter().flatten() {
+            if self.has_values_of(node, &release) {
+                self.note_release(node, &release, false);
+            }
+        }
         let mut has_changed = run.state == RunState::Succeeded;
         for (node, got) in outcomes
             .iter()

@@ -211,7 +211,7 @@ fn a_host_that_a_person_adds_after_a_release_gets_it_before_the_balancer_gets_th
     work(&mut driver, "nothing");
     driver.put("b", node("web"));
     read(&mut driver, Purpose::Unhealthy, &[]);
-    assert_eq!(only(&work(&mut driver, "install"), "b b."), [""; 0]);
+    assert_eq!(only(&work(&mut driver, "install"), "b 10."), [""; 0]);
     assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["b: install 1"]);
     read(&mut driver, Purpose::Unhealthy, &[]);
     assert_eq!(listed(&mut driver), ["a", "b"]);

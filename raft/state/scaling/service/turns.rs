@@ -53,6 +53,14 @@ impl State {
         drained.find(|(_, node)| self.node(node).is_some_and(|it| clusters.contains(&it.cluster)))
     }
 
+    /// Whether a run that drains has a batch in a cluster.
+    pub(crate) fn has_turn_in(&self, cluster: &Name) -> bool {
+        let is_there = |node: &Name| {
+            self.turn_of(node).is_some() && self.node(node).is_some_and(|it| it.cluster == *cluster)
+        };
+        self.open_rollouts().any(|rollout| rollout.batch.iter().any(is_there))
+    }
+
     pub(crate) fn begin_turn(&mut self, node: &Name, run: RunId) {
         let must_return = self
             .absences(node)

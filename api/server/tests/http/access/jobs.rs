@@ -116,8 +116,7 @@ async fn a_grant_for_a_job_shows_only_what_the_job_uses() {
     }
     let used = ["actions/install", "secrets/db-password", "files/restart.sh/content", "peers"]
         .map(|path| (path, 200));
-    let others = ["settings", "backups", "usage", "samples/usage", "steadiness", "ssh-profiles/ops"]
-        .map(|path| (path, 403));
+    let others = ["settings", "backups", "samples/usage", "ssh-profiles/ops"].map(|path| (path, 403));
     for (path, status) in used.into_iter().chain(others) {
         assert_eq!(fixture.send_as(&ci, Method::GET, path, Value::Null).await.status, status, "{path}");
     }

@@ -1,7 +1,7 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { plural } from "../../lib/graphs/value";
-import { choicesOf, leftOutTexts } from "../../lib/jobs/jobs";
+import { choicesOf, startedWith, leftOutTexts } from "../../lib/jobs/jobs";
 import { runState } from "../../lib/runs/questions";
 import { causeText, isTerminal, placeText, shortfallTexts, stepText, tasksOf } from "../../lib/runs/runs";
 import { Badge, When, Words } from "../parts";
@@ -46,7 +46,7 @@ const runColumns = (lostIn: ReturnType<typeof useLost>): Column<Run>[] => [
         <Link to={isTerminal(run) ? `/sessions/${run.id}` : `/runs/${run.id}`}>
           <span className="quiet num">#{run.id}</span> {stepText(run)}
         </Link>
-        {run.job && <div className="desc">{choicesOf(run.started_with).join(" · ")}</div>}
+        {run.job && <div className="desc">{choicesOf(startedWith(run)).join(" · ")}</div>}
         <Notes run={run} />
       </>
     ),

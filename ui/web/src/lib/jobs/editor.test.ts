@@ -68,7 +68,8 @@ it("starts a job again as before, and asks for no value that a result fills", ()
   };
   const asked = askedBy(job, actions, []);
   expect(asked).toMatchObject({ cluster: true, parameters: [{ name: "version" }] });
-  const started = { with: { version: "2" }, nodes: ["web*", "!web03"], labels: "zone=a" };
-  const start = startOf({ cluster: "web", started_with: started } as never, asked);
-  expect(requestFor(asked, start)).toEqual({ ...started, cluster: "web" });
+  const started = { with: { version: "2" } };
+  const hosts = { nodes: ["web*", "!web03"], labels: "zone=a" };
+  const start = startOf({ cluster: "web", started_with: started, narrowed_to: hosts } as never, asked);
+  expect(requestFor(asked, start)).toEqual({ ...started, ...hosts, cluster: "web" });
 });

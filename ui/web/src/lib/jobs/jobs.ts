@@ -21,6 +21,11 @@ export function workOf({ job, steps = [] }: Work): string[] {
   return job ? [`job ${job}`] : steps.map(stepLine);
 }
 
+/** The request that has started the run of a job. */
+export function startedWith(run: Schemas["Run"]): Schemas["JobRequest"] {
+  return { ...run.started_with, ...run.narrowed_to };
+}
+
 /** The values and options with which a job was started. */
 export function choicesOf(started: Schemas["JobRequest"] | null | undefined): string[] {
   const { with: given, ref, tags = [], skip_tags: skipped = [], check, nodes = [], labels } = started ?? {};

@@ -1,5 +1,6 @@
 /** The form that starts a job: what it asks for, and what the API gets of that. */
 
+import { startedWith } from "./jobs";
 import type { Schemas } from "../../api/client";
 import { typedValues } from "../runs/steps";
 import { needsCluster, needsHost, parametersOf, resultOf, scriptOf } from "../schedules/form";
@@ -52,20 +53,22 @@ const ON_ITS_HOST: unknown[] = ["node", "firing-node", "other-nodes"];
 const CHANGES_HOSTS = ["add-node", "deploy-node", "remove-node"];
 
 /** The form as it was filled in for an earlier run, but for its secrets. */
-export function startOf({ started_with: started, cluster, node }: Schemas["Run"], asked: Asked): Start {
+export function startOf(run: Schemas["Run"], asked: Asked): Start {
+  const { cluster, node } = run;
+  const started = startedWith(run);
   // A host that no step asks for has narrowed the run.
-  const names = [...(started?.nodes ?? []), ...(node && !asked.node && !started?.nodes?.includes(node) ? [node] : [])];
+  const names = [...(started.nodes ?? []), ...(node && !asked.node && !started.nodes?.includes(node) ? [node] : [])];
   return {
-    values: typedValues(started?.with),
+    values: typedValues(started.with),
     cluster: cluster ?? "",
     node: node ?? "",
     only: names.filter((name) => !name.startsWith("!")).join(", "),
-    labels: started?.labels ?? "",
+    labels: started.labels ?? "",
     without: names.flatMap((name) => (name.startsWith("!") ? name.slice(1) : [])).join(", "),
-    ref: started?.ref ?? "",
-    tags: started?.tags ?? [],
-    skipTags: started?.skip_tags ?? [],
-    check: started?.check ?? false,
+    ref: started.ref ?? "",
+    tags: started.tags ?? [],
+    skipTags: started.skip_tags ?? [],
+    check: started.check ?? false,
   };
 }
 

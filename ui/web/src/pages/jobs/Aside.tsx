@@ -8,7 +8,7 @@ import { Section } from "../../components/parts";
 import { LastRun } from "../../components/runs/LastRun";
 import { lastRuns } from "../../components/runs/LastRuns";
 import { listText, plural } from "../../lib/graphs/value";
-import { choicesOf, type Job } from "../../lib/jobs/jobs";
+import { choicesOf, startedWith, type Job } from "../../lib/jobs/jobs";
 import { batchSizes, hostsOfJob, isPaced } from "../../lib/jobs/pace";
 import { schedulePath } from "../../lib/navigation/paths";
 import { runState } from "../../lib/runs/questions";
@@ -142,7 +142,7 @@ function Bars({ name }: { name: string }) {
                 aria-hidden="true"
                 className={`tone-${toneOf(runState(run))}`}
                 style={{ height: `${25 + (75 * ms) / longest}%` }}
-                title={[`#${run.id} ${run.state}`, ...choicesOf(run.started_with), tookText(ms)].join(" · ")}
+                title={[`#${run.id} ${run.state}`, ...choicesOf(startedWith(run)), tookText(ms)].join(" · ")}
                 onClick={() => void navigate(`/runs/${run.id}`)}
               />
             ))}

@@ -3,7 +3,7 @@ import { When, Words } from "../../../components/parts";
 import { LeftOut } from "../../../components/runs/LeftOut";
 import { Took } from "../../../components/runs/Took";
 import { searchOf } from "../../../lib/graphs/range";
-import { choicesOf } from "../../../lib/jobs/jobs";
+import { choicesOf, startedWith } from "../../../lib/jobs/jobs";
 import { jobPath, projectPath, scalingPath, schedulePath } from "../../../lib/navigation/paths";
 import { inPageWords } from "../../../lib/plane/wording";
 import { causeText, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs/runs";
@@ -29,7 +29,7 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
             <Link className="link" to={jobPath(run.job)}>
               {run.job}
             </Link>
-            <span className="quiet">{choicesOf(run.started_with).map((choice) => ` · ${choice}`)}</span>
+            <span className="quiet">{choicesOf(startedWith(run)).map((choice) => ` · ${choice}`)}</span>
           </span>
         )}
         {!run.job && first?.action && others.length === 0 && <StepNames steps={run.steps} />}
