@@ -1,7 +1,7 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { plural } from "../../lib/graphs/value";
-import { choicesOf, startedWith, leftOutTexts } from "../../lib/jobs/jobs";
+import { choicesOf, leftOutTexts, startedWith } from "../../lib/jobs/jobs";
 import { runState } from "../../lib/runs/questions";
 import { causeText, isTerminal, placeText, shortfallTexts, stepText, tasksOf } from "../../lib/runs/runs";
 import { Badge, When, Words } from "../parts";

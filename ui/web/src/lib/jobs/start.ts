@@ -1,10 +1,10 @@
 /** The form that starts a job: what it asks for, and what the API gets of that. */
 
-import { startedWith } from "./jobs";
 import type { Schemas } from "../../api/client";
 import { typedValues } from "../runs/steps";
 import { needsCluster, needsHost, parametersOf, resultOf, scriptOf } from "../schedules/form";
 import type { Job } from "./jobs";
+import { startedWith } from "./jobs";
 import { isPaced } from "./pace";
 import { variablesIn } from "./variables";
 

@@ -8,7 +8,7 @@ import { Section } from "../../components/parts";
 import { LastRun } from "../../components/runs/LastRun";
 import { lastRuns } from "../../components/runs/LastRuns";
 import { listText, plural } from "../../lib/graphs/value";
-import { choicesOf, startedWith, type Job } from "../../lib/jobs/jobs";
+import { choicesOf, type Job, startedWith } from "../../lib/jobs/jobs";
 import { batchSizes, hostsOfJob, isPaced } from "../../lib/jobs/pace";
 import { schedulePath } from "../../lib/navigation/paths";
 import { runState } from "../../lib/runs/questions";
