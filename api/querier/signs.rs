@@ -21,6 +21,8 @@ const INTERVALS: u32 = 3;
 const RULES_DEEP_MAX: usize = 4;
 /// How many series of one reading are looked at. They are written together.
 const SERIES_MAX: usize = 256;
+/// How far the time of the log, which moves in ticks, may be behind that of a sample.
+const LOG_LAG: Duration = Duration::from_secs(1);
 
 /// Which nodes are asked about, and how strictly.
 pub(crate) struct Question<'a> {
@@ -46,7 +48,9 @@ type Source = (Option<Name>, Name, String);
 
 impl Querier {
     pub(crate) fn signs(&self, inputs: &Inputs, question: &Question<'_>) -> Result<Signs, StorageError> {
-        self.signs_within(inputs, question, RULES_DEEP_MAX)
+        let mut signs = self.signs_within(inputs, question, RULES_DEEP_MAX)?;
+        signs.of_nodes.values_mut().for_each(|sign| *sign = on_clock_of_log(*sign));
+        Ok(signs)
     }
 
     fn signs_within(
@@ -169,6 +173,11 @@ impl Querier {
         }
         Ok(sources)
     }
+}
+
+/// A reading from just before the end of a step must not look like one from after it.
+fn on_clock_of_log(sign: Sign) -> Sign {
+    sign.measured().map_or(sign, |at| Sign::Measured(at - LOG_LAG))
 }
 
 /// `None` if these series are not expected any more.
