@@ -97,6 +97,7 @@ async fn a_pool_with_recorded_keys_shrinks_on_evidence_and_an_old_export_brings_
     settled(&plane, &["web-1", "web-2"]).await;
     says(&plane, &["query", "sum(jobs) * 1000"], "2000").await;
     let export = plane.cli_ok(&["get", "hosts", "-o", "yaml"]);
+    std::fs::write(plane.path("export.yaml"), plane.cli_ok(&["get", "host", "web-1", "-o", "yaml"])).unwrap();
 
     std::fs::remove_file(host.dir().join("app-1")).unwrap();
     plane.cli_ok(&["scale", "web", "0"]);
@@ -108,7 +109,6 @@ async fn a_pool_with_recorded_keys_shrinks_on_evidence_and_an_old_export_brings_
 
     plane.apply(&export);
     assert!(!plane.cli_ok(&["get", "hosts"]).contains("web-1"));
-    std::fs::write(plane.path("export.yaml"), export).unwrap();
     plane.cli_ok(&["create", "-f", plane.path("export.yaml").to_str().unwrap()]);
     assert!(plane.cli_ok(&["get", "hosts"]).contains("web-1"));
 }

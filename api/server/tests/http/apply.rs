@@ -197,7 +197,7 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
     let patch = "kind: action, name: patch, type: command, script";
     let paced = "{kind: job, name: roll, cluster: web, batch: 2";
     let patches = "steps: [{action: patch}]}";
-    let with_key = "parameters: [{name: key, secret: true}], steps: [{script: 'true'}, {action: patch}]}";
+    let with_key = "steps: [{script: date, result: key, secret: true}, {action: patch}]}";
     let idle = "{type: step, counter: queue, op: '<', threshold: 1, remove: 1}";
     for (document, warning) in [
         (format!("{{{playbook}, batch: 1}}"), Some("write `serial`")),
