@@ -198,7 +198,7 @@ async fn a_script_reaches_no_host_that_is_unknown_ambiguous_or_beyond_the_rights
     for (tasks, why) in [
         (&["choose:db00", "mark"][..], "may not run commands on `db00`"),
         (&["hop:db00"], "may not run commands on `db00`"),
-        (&["choose:shop.invalid", "mark"], "there is no node `shop.invalid`"),
+        (&["choose:shop.invalid", "mark"], "there is no host `shop.invalid`"),
         (&[&format!("choose:{second}"), "mark"], "2 hosts have the hostname"),
     ] {
         let (output, changed) = run(tasks);

@@ -291,7 +291,7 @@ test("an admin of one cluster changes its objects, but not the shared ones", asy
   await logIn(page, "dora", 0, "/triggers/slow");
   await page.getByRole("link", { name: "Edit" }).click();
   await page.getByLabel("Description").fill("Too many queries");
-  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByRole("button", { name: "Save", exact: true }).click();
   await expect(page).toHaveURL(`${peer(0)}/triggers/slow`);
   await expect(page.getByRole("link", { name: "Edit" })).toBeVisible();
   await expect(page.getByText("Too many queries")).toBeVisible();
