@@ -304,6 +304,28 @@ fn a_leaving_machine_is_deleted_only_on_a_sign_from_after_its_steps() {
 }
 
 #[test]
+fn an_application_that_finishes_its_work_after_the_stop_leads_to_deletion_once_it_has_long_been_gone() {
+    let mut driver = cluster_of(1, |policy| {
+        policy.busy = Some("jobs > 0".to_string());
+        policy.remove = Some(name("drop"));
+    });
+    let mut removal = driver.state.action(&name("drop")).unwrap().clone();
+    if let ActionKind::RemoveNode(remove) = &mut removal.kind {
+        remove.steps = vec![name("migrate").into()];
+    }
+    driver.put("drop", Spec::Action(removal.into()));
+    read(&mut driver, Purpose::Busy, &[]);
+    set_desired(&mut driver, 0);
+    work(&mut driver, "nothing");
+    read(&mut driver, Purpose::Busy, &[("web-1", 1.0)]);
+    for (seconds, is_deleted) in [(60, false), (600, true)] {
+        driver.pass(seconds * 1000);
+        read_with(&mut driver, Purpose::Busy, &[], |_, now| Sign::Stopped(now));
+        assert_eq!(!only(&work(&mut driver, "nothing"), "delete").is_empty(), is_deleted);
+    }
+}
+
+#[test]
 fn a_balancer_that_is_down_holds_back_no_growth() {
     let mut driver = cluster_of(1, balanced);
     for size in [2, 3] {
