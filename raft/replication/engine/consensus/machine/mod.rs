@@ -105,6 +105,18 @@ enum Content {
     Proposal(Box<Proposal>),
 }
 
+impl Content {
+    /// Whether its size says how much work it is. A tick or a sample is small, but may send or fire thousands of alerts.
+    fn is_light(&self) -> bool {
+        match self {
+            Content::Blank | Content::Membership(_) => true,
+            Content::Proposal(it) => {
+                matches!(it.command, Command::PutFiles(_) | Command::RenewSession { .. })
+            }
+        }
+    }
+}
+
 impl Applier {
     /// Creates the state machine from the last checkpoint.
     ///
@@ -267,6 +279,7 @@ impl Core {
         let bytes: usize = batch.iter().map(|entry| entry.bytes).sum();
         let is_quick = batch.len() <= QUICK_ENTRIES_MAX
             && bytes <= QUICK_BYTES_MAX
+            && batch.iter().all(|entry| entry.content.is_light())
             && !batch.iter().any(|entry| self.config.is_digest_due(entry.position.index))
             && !self.progress.is_locked()
             && !self.replica.is_in_use();
