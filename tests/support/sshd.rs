@@ -277,6 +277,11 @@ impl Sshd {
         self.child.as_ref().map(Child::id)
     }
 
+    /// Whether a process still belongs to a session. It does not once sshd has noticed the end of its connection.
+    pub fn has_in_session(&self, process: u32) -> bool {
+        self.pid().is_some_and(|pid| descendants(pid).contains(&process))
+    }
+
     /// The processes of sshd for open connections.
     pub fn connection_processes(&self) -> Vec<u32> {
         let Some(pid) = self.pid() else { return Vec::new() };

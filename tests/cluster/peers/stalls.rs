@@ -107,7 +107,11 @@ async fn a_command_outlasts_a_stall_of_all_peers_and_then_the_death_of_its_own()
     let [host] = &hosts;
     let mut plane = Plane::start(3).await;
     plane.apply(&nodes(&hosts));
-    let script = format!("echo before; {}; echo after; exit 3", waits(host, "command"));
+    let script = format!(
+        "echo $$ >{}/pid; echo before; {}; echo after; exit 3",
+        host.dir().display(),
+        waits(host, "command")
+    );
     put_action(&plane, "command", &json!({"script": script}));
     let run = start(&plane, "command").await;
     until_ran(host, &["command"]).await;
@@ -126,7 +130,14 @@ async fn a_command_outlasts_a_stall_of_all_peers_and_then_the_death_of_its_own()
     assert_eq!((&task["state"], &task["attempt"]), (&json!("running"), &json!(1)), "{task}");
 
     let dies = task["peer"].as_u64().unwrap() as usize - 1;
+    let process = host.read("pid").unwrap().trim().parse().unwrap();
+    assert!(host.has_in_session(process));
     plane.peers[dies].kill();
+    // Until then, sshd would take the output, and send it to nobody.
+    until("sshd to notice", STARTING, || async {
+        if host.has_in_session(process) { Err(()) } else { Ok(()) }
+    })
+    .await;
     host.write("go", "");
     let task = ended(&plane, &run).await;
     let said = output(&plane, &task);
