@@ -235,6 +235,11 @@ fn an_edit_that_matches_nothing_keeps_the_incident_and_repairs_nothing_again() {
         }),
     );
     assert_eq!(driver.told(120), NOTHING);
+    let triggers = [name("hot")];
+    let [(trigger, subject)] = driver.state.listed_alerts(&triggers, &|_| true, 0..9)[..] else {
+        panic!("the alert is still listed, once");
+    };
+    assert!(driver.state.active_alert(trigger, subject).unwrap().alert.unmeasured_since.is_some());
     driver.put("hot", hot(repairing));
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 9.0)]);

@@ -10,16 +10,16 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::conversation::Conversation;
-use crate::State;
 use crate::tasks::shorten;
 use crate::triggers::Around;
 use crate::triggers::firing::{self, DETAIL_BYTES_MAX};
 use crate::triggers::windows::WindowTarget;
+use crate::{ActiveAlert, State};
 use rscaler_decide::watch::AlarmKey;
 use rscaler_model::level::ALERTS;
 use rscaler_model::{
-    Alert, Detail, Elapsed, EntryKind, IncidentEntry, Kind, Name, Notify, Paging, Subject, Timestamp,
-    WindowPart, key_for, stored,
+    Alert, Detail, Elapsed, EntryKind, IncidentEntry, Kind, Name, Notify, Paging, Phase as AlertPhase,
+    Subject, Timestamp, WindowPart, key_for, stored,
 };
 
 /// How often alerts are looked at without a reason. Maintenance windows end, and nodes and triggers are deleted, unannounced.
@@ -127,6 +127,11 @@ impl AlertRow {
         }
     }
 
+    fn open_series(&self) -> Option<(&AlertSeries, AlertPhase)> {
+        let series = self.series.as_ref().filter(|series| series.ended.is_none())?;
+        Some((series, AlertPhase::Firing { held_since: self.detail.at, since: self.detail.at }))
+    }
+
     pub(super) fn alert(&self) -> Option<&Alert> {
         self.series.as_ref().map(|series| &*series.alert)
     }
@@ -174,9 +179,7 @@ impl State {
         }
         let Some(alert) = self.alert_of(name, subject) else { return };
         let at = match self.phase_of(name, subject) {
-            rscaler_model::Phase::Firing { since, .. } | rscaler_model::Phase::Recovering { since, .. } => {
-                since
-            }
+            AlertPhase::Firing { since, .. } | AlertPhase::Recovering { since, .. } => since,
             _ => self.globals.clock.wall,
         };
         let text = shorten(&alert.summary(), DETAIL_BYTES_MAX);
@@ -312,6 +315,27 @@ impl State {
     pub fn blind_since(&self, name: &Name) -> Option<Timestamp> {
         self.messages.alerting.get(name)?.edited.filter(|_| self.reads_nothing(name))?;
         Some(self.object(Kind::Trigger, name)?.meta.updated)
+    }
+
+    /// The alerts that such a trigger keeps. It has forgotten their subjects, so only their rows know them.
+    pub(crate) fn kept_phases_of(
+        &self,
+        name: &Name,
+    ) -> impl Iterator<Item = (&Subject, AlertPhase)> + use<'_> {
+        let rows = self.blind_since(name).map(|_| self.rows_of(name)).into_iter().flatten();
+        let open =
+            rows.filter_map(|(_, row)| row.open_series().map(|(series, phase)| (&series.subject, phase)));
+        let name = name.clone();
+        open.filter(move |(subject, _)| self.phase_of(&name, subject) == AlertPhase::Ok)
+    }
+
+    /// One of them, as it was when it was last measured.
+    pub(crate) fn kept_alert(&self, name: &Name, subject: &Subject) -> Option<ActiveAlert> {
+        let since = self.blind_since(name)?;
+        let (series, phase) = self.messages.alerts.get(&(name.clone(), key_of(subject)))?.open_series()?;
+        let mut alert = Arc::clone(&series.alert);
+        Arc::make_mut(&mut alert).unmeasured_since.get_or_insert(since);
+        Some(ActiveAlert { subject: subject.clone(), phase, alert })
     }
 
     /// `None` if the alerts of the trigger need no rows: it has neither receivers nor incidents.

@@ -44,15 +44,26 @@ impl State {
 
     /// The alerts of a trigger, in the order of their subjects.
     pub fn alerts_of<'a>(&'a self, trigger: &'a Name) -> impl Iterator<Item = ActiveAlert> + 'a {
-        self.phases_of(trigger).filter_map(move |(subject, phase)| {
+        let watched = self.phases_of(trigger).filter_map(move |(subject, phase)| {
             Some(ActiveAlert { subject: subject.clone(), phase, alert: self.alert_of(trigger, subject)? })
-        })
+        });
+        watched
+            .chain(self.kept_phases_of(trigger).filter_map(|(subject, _)| self.kept_alert(trigger, subject)))
     }
 
     /// The alert of one subject, unless that is ok.
     pub fn active_alert(&self, trigger: &Name, subject: &Subject) -> Option<ActiveAlert> {
-        let phase = Some(self.phase_of(trigger, subject)).filter(|phase| *phase != Phase::Ok)?;
-        Some(ActiveAlert { subject: subject.clone(), phase, alert: self.alert_of(trigger, subject)? })
+        match self.phase_of(trigger, subject) {
+            Phase::Ok => self.kept_alert(trigger, subject),
+            phase => {
+                Some(ActiveAlert { subject: subject.clone(), phase, alert: self.alert_of(trigger, subject)? })
+            }
+        }
+    }
+
+    /// The subjects of [`State::alerts_of`].
+    pub fn alert_phases_of(&self, trigger: &Name) -> impl Iterator<Item = (&Subject, Phase)> + use<'_> {
+        self.phases_of(trigger).chain(self.kept_phases_of(trigger))
     }
 
     /// The subjects of a trigger that are not ok.

@@ -31,7 +31,7 @@ impl State {
     ) -> Vec<(&'a Name, &'a Subject)> {
         let mut ranks = Vec::new();
         for (trigger, name) in triggers.iter().enumerate() {
-            let phases = self.phases_of(name).take(Alert::PER_TRIGGER_MAX);
+            let phases = self.alert_phases_of(name).take(Alert::PER_TRIGGER_MAX);
             let wanted = phases.filter(|(_, phase)| is_wanted(Standing::new(*phase, Data::Known)));
             for (position, (subject, phase)) in wanted.take(ALERTS_LISTED_MAX - ranks.len()).enumerate() {
                 let node = self.node_name_of(subject);

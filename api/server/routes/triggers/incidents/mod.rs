@@ -104,7 +104,7 @@ fn firing_alerts(
     is_meant: impl Fn(&Option<Name>) -> bool,
 ) -> Vec<(u64, ActiveAlert)> {
     let subjects = state
-        .phases_of(trigger)
+        .alert_phases_of(trigger)
         .filter(|(subject, phase)| phase.is_active() && is_meant(&state.node_of_subject(subject)));
     let alerts = subjects.filter_map(|(subject, _)| state.active_alert(trigger, subject));
     alerts.filter_map(|it| Some((state.incident_of_alert(trigger, &it.alert)?, it))).collect()
@@ -120,7 +120,6 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
         .entries_of(EntryKind::Message)
         .filter(|it| it.outcome.is_none_or(|it| it == RunState::Succeeded));
     let told: BTreeSet<Name> = sent.filter_map(|it| Name::new(&it.text).ok()).collect();
-    let blind = state.blind_since(trigger).filter(|_| end.is_none());
     let repair = stored.entries_of(EntryKind::Repair).next_back();
     Incident {
         id,
@@ -144,7 +143,7 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
             end.map_or(state.clock().wall, |(at, _)| at).since(*began).as_secs(),
         )
         .into(),
-        unmeasured_since: gaps.and_then(|all| all.into_iter().max()).or(blind).map(Into::into),
+        unmeasured_since: gaps.and_then(|all| all.into_iter().max()).map(Into::into),
         acknowledged: stored.acknowledged.as_ref().map(Into::into),
         muted_by: mutes.and_then(|mut all| all.pop()),
         told: told.into_iter().collect(),
