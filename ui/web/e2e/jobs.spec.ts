@@ -104,6 +104,7 @@ test("a release is written without a dialog, stops at its first failure, and sho
   await page.getByRole("button", { name: "Add a rollback" }).click();
   await scripts.nth(2).fill("echo undone");
   await expect(page.getByRole("complementary")).toContainText("3 hosts in 3 batches");
+  await expect(page.getByRole("list", { name: "Who may run it" })).toContainText("otto · operator of everything");
   await accessible(page);
   await shot(page, "job-form");
   await page.getByRole("button", { name: "Create job" }).click();
@@ -122,6 +123,7 @@ test("a release is written without a dialog, stops at its first failure, and sho
   await expect(page.getByRole("row", { name: /^web0/ })).toContainText(["done", "rolled back", "not reached"]);
   await page.getByRole("button", { name: "web01, step 3: succeeded" }).click();
   await expect(page.getByRole("log")).toHaveText("undone");
+  await expect(page.getByText(/^(No trigger fired|Marked in red)/)).toBeVisible();
   await accessible(page);
   await page.getByRole("button", { name: "Retry failed" }).click();
   await expect(dialog.getByRole("region", { name: "Plan" })).toContainText("2 hosts: web01, web02");

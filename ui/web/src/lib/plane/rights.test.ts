@@ -7,9 +7,11 @@ import {
   type Grant,
   grantsIn,
   grantText,
+  holdersOf,
   needToChange,
   needToRead,
   personOf,
+  placeOfJob,
   placesOfRun,
   rolesOf,
   unseenTriggersText,
@@ -132,5 +134,30 @@ it("lists the roles that come from groups after one's own", () => {
   expect(rolesOf({ name: "wanda", role: "viewer", groups: ["ops"] }, groups)).toEqual([
     { text: "viewer of everything", group: null },
     { text: "operator of everything", group: "ops" },
+  ]);
+});
+
+it("names who may run a job, and why", () => {
+  const operator = (name: string, limits: object) => ({ name, grants: [{ role: "operator", ...limits }] });
+  const all = {
+    user: [
+      { name: "ada", role: "admin" },
+      { name: "vera", role: "viewer" },
+      { name: "sam", role: "viewer", groups: ["shop"] },
+      operator("dora", { clusters: ["db"] }),
+    ],
+    group: [operator("shop", { labels: "team=shop" })],
+    token: [
+      operator("ci", { jobs: ["release"] }),
+      operator("other", { jobs: ["patch"] }),
+      { name: "old", role: "admin", expires: "2020-01-01T00:00:00Z" },
+    ],
+  };
+  const holders = holdersOf(all, ["operator", placeOfJob({ name: "release", cluster: "web" })], FLEET);
+  expect(holders.map(({ kind, name, why }) => `${kind} ${name}: ${why}`)).toEqual([
+    "user sam: in group shop",
+    "group shop: operator where team=shop",
+    "token ci: operator for job release",
+    "user ada: admin of everything",
   ]);
 });

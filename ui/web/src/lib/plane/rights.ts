@@ -169,6 +169,26 @@ export function rolesOf(object: Document, groups: readonly Document[]): { text: 
   return [...roles(object, null), ...joined.flatMap((group) => roles(group, group.name))];
 }
 
+const HOLDERS = ["user", "group", "token"] as const;
+
+/** The users, groups and valid tokens that have a right there, each with a role that gives it. Global roles come last. */
+export function holdersOf(all: Record<(typeof HOLDERS)[number], Document[]>, [right, where]: Need, fleet: Fleet) {
+  const giving = (one: Document) => grantsIn(one).find((grant) => allows([grant], right, where, fleet));
+  const groups = all.group.filter(giving);
+  const hasExpired = ({ expires }: Document) => Date.parse(String(expires)) <= Date.now();
+  const holders = HOLDERS.flatMap((kind) =>
+    all[kind].flatMap((one) => {
+      const own = giving(one);
+      const group = groups.find(({ name }) => [one["groups"]].flat().includes(name));
+      const why = own ? grantText(own) : group && `in group ${group.name}`;
+      return why && !hasExpired(one)
+        ? [{ kind, name: one.name, why, isGlobal: own !== undefined && !isLimited(own) }]
+        : [];
+    }),
+  );
+  return holders.sort((a, b) => Number(a.isGlobal) - Number(b.isGlobal));
+}
+
 /** Says of which of these clusters the triggers are hidden, or is `null`. A role for some hosts does not show their triggers. */
 export function unseenTriggersText(
   clusters: readonly string[],

@@ -11,12 +11,14 @@ import { listText, plural } from "../../lib/graphs/value";
 import { choicesOf, type Job, startedWith } from "../../lib/jobs/jobs";
 import { batchSizes, hostsOfJob, isPaced } from "../../lib/jobs/pace";
 import { schedulePath } from "../../lib/navigation/paths";
+import { needToRead } from "../../lib/plane/rights";
 import { runState } from "../../lib/runs/questions";
 import { duration, tookText } from "../../lib/runs/runs";
 import { targetText } from "../../lib/runs/steps";
 import { choiceOf, stepsOf } from "../../lib/schedules/form";
 import { toneOf } from "../../lib/tone";
 import { Batches } from "./Batches";
+import { Runners } from "./Runners";
 import "./Job.css";
 
 const BARS = 20;
@@ -30,8 +32,9 @@ interface Props {
   children?: ReactNode;
 }
 
-/** Beside a job: where it runs, what starts it, and how its last runs went. */
+/** Beside a job: where it runs, what starts it, how its last runs went, and who may run it. */
 export function Aside({ job, name, children }: Props) {
+  const seesPeople = useMay(...needToRead("user"));
   return (
     <aside className="stack" aria-label="Plan, starts and last runs">
       <Section title="Plan">
@@ -44,6 +47,7 @@ export function Aside({ job, name, children }: Props) {
         <Starts job={job} name={name} />
       </Section>
       {name && <Bars name={name} />}
+      {seesPeople && <Runners job={job} />}
     </aside>
   );
 }
