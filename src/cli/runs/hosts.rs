@@ -46,16 +46,10 @@ impl HostChoice {
         Name::new(node).ok()
     }
 
-    /// Fails if an excluded host does not exist. Otherwise a mistyped name would let the work reach the host that was to be spared.
-    pub(super) async fn check(&self, client: &Client) -> Done {
+    /// Warns of labels that look mistyped. The peer checks the names.
+    pub(super) async fn check(&self, _: &Client) -> Done {
         if let Some(labels) = &self.labels {
             values::warn_of_slip(&labels.to_string());
-        }
-        for name in self.names().iter().filter_map(|name| Name::new(name.strip_prefix('!')?).ok()) {
-            match client.get::<serde_json::Value>(Kind::Node, name.as_str()).await {
-                Err(error) if error.status() != Some(403) => return Err(error.into()),
-                _ => {}
-            }
         }
         Ok(())
     }

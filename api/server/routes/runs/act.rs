@@ -72,7 +72,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             selected,
         )
         .query("cluster", "Only hosts of this cluster.")
-        .query("nodes", "Names with commas between them. They may contain `*` and `?`. One that begins with `!` leaves hosts out.")
+        .query("nodes", "Names with commas between them. They may contain `*` and `?`. One that begins with `!` leaves hosts out, and must match a host.")
         .query("labels", "Conditions such as `role=db,zone!=b`.")
         .answers::<Selected>(200, "The hosts in service that fit all parameters."),
     ]
@@ -85,7 +85,7 @@ async fn selected(request: Request) -> Answer {
         query.text("nodes").map(|text| text.split(',').map(str::to_string).collect()).unwrap_or_default();
     let labels = query.value::<LabelSelector>("labels")?.unwrap_or_default();
     query.finish()?;
-    let selector = checked(NodeSelector { cluster, names, labels })?;
+    let selector = checked(&request, NodeSelector { cluster, names, labels }).await?;
     let caller = request.caller()?;
     let mut nodes = request.ctx.handle().read(|state| seen(state, caller, &selector));
     let count = nodes.len();
@@ -100,7 +100,7 @@ fn seen(state: &State, caller: &Caller, selector: &NodeSelector) -> Vec<Name> {
     nodes
 }
 
-fn checked(selector: NodeSelector) -> Result<NodeSelector, Problem> {
+async fn checked(request: &Request, selector: NodeSelector) -> Result<NodeSelector, Problem> {
     let mut errors = ValidationErrors::default();
     selector.check("", &mut errors);
     // A list that has lost its hosts must not choose the rest of the fleet.
@@ -111,12 +111,13 @@ fn checked(selector: NodeSelector) -> Result<NodeSelector, Problem> {
         "/nodes",
         "this only leaves hosts out: also give hosts, `labels` or `cluster`; `*` stands for all",
     );
-    match errors.found.into_iter().next() {
-        Some((pointer, detail)) => {
-            Err(Problem::field(if pointer.is_empty() { "/nodes" } else { &pointer }, detail))
-        }
-        None => Ok(selector),
+    if let Some((pointer, detail)) = errors.found.into_iter().next() {
+        return Err(Problem::field(if pointer.is_empty() { "/nodes" } else { &pointer }, detail));
     }
+    let caller = request.caller()?;
+    let check = |state: &State| state.check_exclusions(&selector, |node| caller.sees_node(state, node));
+    request.referred(check).await.map_err(|why| Problem::field("/nodes", why))?;
+    Ok(selector)
 }
 
 async fn test(mut request: Request) -> Answer {
@@ -183,25 +184,24 @@ async fn on_nodes(mut request: Request) -> Answer {
     }
     // A name without `*` and `?` that no node has is a mistake.
     let mut named: Vec<Name> = selector.included().filter_map(|name| Name::new(name).ok()).collect();
-    let excluded: Vec<Name> = selector.excluded().filter_map(|name| Name::new(name).ok()).collect();
-    let are_there =
-        |state: &State| match named.iter().chain(&excluded).find(|name| state.node(name).is_none()) {
-            Some(name) => Err(missing(Kind::Node, name)),
-            None => Ok(()),
-        };
+    let are_there = |state: &State| match named.iter().find(|name| state.node(name).is_none()) {
+        Some(name) => Err(missing(Kind::Node, name)),
+        None => Ok(()),
+    };
     request.referred(are_there).await?;
     let is_list = !named.is_empty() && named.len() == selector.included().count();
     let (nodes, target) = if is_list && selector.cluster.is_none() && selector.labels.0.is_empty() {
         // A list may be longer than a selector, so only its exclusions have to be one.
         let exclusions = selector.names.iter().filter(|name| name.starts_with('!')).cloned();
         let names = exclusions.chain(["*".to_string()]).collect();
-        named.retain(checked(NodeSelector { names, ..NodeSelector::default() })?.name_filter());
+        let others = checked(&request, NodeSelector { names, ..NodeSelector::default() }).await?;
+        named.retain(others.name_filter());
         if named.is_empty() {
             return Err(Problem::field("/nodes", "each of these hosts is also left out"));
         }
         (named.clone(), Target::These(named))
     } else {
-        let selector = checked(selector)?;
+        let selector = checked(&request, selector).await?;
         let caller = request.caller()?;
         let select = |state: &State| match seen(state, caller, &selector) {
             nodes if nodes.is_empty() => Err(Problem::field("/nodes", format!("there are no {selector}"))),

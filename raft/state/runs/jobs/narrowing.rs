@@ -95,6 +95,26 @@ impl State {
             && selectors.all(|it| !self.select_among(&it, |_| true).is_empty())
     }
 
+    /// Checks the exclusions of a request against the hosts that are `known` to its sender, whether in service or not.
+    ///
+    /// # Errors
+    /// One matches no host. It is probably mistyped, so the work would reach the host that was to be spared.
+    pub fn check_exclusions(
+        &self,
+        hosts: &NodeSelector,
+        known: impl Fn(&Name) -> bool,
+    ) -> Result<(), String> {
+        let matches_nothing = |pattern: &&str| {
+            let selector = NodeSelector { names: vec![pattern.to_string()], ..NodeSelector::default() };
+            self.select_among(&selector, &known).is_empty()
+        };
+        match hosts.excluded().find(matches_nothing) {
+            Some(name) if Name::new(name).is_ok() => Err(format!("there is no host `{name}` to exclude")),
+            Some(pattern) => Err(format!("no host matches `{pattern}`, so that would exclude nothing")),
+            None => Ok(()),
+        }
+    }
+
     /// Refuses names and labels that would not do what they say. `run` has the steps, but has not begun.
     pub(in crate::runs) fn check_narrowing(
         &self,
@@ -113,13 +133,6 @@ impl State {
             targets.iter().flat_map(|(target, _)| self.nodes_at(target, run).unwrap_or_default()).collect();
         let named = |pattern: &str| Name::new(pattern).ok();
         let is_chosen = hosts.name_filter();
-        let matches_nothing = |pattern: &&str| {
-            self.select_among(
-                &NodeSelector { names: vec![pattern.to_string()], ..NodeSelector::default() },
-                |_| true,
-            )
-            .is_empty()
-        };
         let has_no_batch = |step: &RunStep| {
             step.part != StepPart::Once
                 && step.target.is_many()
@@ -130,12 +143,10 @@ impl State {
             .any(|(target, action)| **target == Target::Script || action.kind.changes_nodes())
         {
             "a step of the job chooses its hosts itself, so the start can't narrow them".to_string()
-        } else if let Some(node) =
-            hosts.included().chain(hosts.excluded()).filter_map(named).find(|node| self.node(node).is_none())
-        {
+        } else if let Some(node) = hosts.included().filter_map(named).find(|node| self.node(node).is_none()) {
             format!("there is no host `{node}`")
-        } else if let Some(pattern) = hosts.excluded().find(matches_nothing) {
-            format!("no host matches `{pattern}`, so that would exclude nothing")
+        } else if let Err(why) = self.check_exclusions(hosts, |_| true) {
+            why
         } else if run.steps.iter().any(has_no_batch) {
             format!("the batches of the job have no {}", NodeSelector { cluster: None, ..hosts.clone() })
         } else if let Some(node) = hosts

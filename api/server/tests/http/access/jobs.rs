@@ -67,7 +67,10 @@ async fn a_grant_for_a_job_starts_and_follows_it_and_does_nothing_else() {
         ("POST nodes/run", except(&["web01", "web02", "!web02"]), 202),
         ("POST nodes/run", except(&["web02", "!web02"]), 422),
         ("POST nodes/run", except(&["!web02"]), 422),
-        ("POST nodes/run", except(&["web*", "!web09"]), 404),
+        ("POST nodes/run", except(&["web*", "!web09"]), 422),
+        ("POST nodes/run", except(&["web*", "!wbe*"]), 422),
+        ("POST nodes/run", except(&["web01", "!wbe*"]), 422),
+        ("GET selected-nodes?nodes=web*,!wbe*", Value::Null, 422),
     ];
     expect(&fixture, &of_web, cases).await;
 
