@@ -38,6 +38,7 @@ mod time;
 mod trigger_state;
 mod validation_errors;
 mod value;
+pub mod variable_use;
 pub mod wall_clock;
 
 pub use alert::{ALERT_NAME, Alert, Severity, alerts_counter, key_for, rounded, trigger_of_counter};

@@ -8,6 +8,7 @@ use wildmatch::WildMatch;
 use super::action::is_free_variable;
 use super::{Action, ActionKind, Kind, KindInfo, ObjectContent, Overlap};
 use crate::level::JOBS;
+use crate::variable_use::{Use, use_in};
 use crate::{
     Argument, Arguments, Credential, KIB, Name, Pace, Parameter, References, Step, Target, ValidationErrors,
     Value, stored,
@@ -85,6 +86,13 @@ impl Job {
         self.steps.iter().filter_map(|step| step.result_in(&find)).map(String::as_str).collect()
     }
 
+    /// The optional parameters without a default, for which `with` has no value or an empty one.
+    pub fn left_empty<'a>(&'a self, with: &'a Arguments) -> impl Iterator<Item = &'a Parameter> {
+        let is_empty = |value: &Argument| matches!(value, Argument::Text(text) if text.is_empty());
+        let optional = self.parameters.iter().filter(|it| !it.required && it.default.is_none());
+        optional.filter(move |it| with.get(&it.name).is_none_or(is_empty))
+    }
+
     /// Adds what is wrong with the values that a start gives. A parameter that is among the `results` needs none.
     pub fn check_values(&self, with: &Arguments, results: &BTreeSet<&str>, errors: &mut ValidationErrors) {
         let mut parameters = Vec::from_iter(&self.parameters);
@@ -96,13 +104,7 @@ impl Job {
         }
         parameters.retain(|it| with.contains_key(&it.name) || !results.contains(it.name.as_str()));
         Parameter::check_arguments(&parameters, with, "/with", errors);
-        let lacks_value = |it: &&&Parameter| {
-            let is_empty = with
-                .get(&it.name)
-                .is_none_or(|value| matches!(value, Argument::Text(text) if text.is_empty()));
-            is_empty && !it.required && it.default.is_none()
-        };
-        for Parameter { name, .. } in parameters.iter().filter(lacks_value) {
+        for Parameter { name, .. } in self.left_empty(with).filter(|it| parameters.contains(it)) {
             // The script would stop there, perhaps after it has changed a host. With an empty text, it might act on the wrong files.
             if let Some(position) = self.steps.iter().position(|step| needs_value(step, name)) {
                 let step = position + 1;
@@ -134,23 +136,13 @@ impl Job {
     }
 }
 
-/// Whether the script that a step holds reads a variable that it neither sets nor has a default for.
+/// Whether the script that a step holds would stop at a variable without a value.
 fn needs_value(step: &Step, name: &str) -> bool {
     let Some(ActionKind::Command(command)) = step.inline.as_ref().map(|action| &action.kind) else {
         return false;
     };
     let Value::Inline(script) = &command.script else { return false };
-    let is_inner = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    let places = script.match_indices(name).map(|(at, _)| (&script[..at], &script[at + name.len()..]));
-    let places: Vec<_> = places
-        .filter(|(before, after)| !before.ends_with(is_inner) && !after.starts_with(is_inner))
-        .collect();
-    let reads = |(before, _): &(&str, &str)| before.ends_with('$') || before.ends_with("${");
-    let provides = |(before, after): &(&str, &str)| {
-        after.starts_with('=') && !before.ends_with(['-', '$'])
-            || before.ends_with("${") && after.trim_start_matches(':').starts_with(['-', '+', '='])
-    };
-    !step.options.with.contains_key(name) && places.iter().any(reads) && !places.iter().any(provides)
+    !step.options.with.contains_key(name) && use_in(script, name) >= Use::Tested
 }
 
 /// A job that a trigger or a schedule runs.

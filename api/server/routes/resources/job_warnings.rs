@@ -1,10 +1,11 @@
-//! Warns of jobs and actions that are valid, but would not go from host to host as their authors expect, or lack a secret.
+//! Warns of jobs and actions that are valid, but would not go from host to host as their authors expect, or lack a value.
 
 use std::borrow::Cow;
 
+use rscaler_model::variable_use::{Use, use_in};
 use rscaler_model::{
-    ACTION_BYTES_MAX, Action, ActionKind, Cluster, HostCount, Job, Kind, Name, Pace, ScalingPolicy, Spec,
-    Value,
+    ACTION_BYTES_MAX, Action, ActionKind, Arguments, Cluster, HostCount, Job, Kind, Name, Pace,
+    ScalingPolicy, Spec, Value,
 };
 
 use super::consequences::Future;
@@ -28,9 +29,18 @@ impl<'a> Future<'a> {
     /// The warnings for a job that is new or changed.
     pub(super) fn of_job(&self, job: &'a Job, before: Option<&Job>) -> Vec<String> {
         let mut warnings = Vec::from_iter(self.idle_drain(job, before));
+        warnings.extend(self.of_each_step(job, |position, action| self.of_step(job, position, action)));
+        warnings
+    }
+
+    fn of_each_step<W>(&self, job: &'a Job, warn: impl Fn(usize, &Action) -> W) -> Vec<String>
+    where
+        W: IntoIterator<Item = String>,
+    {
+        let mut warnings = Vec::new();
         for (position, step) in job.steps.iter().enumerate() {
             let Some(action) = step.action_in(|name| self.stored_action(name)) else { continue };
-            let of_step = of_step(job, position, &self.with_script(action));
+            let of_step = warn(position, &self.with_script(action)).into_iter();
             warnings.extend(of_step.map(|warning| format!("in step {}, {warning}", position + 1)));
         }
         warnings
@@ -46,12 +56,54 @@ impl<'a> Future<'a> {
                 continue;
             };
             if self.spec(Kind::Job, job_name) == Some(&object.spec) {
-                warnings.extend(
-                    of_step(job, position, &action).map(|warning| format!("in job `{job_name}`, {warning}")),
-                );
+                let of_step = self.of_step(job, position, &action).into_iter();
+                warnings.extend(of_step.map(|warning| format!("in job `{job_name}`, {warning}")));
             }
         }
         warnings
+    }
+
+    fn of_step(&self, job: &'a Job, position: usize, action: &Action) -> Vec<String> {
+        let reboots = job.pace.is_some() && reboots_unwatched(action);
+        let reboot = reboots.then(|| {
+            "the script ends before its reboot begins, so the next hosts don't wait for it: \
+             use the step `{reboot: true}`, which waits until the host is back"
+                .to_string()
+        });
+        let batches = job.pace.and_then(|pace| second_pace(pace, action));
+        let value = undeclared_secret(job, position, action)
+            .or_else(|| self.empty_parameter(job, position, action, &Arguments::new()));
+        [reboot, batches, value].into_iter().flatten().collect()
+    }
+
+    /// A stored action runs with an empty text where the start of a step's own script would be refused.
+    fn empty_parameter(
+        &self,
+        job: &'a Job,
+        position: usize,
+        action: &Action,
+        with: &Arguments,
+    ) -> Option<String> {
+        let step = &job.steps[position];
+        let stored = step.named()?;
+        let ActionKind::Command(command) = &action.kind else { return None };
+        let Value::Inline(script) = &command.script else { return None };
+        let earlier = job.steps[..position].iter();
+        let results = Vec::from_iter(earlier.filter_map(|it| it.result_in(|name| self.stored_action(name))));
+        let is_filled = |name: &String| {
+            let own = action.parameters.iter().find(|it| it.name == *name);
+            // A value that is given, even an empty one, wins over the action's default.
+            own.is_some_and(|own| own.required || own.default.is_some() && !with.contains_key(name))
+                || step.options.with.contains_key(name)
+                || command.env.contains_key(name)
+                || results.contains(&name)
+        };
+        let mut empty = job.left_empty(with).map(|parameter| &parameter.name);
+        let name = empty.find(|name| !is_filled(name) && use_in(script, name) == Use::Unguarded)?;
+        Some(format!(
+            "action `{stored}` reads `${name}`, which is empty unless the start gives a value: \
+             give the parameter `required: true` or a `default`, or write `${{{name}:-}}` if it may be empty"
+        ))
     }
 
     fn stored_action(&self, name: &Name) -> Option<&'a Action> {
@@ -103,17 +155,6 @@ impl<'a> Future<'a> {
     }
 }
 
-fn of_step(job: &Job, position: usize, action: &Action) -> impl Iterator<Item = String> + use<> {
-    let reboots = job.pace.is_some() && reboots_unwatched(action);
-    let reboot = reboots.then(|| {
-        "the script ends before its reboot begins, so the next hosts don't wait for it: \
-         use the step `{reboot: true}`, which waits until the host is back"
-            .to_string()
-    });
-    let batches = job.pace.and_then(|pace| second_pace(pace, action));
-    [reboot, batches, undeclared_secret(job, position, action)].into_iter().flatten()
-}
-
 /// The groups of an action count only within one batch of its job. Mostly that does no harm.
 fn second_pace(pace: Pace, action: &Action) -> Option<String> {
     let spread = &action.spread;
@@ -141,50 +182,9 @@ fn undeclared_secret(job: &Job, position: usize, action: &Action) -> Option<Stri
     let results = earlier.filter_map(|step| step.options.result.as_ref());
     let is_given =
         |name: &String| command.env.contains_key(name) || action.parameters.iter().any(|it| it.name == *name);
-    let name = parameters.chain(results).find(|name| !is_given(name) && reads(script, name))?;
+    let name =
+        parameters.chain(results).find(|name| !is_given(name) && use_in(script, name) >= Use::Tested)?;
     Some(format!(
         "the script reads `${name}`, but does not get this secret: give action `{stored}` the parameter `{{name: {name}, secret: true}}`"
     ))
-}
-
-/// Whether a script of a shell reads a variable that it does not set.
-fn reads(script: &str, name: &str) -> bool {
-    let is_inner = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    let mut is_read = false;
-    for (at, _) in script.match_indices(name) {
-        let before = &script[..at];
-        let after = &script[at + name.len()..];
-        if before.ends_with(is_inner) || after.starts_with(is_inner) {
-            continue;
-        }
-        if before.ends_with('$') || before.ends_with("${") {
-            is_read = true;
-        } else if !is_read && after.starts_with('=') && ends_command(before) {
-            return false;
-        }
-    }
-    is_read
-}
-
-/// Whether an assignment can follow. Elsewhere `password=` is an argument.
-fn ends_command(text: &str) -> bool {
-    let text = text.trim_end_matches([' ', '\t']);
-    text.is_empty() || text.ends_with(['\n', ';'])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_script_reads_a_variable_unless_it_sets_it_first() {
-        for (script, expected) in [
-            ("login $key", true),
-            ("login --key=${key} key=$key", true),
-            ("key=$(cat file)\nlogin $key", false),
-            ("echo key $keys $my_key", false),
-        ] {
-            assert_eq!(reads(script, "key"), expected, "{script}");
-        }
-    }
 }

@@ -199,6 +199,9 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
     let patches = "steps: [{action: patch}]}";
     let with_key = "steps: [{script: date, result: key, secret: true}, {action: patch}]}";
     let idle = "{type: step, counter: queue, op: '<', threshold: 1, remove: 1}";
+    let reading = |script: &str, dir: &str| {
+        format!("{{{patch}: '{script}'}}\n---\n{paced}, parameters: [{{name: dir{dir}}}], {patches}")
+    };
     for (document, warning) in [
         (format!("{{{playbook}, batch: 1}}"), Some("write `serial`")),
         (format!("{{{playbook}, max_failures: 50%}}"), Some("write `max_fail_percentage`")),
@@ -218,6 +221,10 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
             Some("does not hold"),
         ),
         (format!("{{{patch}: 'login $key'}}\n---\n{paced}, {with_key}"), Some("does not get this secret")),
+        (reading("ls /srv/$dir", ""), Some("empty unless the start gives a value")),
+        (reading("ls /srv/$dir", ", required: true"), None),
+        (reading("ls /srv/$dir", ", default: app"), None),
+        (reading(r#"[ -z "$dir" ] || ls /srv/$dir"#, ""), None),
     ] {
         let answer = apply(&fixture, "?dry_run=true", &document).await;
         assert_eq!(answer.status, 200, "{document}: {}", answer.text());

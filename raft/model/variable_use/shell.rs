@@ -1,6 +1,6 @@
 //! Follows the branches of a shell script, to find a place where it reads a variable that it has neither tested nor set.
 
-use super::{expands, words};
+use super::{Use, expands, words};
 
 /// The operators of `test` that are false for a missing value.
 const TESTS: [&str; 9] = ["-n", "-d", "-e", "-f", "-s", "-r", "-w", "-x", "-L"];
@@ -33,7 +33,9 @@ struct Block {
     after_branches: bool,
 }
 
-pub(super) fn reads_unguarded(script: &str, name: &str) -> bool {
+/// For a script that expands the variable somewhere.
+pub(super) fn follow(script: &str, name: &str) -> Use {
+    let mut found = Use::Guarded;
     let mut blocks: Vec<Block> = Vec::new();
     let mut last = Known::always(false);
     let mut joint = ";";
@@ -76,7 +78,10 @@ pub(super) fn reads_unguarded(script: &str, name: &str) -> bool {
             }
             command = rest;
         }
-        let Some(after) = run(command, name, is_known) else { return true };
+        let Some(after) = run(command, name, is_known) else { return Use::Unguarded };
+        if !is_known && expands(command, name) {
+            found = Use::Tested;
+        }
         last = Known {
             on_success: after.on_success && skipped.on_success,
             on_failure: after.on_failure && skipped.on_failure,
@@ -87,7 +92,7 @@ pub(super) fn reads_unguarded(script: &str, name: &str) -> bool {
         }
         joint = separator;
     }
-    false
+    found
 }
 
 /// What follows `name()`, `function name` or `function name()`.
