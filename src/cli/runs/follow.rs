@@ -1,6 +1,6 @@
 //! Prints the output of a run's tasks, as it is written or afterwards.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -67,7 +67,7 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
         let tasks = tasks_after(client, &run, ended).await?;
         questions.look(&tasks);
         let tasks: Vec<Task> = tasks.into_iter().rev().collect();
-        for group in groups(&tasks) {
+        for group in groups(&run, &tasks) {
             if let Some(lines) = headings.before(&run, group) {
                 read = read.and(join(&mut readers, true).await?);
                 lines.iter().for_each(|line| eprintln!("{line}"));
@@ -85,7 +85,7 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
                 });
             }
         }
-        ended = last_ended(&tasks).unwrap_or(ended);
+        ended = last_ended(&run, &tasks).unwrap_or(ended);
         let is_held_anew = std::mem::replace(&mut held, why_held(&run)) != held;
         // The reason for a wait belongs below the output of the steps before it.
         let is_between_steps = is_held_anew && tasks.iter().all(|task| task.state.is_final());
@@ -112,14 +112,22 @@ async fn tasks_after(client: &Client, run: &Run, ended: u64) -> Result<Vec<Task>
     Ok(tasks)
 }
 
-/// Splits tasks, oldest first, into those that began together: the tasks of a step, or in a rollout those of a step in one batch.
-pub(super) fn groups(tasks: &[Task]) -> impl Iterator<Item = &[Task]> {
-    tasks.chunk_by(|one, next| one.step == next.step && one.created == next.created)
+/// Splits tasks, oldest first, into those of a step, or in a rollout into those of a step on the hosts of one batch.
+pub(super) fn groups<'a>(run: &'a Run, tasks: &'a [Task]) -> impl Iterator<Item = &'a [Task]> {
+    let hosts = run.rollout.iter().flat_map(|rollout| &rollout.hosts);
+    let batches: BTreeMap<_, _> = hosts.map(|host| (&host.node, host.batch)).collect();
+    tasks.chunk_by(move |one, next| {
+        let runs_once = run.rollout.as_ref().is_none_or(|rollout| !rollout.steps.contains(&one.step));
+        // A step has at most one task without a host in each batch.
+        let hosts = one.node.as_ref().zip(next.node.as_ref());
+        let is_same_batch = hosts.is_some_and(|(one, next)| batches.get(one) == batches.get(next));
+        one.step == next.step && (runs_once || is_same_batch)
+    })
 }
 
 /// The number of the last task of the leading groups that have ended.
-fn last_ended(tasks: &[Task]) -> Option<u64> {
-    let ended = groups(tasks).take_while(|group| group.iter().all(|task| task.state.is_final()));
+fn last_ended(run: &Run, tasks: &[Task]) -> Option<u64> {
+    let ended = groups(run, tasks).take_while(|group| group.iter().all(|task| task.state.is_final()));
     Some(ended.last()?.last()?.id)
 }
 
@@ -174,7 +182,7 @@ pub(crate) async fn end(client: &Client, id: u64) -> Result<Run, Failure> {
         let mut tasks = tasks_after(client, &run, ended).await?;
         questions.look(&tasks);
         tasks.reverse();
-        ended = last_ended(&tasks).unwrap_or(ended);
+        ended = last_ended(&run, &tasks).unwrap_or(ended);
         tokio::time::sleep(pauses.next().unwrap_or(LOOK_INTERVAL)).await;
     }
 }

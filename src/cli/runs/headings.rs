@@ -11,8 +11,6 @@ pub(super) struct Headings {
     /// The first task of the last group that got a heading.
     task: u64,
     batch: u32,
-    /// The last step that ran in a batch.
-    batch_step: Option<u32>,
     /// The hosts of the last rollback. Empty if its task had them all.
     rolled_back: Option<Vec<Name>>,
 }
@@ -31,7 +29,6 @@ impl Headings {
             Some(rollout) if rollout.steps.contains(&first.step) => {
                 lines.extend(self.of_batch(run, rollout, group));
                 lines.extend(self.of_rollback(run, rollout, group));
-                self.batch_step = Some(first.step);
             }
             Some(_) => once = ", once",
             None => {}
@@ -44,15 +41,7 @@ impl Headings {
     }
 
     fn of_batch(&mut self, run: &Run, rollout: &Rollout, group: &[Task]) -> Option<String> {
-        let task = group.first()?;
-        let step = run.steps.get(task.step as usize)?;
-        let number = match &task.node {
-            Some(node) => rollout.hosts.iter().find(|host| host.node == *node)?.batch,
-            // A task for several hosts, or for none, does not tell its batch.
-            None if !matches!(step.when, When::Succeeded | When::Firing) => return None,
-            None if task.finished.is_none() => rollout.batches,
-            None => self.batch + u32::from(self.batch_step.is_none_or(|last| last >= task.step)),
-        };
+        let number = batch_of(run, rollout, group.first()?)?;
         if number <= self.batch {
             return None;
         }
@@ -79,6 +68,18 @@ impl Headings {
             reason.map(|why| format!(": {}", in_words(why))).unwrap_or_default()
         ))
     }
+}
+
+/// The batch of a task's host. For a task that has several hosts or none, it is known only if its step had one in each batch.
+fn batch_of(run: &Run, rollout: &Rollout, task: &Task) -> Option<u32> {
+    if let Some(node) = &task.node {
+        return Some(rollout.hosts.iter().find(|host| host.node == *node)?.batch);
+    }
+    let step = run.steps.get(task.step as usize)?;
+    // The other steps also run in the batches that only roll back, which have no number.
+    let is_forward = matches!(step.when, When::Succeeded | When::Firing);
+    let place = step.tasks.iter().position(|id| *id == task.id)?;
+    (is_forward && step.tasks.len() == rollout.batches as usize).then_some(place as u32 + 1)
 }
 
 #[cfg(test)]
@@ -109,9 +110,9 @@ pub(super) mod tests {
         .unwrap()
     }
 
-    /// A task that has succeeded, and was created in this second.
-    pub(in crate::runs) fn task(id: u64, step: u32, node: Value, second: u32) -> Task {
-        let at = format!("2026-01-01T00:00:{second:02}Z");
+    /// A task that has succeeded.
+    pub(in crate::runs) fn task(id: u64, step: u32, node: Value) -> Task {
+        let at = "2026-01-01T00:00:00Z";
         let summary = ["migrate", "install", "undo"][step as usize];
         serde_json::from_value(json!({
             "id": id, "run": 1, "step": step, "node": node, "type": "command", "summary": summary, "state": "succeeded", "attempt": 1,
@@ -121,14 +122,14 @@ pub(super) mod tests {
         .unwrap()
     }
 
-    fn headings(tasks: &[(u32, Option<&str>, u32)]) -> Vec<String> {
-        let tasks = (1..).zip(tasks).map(|(id, (step, node, second))| task(id, *step, json!(node), *second));
-        let tasks: Vec<Task> = tasks.collect();
-        let run = rollout();
+    fn headings(tasks: &[(u32, Option<&str>)]) -> Vec<String> {
+        let tasks = Vec::from_iter((1..).zip(tasks).map(|(id, (step, node))| task(id, *step, json!(node))));
+        let mut run = rollout();
+        tasks.iter().for_each(|task| run.steps[task.step as usize].tasks.push(task.id));
         let mut headings = Headings::default();
         // A follower sees a task more than once.
-        groups(&tasks)
-            .chain(groups(&tasks))
+        groups(&run, &tasks)
+            .chain(groups(&run, &tasks))
             .filter_map(|group| headings.before(&run, group))
             .flatten()
             .collect()
@@ -137,13 +138,13 @@ pub(super) mod tests {
     #[test]
     fn each_batch_and_each_rollback_is_announced_once() {
         let tasks = [
-            (0, Some("db"), 0),
-            (1, Some("a"), 1),
-            (1, Some("b"), 2),
-            (1, Some("c"), 2),
-            (2, Some("b"), 3),
-            (2, Some("c"), 3),
-            (2, Some("a"), 4),
+            (0, Some("db")),
+            (1, Some("a")),
+            (1, Some("b")),
+            (1, Some("c")),
+            (2, Some("b")),
+            (2, Some("c")),
+            (2, Some("a")),
         ];
         let expected = [
             "step 1 of 3, once: migrate",
@@ -162,6 +163,7 @@ pub(super) mod tests {
     #[test]
     fn a_playbook_has_one_task_for_each_batch() {
         let expected = ["batch 1: a", "step 2 of 3: install", "batch 2: b, c", "step 2 of 3: install"];
-        assert_eq!(headings(&[(1, None, 1), (1, None, 2)]), expected);
+        assert_eq!(headings(&[(1, None), (1, None)]), expected);
+        assert_eq!(headings(&[(1, None)]), ["step 2 of 3: install"], "it may be of either batch");
     }
 }

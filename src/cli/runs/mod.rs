@@ -395,7 +395,7 @@ async fn print_output(
     let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
     let tasks: Vec<Task> = tasks.into_iter().rev().collect();
     let mut headings = headings::Headings::default();
-    for group in follow::groups(&tasks) {
+    for group in follow::groups(&run, &tasks) {
         let lines = headings.before(&run, group).filter(|_| run.rollout.is_some());
         lines.iter().flatten().for_each(|line| eprintln!("{line}"));
         for task in group {

@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn the_status_is_zero_exactly_if_the_run_has_succeeded() {
-        let ended = |state, exit_code| [Task { state, exit_code, ..task(1, 0, "a".into(), 0) }];
+        let ended = |state, exit_code| [Task { state, exit_code, ..task(1, 0, "a".into()) }];
         assert_eq!(exit_status(RunState::Succeeded, &ended(TaskState::Cancelled, None)), 0);
         assert_eq!(exit_status(RunState::Failed, &ended(TaskState::Succeeded, Some(2))), 1);
         assert_eq!(exit_status(RunState::Failed, &ended(TaskState::Failed, Some(0))), 1);
