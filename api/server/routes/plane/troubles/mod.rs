@@ -7,6 +7,7 @@ mod readings;
 mod receivers;
 pub(crate) mod report;
 mod route;
+mod schedules;
 
 use rscaler_model::{Kind, Name, Severity};
 use rscaler_state::State;
@@ -98,7 +99,7 @@ impl Found {
 type Finder = fn(&State) -> Vec<Found>;
 
 /// What the leader looks at every few seconds. The state is locked for one at a time.
-const WATCHED: [Finder; 8] = [
+const WATCHED: [Finder; 9] = [
     readings::failing,
     readings::certificates,
     receivers::untold_alerts,
@@ -107,6 +108,7 @@ const WATCHED: [Finder; 8] = [
     plane::backups,
     plane::room,
     plane::clocks,
+    schedules::blocked,
 ];
 /// What is only looked at for a person: advice, and what has alerts by other means.
 const ASKED_FOR: [Finder; 4] =
