@@ -195,7 +195,7 @@ pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16
     };
     let mut wants: Vec<Want> = (0..policy.rules.len()).map(of_rule).collect();
     if is_careful {
-        restrain_steps(situation, &mut wants);
+        restrain_steps(situation, &mut wants, level);
     }
     let targets =
         policy.rules.iter().zip(&wants).filter(|(rule, _)| matches!(rule, ScalingRule::Target { .. }));
@@ -323,7 +323,7 @@ impl Verdict {
 
 /// A step adds no nodes while those that were ordered are missing, unless they are overdue. And it keeps other rules from shrinking the cluster until a
 /// condition for fewer nodes is met on its measure: an empty queue does not show that the workers are idle.
-fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want]) {
+fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want], level: u16) {
     let rules = &situation.policy.rules;
     let desired = situation.row.desired;
     let last = situation.row.decisions.back().map(|decision| situation.now.since(decision.at));
@@ -333,7 +333,8 @@ fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want]) {
     let calm: Vec<&ScalingRule> = calm.map(|(rule, _)| rule).collect();
     for (rule, want) in rules.iter().zip(wants).filter(|(rule, _)| matches!(rule, ScalingRule::Step { .. })) {
         let is_met = || {
-            calm.iter().any(|other| removes(other) && other.by_title().measure() == rule.by_title().measure())
+            let own = rule.as_seen_at(level);
+            calm.iter().any(|other| removes(other) && other.as_seen_at(level).measure() == own.measure())
         };
         let objects = removes(rule) && *want == Want::Nothing && !calm.is_empty() && !is_met();
         let waits =

@@ -24,8 +24,15 @@ fn below(threshold: f64, change: ScalingChange) -> ScalingRule {
     ScalingRule::Step { measure: measure(), op: Operator::Less, threshold, hold: Duration::ZERO, change }
 }
 
-/// Decides for ten nodes, without cooldowns. A week ago, 15 were needed in the next hour.
 fn decided(rules: &[(ScalingRule, Option<f64>)]) -> (Verdict, Option<ScalingDecision>) {
+    decided_by(rules, decide)
+}
+
+/// Decides for ten nodes, without cooldowns. A week ago, 15 were needed in the next hour.
+fn decided_by(
+    rules: &[(ScalingRule, Option<f64>)],
+    decide: impl Fn(&Situation<'_>) -> Verdict,
+) -> (Verdict, Option<ScalingDecision>) {
     let policy = ScalingPolicy {
         cluster: Name::new("web").unwrap(),
         min: 2,
@@ -85,6 +92,23 @@ fn it_grows_if_any_rule_asks_and_shrinks_only_if_all_agree() {
     for (name, rules, expected) in cases {
         assert_eq!(decided(&rules).0.desired, expected, "{name}");
     }
+}
+
+#[test]
+fn a_calm_queue_does_not_speak_for_another_of_the_same_metric() {
+    let idle = |queue: &str| ScalingRule::Step {
+        measure: ScalingMeasure {
+            source: MeasureSource::Expression(format!("queue_length{{name='{queue}'}}")),
+            aggregate: Aggregate::Avg,
+        },
+        op: Operator::Less,
+        threshold: 5.0,
+        hold: Duration::ZERO,
+        change: ScalingChange::Remove(3),
+    };
+    let rules = [(idle("mail"), Some(1.0)), (idle("video"), Some(900.0))];
+    let desired = |level| decided_by(&rules, |situation| decide_with(situation, &[], level)).0.desired;
+    assert_eq!([level::SCALING, level::ROTATION].map(desired), [7, 10]);
 }
 
 #[test]

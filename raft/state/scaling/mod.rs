@@ -417,8 +417,10 @@ impl State {
             ..Scaling::default()
         });
         row.policy = Some(name.clone());
-        let old = Vec::from_iter(before.iter().flat_map(|before| &before.rules).map(ScalingRule::by_title));
-        let new = Vec::from_iter(after.rules.iter().map(ScalingRule::by_title));
+        let level = self.level_in_log();
+        let as_seen = |rule: &ScalingRule| rule.as_seen_at(level);
+        let old = Vec::from_iter(before.iter().flat_map(|before| &before.rules).map(as_seen));
+        let new = Vec::from_iter(after.rules.iter().map(as_seen));
         if old != new {
             // The leader then enters the last time of a new schedule, whose bounds hold at once.
             let last = |rule| *row.scheduled.get(old.iter().position(|old| old == rule)?)?;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::State;
-use rscaler_model::{Name, ScalingMeasure, Timestamp};
+use rscaler_model::{Name, ScalingMeasure, ScalingRule, Timestamp};
 use rscaler_series::{At, KeyRef};
 
 /// The counter of these series.
@@ -64,8 +64,40 @@ impl State {
             (ACTUAL.to_string(), f64::from(self.actual_size(cluster))),
             (DESIRED.to_string(), f64::from(row.desired)),
         ]);
-        let measured = policy.rules.iter().zip(self.situation(policy, row).readings);
-        values.extend(measured.filter_map(|(rule, value)| Some((measure_instance(rule.measure()?), value?))));
+        let measured = (0..).zip(self.situation(policy, row).readings);
+        values.extend(
+            measured.filter_map(|(at, value)| Some((self.instance_of_rule(&policy.rules, at)?, value?))),
+        );
         values
+    }
+
+    /// Two expressions may have the same title. The later one then has the number of its rule, as in `avg(http_requests) #2`.
+    fn instance_of_rule(&self, rules: &[ScalingRule], position: usize) -> Option<String> {
+        let measure = rules[position].measure()?;
+        let instance = measure_instance(measure);
+        let first = rules.iter().position(|rule| rule.measure() == Some(measure))?;
+        let mut earlier = rules[..first].iter().filter_map(ScalingRule::measure);
+        let is_taken = self.has_rotation() && earlier.any(|other| measure_instance(other) == instance);
+        Some(if is_taken { format!("{instance} #{}", first + 1) } else { instance })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rscaler_model::{Aggregate, MeasureSource};
+
+    use super::*;
+    use crate::testing::Driver;
+
+    #[test]
+    fn expressions_with_one_title_have_a_series_each() {
+        let rules = ["queue_length{q='a'}", "queue_length{q='b'}", "queue_length{q='b'}"].map(|text| {
+            let source = MeasureSource::Expression(text.to_string());
+            ScalingRule::Target { measure: ScalingMeasure { source, aggregate: Aggregate::Avg }, value: 1.0 }
+        });
+        let mut driver = Driver::with_peers(1);
+        driver.use_level();
+        let instances = [0, 1, 2].map(|at| driver.state.instance_of_rule(&rules, at).unwrap_or_default());
+        assert_eq!(instances, ["avg(queue_length)", "avg(queue_length) #2", "avg(queue_length) #2"]);
     }
 }

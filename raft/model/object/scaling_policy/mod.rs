@@ -129,12 +129,13 @@ impl ScalingRule {
         }
     }
 
-    /// The rule as decisions tell it from others: by the title of what it measures. Peers of all releases must agree on that.
+    /// The rule as peers of a feature level tell it from others. Older ones know what it measures only by its title.
     #[must_use]
-    pub fn by_title(&self) -> ScalingRule {
+    pub fn as_seen_at(&self, level: u16) -> ScalingRule {
         let mut rule = self.clone();
         if let ScalingRule::Target { measure, .. } | ScalingRule::Step { measure, .. } = &mut rule
             && measure.source.counter().is_none()
+            && level < crate::level::ROTATION
         {
             measure.source = MeasureSource::Counter { counter: measure.source.title(), instance: None };
         }
