@@ -145,6 +145,21 @@ fn samples_from_before_the_upgrade_get_rollups_unless_their_counter_opts_out() {
 }
 
 #[test]
+fn a_series_without_a_block_is_found_while_its_expired_samples_wait_for_rollups() {
+    const HOUR_MS: i64 = DAY_MS / 24;
+    // After two hours its head is still open, and after a day it is sealed.
+    for (now, raw_only) in [(2 * HOUR_MS, None), (DAY_MS, None), (DAY_MS, Some("linux"))] {
+        let mut store = SeriesStore::new();
+        store.follow(Rules::Large(Retention::default()));
+        store.roll_up_all(raw_only.into_iter());
+        let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
+        store.push(at(1000), id, 1000, 1.0).unwrap();
+        store.expire(at(now), &Retention { raw: Duration::from_secs(3600), ..Retention::default() }, id);
+        assert_eq!(store.may_have_samples(id, 0, 2000), raw_only.is_none(), "{now} {raw_only:?}");
+    }
+}
+
+#[test]
 fn the_rollups_of_ended_series_give_way_before_live_ones_are_refused() {
     let (mut store, _, id) = upgraded(&[]);
     store.set_quotas(Quotas { all: 64, ..Quotas::default() });

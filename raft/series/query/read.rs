@@ -20,7 +20,11 @@ impl SeriesStore {
 
     /// Whether a series may have raw samples in `from..=to`.
     pub fn may_have_raw(&self, id: SeriesId, from: i64, to: i64) -> bool {
-        let from = from.max(self.raw_since());
+        self.holds_raw(id, from.max(self.raw_since()), to)
+    }
+
+    /// The same, with those whose retention is over.
+    fn holds_raw(&self, id: SeriesId, from: i64, to: i64) -> bool {
         let Some(series) = self.series(id).filter(|series| from <= to && series.last >= from) else {
             return false;
         };
@@ -31,13 +35,15 @@ impl SeriesStore {
 
     /// Whether a series may have samples or rollups in `from..=to`.
     pub fn may_have_samples(&self, id: SeriesId, from: i64, to: i64) -> bool {
+        let kept_from = from.max(self.kept_since());
         let is_rolled_up = |series: &crate::record::Series| {
-            let from = from.max(self.kept_since());
             let begins_in_time = |it| series.blocks.first(it).is_some_and(|block| block.start <= to);
-            from <= to && series.last >= from && Resolution::ALL.into_iter().any(begins_in_time)
+            kept_from <= to && series.last >= kept_from && Resolution::ALL.into_iter().any(begins_in_time)
         };
+        // Samples stand in for their rollups until these are made, which needs a sealed head and a checkpoint.
+        let awaits_rollups = || self.holds_raw(id, kept_from, to) && self.rolls_up(id);
         self.may_have_raw(id, from, to)
-            || from < self.raw_since() && self.series(id).is_some_and(is_rolled_up)
+            || from < self.raw_since() && (self.series(id).is_some_and(is_rolled_up) || awaits_rollups())
     }
 
     /// Like [`SeriesStore::plan_raw`], unless `from` is before the raw samples. Then it plans the finest rollups for that time,
