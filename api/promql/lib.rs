@@ -17,6 +17,7 @@ mod lower;
 mod math;
 mod memory;
 mod over_time;
+mod parameters;
 mod prepare;
 mod query;
 #[cfg(test)]
@@ -35,6 +36,7 @@ pub use budget::Options;
 pub use condition::Verdict;
 pub use inputs::{Input, Inputs, Need};
 pub use memory::{Memory, expand_values};
+pub use parameters::with_values;
 pub use prepare::selectors;
 pub use query::{Answer, Query, Value, ValueType, parse_selector};
 pub use rollups::is_about_lost_samples;

@@ -10,6 +10,7 @@ use rscaler_types::Span;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::variables::Variables;
 use super::{Executor, Work, ending};
 
 const PAUSE: Duration = Duration::from_secs(1);
@@ -46,6 +47,10 @@ impl Executor<VerifyAction> for VerifyExecutor {
         let Some(node) = &work.task.node else {
             return ending(EndingResult::Failed, None, "`verify` needs a host");
         };
+        let verify = &match self.with_values(verify, node, work) {
+            Ok(verify) => verify,
+            Err(why) => return ending(EndingResult::Failed, None, why),
+        };
         let mut why = NO_READING.to_string();
         let has_held = tokio::select! {
             biased;
@@ -70,6 +75,20 @@ impl Executor<VerifyAction> for VerifyExecutor {
 impl VerifyExecutor {
     pub(super) fn new(handle: Handle) -> VerifyExecutor {
         VerifyExecutor { handle, turn: Semaphore::new(1) }
+    }
+
+    /// The condition with the values of the job's parameters, and the results of earlier steps.
+    fn with_values(&self, verify: &VerifyAction, node: &Name, work: &Work) -> Result<VerifyAction, String> {
+        let given = Variables::of(&self.handle, work)?.parameters;
+        let results = self.handle.read(|state| state.results_on(&work.task, Some(node)))?;
+        let value_of = |name: &str| {
+            let is_parameter = work.action.parameters.iter().any(|it| it.name == name);
+            let missing = || is_parameter.then(|| Err(format!("parameter `{name}` has no value")));
+            results.get(name).cloned().or_else(|| given.get(name).cloned().map(Ok)).or_else(missing)
+        };
+        let expression =
+            rscaler_promql::with_values(&verify.expression, value_of).map_err(|it| it.to_string())?;
+        Ok(VerifyAction { expression, hold: verify.hold })
     }
 
     /// Returns true once the condition has held long enough, and false as soon as the time left is too short for that.

@@ -1,4 +1,4 @@
-//! Gives each script the values of its run, so that nothing has to be declared twice.
+//! Gives each script and each `verify` the values of its run, so that nothing has to be declared twice.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +54,10 @@ pub(in crate::runs) fn share(
 }
 
 fn takes(action: &Action, name: &str, is_secret: bool) -> bool {
-    matches!(action.kind, ActionKind::Command(_))
-        && (action.script.is_inline || !is_secret)
-        && action.parameters.iter().all(|own| own.name != name)
+    let may_have = match &action.kind {
+        ActionKind::Command(_) => action.script.is_inline || !is_secret,
+        ActionKind::Verify(verify) => !is_secret && verify.expression.contains(name),
+        _ => false,
+    };
+    may_have && action.parameters.iter().all(|own| own.name != name)
 }
