@@ -5,14 +5,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
-use rscaler_labels::Labels;
+use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_model::{Name, Sign, Timestamp, rounded};
 use rscaler_promql::{Query, Verdict};
+use rscaler_state::State;
 
 use crate::signs::Question;
 use crate::{Owner, Querier};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+const RECENT_MS: i64 = 3_600_000;
 const SERIES_CHARS_MAX: usize = 200;
 
 /// Evaluates a condition, and returns the time of the readings for which it holds. It blocks.
@@ -22,13 +24,7 @@ const SERIES_CHARS_MAX: usize = 200;
 pub fn check(handle: &Handle, expression: &str, node: &Name, at: Timestamp) -> Result<Timestamp, String> {
     let cluster =
         handle.read(|state| Some(state.node(node)?.cluster.clone())).ok_or("the host was removed")?;
-    let own = node.clone();
-    let querier = Querier::new(
-        handle.clone(),
-        Instant::now() + TIMEOUT,
-        Arc::default(),
-        move |_, owner| matches!(owner, Owner::Node(it, _) if *it == own),
-    );
+    let querier = querier_of(handle, node);
     let query = Query::parse(expression).map_err(|error| error.to_string())?;
     // Asked first, so that a reading that comes during the evaluation is not counted without being judged.
     let question =
@@ -47,6 +43,28 @@ pub fn check(handle: &Handle, expression: &str, node: &Name, at: Timestamp) -> R
             Err("there is no data: the expression has no result for this host".to_string())
         }
     }
+}
+
+/// A metric that a condition needs, and of which a node has had no sample for an hour. It blocks.
+pub fn missing_metric(handle: &Handle, expression: &str, node: &Name, at: Timestamp) -> Option<String> {
+    let querier = querier_of(handle, node);
+    let needed =
+        Query::parse(expression).ok()?.inputs().selectors.into_iter().filter(|it| !it.is_alternative);
+    // Other labels may well change with a release.
+    let mut names = needed.flat_map(|it| it.matchers).filter(|it| it.name() == NAME && it.exact().is_some());
+    let is_missing = |name: &Matcher| {
+        let mut found = BTreeSet::new();
+        let times = (at.0 - RECENT_MS, at.0);
+        querier.label_texts(std::slice::from_ref(name), times, Some(NAME), 1, &mut found).is_ok()
+            && found.is_empty()
+    };
+    names.find(is_missing).map(|name| name.value().to_string())
+}
+
+fn querier_of(handle: &Handle, node: &Name) -> Querier {
+    let own = node.clone();
+    let is_own = move |_: &State, owner: Owner<'_>| matches!(owner, Owner::Node(it, _) if *it == own);
+    Querier::new(handle.clone(), Instant::now() + TIMEOUT, Arc::default(), is_own)
 }
 
 fn in_words(labels: &Labels, value: f64) -> String {

@@ -90,6 +90,9 @@ pub struct JobPlan {
     /// If it goes host by host: the indexes of the steps that run in each batch. The others run once.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub batch_steps: Vec<u32>,
+    /// What is probably not meant, although the job can start.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// A step of a plan.

@@ -1,10 +1,8 @@
 //! The options that choose the hosts of a run, and lists of hosts for people.
 
 use clap::Args;
-use rscaler_client::Client;
 use rscaler_types::{Kind, Labels, Name};
 
-use crate::failure::Done;
 use crate::{complete, values};
 
 /// The most names in a line about a run.
@@ -47,11 +45,10 @@ impl HostChoice {
     }
 
     /// Warns of labels that look mistyped. The peer checks the names.
-    pub(super) async fn check(&self, _: &Client) -> Done {
+    pub(super) fn warn_of_slip(&self) {
         if let Some(labels) = &self.labels {
             values::warn_of_slip(&labels.to_string());
         }
-        Ok(())
     }
 }
 

@@ -64,7 +64,7 @@ pub struct StartArgs {
 pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) -> Done {
     let JobsCommand::Run(args) = command;
     let name = args.name.as_str();
-    args.hosts.check(client).await?;
+    args.hosts.warn_of_slip();
     let mut request = JobRequest::default();
     request.with = arguments::complete(args.with, &parameters_of(client, name).await)?;
     request.cluster = args.cluster;
@@ -74,8 +74,12 @@ pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) 
     request.labels = args.hosts.labels();
     request.reference = args.reference;
     (request.tags, request.skip_tags, request.check) = (args.tags, args.skip_tags, args.check);
+    let planned = client.plan_job(name, &request).await;
+    for warning in planned.iter().flat_map(|planned| &planned.warnings) {
+        eprintln!("warning: {}", output::printable(warning));
+    }
     if args.dry_run {
-        let planned = client.plan_job(name, &request).await.map_err(refusal)?;
+        let planned = planned.map_err(refusal)?;
         if format == Format::Table {
             plan::lines(&planned, &request).iter().try_for_each(|line| output::say(line))?;
             if !planned.open_runs.is_empty() {

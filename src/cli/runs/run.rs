@@ -266,7 +266,7 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
-    args.hosts.check(client).await?;
+    args.hosts.warn_of_slip();
     if args.reboots_in_turns() {
         eprintln!(
             "warning: the script reboots, and the next hosts begin before these are back, so all may be down together. \

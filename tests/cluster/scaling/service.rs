@@ -60,6 +60,21 @@ async fn a_host_that_a_person_has_added_leaves_the_balancer_and_returns_with_the
     plane.cli_ok(&["cordon", "host/h1", "--reason", "new disk", "--for", "2h"]);
     file_has(&host, "members", "h2\n").await;
     assert!(plane.cli_ok(&["describe", "host", "h1"]).contains("new disk"));
+    let job = |name: &str, condition: &str| {
+        json!({"kind": "job", "name": name, "cluster": "web", "batch": 1, "drain": name == "slip", "parameters": [{"name": "own"}],
+               "steps": [{"verify": condition, "timeout": "1m"}]})
+    };
+    apply(&plane, json!([job("slip", "app_upp == 1"), job("look", r#"app_up{cluster="$own"} == 1"#)]));
+    let warnings = String::from_utf8(plane.cli(&["jobs", "run", "slip", "--dry-run"]).stderr).unwrap();
+    assert!(
+        warnings.contains("`app_upp`, but `h2` has no") && warnings.contains("`h2` is the only host"),
+        "{warnings}"
+    );
+    let looked = plane.cli(&["jobs", "run", "look", "--with", "own=web"]);
+    assert!(
+        looked.status.success() && !String::from_utf8_lossy(&looked.stderr).contains("warning"),
+        "{looked:?}"
+    );
     plane.cli_ok(&["jobs", "run", "release", "--with", "version=2"]);
     assert_eq!(["h1", "h2"].map(|node| host.read(node)), [None, Some("2\n".to_string())]);
     plane.cli_ok(&["hosts", "uncordon", "h1"]);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rscaler_command::Change;
+use rscaler_command::{Change, StartJob};
 use rscaler_model::{
     Aggregate, Cluster, Counter, CounterSource, Kind, LabelSelector, Name, Node, QueryScope, ScalingPolicy,
     ScalingRule, Service, Spec, Trigger, WindowScope, is_share,
@@ -61,6 +61,13 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
             .collect()
     };
     changes.iter().map(of_change).collect()
+}
+
+/// The warnings for the start of a job. Check mode runs no script.
+pub(crate) fn of_start(state: &State, start: &StartJob) -> Vec<String> {
+    let present = Future { state, changed: BTreeMap::new() };
+    let job = state.job(&start.job).filter(|_| !start.choices.check);
+    job.map(|job| present.of_start(job, &start.with)).unwrap_or_default()
 }
 
 /// The warning for a new content of a file or a project that a release uses.

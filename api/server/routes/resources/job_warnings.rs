@@ -33,6 +33,11 @@ impl<'a> Future<'a> {
         warnings
     }
 
+    /// The warnings for a start with these values. They also reach a job that was saved before there were any.
+    pub(super) fn of_start(&self, job: &'a Job, with: &Arguments) -> Vec<String> {
+        self.of_each_step(job, |position, action| self.empty_parameter(job, position, action, with))
+    }
+
     fn of_each_step<W>(&self, job: &'a Job, warn: impl Fn(usize, &Action) -> W) -> Vec<String>
     where
         W: IntoIterator<Item = String>,

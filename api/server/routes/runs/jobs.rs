@@ -10,11 +10,11 @@ use rscaler_types::{
 };
 use utoipa::openapi::Required;
 
-use super::{act, arguments};
+use super::{act, arguments, rollout_warnings};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply::{self, and_more};
-use crate::routes::resources::cursor;
+use crate::routes::resources::{consequences, cursor};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -68,6 +68,12 @@ async fn plan(mut request: Request) -> Answer {
         adds_host |= matches!(preview.action.kind, ActionKind::AddNode(_) | ActionKind::DeployNode(_));
     }
     plan.batches = steps.iter_mut().flat_map(|preview| std::mem::take(&mut preview.batches)).collect();
+    plan.warnings = rollout_warnings::unknown_metrics(request.ctx.handle(), &steps).await;
+    plan.warnings.extend(request.ctx.handle().read(|state| {
+        let drains = state.job(&start.job)?.pace?.drains && !start.choices.check;
+        rollout_warnings::last_server(state, &plan.batches).filter(|_| drains)
+    }));
+    plan.warnings.extend(request.ctx.handle().read(|state| consequences::of_start(state, &start)));
     plan.batch_steps =
         (0..).zip(&steps).filter(|(_, it)| it.step.part != StepPart::Once).map(|(index, _)| index).collect();
     plan.steps = steps.into_iter().map(planned_step).collect();

@@ -109,7 +109,7 @@ impl State {
     }
 
     /// Whether a balancer may still send requests to a node that is drained.
-    pub(crate) fn may_get_requests(&self, node: &Name) -> bool {
+    pub fn may_get_requests(&self, node: &Name) -> bool {
         let Some(cluster) = self.node(node).map(|it| &it.cluster) else { return false };
         let has_balancers = !self.service_of(cluster).balancers.is_empty();
         has_balancers && (self.is_listed(cluster, node) || !self.is_unlisted(cluster, node))

@@ -50,6 +50,11 @@ export function Plan({ job, plan, isCheck }: { job: Job; plan: Schemas["JobPlan"
           </li>
         ))}
       </ol>
+      {plan.warnings?.map((warning) => (
+        <p key={warning} className="notice">
+          <Words text={warning} />
+        </p>
+      ))}
       <UnreachableHosts hosts={steps.flatMap((step) => (step.skipped ? [] : step.nodes))} />
       {open.length > 0 && (
         <p className="notice">

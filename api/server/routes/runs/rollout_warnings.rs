@@ -1,0 +1,39 @@
+//! What a person should know before a job changes its first host.
+
+use rscaler_handle::Handle;
+use rscaler_model::{ActionKind, Name};
+use rscaler_querier::condition::missing_metric;
+use rscaler_state::{State, StepPreview};
+
+/// A batch is made smaller if it would take all hosts that serve, but it can't be smaller than one.
+pub(super) fn last_server(state: &State, batches: &[Vec<Name>]) -> Option<String> {
+    let node = batches.iter().flatten().find(|node| state.is_in_service(node))?;
+    let cluster = &state.node(node)?.cluster;
+    // Hosts of earlier batches may serve again by then, but that is not certain.
+    let is_alone = state.nodes_of(cluster).all(|other| other == node || !state.is_in_service(other));
+    (is_alone && state.may_get_requests(node)).then(|| {
+        format!("`{node}` is the only host of cluster `{cluster}` in service, so nothing serves while it is drained")
+    })
+}
+
+/// A mistyped metric would otherwise show only when a changed host fails its `verify`.
+pub(super) async fn unknown_metrics(handle: &Handle, steps: &[StepPreview]) -> Vec<String> {
+    let conditions = Vec::from_iter((1..).zip(steps).filter_map(|(number, preview)| {
+        let ActionKind::Verify(verify) = &preview.action.kind else { return None };
+        let nodes = preview.nodes.as_ref().ok().filter(|_| !preview.is_skipped)?;
+        let node = handle.read(|state| nodes.iter().find(|node| state.is_in_service(node)).cloned())?;
+        Some((number, verify.expression.clone(), node))
+    }));
+    let handle = handle.clone();
+    let warn = move || {
+        let now = handle.read(|state| state.clock().wall);
+        let of_step = |(number, expression, node): (u32, String, Name)| {
+            let metric = missing_metric(&handle, &expression, &node, now)?;
+            Some(format!(
+                "step {number} verifies `{metric}`, but `{node}` has no such metric: unless the job brings it, the step fails"
+            ))
+        };
+        conditions.into_iter().filter_map(of_step).collect()
+    };
+    tokio::task::spawn_blocking(warn).await.unwrap_or_default()
+}
