@@ -160,6 +160,7 @@ impl Gateway {
             find,
             passwords: Default::default(),
             nodes: Default::default(),
+            silences: Default::default(),
             control: send,
             places: Arc::new(Semaphore::new(CHANNELS_MAX)),
             channels,
@@ -190,6 +191,11 @@ impl Gateway {
     /// Waits until the program opens its control stream. If it opens another one, that waits for the next call.
     pub async fn control(&self) -> Option<Control> {
         self.control.lock().await.recv().await
+    }
+
+    /// The error of the connection, if the program has asked for this node and the node has never answered.
+    pub fn why_unreached(&self, node: &str) -> Option<String> {
+        self.shared.silences.lock().get(node).cloned().flatten()
     }
 
     /// Shuts out all clients, and ends the programs that they run at the nodes, with all their processes. `sudo_password` gets the

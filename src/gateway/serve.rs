@@ -1,5 +1,6 @@
 //! Accepts the clients of a gateway, and connects each with what it asks for.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use super::passwords::{self, FindPassword};
 use super::server::{self, Client, HostKey};
 use super::{Control, FindEndpoint};
 use rscaler_lease::awake::timeout;
-use rscaler_ssh::{Pool, Secret};
+use rscaler_ssh::{Error, Pool, Secret};
 
 /// The maximum number of connections of one gateway that have shown the token. Further ones wait.
 const CONNECTIONS_MAX: usize = 128;
@@ -43,6 +44,8 @@ pub(super) struct Shared {
     pub(super) passwords: OnceLock<Box<FindPassword>>,
     /// Those that clients are logged in to, with their names. A node is there twice if its settings have changed meanwhile.
     pub(super) nodes: Mutex<Vec<(String, Weak<Node>)>>,
+    /// Each node that a client has asked for, with the last error if it has never answered.
+    pub(super) silences: Mutex<BTreeMap<String, Option<String>>>,
     pub(super) control: mpsc::Sender<Control>,
     pub(super) places: Arc<Semaphore>,
     pub(super) channels: Arc<Channels>,
@@ -143,7 +146,13 @@ impl Shared {
                 node
             })
         };
-        node.connect().await.map_err(|error| error.to_string())?;
+        let connected = node.connect().await;
+        let silence = connected.as_ref().err().filter(|error| matches!(error, Error::Unreachable { .. }));
+        let mut silences = self.silences.lock();
+        if silences.get(name) != Some(&None) {
+            silences.insert(name.to_owned(), silence.map(Error::to_string));
+        }
+        connected.map_err(|error| error.to_string())?;
         Ok(node)
     }
 }

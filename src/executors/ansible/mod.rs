@@ -32,10 +32,10 @@ use tokio::task::JoinSet;
 use tokio::time::sleep_until;
 
 use self::environments::{ANSIBLE, RUNNER};
-use self::failures::Failures;
+use self::failures::failed_nodes;
 use self::job::Job;
 use self::requirements::{Installed, Installer};
-use super::control::{close_gateway, open_gateway, talk};
+use super::control::{close_gateway, forget_failed_nodes, open_gateway, report_failed_nodes, talk};
 use super::kept_files::keep_files;
 use super::preparation::{Reasons, Unfinished, while_wanted};
 use super::workspace::Workspace;
@@ -76,7 +76,7 @@ impl AnsibleExecutor {
             cancelled: "it was cancelled before the playbook began",
             timed_out: "the playbook did not begin: this peer was still preparing Ansible. Does pip reach its package index?",
         };
-        let mut failures = Failures::begin(work).await;
+        forget_failed_nodes(work).await;
         let Prepared { files, runner, runtime, installed } =
             while_wanted(work, reasons, self.prepare(action, work)).await?;
         for warning in work.action.playbook_warnings() {
@@ -105,8 +105,9 @@ impl AnsibleExecutor {
         let tree = files.copy(TREE, playbook.process.user).await?;
         let job = Job { action, work, tree: &tree, installed: &installed, ssh_config: &ssh_config };
         let job = job.describe(&self.handle, &targets)?;
+        let mut failures = None;
         let take = |result: serde_json::Value| {
-            failures.note(&result);
+            failures = failed_nodes(&result).or(failures.take());
             report(&work.output, &result);
         };
         let mut result = tokio::select! {
@@ -124,8 +125,10 @@ impl AnsibleExecutor {
         } else if let Ok(below) = tree.directory.join(FETCHED).strip_prefix(files.path()) {
             keep_files(files.path(), below, work).await;
         }
-        if result.as_ref().is_some_and(|ended| ended.result == EndingResult::Failed) {
-            failures.report().await;
+        if let Some(failures) = failures
+            && result.as_ref().is_some_and(|ended| ended.result == EndingResult::Failed)
+        {
+            report_failed_nodes(work, failures).await;
         }
         let reason = exceeded.unwrap_or("Ansible's process ended without a result");
         Ok(result.unwrap_or_else(|| ending(EndingResult::Failed, None, reason)))

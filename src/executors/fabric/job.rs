@@ -8,12 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_command::{Ending, EndingResult};
+use rscaler_model::Name;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 
+use super::dead_hosts::DeadHosts;
 use super::pipes::Pipes;
 use super::script::Script;
 use crate::control::{close_gateway, open_gateway, talk};
@@ -31,6 +33,8 @@ pub(super) struct Job<'a> {
     pub(super) script: &'a Script,
     /// What to run: see `python/rscaler_fabric/job.py`.
     pub(super) request: Value,
+    /// The node that the job is for, unless it is for several.
+    pub(super) node: Option<&'a Name>,
     pub(super) targets: &'a Arc<Targets>,
     pub(super) pool: &'a Pool,
 }
@@ -86,10 +90,17 @@ impl Job<'_> {
     async fn result(&self, gateway: &Gateway, over: &CancellationToken, work: &Work) -> Option<Ending> {
         let mut talk = pin!(async {
             let mut is_handed_over = false;
-            let told = talk(gateway, &self.request, work, |result| is_handed_over |= result == "handed_over")
-                .await?;
-            let follows = is_handed_over && told.result == EndingResult::Succeeded;
-            Some(if follows { ending(EndingResult::Follows, None, "") } else { told })
+            let mut is_for_all = false;
+            let take = |result: Value| {
+                is_handed_over |= result == "handed_over";
+                is_for_all |= result == "for_all";
+            };
+            let told = talk(gateway, &self.request, work, take).await?;
+            Some(match told.result {
+                EndingResult::Succeeded if is_handed_over => ending(EndingResult::Follows, None, ""),
+                EndingResult::Failed if !is_for_all => self.unreached(gateway).report(work, told).await,
+                _ => told,
+            })
         });
         tokio::select! {
             biased;
@@ -99,6 +110,13 @@ impl Job<'_> {
             // The result may still be on its way. If the process failed early, there is none.
             () = over.cancelled() => timeout(LAST_WORDS, talk).await.ok().flatten(),
         }
+    }
+
+    /// The job's node, if the script has asked for it in vain.
+    fn unreached(&self, gateway: &Gateway) -> DeadHosts {
+        let unreached =
+            self.node.and_then(|node| Some((node.clone(), gateway.why_unreached(node.as_str())?)));
+        DeadHosts(unreached.into_iter().collect())
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rscaler_inventory::Reach;
-use rscaler_model::{Fab, Kind, Name, Run, RunStep, Target};
+use rscaler_model::{Fab, Kind, LeftOutFor, Name, Run, RunStep, Target};
 use rscaler_state::State;
 use serde::Serialize;
 
@@ -23,6 +23,8 @@ pub(super) struct Step {
     batches: BTreeSet<Name>,
     /// The other nodes of the target, if a batch or the start has narrowed it. The script's tasks leave them out.
     spared: BTreeSet<Name>,
+    /// The nodes that a release goes on without, because they do not answer. The script's tasks leave them out, too.
+    dead: BTreeSet<Name>,
     /// Whether nodes were chosen for the step, and not a whole cluster.
     is_limited: bool,
     /// The field of the action that needs a job for each node, if there is one.
@@ -48,6 +50,8 @@ impl Step {
         let spread = &work.action.spread;
         let Some(mut run) = state.run(task.run).map(|run| &**run) else { return Ok(Step::default()) };
         let Some(mut step) = run.steps.get(task.step as usize) else { return Ok(Step::default()) };
+        let dead = run.left_out.iter().filter(|it| it.reason == Some(LeftOutFor::Unreachable));
+        let mut dead: BTreeSet<Name> = dead.map(|it| it.node.clone()).collect();
         let is_for_all = task.node.is_none() && !state.is_test(task);
         let all = is_for_all.then(|| state.nodes_of_task(task)).transpose()?;
         let first = all.iter().flatten().cloned().chain(nodes_of(state, step)).next();
@@ -73,12 +77,16 @@ impl Step {
         let nodes =
             all.unwrap_or_else(|| nodes_of(state, step).filter(|node| state.node(node).is_some()).collect());
         let mut spared = whole_target(state, run, step, batches.as_ref());
-        nodes.iter().for_each(|node| _ = spared.remove(node));
+        for node in &nodes {
+            spared.remove(node);
+            dead.remove(node);
+        }
         Ok(Step {
             nodes,
             first,
             batches: batches.unwrap_or_default(),
             spared,
+            dead,
             is_limited: !is_cluster && step.target != Target::Script,
             apart_for: fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field)),
             is_canary,
@@ -88,6 +96,13 @@ impl Step {
             parallelism: spread.parallelism,
             is_together: work.action.is_one_fab() || task.node.is_none(),
         })
+    }
+
+    /// Takes a node that does not answer out of a job for all nodes.
+    pub(super) fn leave_out(&mut self, node: &Name) {
+        self.nodes.retain(|other| other != node);
+        self.first = self.nodes.first().cloned();
+        self.dead.insert(node.clone());
     }
 }
 

@@ -111,6 +111,19 @@ async fn a_task_runs_once_or_on_some_hosts_as_its_decorators_say() {
     }
     let (succeeded, text) = run_on(SOME_3, &["stranger@web01"]);
     assert!(!succeeded && text.contains("not as `stranger`"), "{text}");
+
+    // A release goes on without a host that does not answer: with a `fab` for each host, and with one for all.
+    plane.apply("{kind: node, name: dead, cluster: web, hostname: 127.0.0.1, port: 1, ssh_profile: ops}");
+    for fab in ["each", "one"] {
+        let fabfile = "from fabric.api import run\ndef deploy():\n    run('true')";
+        let action = json!({"kind": "action", "name": fab, "type": "fabric", "fabfile": fabfile, "tasks": ["deploy"], "fab": fab});
+        let steps = json!([{"action": fab, "target": "cluster"}, {"script": "touch \"$RSCALER_DIR/released\"", "target": "cluster"}]);
+        let job = json!({"kind": "job", "name": fab, "cluster": "web", "release": true, "steps": steps});
+        plane.apply(&format!("{action}\n---\n{job}"));
+        let output = plane.cli(&["jobs", "run", fab]);
+        let released = hosts.each_ref().map(|host| std::fs::remove_file(host.dir().join("released")).is_ok());
+        assert_eq!(released, [true; 3], "{fab}: {output:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

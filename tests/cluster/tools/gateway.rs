@@ -80,5 +80,7 @@ async fn ssh_scp_and_rsync_work_through_a_gateway() {
         let (code, _, said) = run(&format!("ssh -F ssh_config {target} true")).await;
         assert!(code == Some(255) && said.contains(why), "{target}: {code:?} {said}");
     }
+    assert!(gateway.why_unreached("silent").is_some_and(|why| why.contains(": unreachable: ")));
+    assert_eq!(gateway.why_unreached("web01"), None);
     gateway.close().await;
 }

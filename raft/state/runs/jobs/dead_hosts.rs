@@ -6,7 +6,7 @@ use rscaler_model::{LeftOut, LeftOutFor, MachineStage, Name, Run, Task, TaskId};
 impl State {
     /// Leaves the hosts of a failed task out of the later steps, if it has only found them dead. Returns whether it has.
     pub(in crate::runs) fn leave_out_dead_hosts(&mut self, id: TaskId) -> bool {
-        let Some(task) = self.task(id).filter(|_| self.has_rotation()) else { return false };
+        let Some(task) = self.task(id) else { return false };
         let Some(nodes) = self.dead_hosts_of(task) else { return false };
         let run = task.run;
         let step = task.step;
@@ -27,15 +27,21 @@ impl State {
         has_room
     }
 
+    /// Whether the release of a task goes on without this node, if the task does not reach it.
+    pub fn excuses_if_dead(&self, task: &Task, node: &Name) -> bool {
+        let Some(run) = self.run(task.run).filter(|_| self.has_rotation()) else { return false };
+        let Some(cluster) = self.cluster_released_by(run) else { return false };
+        let step = run.steps.get(task.step as usize);
+        step.is_some_and(|step| step.when.is_forward() && self.is_step_for_members(step))
+            && self.node(node).is_some_and(|it| it.cluster == *cluster)
+            // Otherwise it may be the release itself that kills its hosts.
+            && !self.has_worked_on(run, task.step, node)
+    }
+
     fn dead_hosts_of(&self, task: &Task) -> Option<Vec<Name>> {
         let run = self.run(task.run)?;
-        let cluster = self.cluster_released_by(run)?;
-        let step = run
-            .steps
-            .get(task.step as usize)
-            .filter(|step| step.when.is_forward() && self.is_step_for_members(step))?;
+        let step = run.steps.get(task.step as usize)?;
         let failed = task.failed_nodes().filter(|failed| failed.were_unreachable)?;
-        let is_member = |node: &Name| self.node(node).is_some_and(|it| it.cluster == *cluster);
         let has_reached_others = || {
             task.node.is_some()
                 || run.rollout.is_some()
@@ -43,9 +49,8 @@ impl State {
                     .nodes_at(&step.target, run)
                     .is_ok_and(|all| all.iter().any(|it| !failed.nodes.contains(it)))
         };
-        // Otherwise it may be the release itself that kills its hosts.
-        let is_dead = |node: &Name| is_member(node) && !self.has_worked_on(run, task.step, node);
-        (failed.nodes.iter().all(is_dead) && has_reached_others()).then_some(failed.nodes)
+        let are_excused = failed.nodes.iter().all(|node| self.excuses_if_dead(task, node));
+        (are_excused && has_reached_others()).then_some(failed.nodes)
     }
 
     /// Whether a step before `index` may have changed a node.

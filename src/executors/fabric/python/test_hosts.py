@@ -20,7 +20,7 @@ def first_job(**fields: object) -> Step:
     """The job for `web01` in a step on three hosts."""
     flags = ("is_limited", "is_stated", "is_together", "is_canary", "is_project", "is_strict")
     step = {"nodes": ["web01", "web02", "web03"], "first": "web01", "apart_for": None, "parallelism": 1}
-    step |= {"batches": [], "spared": []}
+    step |= {"batches": [], "spared": [], "dead": []}
     return Step({"host": "web01", "step": step | dict.fromkeys(flags, False) | fields}, Refused)
 
 
@@ -104,6 +104,12 @@ class Batches(unittest.TestCase):
         for choice in Choice.FILE, Choice.TASK, Choice.DECORATOR, Choice.ARGUMENT:
             with self.subTest(choice), redirect_stdout(io.StringIO()):
                 self.assertEqual(first_batch().select("deploy", named("web01", "web02"), choice), named("web01"))
+
+    def test_a_task_leaves_out_a_dead_host_that_the_script_names(self) -> None:
+        step = first_job(nodes=["web01", "web03"], dead=["web02"], is_together=True, is_strict=True)
+        with redirect_stdout(io.StringIO()) as told:
+            self.assertEqual(step.select("deploy", named("web01", "web02", "web03"), Choice.FILE), named("web01", "web03"))
+        self.assertIn("leaves out web02: this release is only for hosts that answer", told.getvalue())
 
     def test_a_batch_may_be_idle_only_if_another_one_has_work(self) -> None:
         def deploy_elsewhere(step: Step) -> None:

@@ -80,8 +80,9 @@ class Step:
         self.nodes = set(self.names)
         # The nodes of all batches. Empty if the job has none.
         self.batches: set[str] = set(step["batches"])
-        # The nodes of the target that are in other batches, or that the start has left out.
-        self.spared: set[str] = set(step["spared"])
+        # The nodes of the target that are in other batches, that the start has left out, or that do not answer a release.
+        self.spared: set[str] = {*step["spared"], *step["dead"]}
+        self.has_dead = bool(step["dead"])
         self.target = self.nodes | self.spared
         self.first: str | None = step["first"]
         self.is_stated: bool = step["is_stated"]
@@ -123,7 +124,9 @@ class Step:
 
     @property
     def narrowing(self) -> str:
-        return "this step is only for the hosts of its batch" if self.batches else "the start has narrowed the hosts"
+        if self.batches:
+            return "this step is only for the hosts of its batch"
+        return "this release is only for hosts that answer" if self.has_dead else "the start has narrowed the hosts"
 
     def begin_task(self, is_on_nodes: bool = False) -> None:
         self.turn, self.is_on_nodes = None, is_on_nodes

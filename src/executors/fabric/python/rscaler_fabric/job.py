@@ -4,7 +4,7 @@ The peer sends it as
     {"fabfile": "/dir/deploy.py", "root": "/dir", "tasks": ["deploy:version=2.5"], "host": "web01", "user": "deploy",
      "step": {"nodes": ["web01", "web02"], "first": "web01", "is_limited": false, "apart_for": "batch", "is_stated": false,
               "parallelism": 1, "is_together": false, "is_canary": false, "is_project": false, "is_strict": false,
-              "batches": ["web01", "web02", "web03"], "spared": ["web03"]},
+              "batches": ["web01", "web02", "web03"], "spared": ["web03"], "dead": []},
      "results": {"values": {"release": "r42"}, "missing": {"backup": "why"}}, "sudo_password": "...", "is_check": false}
 
 The tasks are written as on the command line of `fab`. Each node of a step has its own job: see `hosts`. `user` is the login user of
@@ -57,6 +57,8 @@ def run(adapter):
     except BaseException as error:
         if isinstance(error, HandedOver):
             control.send({"result": "handed_over"})
+        elif step.is_together and len(step.names) > 1:
+            control.send({"result": "for_all"})
         exit_code, reason = explain(error, job["root"])
     if job["is_check"] and exit_code == 0:
         print("The script loads, and has all tasks of the action.")
