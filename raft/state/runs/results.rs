@@ -8,7 +8,7 @@ use rscaler_model::{
 };
 
 /// The longest result of a task.
-const RESULT_BYTES_MAX: usize = 4 << 10;
+pub const RESULT_BYTES_MAX: usize = 4 << 10;
 /// What executors write in place of a secret.
 const MASK: &str = "***";
 

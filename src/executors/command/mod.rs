@@ -103,15 +103,8 @@ impl CommandExecutor {
         match self.prepare(work, action, input) {
             Ok(mut attempt) => {
                 let mut ended = attempt.run().await;
-                if let Some(secret) = attempt.secret_result
-                    && let Err(why) =
-                        secret.keep(&self.handle, work, ended.result == EndingResult::Succeeded).await
-                {
-                    ended = ending(
-                        EndingResult::Failed,
-                        ended.exit_code,
-                        format!("the script has no secret result: {why}"),
-                    );
+                if let Some(secret) = &attempt.secret_result {
+                    ended = attempt.take_secret(secret, ended).await;
                 }
                 // Not notes in the output, which may be the result of the step.
                 let reasons: Vec<String> = ended.reason.into_iter().chain(attempt.warnings).collect();
@@ -151,6 +144,8 @@ impl CommandExecutor {
             resolve::give_input(&mut request, input);
         }
         let history = History::new(&work.task, &work.action);
+        let secret_result = work.action.script.has_secret_result.then(|| SecretResult::new(&history));
+        request.hold = secret_result.as_ref().map(|secret| secret.hold.clone());
         Ok(ScriptAttempt {
             executor: self,
             work,
@@ -161,7 +156,7 @@ impl CommandExecutor {
             request,
             history,
             warnings,
-            secret_result: work.action.script.has_secret_result.then(SecretResult::default),
+            secret_result,
         })
     }
 

@@ -16,12 +16,14 @@
 //! the script and writes its exit code into the marker, even if the connection is lost.
 //!
 //! The submodules: `script` has the shell code, `start` gets the node to "ready", `drive` does everything after that, `attach`
-//! reads the output of a command whose connection was lost, `end` ends it, and `spare` opens a session in advance.
+//! reads the output of a command whose connection was lost, `end` ends it, `held` keeps its output on the node, and `spare` opens a
+//! session in advance.
 
 mod attach;
 mod drive;
 mod end;
 mod fence;
+mod held;
 pub(crate) mod probe;
 mod script;
 mod spare;
@@ -50,6 +52,7 @@ pub(super) fn fuzz_answers(data: &[u8], nonce: &str) {
 pub use super::sudo::Sudo;
 pub(super) use end::end;
 pub use fence::Fence;
+pub use held::{Held, Hold};
 pub use start::Prepared;
 
 /// The maximum size of a script, and of arguments and environment together.
@@ -82,6 +85,8 @@ pub struct Request {
     pub patient_bytes: u64,
     /// Makes sure that the script runs only once.
     pub fence: Option<Fence>,
+    /// If set, stdout is not sent, but stays on the node for [`Connection::read_held`].
+    pub hold: Option<Hold>,
 }
 
 impl Request {
@@ -100,6 +105,7 @@ impl Request {
             output_bytes_max: 1024 * 1024 * 1024,
             patient_bytes: 0,
             fence: None,
+            hold: None,
         }
     }
 
@@ -134,6 +140,9 @@ impl Request {
         if let Some(user) = self.other_user().filter(|user| user.is_empty() || !user.bytes().all(is_in_name))
         {
             return invalid(format!("{user:?} can't be the name of a user"));
+        }
+        if let Some(hold) = &self.hold {
+            fence::validate_token(&hold.token)?;
         }
         match &self.fence {
             Some(fence) => fence.validate(),

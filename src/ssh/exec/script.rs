@@ -166,6 +166,10 @@ pub(super) fn payload(request: &Request) -> String {
         line.push(' ');
         line.push_str(&line_word(arg));
     }
+    if let Some(hold) = &request.hold {
+        line.push_str("; eval ");
+        line.push_str(&line_word(&hold.redirect()));
+    }
     let mut wrapper = interpreter::wrap_command(&request.script);
     if request.other_user().is_some() {
         // It may not be allowed to read the home of the user that has logged in.

@@ -1,0 +1,155 @@
+//! Holds the standard output of a command on its node, so that it can be read whole after the connection or the peer was lost.
+//!
+//! The script prints into a named pipe. A process beside it, of the same user, copies the beginning into a file in a private
+//! directory, and renames that file when the output has ended. It deletes the directory ten minutes later, unless a peer has.
+
+use std::time::Duration;
+
+use super::super::connection::Connection;
+use super::super::error::Error;
+use super::{CommandEnd, Request, Sudo, fence};
+
+/// For how long the output is held after its end.
+const HELD_SECONDS: u32 = 600;
+/// How long a reader waits for the end of the output. The script has ended by then.
+const END_SECONDS: u32 = 10;
+const TIMEOUT: Duration = Duration::from_secs(25);
+const GONE: i32 = 3;
+const STILL_OPEN: i32 = 4;
+
+/// Says where the standard output of a [`Request`] stays, in place of being sent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hold {
+    /// Names the command, like [`super::Fence::token`]. A further start replaces the output of the one before.
+    pub token: String,
+    /// The node drops all output behind so many bytes.
+    pub bytes_max: usize,
+}
+
+/// What a node has of the output of a command.
+#[derive(PartialEq, Eq)]
+pub enum Held {
+    /// All of it, up to [`Hold::bytes_max`].
+    Whole(Vec<u8>),
+    /// A process can still add to it.
+    StillOpen,
+    /// It was deleted, or never written.
+    Gone,
+}
+
+impl Hold {
+    /// Shell code that redirects the output of the shell which runs it.
+    ///
+    /// The copying process is a child of a subshell, so that a `wait` of the script does not see it. It outlives the signals that
+    /// end the script, because the output of a script that was ended is needed, too.
+    pub(super) fn redirect(&self) -> String {
+        format!(
+            r#"_h=$(
+  umask 077; {remove}
+  _d=$(mktemp -d /dev/shm/{name}.XXXXXXXX 2>/dev/null || mktemp -d /var/tmp/{name}.XXXXXXXX) && mkfifo "$_d/pipe" || exit
+  ( trap '' HUP INT TERM; cd /
+    {{ head -c {bytes} >"$_d/part" && cat && mv "$_d/part" "$_d/whole"; }} <"$_d/pipe"
+    _n=0; while [ -e "$_d/whole" ] && [ $_n -lt {HELD_SECONDS} ]; do sleep 1; _n=$((_n + 1)); done
+    rm -rf "$_d"
+  ) </dev/null >/dev/null 2>&1 &
+  echo "$_d/pipe"
+) || exit 126
+exec >"$_h"; unset _h"#,
+            remove = self.remove(),
+            name = self.name(),
+            bytes = self.bytes_max,
+        )
+    }
+
+    fn read(&self) -> String {
+        self.for_each_directory(&format!(
+            r#"_n=0
+until [ -e "$_d/whole" ]; do
+  [ -d "$_d" ] || exit {GONE}
+  [ $_n -lt {END_SECONDS} ] || exit {STILL_OPEN}
+  sleep 1; _n=$((_n + 1))
+done
+exec cat "$_d/whole""#
+        )) + &format!("\nexit {GONE}")
+    }
+
+    fn remove(&self) -> String {
+        self.for_each_directory(r#"rm -rf "$_d""#)
+    }
+
+    /// Anybody can make a directory with such a name, so only the user's own count.
+    fn for_each_directory(&self, code: &str) -> String {
+        let name = self.name();
+        format!(
+            r#"for _d in /dev/shm/{name}.* /var/tmp/{name}.*; do
+[ -d "$_d" ] && [ ! -h "$_d" ] && [ -O "$_d" ] || continue
+{code}
+done"#
+        )
+    }
+
+    fn name(&self) -> String {
+        format!("rscaler-stdout-{}", self.token.replace('/', "-"))
+    }
+}
+
+impl Connection {
+    /// Reads the held output of a command that has ended. `sudo` is that of the command.
+    ///
+    /// # Errors
+    /// Like [`Connection::probe`]. Asking again is harmless.
+    pub async fn read_held(&self, hold: &Hold, sudo: Option<Sudo>) -> Result<Held, Error> {
+        match self.run_for(hold, hold.read(), sudo).await? {
+            (CommandEnd::Exited(0), output) => Ok(Held::Whole(output)),
+            (CommandEnd::Exited(GONE), _) => Ok(Held::Gone),
+            (CommandEnd::Exited(STILL_OPEN), _) => Ok(Held::StillOpen),
+            (other, _) => Err(self.inner.refused(format!("the held output can't be read: {other:?}"))),
+        }
+    }
+
+    /// Deletes the held output of a command. `sudo` is that of the command.
+    ///
+    /// # Errors
+    /// Like [`Connection::read_held`].
+    pub async fn delete_held(&self, hold: &Hold, sudo: Option<Sudo>) -> Result<(), Error> {
+        self.run_for(hold, hold.remove(), sudo).await.map(|_| ())
+    }
+
+    async fn run_for(
+        &self,
+        hold: &Hold,
+        script: String,
+        sudo: Option<Sudo>,
+    ) -> Result<(CommandEnd, Vec<u8>), Error> {
+        fence::validate_token(&hold.token)?;
+        let request = Request { sudo, timeout: TIMEOUT, start_within: TIMEOUT, ..Request::new(script) };
+        let (finished, stdout, _) = self.exec(request).await?.collect(hold.bytes_max).await?;
+        Ok((finished.outcome, stdout))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::super::tests::{Node, token};
+    use super::*;
+    use rscaler_test_support::sshd::Setup;
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "needs sshd"]
+    async fn held_output_is_not_sent_and_can_be_read_until_it_is_deleted() {
+        let node = Node::with(Setup::default()).await;
+        let hold = Hold { token: token("held"), bytes_max: 8 };
+        let script = "wait; echo one; echo two; head -c 200000 /dev/zero; echo said >&2; exit 7";
+        let (finished, stdout, stderr) =
+            node.run(Request { hold: Some(hold.clone()), ..Request::new(script) }).await;
+        assert_eq!((finished.outcome, &*stdout, &*stderr), (CommandEnd::Exited(7), "", "said\n"));
+        for _ in 0..2 {
+            let held = node.connection.read_held(&hold, None).await.unwrap();
+            assert!(held == Held::Whole(b"one\ntwo\n".to_vec()));
+        }
+        node.connection.delete_held(&hold, None).await.unwrap();
+        assert!(node.connection.read_held(&hold, None).await.unwrap() == Held::Gone);
+        node.end().await;
+    }
+}
