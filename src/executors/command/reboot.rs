@@ -76,10 +76,8 @@ impl Reboot<'_> {
                 return Ok(());
             }
             None if action.only_if_required => {
-                return Err(
-                    "the host can't tell whether it needs a reboot: install `needs-restarting` (dnf-utils)"
-                        .to_string(),
-                );
+                let advice = "install dnf-plugins-core, dnf5-plugins or yum-utils, or update zypper";
+                return Err(format!("the host can't tell whether it needs a reboot: {advice}"));
             }
             _ => {}
         }
@@ -170,5 +168,42 @@ impl Reboot<'_> {
             Ok((finished.outcome, String::from_utf8_lossy(&[stderr, stdout].concat()).trim().to_string()))
         };
         Ok(ran.await)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::process::Command;
+
+    use super::LOOK;
+
+    #[test]
+    fn the_package_manager_of_the_system_says_whether_a_reboot_is_required() {
+        let yes = "echo 'Reboot is required to fully utilize these updates.'; return 1";
+        let no = "echo 'Reboot should not be necessary.'";
+        let without_plugin = "echo 'No such command: needs-restarting.'; return 1";
+        let without_cache = format!(r#"[ "$1" = '--disablerepo=*' ] || return 1; {yes}"#);
+        for (dnf, zypper, is_debian, expected) in [
+            (yes, None, false, "yes"),
+            (no, None, false, "no"),
+            (without_cache.as_str(), None, false, "yes"),
+            (without_plugin, None, false, "unknown"),
+            (without_plugin, None, true, "no"),
+            (yes, Some(0), false, "yes"),
+            (without_plugin, Some(0), false, "no"),
+            (without_plugin, Some(102), false, "yes"),
+        ] {
+            // No file and no program of this machine may decide.
+            let mut look = LOOK.replace("/etc/debian_version", if is_debian { "/" } else { "/nowhere" });
+            for path in ["/run/", "/boot/", "/lib/modules/", "/sbin"] {
+                look = look.replace(path, "/nowhere/");
+            }
+            let zypper = zypper.map(|code| format!("zypper() {{ return {code}; }}")).unwrap_or_default();
+            let script = format!("PATH=/nowhere; cat() {{ echo id; }}; dnf() {{ {dnf}; }}; {zypper}\n{look}");
+            let output = Command::new("sh").args(["-c", &script, "sh", "required"]).output().unwrap();
+            let said = String::from_utf8(output.stdout).unwrap();
+            assert_eq!(said.split_whitespace().last(), Some(expected), "{dnf}, {zypper}, {is_debian}");
+        }
     }
 }

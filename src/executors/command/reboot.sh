@@ -15,16 +15,21 @@ is_required() {
   for modules in /lib/modules/*/modules.dep; do
     if [ -e "$modules" ] && [ ! -d "/lib/modules/$running" ]; then echo yes; return; fi
   done
-  if command -v zypper >/dev/null; then
+  # dnf exits with 1 for errors, too. dnf 5 fails if a repository has no cache, but can answer without repositories.
+  for ask in 'dnf --cacheonly needs-restarting' 'dnf --disablerepo=* needs-restarting' needs-restarting; do
+    case $(set -f; $ask -r 2>&1) in
+      *'Reboot is required'*) echo yes; return ;;
+      *'Reboot should not be necessary'* | *'Reboot is probably not necessary'*) echo no; return ;;
+    esac
+  done
+  # Debian may have dnf or zypper to build images of other systems.
+  if [ -e /etc/debian_version ]; then
+    echo no
+  elif command -v zypper >/dev/null; then
     zypper --quiet needs-rebooting >/dev/null 2>&1
     case $? in 0) echo no ;; 102) echo yes ;; *) echo unknown ;; esac
   elif command -v dnf >/dev/null || command -v yum >/dev/null; then
-    # Both exit with 1 for errors, too.
-    case $(needs-restarting -r 2>&1; dnf --cacheonly needs-restarting -r 2>&1) in
-      *'Reboot is required'*) echo yes ;;
-      *'Reboot should not be necessary'* | *'Reboot is probably not necessary'*) echo no ;;
-      *) echo unknown ;;
-    esac
+    echo unknown
   else
     echo no
   fi
