@@ -191,7 +191,8 @@ impl Sweeper {
                 }
             };
             // A script that fails does so until a person mends it.
-            let trouble = survey.own.as_ref().err().map(ToString::to_string).unwrap_or_default();
+            let error = survey.own.as_ref().err().or_else(|| sight_of(machine)?.as_ref().err());
+            let trouble = error.map(ToString::to_string).unwrap_or_default();
             if matches!(source, MachineSource::Profile(_)) && trouble != *known {
                 seen.push(saw(node, &machine.instance, MachineState::Unseen, &trouble));
             }

@@ -1,4 +1,5 @@
-//! What the script `list` prints. It is read as leniently as a document. Errors never quote it, because it may have secrets.
+//! What the script `list` prints. It is read as leniently as a document. It may have secrets, so messages quote
+//! only ids and words for states.
 
 use std::collections::BTreeSet;
 
@@ -8,6 +9,7 @@ use serde_json::{Deserializer, Map, Value};
 use rscaler_cloud::InstanceState;
 
 const ID_BYTES_MAX: usize = 200;
+const STATE_BYTES_MAX: usize = 32;
 /// So many lines of other text may come before the JSON.
 const TEXT_LINES_MAX: usize = 100;
 
@@ -68,6 +70,8 @@ pub(super) struct Listed {
     /// Empty for a machine that rscaler has not ordered.
     pub(super) token: String,
     state: Option<ListedState>,
+    /// What `state` holds, if that is none of [`STATES`].
+    unknown_state: Option<String>,
     address: Option<String>,
     port: Option<u16>,
     host_keys: Option<Vec<String>>,
@@ -90,6 +94,7 @@ impl Listed {
             id: host.to_string(),
             token: token.to_string(),
             state: None,
+            unknown_state: None,
             address: Some(address.to_string()),
             port,
             host_keys: None,
@@ -118,6 +123,17 @@ impl Listed {
 
     pub(super) fn is_deleted(&self) -> bool {
         self.state == Some(ListedState::Deleted)
+    }
+
+    /// Says that its state is an unknown word, if that is so. Such a word is no evidence that a machine runs, or that it does not.
+    pub(super) fn doubt(&self) -> Option<String> {
+        let word = self.unknown_state.as_ref()?;
+        let is_word = word.len() <= STATE_BYTES_MAX
+            && word.chars().all(|c| c.is_alphabetic() || matches!(c, ' ' | '-' | '_'));
+        let state =
+            if is_word { format!("the unknown state `{word}`") } else { "an unknown state".to_string() };
+        let id = self.bare_id();
+        Some(format!("`list` gives machine {id} {state}: print starting, running, stopped or deleted"))
     }
 
     pub(super) fn state(&self) -> InstanceState {
@@ -214,15 +230,15 @@ fn machine(entry: &Value) -> Result<Listed, String> {
             .find(|(_, words)| words.contains(&word.to_lowercase().as_str()))
             .map(|(state, _)| *state)
     };
-    let state = word(&["state"])?
-        .map(|it| named(&it).ok_or("`state` must be starting, running, stopped or deleted"))
-        .transpose()?;
+    let state_word = word(&["state"])?;
+    let state = state_word.as_deref().and_then(named);
+    let unknown_state = state_word.filter(|_| state.is_none());
     let port = word(&["port"])?
         .map(|it| it.parse().map_err(|_| "`port` must be a number up to 65535"))
         .transpose()?;
     // Earlier releases passed over other names, so what these hold is no error.
     let status = word(&["status"]).ok().flatten().and_then(|it| named(&it));
-    let state = state.or(status.filter(|it| *it != ListedState::Starting));
+    let state = state.or(status.filter(|it| *it != ListedState::Starting && unknown_state.is_none()));
     let address = word(&["address"])?.or_else(|| {
         let other = field(fields, &["ip", "ip_address", "ipv4"])?;
         Some(bare(other.get(0).unwrap_or(other).as_str()?).to_string())
@@ -240,6 +256,7 @@ fn machine(entry: &Value) -> Result<Listed, String> {
         id,
         token: word(&["token"])?.unwrap_or_default().to_lowercase(),
         state,
+        unknown_state,
         address: address.map(|(hostname, _)| hostname.to_string()),
         port: port.or(address.and_then(|(_, port)| port)),
         host_keys,
@@ -321,6 +338,18 @@ mod tests {
     }
 
     #[test]
+    fn an_unknown_state_is_named_and_neither_stops_nor_deletes_a_machine() {
+        let printed =
+            br#"[{"id": 1, "token": "a", "address": "10.0.0.1", "state": "Archived", "status": "deleted"},
+            {"id": 2, "token": "b", "state": "hunter2"}, {"id": 3, "token": "c", "state": "off"}]"#;
+        let all = read(printed).unwrap();
+        assert!(all[0].doubt().unwrap().contains("machine 1 the unknown state `Archived`"));
+        assert!(!all[0].is_deleted() && matches!(all[0].state(), InstanceState::Running { .. }));
+        assert!(all[1].doubt().unwrap().contains("machine 2 an unknown state:"));
+        assert_eq!((all[1].state(), all[2].doubt()), (InstanceState::Starting, None));
+    }
+
+    #[test]
     fn an_error_names_the_entry_and_the_field_but_no_value() {
         assert!(read(b" []\n").unwrap().is_empty() && read(b"null\n").unwrap().is_empty());
         for (printed, why) in [
@@ -330,7 +359,7 @@ mod tests {
             (r#"{"errors": [], "message": "hunter2"}"#, "needs an `id`"),
             (r#"[{"id": 1}]"#, "entry 1 of `list`: the field `token`"),
             (
-                r#"[{"id": 1, "token": "a"}, {"id": 2, "token": "a", "state": "hunter2"}]"#,
+                r#"[{"id": 1, "token": "a"}, {"id": 2, "token": "a", "state": ["hunter2"]}]"#,
                 "entry 2 of `list`: `state`",
             ),
             (r#"[{"id": 1, "token": "a", "address": ["hunter2"]}]"#, "`address`"),

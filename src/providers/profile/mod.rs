@@ -209,6 +209,11 @@ fn with_token<'a>(all: &'a [Listed], token: &str) -> Option<&'a Listed> {
     all.iter().find(|it| it.token == token && !it.is_deleted())
 }
 
+/// A machine whose state is an unknown word is treated like one that could not be looked at.
+fn doubt_about(instance: &str, all: &[Listed]) -> Option<String> {
+    all.iter().find(|it| it.instance() == instance)?.doubt()
+}
+
 fn stray_reason(stray: &Listed) -> String {
     format!(
         "`list` shows the new machine {} without the token that `create` got. No further one is ordered until the scripts are \
@@ -256,7 +261,14 @@ impl Provider for Profile {
     }
 
     async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
-        Ok(self.state_of(instance, &self.list().await?))
+        let all = self.list().await?;
+        let state = self.state_of(instance, &all);
+        // A login shows whether a new machine with an address runs. Waiting for a known word would end in its deletion.
+        let may_run =
+            matches!(state, InstanceState::Running { .. }) && !self.deleted.lock().contains(instance);
+        doubt_about(instance, &all)
+            .filter(|_| !may_run)
+            .map_or(Ok(state), |why| Err(ProviderError::Busy(why)))
     }
 
     async fn console(&self, instance: &str) -> Result<Option<String>, ProviderError> {
@@ -305,7 +317,12 @@ impl Provider for Profile {
     async fn survey(&self, machines: &[Watched]) -> Survey {
         let all = self.list().await;
         let sight = |it: &Watched| {
-            all.as_ref().map(|all| Sight::of(self.state_of(&it.instance, all))).map_err(Clone::clone)
+            let all = all.as_ref().map_err(Clone::clone)?;
+            match doubt_about(&it.instance, all) {
+                // Not `Busy`, which the sweep may take for the failure of a zone.
+                Some(why) => Err(ProviderError::Refused(why)),
+                None => Ok(Sight::of(self.state_of(&it.instance, all))),
+            }
         };
         let sights = machines.iter().map(|it| (it.instance.clone(), sight(it))).collect();
         Survey { own: all.map(|all| self.own(&all)), sights, replace_unhealthy: None, is_throttled: false }
