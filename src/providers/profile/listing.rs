@@ -10,7 +10,7 @@ use rscaler_cloud::InstanceState;
 
 const ID_BYTES_MAX: usize = 200;
 const STATE_BYTES_MAX: usize = 32;
-/// So many lines of other text may come before the JSON.
+/// So many lines of other text may come before the list.
 const TEXT_LINES_MAX: usize = 100;
 
 /// The words of common providers for each state.
@@ -177,26 +177,47 @@ pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, String> {
     entries(&String::from_utf8_lossy(printed))?.into_iter().zip(1..).map(read).collect()
 }
 
-/// The items of an array, or the objects that follow each other. A tool may print a notice first.
+/// The items of a list, or the objects that follow each other, in JSON or YAML. A tool may print a notice first.
 fn entries(printed: &str) -> Result<Vec<Value>, String> {
-    const NEEDED: &str =
-        "`list` must print one JSON array of objects with `id`, `token`, `address` and `state`";
     let printed = printed.trim_start_matches('\u{feff}');
     let is_json = |line: &str| match line.trim().strip_prefix('[') {
         Some(rest) => rest.trim_start().is_empty() || rest.trim_start().starts_with(['{', ']']),
         None => line.trim_start().starts_with('{') || line.trim() == "null",
     };
-    let text: Vec<&str> =
-        printed.split_inclusive('\n').take(TEXT_LINES_MAX).take_while(|line| !is_json(line)).collect();
-    let json = &printed[text.iter().map(|line| line.len()).sum()..];
-    let values: Vec<Value> =
-        Deserializer::from_str(json).into_iter().collect::<Result<_, _>>().map_err(|error| {
-            format!("{NEEDED}: see line {}, column {}", error.line() + text.len(), error.column())
-        })?;
-    if values.is_empty() {
-        return Err(format!("{NEEDED}: it has printed only text"));
-    }
-    Ok(values.into_iter().flat_map(items).collect())
+    let values = match behind_notice(printed, is_json) {
+        Some(json) => json_values(&json).or_else(|why| yaml_values(&json).map_err(|_| why)),
+        None => yaml_values(printed).or_else(|why| {
+            behind_notice(printed, |line| line.starts_with('-')).map_or(Err(why), |yaml| yaml_values(&yaml))
+        }),
+    };
+    let needed = "`list` must print a JSON or YAML list of objects with `id`, `token`, `address` and `state`";
+    Ok(values.map_err(|why| format!("{needed}: {why}"))?.into_iter().flat_map(items).collect())
+}
+
+/// The text from the first line that `is_start`. The lines before it are empty, so that errors have the right line numbers.
+/// `None` if they may be a part of the list, whose machines would then seem to be gone.
+fn behind_notice(printed: &str, is_start: impl Fn(&str) -> bool) -> Option<String> {
+    let lines: Vec<&str> = printed.split_inclusive('\n').collect();
+    let start = lines.iter().take(TEXT_LINES_MAX + 1).position(|line| is_start(line))?;
+    let has_id = |line: &&str| {
+        let key = line.trim_start_matches([' ', '-', '{']).split_once(':');
+        key.is_some_and(|(key, _)| bare(key).eq_ignore_ascii_case("id"))
+    };
+    (!lines[..start].iter().any(has_id)).then(|| "\n".repeat(start) + &lines[start..].concat())
+}
+
+fn json_values(json: &str) -> Result<Vec<Value>, String> {
+    let values = Deserializer::from_str(json).into_iter().collect::<Result<_, _>>();
+    values.map_err(|error| format!("see line {}, column {}", error.line(), error.column()))
+}
+
+/// Scalars stay as they were printed, so an id such as `007` keeps its form.
+fn yaml_values(yaml: &str) -> Result<Vec<Value>, String> {
+    let documents = rscaler_documents::parse(yaml).map_err(|error| error.to_string())?;
+    let values: Vec<Value> = documents.iter().map(rscaler_documents::Node::to_texts).collect();
+    // Comments alone, or the start of a document, must not pass for an empty list.
+    let has_list = values.iter().any(Value::is_object) || yaml.lines().any(|line| line.trim() == "--- []");
+    if has_list { Ok(values) } else { Err("it has printed only text".to_string()) }
 }
 
 /// The machines in one value: an array of them, a single one, or an object around the array, as in `{"servers": [...]}`.
@@ -222,7 +243,9 @@ fn machine(entry: &Value) -> Result<Listed, String> {
     field(fields, &["token"])
         .ok_or("the field `token` is missing: give `null` for a machine that has none")?;
     let word = |names: &[&str]| {
-        Ok::<_, String>(text(fields, names)?.map(|it| bare(&it).to_string()).filter(|it| !it.is_empty()))
+        // Python prints `None` for a missing value, which YAML takes for a text.
+        let is_given = |it: &String| !it.is_empty() && it != "None";
+        Ok::<_, String>(text(fields, names)?.map(|it| bare(&it).to_string()).filter(is_given))
     };
     let named = |word: &str| {
         STATES
@@ -319,6 +342,11 @@ mod tests {
             r#"[{"ID": "7", "Token": "\"AB\"", "ip": " 10.0.0.7\n", "port": 22, "state": "active"}]"#,
             r#"{"servers": [{"id": 7, "token": "ab", "ipv4": ["10.0.0.7"], "port": 22}], "meta": {"page": 1}}"#,
             r#"[] [{"id": 7, "token": "ab", "address": "10.0.0.7:22"}] [{"id": 8, "token": "c", "state": "terminated"}]"#,
+            "- id: 7\n  token: ab\n  address: 10.0.0.7\n  port: 22\n  disks:\n    []\n",
+            "Warning: a new version is out\n- {id: 7, token: ab, address: 10.0.0.7, port: 22}\n",
+            "---\r\nid: 7\r\ntoken: ab\r\nip: 10.0.0.7:22\r\n---\r\nid: 8\r\ntoken:\r\n",
+            "servers:\n  - {id: 7, token: ab, address: 10.0.0.7, port: 22}\n",
+            "[{'id': 7, 'token': 'ab', 'address': '10.0.0.7', 'port': 22, 'state': None}]",
             "[WARN] a new version is out\r\n[\r\n{\"id\": 7, \"token\": \"ab\", \"address\": \"10.0.0.7\", \"port\": 22}]\r\n",
             "\u{feff}{\"id\": 7, \"token\": \"ab\", \"address\": \"10.0.0.7\", \"port\": 22, \"state\": null}\n{\"id\": 8, \"token\": null}",
         ] {
@@ -352,7 +380,11 @@ mod tests {
     #[test]
     fn an_error_names_the_entry_and_the_field_but_no_value() {
         assert!(read(b" []\n").unwrap().is_empty() && read(b"null\n").unwrap().is_empty());
+        assert!(read(b"--- []\n").unwrap().is_empty());
         for (printed, why) in [
+            ("---\n# hunter2\n", "only text"),
+            ("error: hunter2", "needs an `id`"),
+            ("id: 1\ntoken: a: hunter2\n---\nid: 2\ntoken: b\n", "line 2"),
             ("\n", "print `[]`"),
             ("wrong password hunter2", "only text"),
             (r#"[{"id": 1, "token": "a"}"#, "line 1, column 24"),
