@@ -80,6 +80,37 @@ fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
     }
 }
 
+/// systemd 219 of RHEL 7 has no `NRestarts`, and no version has a `Type` for timers.
+const OLD_SYSTEMCTL: &str = r#"
+[ "$1" = list-units ] && echo 'backup.timer loaded failed failed Backup' && exit
+printf 'Type=notify\nId=sshd.service\nLoadState=loaded\nActiveState=active\n'
+[ "$2" = -p ] && exit 1
+printf 'Environment=KEY=hidden\n\nId=backup.timer\nLoadState=loaded\nActiveState=failed\n'"#;
+
+#[test]
+#[ignore = "needs busybox"]
+fn a_systemd_that_fails_for_an_unknown_property_is_read() {
+    let root = server();
+    let plan = Plan::new(Options { units: texts(&["sshd"]), ..Options::default() });
+    write(root.path(), "run/systemd/system/x", "");
+    for shell in Shell::all() {
+        install(&shell, "timeout", r#"shift; exec "$@""#);
+        install(&shell, "systemctl", OLD_SYSTEMCTL);
+        let output = shell.run(root.path(), &plan);
+        assert!(!String::from_utf8_lossy(&output).contains("KEY=hidden"), "{}", shell.name);
+        let mut values = with_prefix(&plan.parse(&output).unwrap(), "node_systemd");
+        values.retain(|_, value| *value > 0.0);
+        assert_eq!(
+            values.keys().collect::<Vec<_>>(),
+            [
+                r#"node_systemd_unit_state{name="backup.timer", state="failed"}"#,
+                r#"node_systemd_unit_state{name="sshd.service", state="active", type="notify"}"#,
+                r#"node_systemd_units{state="failed"}"#,
+            ]
+        );
+    }
+}
+
 #[test]
 #[ignore = "needs dash"]
 fn the_clock_is_read_by_whatever_the_host_has() {

@@ -13,6 +13,21 @@ systemd() {
     for line in $failed; do set -- "$@" "${line%% *}"; done
     unset IFS
     set +f
-    [ $# = 0 ] || timeout 2 systemctl show -p Id,LoadState,ActiveState,Type,NRestarts -- "$@" 9>&- || echo "Error=$?"
+    [ $# = 0 ] || properties "$@" || echo "Error=$?"
     printf '\nDone=\n'
+}
+
+# RHEL 7 and systemd 232 stop with status 1 at the first unit that lacks a named property. They are asked for all properties.
+# The others may be secret, and stay on the host.
+properties() {
+    shown=$(timeout 2 systemctl show -p Id,LoadState,ActiveState,Type,NRestarts -- "$@" 9>&-)
+    ended=$?
+    case $ended in
+    0) printf '%s\n' "$shown" ;;
+    1)
+        shown=$(timeout 2 systemctl show -- "$@" 9>&-) || return
+        printf '%s\n\n' "$shown" | grep -E '^$|^(Id|LoadState|ActiveState|Type|NRestarts)='
+        ;;
+    *) return $ended ;;
+    esac
 }
