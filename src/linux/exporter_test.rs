@@ -40,6 +40,7 @@ const NOT_COMPARED: &[&str] = &[
     // These depend on the machine, and have tests of their own.
     "node_systemd_",
     "node_textfile_",
+    "node_zfs_",
     // Older versions of the exporter don't have these.
     "node_netstat_TcpExt_TCPOFOQueue",
     "node_netstat_TcpExt_TCPRcvQDrop",

@@ -46,7 +46,7 @@ static GROUPS: &[Group] = &[
     group("systemd", systemd::parse, "").and(include_str!("systemd.sh")),
     group("stat", system::stat, "proc/stat"),
     group("loadavg", system::loadavg, "proc/loadavg"),
-    group("memory", system::memory, "proc/meminfo"),
+    group("memory", system::memory, "proc/meminfo").and(ZFS_CACHE),
     group("pressure", system::pressure, "proc/pressure/*"),
     group("filefd", system::filefd, "proc/sys/fs/file-nr"),
     group("cpu", system::cpu, "proc/stat"),
@@ -102,6 +102,12 @@ const NETCLASS: &str = "sys/class/net/*/addr_assign_type sys/class/net/*/address
     sys/class/net/*/if* sys/class/net/*/link_mode sys/class/net/*/mtu sys/class/net/*/name_assign_type
     sys/class/net/*/netdev_group sys/class/net/*/operstate sys/class/net/*/speed sys/class/net/*/statistics/rx_nohandler
     sys/class/net/*/tx_queue_len sys/class/net/*/type";
+
+/// A container with its own `/proc/meminfo` sees the cache of the whole machine, which is no part of its memory.
+const ZFS_CACHE: &str =
+    "if [ -r proc/spl/kstat/zfs/arcstats ] && ! grep -q ' /proc/meminfo ' proc/self/mounts; then
+    section arcstats; grep -E '^(size|c_min|c_max) ' proc/spl/kstat/zfs/arcstats
+fi";
 
 /// Where the link `device` of each chip leads. `cd` finds that without a process for each.
 const HWMON_DEVICES: &str = r#"(

@@ -17,7 +17,7 @@ pub fn metadata(metric: &str) -> Option<Metadata> {
         })?;
     let kind = if name.ends_with("_total") {
         "counter"
-    } else if name.starts_with("netstat_") || name.starts_with("vmstat_") {
+    } else if ["netstat_", "vmstat_", "zfs_"].iter().any(|prefix| name.starts_with(prefix)) {
         // These files mix counters and gauges.
         "unknown"
     } else {

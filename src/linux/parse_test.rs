@@ -106,6 +106,24 @@ fn an_old_kernel_gets_an_estimate_of_its_available_memory() {
 }
 
 #[test]
+#[ignore = "needs busybox"]
+fn the_cache_of_zfs_is_read_unless_the_host_is_a_container() {
+    let root = server();
+    let arcstats =
+        "name  type data\nhits  4    7\nc_min 4    100\nc_max 4    900\nsize  4    800\nl2_size 4  5\n";
+    write(root.path(), "proc/spl/kstat/zfs/arcstats", arcstats);
+    for shell in Shell::all() {
+        let cache = |mounts: &str| {
+            write(root.path(), "proc/self/mounts", mounts);
+            let values = by_selector(&shell.read(root.path(), &[]));
+            ["size", "c_min", "hits"].map(|name| values.get(&format!("node_zfs_arc_{name}")).copied())
+        };
+        assert_eq!(cache("proc /proc proc rw 0 0\n"), [Some(800.0), Some(100.0), None], "{}", shell.name);
+        assert_eq!(cache("lxcfs /proc/meminfo fuse.lxcfs rw 0 0\n"), [None; 3], "{}", shell.name);
+    }
+}
+
+#[test]
 fn an_array_that_is_reshaped_is_not_in_sync_and_an_inactive_one_has_no_active_disks() {
     let mdstat = "md0 : active raid5 a[0] b[1] c[2]\n 800 blocks [3/3] [UUU]\n [=>..]  reshape = 25.0% (100/400) finish=1min\n\n\
                   md1 : inactive raid1 d[0] e[1]\n 700 blocks [2/2] [UU]";

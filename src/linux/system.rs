@@ -100,6 +100,10 @@ pub(crate) fn memory(output: &Output<'_>, samples: &mut Samples<'_>) {
     if !text.contains("MemAvailable:") {
         samples.add("memory_MemAvailable_bytes", &[], available_memory(text));
     }
+    // The kernel counts the cache of ZFS as used, although it shrinks to `c_min` if programs need the memory.
+    for (key, mut words) in rows(output.text("arcstats")) {
+        samples.add(&format!("zfs_arc_{key}"), &[], words.nth(1).and_then(number));
+    }
 }
 
 /// An estimate for kernels before 3.14, which make none: what is free, and the caches that can be dropped.

@@ -85,8 +85,11 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
         id: "memory",
         title: "Memory running out",
         description: "More than 90 % of a host's memory has been in use for 5 minutes.",
-        expr: "100 * (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes) > 90",
-        summary: r#"{{ printf "%.0f" $value }} % of the memory is in use{{ with printf "node_memory_MemAvailable_bytes{node=%q}" $labels.node | query }}, {{ . | first | value | humanize1024 }}B left{{ end }}"#,
+        // The kernel counts the cache of ZFS as used, although it gives way.
+        expr:
+            "100 * (1 - (node_memory_MemAvailable_bytes + clamp_min(node_zfs_arc_size - node_zfs_arc_c_min, 0)
+  or node_memory_MemAvailable_bytes) / node_memory_MemTotal_bytes) > 90",
+        summary: r#"{{ printf "%.0f" $value }} % of the memory is in use{{ with printf "node_memory_MemTotal_bytes{node=%q} * (1 - %.6f / 100)" $labels.node $value | query }}, {{ . | first | value | humanize1024 }}B left{{ end }}"#,
         ..USUAL
     },
     Offer {
@@ -320,6 +323,21 @@ mod tests {
         assert!(holds_after("disk-trend", &series[..2], 1.0), "no other trigger tells it");
         assert!(!holds_after("disk-trend", &series[..3], 1.0), "`disk-filling` tells it");
         assert!(holds_after("disk-trend", &series, 1.0), "it has fired already");
+    }
+
+    #[test]
+    fn the_cache_of_zfs_counts_as_available_down_to_its_minimum() {
+        let series = |minimum| {
+            [
+                ("__name__=node_memory_MemTotal_bytes", 100.0),
+                ("__name__=node_memory_MemAvailable_bytes", 5.0),
+                ("__name__=node_zfs_arc_size", 70.0),
+                ("__name__=node_zfs_arc_c_min", minimum),
+            ]
+        };
+        assert!(holds("memory", &series(3.0)[..2]), "a host without ZFS");
+        assert!(!holds("memory", &series(3.0)));
+        assert!(holds("memory", &series(68.0)), "the cache can't shrink");
     }
 
     #[test]
