@@ -17,6 +17,7 @@ use crate::{BODY_BYTES_MAX, Error, Expectation, Stream};
 
 /// The most that is read at once, and so the most that the headers may have.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
+const HEADERS_MAX: usize = 1000;
 /// How the media types begin whose bodies need not end.
 const STREAM_TYPES: [&str; 7] = [
     "text/event-stream",
@@ -63,8 +64,12 @@ pub(crate) async fn exchange(
     let mut builder = http1::Builder::new();
     builder
         .max_buf_size(BUFFER_BYTES_MAX)
+        .max_headers(HEADERS_MAX)
         .title_case_headers(true)
-        .allow_obsolete_multiline_headers_in_responses(true);
+        // Browsers take such answers, so the site is up for its users.
+        .allow_obsolete_multiline_headers_in_responses(true)
+        .allow_spaces_after_header_name_in_responses(true)
+        .ignore_invalid_headers_in_responses(true);
     let (mut sender, connection) =
         builder.handshake(TokioIo::new(stream)).await.map_err(|error| failed(address, &error))?;
     let asking = async {

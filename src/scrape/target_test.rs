@@ -252,6 +252,17 @@ async fn a_probe_needs_a_status_of_success_and_the_whole_body() {
 }
 
 #[tokio::test]
+async fn sloppy_headers_fail_neither_a_probe_nor_a_scrape() {
+    let many = "Set-Cookie: a=b\r\n".repeat(300) + "X-Last: c";
+    for headers in ["X-Frame-Options : deny", "X Powered By: a", "no colon", ": no name", &many] {
+        let head = format!("200 OK\r\n{headers}\r\nContent-Length : 4");
+        let server = Server::plain(&[answer(&head, "a 1\nno part of the body")]).await;
+        assert_eq!(server.probe().await.trouble, None, "{headers}");
+        assert_eq!(server.scrape().await.unwrap().scraped, 1, "{headers}");
+    }
+}
+
+#[tokio::test]
 async fn a_probe_does_not_wait_for_the_end_of_a_stream() {
     for (media, success) in [("text/event-stream", 1.0), ("text/html", 0.0)] {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
