@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::address::Address;
 use crate::exchange::Purpose;
 use crate::target::Trail;
-use crate::tls::Tls;
+use crate::tls::{Expiry, Tls};
 use crate::{Dial, Error, Target, Trust, excerpt};
 
 const DAY_SECONDS: f64 = 86_400.0;
@@ -83,8 +83,8 @@ impl Target {
         samples.extend(expected.text.as_ref().map(|_| ("probe_failed_due_to_regex", f64::from(lacks_text))));
         if let Some(expiry) = trail.expiry {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
-            samples.push(("probe_ssl_earliest_cert_expiry", expiry as f64));
-            samples.push(("probe_ssl_days_left", (expiry as f64 - now) / DAY_SECONDS));
+            samples.push(("probe_ssl_earliest_cert_expiry", expiry.earliest as f64));
+            samples.push(("probe_ssl_days_left", (expiry.needed as f64 - now) / DAY_SECONDS));
         }
         Probed::new(samples, trouble)
     }
@@ -143,7 +143,7 @@ fn lacking(text: &str) -> String {
 }
 
 /// A failed handshake keeps no certificates, so this makes another that accepts any. It sends no request.
-async fn expiry_of_untrusted(dial: &impl Dial, address: &Address) -> Option<i64> {
+async fn expiry_of_untrusted(dial: &impl Dial, address: &Address) -> Option<Expiry> {
     let stream = dial.dial(&address.host, address.port).await.ok()?;
     Tls::shared(&Trust::Anybody).handshake(address, stream).await.ok()?.1
 }

@@ -11,7 +11,7 @@ use http_body_util::Empty;
 
 use crate::address::Address;
 use crate::exchange::{Purpose, exchange};
-use crate::tls::{Tls, server_name};
+use crate::tls::{Expiry, Tls, server_name};
 use crate::{Dial, Error, Stream, Trust, excerpt};
 
 const REDIRECTS_MAX: usize = 5;
@@ -62,8 +62,8 @@ pub(crate) struct Trail {
     pub(crate) status: u16,
     /// Whether the last connection had TLS.
     pub(crate) is_tls: bool,
-    /// When the first certificate ends, in Unix seconds.
-    pub(crate) expiry: Option<i64>,
+    /// When the certificates of all servers on the way end.
+    pub(crate) expiry: Option<Expiry>,
     /// Where the handshake failed.
     pub(crate) refused: Option<Address>,
 }
@@ -187,9 +187,9 @@ impl Target {
 }
 
 impl Trail {
-    pub(crate) fn note_tls(&mut self, expiry: Option<i64>) {
+    pub(crate) fn note_tls(&mut self, expiry: Option<Expiry>) {
         self.is_tls = true;
-        self.expiry = self.expiry.into_iter().chain(expiry).min();
+        self.expiry = self.expiry.into_iter().chain(expiry).reduce(Expiry::min);
     }
 }
 

@@ -59,22 +59,30 @@ impl Server {
 
     /// With a self-signed certificate that ends when `year` begins.
     async fn secure(name: &str, year: i32) -> (Server, Trust) {
+        Server::with_chain(name, &[year]).await
+    }
+
+    /// The same for the first year. For each other year, it sends a certificate that nobody needs.
+    async fn with_chain(name: &str, years: &[i32]) -> (Server, Trust) {
         let key = rcgen::KeyPair::generate().unwrap();
-        let mut params = rcgen::CertificateParams::new([name.to_string()]).unwrap();
-        params.not_after = rcgen::date_time_ymd(year, 1, 1);
-        let certificate = params.self_signed(&key).unwrap();
+        let ending = |year: &i32| {
+            let mut params = rcgen::CertificateParams::new([name.to_string()]).unwrap();
+            params.not_after = rcgen::date_time_ymd(*year, 1, 1);
+            params.self_signed(&key).unwrap()
+        };
+        let chain: Vec<_> = years.iter().map(ending).collect();
         let config =
             rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
                 .with_safe_default_protocol_versions()
                 .unwrap()
                 .with_no_client_auth()
                 .with_single_cert(
-                    vec![certificate.der().clone()],
+                    chain.iter().map(|it| it.der().clone()).collect(),
                     PrivateKeyDer::Pkcs8(key.serialize_der().into()),
                 )
                 .unwrap();
         let server = Server::start(Some(Arc::new(config).into()), vec![answer("200 OK", "a 1\n")]).await;
-        (server, Trust::Authority(certificate.pem().into_bytes()))
+        (server, Trust::Authority(chain[0].pem().into_bytes()))
     }
 
     fn target(&self, trust: &Trust) -> Target {
@@ -367,6 +375,17 @@ async fn a_trusted_server_is_scraped_and_probed_over_tls() {
     assert_eq!(outcome(&probed), [1.0, 200.0, 1.0]);
     assert_eq!(value(&probed, "probe_ssl_earliest_cert_expiry"), Some(4_102_444_800.0));
     assert!(value(&probed, "probe_ssl_days_left").unwrap() > 365.0);
+}
+
+#[tokio::test]
+async fn an_expired_certificate_that_is_not_needed_costs_no_days() {
+    let (server, authority) = Server::with_chain("127.0.0.1", &[2100, 2000]).await;
+    for (trust, is_verified) in [(authority, true), (Trust::Anybody, false)] {
+        let probed = server.target(&trust).probe(&Direct, &Expectation::default()).await;
+        assert_eq!(probed.trouble, None);
+        assert_eq!(value(&probed, "probe_ssl_earliest_cert_expiry"), Some(946_684_800.0));
+        assert_eq!(value(&probed, "probe_ssl_days_left").unwrap() > 0.0, is_verified);
+    }
 }
 
 #[tokio::test]

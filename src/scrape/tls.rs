@@ -4,7 +4,7 @@ use std::io;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 
 use rustls::client::Resumption;
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig};
 use tokio_rustls::TlsConnector;
 
@@ -20,6 +20,21 @@ pub enum Trust {
     Authority(Vec<u8>),
     /// All.
     Anybody,
+}
+
+/// When the certificates of a server end, in Unix seconds.
+#[derive(Clone, Copy)]
+pub(crate) struct Expiry {
+    /// The first end of all that it sends.
+    pub(crate) earliest: i64,
+    /// The same without expired ones that the handshake has done without, such as an old cross-certificate.
+    pub(crate) needed: i64,
+}
+
+impl Expiry {
+    pub(crate) fn min(self, other: Expiry) -> Expiry {
+        Expiry { earliest: self.earliest.min(other.earliest), needed: self.needed.min(other.needed) }
+    }
 }
 
 /// The settings of all targets with the same [`Trust`]. They are made when the first one needs them.
@@ -56,17 +71,24 @@ impl Tls {
         self.config.get_or_init(make).clone()
     }
 
-    /// The encrypted stream, and when the first of the server's certificates ends, in Unix seconds.
+    /// The encrypted stream, and when the server's certificates end.
     pub(crate) async fn handshake(
         &self,
         address: &Address,
         stream: Box<dyn Stream>,
-    ) -> Result<(Box<dyn Stream>, Option<i64>), Error> {
+    ) -> Result<(Box<dyn Stream>, Option<Expiry>), Error> {
+        let began = UnixTime::now().as_secs().cast_signed();
         let connecting = TlsConnector::from(self.config()?).connect(server_name(address)?, stream);
         let stream = connecting.await.map_err(|error| failed(address, &error))?;
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
         let parsed = chain.iter().filter_map(|der| x509_parser::parse_x509_certificate(der).ok());
-        let expiry = parsed.map(|(_, certificate)| certificate.validity().not_after.timestamp()).min();
+        let ends: Vec<_> =
+            parsed.map(|(_, certificate)| certificate.validity().not_after.timestamp()).collect();
+        let is_verified = self.trust != Trust::Anybody;
+        let expiry = ends.split_first().map(|(own, issuers)| Expiry {
+            earliest: issuers.iter().copied().fold(*own, i64::min),
+            needed: issuers.iter().copied().filter(|end| !is_verified || *end >= began).fold(*own, i64::min),
+        });
         Ok((Box::new(stream), expiry))
     }
 }
