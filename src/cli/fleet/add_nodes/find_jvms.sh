@@ -43,4 +43,6 @@ for process in $(grep -lxE 'java|jsvc' /proc/[0-9]*/comm); do
             }
         }'
 done
+# The ports from 0x2300 to 0x23FF at which something listens. A JVM without a port is advised to take another of them.
+cat /proc/net/tcp /proc/net/tcp6 | awk '$4 == "0A" && sub(/.*:23/, "23", $2) && !seen[$2]++ { print "listens", $2 }'
 exit 0

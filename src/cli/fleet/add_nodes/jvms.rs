@@ -1,6 +1,8 @@
 //! Finds the JVMs of hosts, and offers to watch those that have a port for JMX.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal as _;
+use std::ops::RangeInclusive;
 
 use futures::{StreamExt as _, stream};
 use rscaler_client::Client;
@@ -13,10 +15,17 @@ use crate::failure::Failure;
 use crate::output::cell;
 
 const PROFILES_MAX: usize = 10_000;
-/// Let a JVM be read through the SSH connection of its host.
-const FLAGS: &str = "-Dcom.sun.management.jmxremote.port=9010 -Dcom.sun.management.jmxremote.rmi.port=9010 \
-    -Dcom.sun.management.jmxremote.host=127.0.0.1 -Djava.rmi.server.hostname=127.0.0.1 \
-    -Dcom.sun.management.jmxremote.authenticate=false -Dcom.sun.management.jmxremote.ssl=false";
+/// The ports that are advised. `find_jvms.sh` says which of them are taken.
+const ADVISED_PORTS: RangeInclusive<u16> = 9010..=0x23FF;
+
+/// The flags that let a JVM be read through the SSH connection of its host.
+fn flags(port: u16) -> String {
+    format!(
+        "-Dcom.sun.management.jmxremote.port={port} -Dcom.sun.management.jmxremote.rmi.port={port} \
+         -Dcom.sun.management.jmxremote.host=127.0.0.1 -Djava.rmi.server.hostname=127.0.0.1 \
+         -Dcom.sun.management.jmxremote.authenticate=false -Dcom.sun.management.jmxremote.ssl=false"
+    )
+}
 
 /// A JVM that runs on a host.
 #[derive(PartialEq, Debug)]
@@ -25,6 +34,8 @@ struct Jvm {
     /// What its profile is called, unless that name is taken.
     name: String,
     access: Access,
+    /// If it has no port: one that nothing else on its host has, or is advised to take.
+    free_port: Option<u16>,
 }
 
 #[derive(PartialEq, Debug)]
@@ -57,7 +68,7 @@ impl Jvm {
             port if is_guarded == "1" => Access::Guarded(transport, port),
             port => Access::Open(transport, port),
         };
-        Some(Jvm { pid: pid.parse().ok()?, name: name_of(main), access })
+        Some(Jvm { pid: pid.parse().ok()?, name: name_of(main), access, free_port: None })
     }
 
     fn port(&self) -> Option<u16> {
@@ -77,9 +88,26 @@ impl Jvm {
             Access::Local(port) => {
                 format!("Jolokia listens only on localhost:{port}: give it `host=0.0.0.0`")
             }
-            Access::None => "no port for JMX".to_string(),
+            Access::None => match self.free_port {
+                Some(port) => format!("no port for JMX; {port} is free"),
+                None => "no port for JMX".to_string(),
+            },
         }
     }
+}
+
+/// The JVMs in the output of `find_jvms.sh`, without those that are watched. A watched port is not free while its JVM is down.
+fn unwatched(output: &str, is_watched: impl Fn(u16) -> bool) -> Vec<Jvm> {
+    let mut jvms: Vec<_> = output.lines().filter_map(Jvm::parse).collect();
+    let listening =
+        output.lines().filter_map(|line| u16::from_str_radix(line.strip_prefix("listens ")?, 16).ok());
+    let taken: BTreeSet<_> = listening.chain(jvms.iter().filter_map(Jvm::port)).collect();
+    let mut free = ADVISED_PORTS.filter(|port| !taken.contains(port) && !is_watched(*port));
+    for jvm in jvms.iter_mut().filter(|jvm| jvm.access == Access::None) {
+        jvm.free_port = free.next();
+    }
+    jvms.retain(|jvm| !jvm.port().is_some_and(&is_watched));
+    jvms
 }
 
 /// `tomcat` for Tomcat's main class, `shop` for `shop-1.2.jar`, and `kafka` for `kafka.Kafka`.
@@ -109,17 +137,16 @@ async fn find(client: &Client, host: &Host, profiles: &[Value]) -> Result<Vec<Jv
     let Some(output) = trial.output.filter(|output| output.exit_code == Some(0)) else {
         return Err(Failure::Failed(trial.failure.unwrap_or_default()));
     };
-    let mut found: Vec<_> = output.stdout.lines().filter_map(Jvm::parse).collect();
-    if !found.is_empty() {
-        let named = jvms_of(client, host).await?;
-        let has_port = |profile: &Value, port: u16| {
-            profile["port"] == port
-                || profile["url"].as_str().is_some_and(|url| url.contains(&format!(":{port}/")))
-        };
-        let own = || profiles.iter().filter(|profile| named.contains(&profile["name"]));
-        found.retain(|jvm| jvm.port().is_none_or(|port| !own().any(|profile| has_port(profile, port))));
+    if output.stdout.lines().all(|line| Jvm::parse(line).is_none()) {
+        return Ok(Vec::new());
     }
-    Ok(found)
+    let named = jvms_of(client, host).await?;
+    let has_port = |profile: &Value, port: u16| {
+        profile["port"] == port
+            || profile["url"].as_str().is_some_and(|url| url.contains(&format!(":{port}/")))
+    };
+    let own: Vec<_> = profiles.iter().filter(|profile| named.contains(&profile["name"])).collect();
+    Ok(unwatched(&output.stdout, |port| own.iter().any(|profile| has_port(profile, port))))
 }
 
 async fn jvms_of(client: &Client, host: &Host) -> Result<Vec<Value>, Failure> {
@@ -149,8 +176,10 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
     found.iter().for_each(|(host, jvm)| {
         eprintln!("  {}  {} (process {}): {}", host.name, jvm.name, jvm.pid, jvm.status())
     });
-    if found.iter().any(|(_, jvm)| jvm.access == Access::None) {
-        eprintln!("These flags give a JVM a port. Every user of its host can then control it:\n  {FLAGS}");
+    let advised: BTreeSet<_> = found.iter().filter_map(|(_, jvm)| jvm.free_port).collect();
+    if !advised.is_empty() {
+        eprintln!("These flags give a JVM its free port. Every user of its host can then control it:");
+        advised.into_iter().for_each(|port| eprintln!("  {}", flags(port)));
     }
     found.retain(|(_, jvm)| matches!(jvm.access, Access::Open(..)));
     if found.is_empty() {
@@ -199,12 +228,37 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
 
+    /// What `find_jvms.sh` prints if this folder is `/proc`.
+    fn search(root: &std::path::Path) -> String {
+        let script = include_str!("find_jvms.sh").replace("/proc/", &format!("{}/", root.display()));
+        let printed = std::process::Command::new("sh").args(["-c", &script]).output().unwrap().stdout;
+        String::from_utf8(printed).unwrap()
+    }
+
+    #[test]
+    fn each_jvm_without_a_port_is_advised_one_that_is_free() {
+        let root = tempfile::tempdir().unwrap();
+        std::fs::create_dir(root.path().join("net")).unwrap();
+        // Something listens at 9010 and 9011. The host is only a client of port 9014.
+        let tcp = "0: 0100007F:2332 00000000:0000 0A\n1: 0100007F:9000 0100007F:2336 01\n";
+        std::fs::write(root.path().join("net/tcp"), tcp).unwrap();
+        std::fs::write(root.path().join("net/tcp6"), "0: 0000:2333 0000:0000 0A\n").unwrap();
+        let output = search(root.path()) + "1 - 0 - 0 A\n2 rmi 9012 * 0 Starting\n3 - 0 - 0 B\n";
+        let advised: Vec<_> =
+            unwatched(&output, |port| port == 9013).iter().map(|jvm| jvm.free_port).collect();
+        assert_eq!(advised, [Some(9014), None, Some(9015)]);
+    }
+
     #[test]
     fn the_flags_of_a_jvm_say_how_it_is_read() {
         let jmx = |flags: &str| flags.replace('%', "-Dcom.sun.management.jmxremote.");
         let open = Access::Open("rmi-over-ssh", 9010);
         for (arguments, name, access) in [
-            (format!("-cp /a.jar {FLAGS} org.apache.catalina.startup.Bootstrap start"), "tomcat", open),
+            (
+                format!("-cp /a.jar {} org.apache.catalina.startup.Bootstrap start", flags(9010)),
+                "tomcat",
+                open,
+            ),
             (
                 jmx("%port=1 %ssl=false -jar /opt/Shop-Web-1.2.jar %authenticate=false"),
                 "shop-web",
@@ -228,13 +282,10 @@ mod tests {
             std::fs::write(root.path().join("7/comm"), "java\n").unwrap();
             std::fs::write(root.path().join("7/cmdline"), format!("java {arguments} ").replace(' ', "\0"))
                 .unwrap();
-            let script =
-                include_str!("find_jvms.sh").replace("/proc/", &format!("{}/", root.path().display()));
-            let printed = std::process::Command::new("sh").args(["-c", &script]).output().unwrap().stdout;
-            let printed = String::from_utf8(printed).unwrap();
+            let printed = search(root.path());
             assert_eq!(
                 Jvm::parse(printed.trim_end()),
-                Some(Jvm { pid: 7, name: name.to_string(), access }),
+                Some(Jvm { pid: 7, name: name.to_string(), access, free_port: None }),
                 "{printed}"
             );
         }
