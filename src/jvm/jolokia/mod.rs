@@ -4,14 +4,18 @@ mod browse;
 mod names;
 mod read;
 mod scrape;
+#[cfg(test)]
+mod testing;
 mod values;
 mod whole;
 
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use reqwest::header::ORIGIN;
 use reqwest::{Client, StatusCode, Url};
 use rscaler_util::errors::root_cause;
 use serde_json::{Value, json};
@@ -34,6 +38,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const POSTS_AT_ONCE: usize = 8;
 /// The prefix of error messages that Jolokia before 2.4.2 returns in place of a value.
 const ERROR: &str = "ERROR: ";
+/// How an agent's refusal of an origin ends.
+const ORIGIN_REFUSED: &str = "is not allowed to call this agent";
 
 pub(super) struct Jolokia {
     http: Client,
@@ -41,6 +47,8 @@ pub(super) struct Jolokia {
     /// The same URL, but with the name for which the certificate must be valid.
     target: Url,
     credentials: Option<(String, rscaler_ssh::Secret)>,
+    /// Whether the agent has refused a request without `Origin`.
+    wants_origin: AtomicBool,
     suspects: Mutex<Suspects>,
     described: Mutex<Described>,
 }
@@ -74,6 +82,9 @@ impl Jolokia {
             .connect_timeout(CONNECT_TIMEOUT)
             .redirect(reqwest::redirect::Policy::none())
             .no_proxy()
+            .http1_allow_obsolete_multiline_headers_in_responses(true)
+            .http1_allow_spaces_after_header_name_in_responses(true)
+            .http1_ignore_invalid_headers_in_responses(true)
             .user_agent(concat!("rscaler/", env!("CARGO_PKG_VERSION")))
             .build()
             .map_err(|error| invalid(format!("the HTTP client can't be created: {error}")))?;
@@ -82,13 +93,47 @@ impl Jolokia {
             url,
             target,
             credentials: address.credentials.clone(),
+            wants_origin: AtomicBool::new(false),
             suspects: Mutex::default(),
             described: Mutex::default(),
         })
     }
 
     /// Posts requests and returns their answers in the same order.
+    ///
+    /// A policy with `strict-checking` wants the header `Origin`. Other agents don't get it: behind a proxy that ends TLS, they
+    /// refuse an origin with `https`.
     async fn post(&self, requests: &[Value], limit: Duration) -> Result<Vec<Value>, Fault> {
+        let began = Instant::now();
+        if !self.wants_origin.load(Ordering::Relaxed) {
+            match self.send(requests, None, limit).await {
+                Err(fault) if refuses_origin(&fault) => self.wants_origin.store(true, Ordering::Relaxed),
+                answers => return answers,
+            }
+        }
+        let origin = self.target.origin().ascii_serialization();
+        match self.send(requests, Some(&origin), limit.saturating_sub(began.elapsed())).await {
+            Err(fault) if fault.kind == FaultKind::Authentication => {
+                // The agent's policy may be another by the next request.
+                self.wants_origin.store(false, Ordering::Relaxed);
+                let hint = match refuses_origin(&fault) {
+                    true => {
+                        format!(": add `<allow-origin>{origin}</allow-origin>` to its jolokia-access.xml")
+                    }
+                    false => String::new(),
+                };
+                Err(Fault::new(fault.kind, format!("{}{hint}", fault.text)))
+            }
+            answers => answers,
+        }
+    }
+
+    async fn send(
+        &self,
+        requests: &[Value],
+        origin: Option<&str>,
+        limit: Duration,
+    ) -> Result<Vec<Value>, Fault> {
         let mut request = self
             .http
             .post(self.target.clone())
@@ -100,6 +145,9 @@ impl Jolokia {
             ])
             .timeout(limit)
             .json(requests);
+        if let Some(origin) = origin {
+            request = request.header(ORIGIN, origin);
+        }
         if let Some((user, password)) = &self.credentials {
             request = request.basic_auth(user, Some(password.expose()));
         }
@@ -135,12 +183,9 @@ impl Jolokia {
     fn check_status(&self, status: StatusCode) -> Result<(), Fault> {
         let url = &self.url;
         match status {
-            StatusCode::BAD_REQUEST | StatusCode::INTERNAL_SERVER_ERROR => Ok(()),
+            StatusCode::BAD_REQUEST | StatusCode::FORBIDDEN | StatusCode::INTERNAL_SERVER_ERROR => Ok(()),
             _ if status.is_success() => Ok(()),
-            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(Fault::new(
-                FaultKind::Authentication,
-                format!("{url} refuses user or password ({status})"),
-            )),
+            StatusCode::UNAUTHORIZED => Err(self.refused_login(status)),
             _ => {
                 let may_lack_slash = status == StatusCode::NOT_FOUND || status.is_redirection();
                 let hint = match may_lack_slash && !url.path().ends_with('/') {
@@ -152,11 +197,17 @@ impl Jolokia {
         }
     }
 
+    fn refused_login(&self, status: StatusCode) -> Fault {
+        Fault::new(FaultKind::Authentication, format!("{} refuses user or password ({status})", self.url))
+    }
+
     /// The answers to `count` requests in a body.
     fn answers(&self, status: StatusCode, body: &[u8], count: usize) -> Result<Vec<Value>, Fault> {
         let url = &self.url;
         let threw = |text: String| Err(Fault::new(FaultKind::Threw, text));
-        match serde_json::from_slice(body) {
+        match serde_json::from_slice::<Value>(body) {
+            Ok(one) if status == StatusCode::FORBIDDEN && refuses_origin(&fault(&one)) => Err(fault(&one)),
+            _ if status == StatusCode::FORBIDDEN => Err(self.refused_login(status)),
             Ok(Value::Array(answers)) if answers.len() == count => Ok(answers),
             Ok(Value::Array(answers)) => {
                 threw(format!("{url} gave {} answers to {count} requests", answers.len()))
@@ -233,6 +284,10 @@ fn is_spoilt(fault: &Fault) -> bool {
     !matches!(fault.kind, FaultKind::Unreachable | FaultKind::Authentication)
 }
 
+fn refuses_origin(fault: &Fault) -> bool {
+    fault.kind == FaultKind::Authentication && fault.text.contains(ORIGIN_REFUSED)
+}
+
 /// The value in an answer, or its error.
 fn content(answer: &Value) -> Result<&Value, Fault> {
     if answer["status"] == 200 { Ok(&answer["value"]) } else { Err(fault(answer)) }
@@ -261,8 +316,8 @@ fn fault(answer: &Value) -> Fault {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use super::testing::{agent, client};
     use super::*;
-    use crate::Route;
 
     #[test]
     fn an_answer_that_would_take_much_more_memory_than_its_size_is_refused() {
@@ -274,17 +329,29 @@ mod tests {
         assert_eq!(refused(list("1", ANSWER_VALUES_MAX + 2)), Some(FaultKind::TooLarge));
     }
 
+    #[tokio::test]
+    async fn an_origin_is_sent_only_to_an_agent_that_wants_one() {
+        let refusal =
+            |status| (status, json!({"status": 403, "error": "Origin x is not allowed to call this agent"}));
+        let requests = [json!({"type": "version"})];
+        let limit = Duration::from_secs(60);
+        for (is_strict, status) in [(true, 200), (true, 403), (false, 200)] {
+            let jolokia =
+                agent(move |head, _| match head.contains("origin: http://127.0.0.1:") == is_strict {
+                    true => (200, json!([{"status": 200}])),
+                    false => refusal(status),
+                })
+                .await;
+            jolokia.post(&requests, limit).await.unwrap();
+            assert_eq!(jolokia.wants_origin.load(Ordering::Relaxed), is_strict);
+        }
+        let fault = agent(move |_, _| refusal(200)).await.post(&requests, limit).await.unwrap_err();
+        assert!(fault.text.contains("<allow-origin>http://127.0.0.1:"), "{fault:?}");
+    }
+
     #[test]
     fn the_failure_of_a_whole_post_keeps_its_reason() {
-        let url = "http://127.0.0.1:1/jolokia";
-        let address = Address {
-            route: Route::Jolokia(url.to_string()),
-            credentials: None,
-            tls: false,
-            trust_store: Vec::new(),
-            server_name: "127.0.0.1".to_string(),
-        };
-        let agent = Jolokia::new(url, &address).unwrap();
+        let agent = client("http://127.0.0.1:1/jolokia");
         for (status, body, is_of_a_request, says) in [
             (400, r#"{"status": 400, "error": "Invalid character ':'"}"#, true, "Invalid character"),
             (400, "Invalid object name", true, "400 Bad Request: Invalid object name"),
@@ -292,6 +359,7 @@ mod tests {
             (200, r#"[{"status": 200, "value": NaN}]"#, true, "not valid JSON"),
             (200, r#"{"status": 403, "error": "No access from client"}"#, false, "No access"),
             (200, "<html>", false, "not a Jolokia agent"),
+            (403, "<html>", false, "refuses user or password"),
             (404, "", false, "need a `/`"),
             (503, "", false, "503"),
         ] {
