@@ -1,17 +1,24 @@
 //! Lists MBeans and their current values.
 
+use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use futures::{StreamExt, stream};
-use serde_json::{Map, Value, json};
+use futures::future::BoxFuture;
+use futures::{FutureExt, StreamExt, stream};
+use serde_json::{Value, json};
 
+use super::parts::{Part, shown_form};
 use super::values::error_in;
-use super::{ERROR, Jolokia, POSTS_AT_ONCE, content, escaped, is_spoilt};
+use super::{Jolokia, POSTS_AT_ONCE, content, escaped, is_spoilt};
 use crate::error::{Fault, FaultKind};
 use crate::wire::MbeanList;
 
 /// How many MBeans are described by one POST.
 const MBEANS_AT_ONCE: usize = 50;
+const NOT_READ: &str = "not read: the agent would call the getters of this object";
+
+/// The values of attributes or their errors, by the position of the MBean and the name of the attribute.
+type Values = HashMap<(usize, String), Result<Value, Fault>>;
 
 impl Jolokia {
     pub(crate) async fn browse(&self, list: &MbeanList, limit: Duration) -> Result<Value, Fault> {
@@ -37,10 +44,11 @@ impl Jolokia {
                 .filter_map(|(name, info)| Some((*name, info.as_ref()?)))
                 .collect();
             let values = match list.values {
-                true => self.values(&known, limit / 8).await.into_iter().map(Some).collect(),
-                false => vec![None; known.len()],
+                true => Some(self.values(parts(&known), limit / 8).await),
+                false => None,
             };
-            mbeans.extend(known.iter().zip(values).map(|((name, info), values)| shown(name, info, values)));
+            let each = known.iter().enumerate();
+            mbeans.extend(each.map(|(position, (name, info))| shown(position, name, info, values.as_ref())));
             told += some.len();
         }
         let next = names.get(told.wrapping_sub(1)).filter(|_| told < names.len());
@@ -70,43 +78,49 @@ impl Jolokia {
         Ok(answers.into_iter().map(description).collect())
     }
 
-    /// The values of MBeans. First all are read with one POST. If that fails, each MBean is read alone, and if that fails, each
-    /// of its attributes. Takes at most three times `limit`, or longer if there are more than [`POSTS_AT_ONCE`] parts.
-    async fn values(&self, mbeans: &[(&str, &Value)], limit: Duration) -> Vec<Result<Value, Fault>> {
-        let requests: Vec<Value> =
-            mbeans.iter().map(|(name, _)| json!({"type": "read", "mbean": name})).collect();
-        match self.post(&requests, limit).await {
-            Ok(answers) => answers.iter().map(|answer| content(answer).cloned()).collect(),
-            Err(fault) if is_spoilt(&fault) => {
-                let each: Vec<_> =
-                    mbeans.iter().map(|(name, info)| self.values_of(name, info, limit)).collect();
-                stream::iter(each).buffered(POSTS_AT_ONCE).collect().await
+    /// Reads all parts with one POST. If that fails, each part is read alone, and if that fails, each of its attributes. Each POST
+    /// has `limit`, so an attribute that hangs costs only its own value. Boxed, because it is recursive.
+    fn values<'a>(&'a self, parts: Vec<Part<'a>>, limit: Duration) -> BoxFuture<'a, Values> {
+        let read = async move {
+            if parts.is_empty() {
+                return Values::new();
             }
-            Err(fault) => vec![Err(fault); mbeans.len()],
-        }
+            let requests: Vec<_> = parts.iter().map(Part::request).collect();
+            let answers = match self.post(&requests, limit).await {
+                Ok(answers) => answers,
+                Err(fault) if is_spoilt(&fault) && parts.len() > 1 => {
+                    return self.values_apart(parts, limit).await;
+                }
+                Err(fault) if is_spoilt(&fault) && parts[0].attributes.len() > 1 => {
+                    return self.values_apart(parts[0].each(), limit).await;
+                }
+                Err(fault) => return parts.iter().flat_map(|part| failed(part, &fault)).collect(),
+            };
+            let mut values = Values::new();
+            let mut later = Vec::new();
+            for (part, answer) in parts.iter().zip(&answers) {
+                match content(answer) {
+                    Ok(answer) => {
+                        let (plain, again) = part.values(answer);
+                        for (name, value) in plain.as_object().into_iter().flatten() {
+                            let value = error_in(value).map_or_else(|| Ok(value.clone()), Err);
+                            values.insert((part.position, name.clone()), value);
+                        }
+                        later.extend(again);
+                    }
+                    Err(_) if part.attributes.len() > 1 => later.extend(part.each()),
+                    Err(fault) => values.extend(failed(part, &fault)),
+                }
+            }
+            values.extend(self.values(later, limit).await);
+            values
+        };
+        read.boxed()
     }
 
-    async fn values_of(&self, name: &str, info: &Value, limit: Duration) -> Result<Value, Fault> {
-        let whole = self.post(&[json!({"type": "read", "mbean": name})], limit).await;
-        match whole {
-            Ok(answers) => content(answers.first().unwrap_or(&Value::Null)).cloned(),
-            Err(fault) if is_spoilt(&fault) => {
-                let names: Vec<&String> = info["attr"].as_object().into_iter().flat_map(Map::keys).collect();
-                let each: Vec<_> = names.iter().map(|attribute| self.value(name, attribute, limit)).collect();
-                let values: Vec<Result<Value, Fault>> =
-                    stream::iter(each).buffered(POSTS_AT_ONCE).collect().await;
-                let told = |value: Result<Value, Fault>| {
-                    value.unwrap_or_else(|fault| json!(format!("{ERROR}{fault}")))
-                };
-                let values = names.into_iter().cloned().zip(values.into_iter().map(told));
-                Ok(Value::Object(values.collect()))
-            }
-            Err(fault) => Err(fault),
-        }
-    }
-
-    async fn value(&self, name: &str, attribute: &str, limit: Duration) -> Result<Value, Fault> {
-        self.ask(json!({"type": "read", "mbean": name, "attribute": attribute}), limit).await
+    async fn values_apart<'a>(&'a self, parts: Vec<Part<'a>>, limit: Duration) -> Values {
+        let each: Vec<_> = parts.into_iter().map(|part| self.values(vec![part], limit)).collect();
+        stream::iter(each).buffer_unordered(POSTS_AT_ONCE).concat().await
     }
 
     async fn ask(&self, request: Value, limit: Duration) -> Result<Value, Fault> {
@@ -121,7 +135,24 @@ fn described(name: &str) -> Value {
     json!({"type": "list", "path": format!("{}/{}", escaped(domain), escaped(keys))})
 }
 
-fn shown(name: &str, info: &Value, values: Option<Result<Value, Fault>>) -> Value {
+/// The requests for the values of MBeans with these descriptions.
+fn parts<'a>(mbeans: &[(&'a str, &Value)]) -> Vec<Part<'a>> {
+    let mut parts = Vec::new();
+    for (position, (mbean, info)) in mbeans.iter().enumerate() {
+        let all = info["attr"].as_object().into_iter().flatten();
+        let read: Vec<_> = all
+            .filter_map(|(name, about)| Some((name.clone(), shown_form(about["type"].as_str()?)?)))
+            .collect();
+        parts.extend(Part::all(position, mbean, &read));
+    }
+    parts
+}
+
+fn failed(part: &Part<'_>, fault: &Fault) -> Values {
+    part.attributes.iter().map(|name| ((part.position, name.clone()), Err(fault.clone()))).collect()
+}
+
+fn shown(position: usize, name: &str, info: &Value, values: Option<&Values>) -> Value {
     let text = |value: &Value, field: &str| value[field].as_str().unwrap_or_default().to_string();
     let attributes: Vec<Value> = info["attr"]
         .as_object()
@@ -135,14 +166,11 @@ fn shown(name: &str, info: &Value, values: Option<Result<Value, Fault>>) -> Valu
                 "readable": true,
                 "writable": about["rw"].as_bool().unwrap_or(false),
             });
-            match &values {
-                Some(Ok(values)) => match values.get(attribute).map(|value| (error_in(value), value)) {
-                    Some((Some(error), _)) => one["error"] = json!(error.text),
-                    Some((None, value)) => one["value"] = value.clone(),
-                    None => {}
-                },
-                Some(Err(fault)) => one["error"] = json!(fault.text),
-                None => {}
+            match values.map(|values| values.get(&(position, attribute.clone()))) {
+                Some(Some(Ok(value))) => one["value"] = value.clone(),
+                Some(Some(Err(fault))) => one["error"] = json!(fault.text),
+                Some(None) if shown_form(&text(about, "type")).is_none() => one["error"] = json!(NOT_READ),
+                _ => {}
             }
             one
         })
@@ -174,4 +202,59 @@ fn shown(name: &str, info: &Value, values: Option<Result<Value, Fault>>) -> Valu
         "attributes": attributes,
         "operations": operations,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::sync::Arc;
+
+    use parking_lot::Mutex;
+
+    use super::*;
+    use crate::jolokia::testing::agent;
+
+    #[tokio::test]
+    async fn browsing_lets_the_agent_call_no_getter_of_a_value() {
+        let types = json!({"Size": {"type": "int"}, "Gauge": {"type": "java.lang.Object"},
+            "Orders": {"type": "java.util.concurrent.atomic.AtomicLong"}, "Pools": {"type": "java.util.List"},
+            "Names": {"type": "[Ljava.lang.String;"}, "Connection": {"type": "java.sql.Connection"}});
+        let reads = Arc::new(Mutex::new(Vec::new()));
+        let noted = Arc::clone(&reads);
+        let answer = move |request: &Value| match request["type"].as_str().unwrap() {
+            "search" => json!(["a:b=c"]),
+            "list" => json!({"attr": types}),
+            _ => {
+                noted.lock().push(json!([
+                    request["attribute"],
+                    request["config"]["maxDepth"],
+                    request["path"]
+                ]));
+                let names = request["attribute"].as_array();
+                names.map_or(json!(7), |names| names.iter().map(|it| (it.as_str().unwrap(), 7)).collect())
+            }
+        };
+        let jolokia = agent(move |_, requests| {
+            (200, requests.iter().map(|it| json!({"status": 200, "value": answer(it)})).collect())
+        })
+        .await;
+
+        let list = MbeanList { pattern: "a:*".into(), limit: 1, after: String::new(), values: true };
+        let shown = jolokia.browse(&list, Duration::from_secs(600)).await.unwrap();
+
+        for attribute in shown["mbeans"][0]["attributes"].as_array().unwrap() {
+            let is_read = attribute["name"] != "Connection";
+            assert_eq!(
+                (attribute["value"] == 7, attribute["error"] == NOT_READ),
+                (is_read, !is_read),
+                "{attribute}"
+            );
+        }
+        let reads = reads.lock();
+        assert_eq!(reads[0][0].as_array().unwrap().len(), 2, "`Size` and `Names` are read as they are");
+        assert_eq!(
+            reads[1..],
+            [json!([["Gauge"], 1, null]), json!(["Orders", null, "plain"]), json!([["Pools"], 2, null])]
+        );
+    }
 }

@@ -2,6 +2,7 @@
 
 mod browse;
 mod names;
+mod parts;
 mod read;
 mod scrape;
 #[cfg(test)]

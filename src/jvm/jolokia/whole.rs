@@ -1,7 +1,4 @@
 //! Reads all plain attributes of MBeans.
-//!
-//! The agent writes any other object by calling its getters, and such a getter may take a connection from a pool or change a
-//! count. So attributes are chosen by the types that their MBean declares.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -12,6 +9,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout_at;
 
 use super::names::is_pattern;
+use super::parts::{Form, Part, form};
 use super::scrape::Gathered;
 use super::{Jolokia, content, is_spoilt};
 use crate::error::{Fault, FaultKind};
@@ -32,42 +30,6 @@ pub(super) struct Described {
 
 type Attributes = Vec<(String, Form)>;
 
-/// How an attribute is read.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Form {
-    /// It has only numbers and texts, at any depth.
-    Open,
-    /// Its type is `Object`, as that of the gauges of Kafka and Cassandra. It is read as text, which calls no getter.
-    Undeclared,
-    /// By the one getter that leaves it alone.
-    Atomic,
-}
-
-/// One request.
-struct Part<'a> {
-    selection: usize,
-    mbean: &'a str,
-    form: Form,
-    attributes: Vec<String>,
-}
-
-fn form(declared: &str) -> Option<Form> {
-    let primitive = ["boolean", "byte", "short", "int", "long", "float", "double"];
-    let boxed = ["Boolean", "Byte", "Short", "Integer", "Long", "Float", "Double", "String", "Number"];
-    match declared.rsplit_once('.') {
-        None if primitive.contains(&declared) => Some(Form::Open),
-        Some(("java.lang", name)) if boxed.contains(&name) => Some(Form::Open),
-        Some(
-            ("javax.management.openmbean", _) | ("java.util", "Date") | ("java.util.concurrent", "TimeUnit"),
-        ) => Some(Form::Open),
-        Some(("java.lang", "Object")) => Some(Form::Undeclared),
-        Some(("java.util.concurrent.atomic", "AtomicLong" | "AtomicInteger" | "AtomicBoolean")) => {
-            Some(Form::Atomic)
-        }
-        _ => None,
-    }
-}
-
 /// Without those that the JMX exporter leaves out for their size.
 fn attributes(mbean: &str, description: &Value) -> Attributes {
     let is_large =
@@ -78,59 +40,6 @@ fn attributes(mbean: &str, description: &Value) -> Attributes {
         .flatten()
         .filter(|(name, _)| name.len() < 256 && !is_large(name));
     all.filter_map(|(name, about)| Some((name.clone(), form(about["type"].as_str()?)?))).take(1000).collect()
-}
-
-/// Whether Java's `toString` has made a text of composite data, a table or a date.
-fn is_of_open_data(text: &str) -> bool {
-    let words: Vec<_> = text.splitn(7, ' ').collect();
-    let is_date =
-        matches!(words[..], [_, _, _, time, _, _] if time.len() == 8 && time.matches(':').count() == 2);
-    is_date || text.starts_with("javax.management.openmbean.")
-}
-
-/// The number or the flag that a text stands for, or else the text.
-fn value_of(text: &str) -> Value {
-    serde_json::from_str(text)
-        .ok()
-        .filter(|it: &Value| it.is_number() || it.is_boolean())
-        .unwrap_or_else(|| text.into())
-}
-
-impl Part<'_> {
-    fn request(&self) -> Value {
-        let mbean = self.mbean;
-        let attributes = &self.attributes;
-        match self.form {
-            Form::Open => json!({"type": "read", "mbean": mbean, "attribute": attributes}),
-            Form::Undeclared => {
-                json!({"type": "read", "mbean": mbean, "attribute": attributes, "config": {"maxDepth": 1}})
-            }
-            Form::Atomic => {
-                json!({"type": "read", "mbean": mbean, "attribute": attributes.first(), "path": "plain"})
-            }
-        }
-    }
-
-    /// The values of an answer by their attributes, and a request for those whose text shows that they can be read as they are.
-    fn values(&self, answer: &Value) -> (Value, Option<Self>) {
-        match self.form {
-            Form::Open => (answer.clone(), None),
-            Form::Atomic => (json!({&self.attributes[0]: answer}), None),
-            Form::Undeclared => {
-                let texts = answer.as_object().into_iter().flatten();
-                let texts = texts.filter_map(|(name, value)| Some((name.clone(), value.as_str()?)));
-                let (open, plain): (Vec<_>, Vec<_>) = texts.partition(|(_, text)| is_of_open_data(text));
-                let attributes: Vec<_> = open.into_iter().map(|(name, _)| name).collect();
-                let again =
-                    (!attributes.is_empty()).then_some(Part { form: Form::Open, attributes, ..*self });
-                (plain.into_iter().map(|(name, text)| (name, value_of(text))).collect(), again)
-            }
-        }
-    }
-
-    fn each(&self) -> Vec<Self> {
-        self.attributes.iter().map(|one| Part { attributes: vec![one.clone()], ..*self }).collect()
-    }
 }
 
 impl Jolokia {
@@ -203,20 +112,10 @@ impl Jolokia {
 
     fn parts<'a>(&self, names: &[(usize, &'a str)]) -> Vec<Part<'a>> {
         let known = self.described.lock();
-        let mut parts = Vec::new();
-        for &(selection, mbean) in names {
-            for form in [Form::Open, Form::Undeclared, Form::Atomic] {
-                let all = known.by_name.get(mbean).into_iter().flat_map(|all| all.iter());
-                let attributes = all.filter(|(_, it)| *it == form).map(|it| it.0.clone()).collect();
-                let part = Part { selection, mbean, form, attributes };
-                parts.extend(if form == Form::Atomic || part.attributes.is_empty() {
-                    part.each()
-                } else {
-                    vec![part]
-                });
-            }
-        }
-        parts
+        let of_mbean = |&(position, mbean): &(usize, &'a str)| {
+            Part::all(position, mbean, known.by_name.get(mbean).map_or(&[], |all| all.as_slice()))
+        };
+        names.iter().flat_map(of_mbean).collect()
     }
 
     /// A POST that fails is tried in halves, and a request that fails one attribute at a time.
@@ -235,7 +134,7 @@ impl Jolokia {
                         match content(answer) {
                             Ok(values) => {
                                 let (plain, again) = part.values(values);
-                                out.add_mbean(part.selection, part.mbean, &plain);
+                                out.add_mbean(part.position, part.mbean, &plain);
                                 later.extend(again);
                             }
                             Err(fault) if fault.kind != FaultKind::Missing && part.attributes.len() > 1 => {
