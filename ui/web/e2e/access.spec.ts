@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Page } from "@playwright/test";
-import { accessible, ask, expect, logIn, PASSWORD, peer, plan, shot, test, visit } from "./fixture";
+import { accessible, ask, expect, logIn, logInByForm, PASSWORD, peer, plan, shot, test, visit } from "./fixture";
 import { CLIENT, type RunningProvider, startProvider } from "./provider";
 
 const GROUPS = { staff: "readers", "cn=web,ou=teams": "web-team" };
@@ -132,7 +132,7 @@ test("groups that only userinfo tells become roles, and a token gives them to th
   await page.goto(`${peer(0)}/triggers/busy`);
   await signIn(page, "terse", "olga");
   await expect(page.getByRole("button", { name: "Run steps" })).toBeVisible();
-  await page.goto(`${peer(0)}/triggers/slow`);
+  await visit(page, "/triggers/slow");
   await expect(page.getByRole("heading", { name: "slow" })).toBeVisible();
   await expect(page.getByRole("button", { name: "Mute…" })).toHaveCount(0);
   await page.getByRole("button", { name: "olga@example.org" }).click();
@@ -209,7 +209,7 @@ test("a provider that is down is named, and a local user logs in all the same", 
   await page.getByRole("button", { name: "Continue with down" }).click();
   await expect(page.getByRole("alert")).toContainText("identity-provider down can't be used");
   complaints.splice(0);
-  await logIn(page, "vera");
+  await logInByForm(page, "vera");
 });
 
 test("a user changes the password, and stays logged in", async ({ page, complaints }) => {
@@ -251,7 +251,7 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await page.getByRole("button", { name: "Run on cluster web" }).click();
   await page.getByRole("button", { name: "Cancel", exact: true }).click();
   await expect(page.getByRole("heading", { level: 1 })).toContainText("cancelled");
-  await page.goto(`${peer(0)}/triggers/busy`);
+  await visit(page, "/triggers/busy");
   await page.getByRole("button", { name: "Mute…" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Mute for 2 h" }).click();
   await page.getByRole("button", { name: "Unmute", exact: true }).click();
@@ -259,7 +259,7 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await expect(page.getByRole("button", { name: "Mute…" })).toBeVisible();
   await expect(page.getByRole("link", { name: "Edit" })).toHaveCount(0);
   await expect(page.getByRole("link", { name: "Access" })).toHaveCount(0);
-  await page.goto(`${peer(0)}/hosts`);
+  await visit(page, "/hosts");
   await expect(page.getByRole("table")).toContainText("web00");
   await expect(page.getByRole("table")).not.toContainText("db00");
   await page.getByRole("link", { name: "web00", exact: true }).click();
@@ -279,7 +279,7 @@ test("a viewer of some labels sees those hosts and their cluster, and nothing is
 }) => {
   await logIn(page, "zoe", 0, "/clusters/db");
   await expect(page.getByRole("tab")).toHaveText(["Graphs", "Runs"]);
-  await page.goto(`${peer(0)}/triggers`);
+  await visit(page, "/triggers");
   await expect(page.getByText("Triggers can't be seen with your role.")).toBeVisible();
   const own = ["/clusters/db?view=scaling", "/hosts/db00", "/monitor?cluster=db&counter=queries", "/admin/clusters/db"];
   expect(await browse(page, [...PAGES, ...own])).toEqual([]);
@@ -295,7 +295,7 @@ test("an admin of one cluster changes its objects, but not the shared ones", asy
   await expect(page).toHaveURL(`${peer(0)}/triggers/slow`);
   await expect(page.getByRole("link", { name: "Edit" })).toBeVisible();
   await expect(page.getByText("Too many queries")).toBeVisible();
-  await page.goto(`${peer(0)}/admin/actions/relieve`);
+  await visit(page, "/admin/actions/relieve");
   await expect(page.getByRole("link", { name: "History" })).toBeVisible();
   await expect(page.getByRole("tab", { name: "Form" })).toHaveCount(0);
 });
@@ -326,7 +326,7 @@ test("the audit log shows what was changed and refused, masks secrets, and is ex
   const { token } = await (await ask("POST", "tokens", { name: "nosy", groups: ["web-team"] })).json();
   const refused = await fetch(`${peer(0)}/api/v1/users`, { headers: { authorization: `Bearer ${token}` } });
   expect(refused.status).toBe(403);
-  await page.goto(`${peer(0)}/events`);
+  await visit(page, "/events");
   await page.getByRole("checkbox", { name: "Audit trail only" }).click();
   await page.getByRole("textbox", { name: "Who did it" }).fill("token/nosy");
   await page.keyboard.press("Enter");

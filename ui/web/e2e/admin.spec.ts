@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { accessible, ask, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
+import { accessible, ask, expect, logIn, logInByForm, PASSWORD, peer, plan, shot, test, visit } from "./fixture";
 
 const logOut = async (page: import("@playwright/test").Page, who: RegExp) => {
   await page.getByRole("button", { name: who }).click();
@@ -28,7 +28,7 @@ test("a user is made, given another role and password, and deleted while logged 
   await expect(page).toHaveURL(/users\/ines$/);
   await shot(page, "user");
   const theirs = await (await browser.newContext()).newPage();
-  await logIn(theirs, "ines");
+  await logInByForm(theirs, "ines");
   await expect(theirs.getByRole("link", { name: "Run a command" })).toHaveCount(0);
   await page.getByLabel("Role").first().click();
   await page.getByRole("option", { name: "operator" }).click();
@@ -96,7 +96,7 @@ test("a token is made with its end, works, is listed, and is taken back", async 
   await shot(page, "tokens");
   await page.getByRole("button", { name: "Who is logged in" }).click();
   await expect(table).toContainText("user ada");
-  await page.goto(`${peer(0)}/admin/tokens/build`);
+  await visit(page, "/admin/tokens/build");
   await page.getByRole("button", { name: "Delete" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
   await expect(page.getByText("build is deleted.")).toBeVisible();
@@ -199,7 +199,7 @@ test("a mute keeps a cluster's triggers still", async ({ page }) => {
   await accessible(page);
   await dialog.getByRole("button", { name: "Mute for 30 min" }).click();
   await expect(page.getByText("Muted web for 30 min.")).toBeVisible();
-  await page.goto(`${peer(0)}/triggers`);
+  await visit(page, "/triggers");
   const row = page.getByRole("table", { name: "Mutes" }).locator("tr", { hasText: "new disks" });
   await row.getByRole("link").first().click();
   await page.getByRole("button", { name: "Delete" }).click();

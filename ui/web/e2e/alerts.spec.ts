@@ -1,6 +1,6 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { accessible, ask, expect, logIn, peer, shot, test } from "./fixture";
+import { accessible, ask, expect, logIn, peer, shot, test, visit } from "./fixture";
 
 /** A chat service that knows one webhook. */
 const messages: string[] = [];
@@ -182,7 +182,7 @@ test("a mute says which steps will not run, and its end which run at once", asyn
   await dialog.getByLabel("Reason").fill("load test");
   await dialog.getByRole("button", { name: "Mute for 2 h" }).click();
   await expect(page.getByRole("table", { name: "Mutes" })).toContainText("load test");
-  await page.goto(`${peer(0)}/triggers/al-held`);
+  await visit(page, "/triggers/al-held");
   await expect(page.getByText("does not run while muted")).toBeVisible();
 
   await ask("POST", "apply", [{ ...trigger, when: [{ ...when[0], op: ">" }] }], 0);

@@ -1,5 +1,5 @@
 import type { Page } from "@playwright/test";
-import { accessible, ask, expect, logIn, peer, shot, test } from "./fixture";
+import { accessible, ask, expect, logIn, shot, test, visit } from "./fixture";
 
 /** Its name needs quotes in PromQL. */
 const METRIC = "explore.queue-length";
@@ -86,7 +86,7 @@ test("PromQL is completed, a wrong query leaves the others drawn, and a graph le
   await page.getByRole("button", { name: "Alert on this" }).click();
   await expect(page.getByRole("menuitem").first()).toHaveAttribute("href", /triggers\/\+new\?query=vector/);
 
-  await page.goto(`${peer(0)}/monitor?cluster=web&filter=${METRIC}`);
+  await visit(page, `/monitor?cluster=web&filter=${METRIC}`);
   await expect(page.getByText("Only the 200 series with the highest peaks")).toBeVisible();
   await page.getByRole("button", { name: `Menu of ${METRIC}` }).click();
   await expect(page.getByRole("menuitem", { name: "Alert on this" })).toHaveAttribute(

@@ -26,8 +26,34 @@ export function peer(at: number): string {
   return plan.peers[at]?.api ?? "";
 }
 
-/** Fails a test if the browser reports errors or warnings that the test does not expect. */
+/** The tab that the next test gets. A new one would fetch and compile all scripts again. */
+let kept: Page | undefined;
+
 export const test = base.extend<{ complaints: string[] }>({
+  page: async ({ browser, viewport, colorScheme }, use) => {
+    kept ??= await browser.newPage();
+    const page = kept;
+    await use(page);
+    // Only the storage of the present address can be cleared.
+    if (!kept || page.isClosed() || !page.url().startsWith(`${peer(0)}/`)) {
+      kept = undefined;
+      return page.close();
+    }
+    for (const event of ["console", "pageerror", "request", "response"]) {
+      page.removeAllListeners(event);
+    }
+    await page.evaluate("localStorage.clear(); sessionStorage.clear()");
+    await page.goto("about:blank");
+    await page.context().clearCookies();
+    await page.unrouteAll();
+    await page.mouse.move(0, 0);
+    await page.emulateMedia({ colorScheme });
+    if (viewport) {
+      await page.setViewportSize(viewport);
+    }
+  },
+  context: ({ page }, use) => use(page.context()),
+  /** Fails a test if the browser reports errors or warnings that the test does not expect. */
   complaints: [
     async ({ page }, use) => {
       const complaints: string[] = [];
@@ -54,7 +80,16 @@ export const test = base.extend<{ complaints: string[] }>({
   ],
 });
 
+/** Opens a path with a new session, which the API gives sooner than the form. */
 export async function logIn(page: Page, user: string, at = 0, path = "/"): Promise<void> {
+  await expect(await page.request.post(`${peer(at)}/api/v1/session`, { data: { user, password: PASSWORD } })).toBeOK();
+  // Without this hint, the page does not ask whether it has a session.
+  await page.context().addCookies([{ name: "rscaler_logged_in", value: "1", url: peer(at), sameSite: "Strict" }]);
+  await page.goto(peer(at) + path);
+  await expect(page.getByRole("navigation", { name: "Main" })).toBeAttached();
+}
+
+export async function logInByForm(page: Page, user: string, at = 0, path = "/"): Promise<void> {
   await page.goto(peer(at) + path);
   await page.getByRole("textbox", { name: "User" }).fill(user);
   await page.getByRole("textbox", { name: "Password" }).fill(PASSWORD);
@@ -79,6 +114,8 @@ export async function visit(page: Page, path: string): Promise<void> {
 
 /** The clicks and the filled fields. The browser counts, so that no step of a test can be left out of the sum. */
 export async function counted(page: Page) {
+  // The next test must not inherit these scripts.
+  kept = undefined;
   const effort = { click: 0, input: 0 };
   await page.exposeFunction("count", (type: keyof typeof effort) => effort[type]++);
   await page.addInitScript(() => {
@@ -90,26 +127,35 @@ export async function counted(page: Page) {
   return effort;
 }
 
-/** The serious accessibility problems of a page, by all rules of WCAG 2.2 AA or by the given ones. */
-export async function barriers(page: Page, rules?: string[]): Promise<string[]> {
+/** The serious accessibility problems of a page, by all rules of WCAG 2.2 AA or by the given ones. `exclude` has selectors. */
+export async function barriers(page: Page, rules?: string[], exclude: string[] = []): Promise<string[]> {
   if (await page.evaluate(() => typeof axe === "undefined")) {
     await page.evaluate(AXE);
   }
   const runOnly: Axe.RunOnly = rules
     ? { type: "rule", values: rules }
     : { type: "tag", values: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"] };
-  const violations = await page.evaluate(async (runOnly) => {
-    // A change of the theme reaches the page with its next frame, and colours then fade. Only the final ones count.
-    const still = new CSSStyleSheet();
-    still.replaceSync("*, ::before, ::after { transition-property: none !important }");
-    document.adoptedStyleSheets.push(still);
-    await new Promise(requestAnimationFrame);
-    await new Promise(requestAnimationFrame);
-    // By default, axe also describes each element that passes, which is slow.
-    const found = await axe.run({ runOnly, resultTypes: ["violations"] });
-    document.adoptedStyleSheets.pop();
-    return found.violations;
-  }, runOnly);
+  const violations = await page.evaluate(
+    async ({ runOnly, exclude }) => {
+      // Only the final colours count. With reduced motion none fade, and a new sheet would only restyle the whole page.
+      const still = new CSSStyleSheet();
+      if (!matchMedia("(prefers-reduced-motion: reduce)").matches) {
+        still.replaceSync("*, ::before, ::after { transition-property: none !important }");
+        document.adoptedStyleSheets.push(still);
+      }
+      // A change of the theme reaches the page with its next frame.
+      await new Promise(requestAnimationFrame);
+      await new Promise(requestAnimationFrame);
+      // By default, axe also describes each element that passes, and parses all style sheets for a rule that is off. Both are slow.
+      const found = await axe.run(
+        { exclude },
+        { runOnly, resultTypes: ["violations"], preload: { assets: ["media"] } },
+      );
+      still.replaceSync("");
+      return found.violations;
+    },
+    { runOnly, exclude },
+  );
   const serious = violations.filter((one) => one.impact === "serious" || one.impact === "critical");
   const where = new URL(page.url()).pathname;
   return serious.map((one) => `${where} ${one.id}: ${one.help}\n  ${one.nodes.map((node) => node.html).join("\n  ")}`);

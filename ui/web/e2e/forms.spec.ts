@@ -1,5 +1,5 @@
 import type { Locator, Page } from "@playwright/test";
-import { accessible, ask, expect, logIn, PASSWORD, shot, test } from "./fixture";
+import { accessible, ask, expect, logIn, logInByForm, PASSWORD, shot, test } from "./fixture";
 
 const stored = async (path: string) => (await ask("GET", `${path}?consistency=linearizable`, undefined, 0)).json();
 
@@ -114,8 +114,10 @@ test("the menu fits 900 pixels, and on a phone a row takes two lines until it is
   expect(await highest()).toBeGreaterThan(100);
 });
 
-test("the first load is below 300 kB", async ({ page }) => {
-  await logIn(page, "ada");
+test("the first load is below 300 kB", async ({ browser }) => {
+  // A tab of its own has an empty cache.
+  const page = await browser.newPage();
+  await logInByForm(page, "ada");
   await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
   await expect(page.locator(".wait")).toHaveCount(0);
   const sizes = await page.evaluate(async () => {
@@ -127,6 +129,7 @@ test("the first load is below 300 kB", async ({ page }) => {
   process.stdout.write(`first load: ${bytes} bytes in ${sizes.length} files\n`);
   expect(bytes, "the scripts are counted").toBeGreaterThan(50_000);
   expect(bytes).toBeLessThan(300_000);
+  await page.close();
 });
 
 test("Home leads to a backup plan, and tells of its backups and failures", async ({ page }) => {

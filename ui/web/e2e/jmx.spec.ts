@@ -1,4 +1,4 @@
-import { accessible, ask, barriers, counted, expect, logIn, peer, shot, test } from "./fixture";
+import { accessible, ask, barriers, counted, expect, logIn, logInByForm, peer, shot, test, visit } from "./fixture";
 
 const JVM = "/nodes/web00/jvms/shop";
 const at = (mbean: string) => `${JVM}?mbean=${encodeURIComponent(mbean)}`;
@@ -38,19 +38,11 @@ test("an MBean is found, read again and again, and made a counter whose graph ge
   await expect(page).toHaveURL(/node=web00&jvm=shop&counter=memory-heap/);
   await expect(page.getByRole("combobox", { name: "JVM" })).toHaveValue("web00 / shop");
   const points = page.getByRole("table", { name: "Series of memory-heap-memory-usage-used" });
-  await expect
-    .poll(
-      async () =>
-        Number(
-          await points
-            .locator("tbody td.n")
-            .nth(4)
-            .textContent()
-            .catch(() => 0),
-        ),
-      { timeout: 40_000 },
-    )
-    .toBeGreaterThan(1);
+  // By itself, the page reads only every 10 s.
+  await expect(async () => {
+    await page.getByRole("button", { name: "Read again" }).click();
+    expect(Number(await points.locator("tbody td.n").nth(4).textContent({ timeout: 2000 }))).toBeGreaterThan(1);
+  }).toPass({ timeout: 40_000, intervals: [1000] });
   await page.getByRole("link", { name: "MBeans" }).click();
   await expect(page).toHaveURL(new RegExp(JVM));
 });
@@ -76,7 +68,7 @@ test("operations are run after a confirmation, with arguments, and say what they
   await dialog.getByRole("button", { name: "Run gc" }).click();
   await expect(dialog.getByRole("log")).toContainText("It printed nothing.");
   await dialog.getByRole("button", { name: "Close" }).last().click();
-  await page.goto(peer(0) + OPERATIONS);
+  await visit(page, OPERATIONS);
   await page.getByRole("button", { name: "Run greet" }).click();
   const greet = page.getByRole("dialog", { name: /greet on web00/ });
   await greet.getByRole("textbox").nth(0).fill("<b>world</b>");
@@ -87,7 +79,7 @@ test("operations are run after a confirmation, with arguments, and say what they
   await greet.getByRole("link", { name: /^Run \d+$/ }).click();
   await expect(page).toHaveURL(/\/runs\/\d+$/);
   await expect(page.locator("h1").getByText("succeeded")).toBeVisible();
-  await page.goto(peer(0) + OPERATIONS);
+  await visit(page, OPERATIONS);
   await page.getByRole("button", { name: "Run fail" }).click();
   const fail = page.getByRole("dialog", { name: /fail on web00/ });
   await fail.getByRole("button", { name: "Run fail" }).click();
@@ -137,42 +129,16 @@ test("from Home to the graphs and triggers of a JVM it takes at most 6 clicks", 
   await ask("DELETE", "counters/jvm");
 });
 
-// The page reads at most 12,000 for its tree. The API is tested with far more.
-test("more MBeans than the page reads are looked through", async ({ page }) => {
-  await logIn(page, "otto", 0, OPERATIONS);
-  await page.getByRole("button", { name: "Run addMany" }).click();
-  const dialog = page.getByRole("dialog", { name: /addMany on web00/ });
-  await dialog.getByRole("textbox").fill("13000");
-  await dialog.getByRole("button", { name: "Run addMany" }).click();
-  await expect(dialog.getByRole("log")).toContainText("It printed nothing.");
-  await page.goto(peer(0) + JVM);
-  const tree = page.getByRole("list", { name: "MBeans" });
-  await expect(page.getByText(/13\u202f0\d\d MBeans/)).toBeVisible();
-  // The domain `many` is listed with its number of MBeans, although most of them were not read.
-  await expect(tree.getByRole("button", { name: /^many/ })).toContainText("13\u202f000");
-  await tree.getByRole("button", { name: /^many/ }).click();
-  await tree.getByRole("button", { name: "500 more of 13\u202f000" }).click();
-  await tree.getByRole("button", { name: /^Small/ }).click();
-  await expect(tree.locator(".leaf", { hasText: /^1\d*$/ }).first()).toBeVisible();
-  await shot(page, "jvm-many");
-  await page.getByRole("textbox", { name: "Search MBeans" }).fill("many:type=Small,number=12999");
-  await expect(tree.locator(".leaf")).toHaveCount(1);
-  await tree.locator(".leaf").click();
-  await expect(page.getByRole("table", { name: "Attributes" })).toContainText("Value");
-  await page.getByRole("textbox", { name: "Search MBeans" }).fill("threading");
-  await expect(tree.getByRole("link", { name: "Threading" })).toBeVisible();
-});
-
 test("a JVM that does not answer says so, and may not be looked into by all", async ({ page, complaints }) => {
   await logIn(page, "otto", 0, "/nodes/web00/jvms/gone");
   await expect(page.getByRole("alert")).toContainText(/gone/, { timeout: 30_000 });
   await shot(page, "jvm-gone");
   complaints.splice(0);
-  await page.goto(`${peer(0)}/nodes/web00/jvms/none`);
+  await visit(page, "/nodes/web00/jvms/none");
   await expect(page.getByText("There is no JVM none on web00.")).toBeVisible();
   await page.getByRole("button", { name: /otto/ }).click();
   await page.getByRole("menuitem", { name: "Log out" }).click();
-  await logIn(page, "vera", 0, JVM);
+  await logInByForm(page, "vera", 0, JVM);
   await expect(page.getByText("You can see the graphs of this JVM, but not its MBeans.")).toBeVisible();
   const status = await page.evaluate(async () => (await fetch("/api/v1/nodes/web00/jvms/shop/mbeans")).status);
   expect(status).toBe(403);
@@ -217,13 +183,40 @@ test("an operation is kept as an action, and run as one", async ({ page }) => {
   await expect(page.locator("h1").getByText("succeeded")).toBeVisible();
 });
 
+// The page reads at most 12,000 for its tree. The API is tested with far more.
+// They stay and slow down each page of the JVM, so this comes late.
+test("more MBeans than the page reads are looked through", async ({ page }) => {
+  await logIn(page, "otto", 0, OPERATIONS);
+  await page.getByRole("button", { name: "Run addMany" }).click();
+  const dialog = page.getByRole("dialog", { name: /addMany on web00/ });
+  await dialog.getByRole("textbox").fill("13000");
+  await dialog.getByRole("button", { name: "Run addMany" }).click();
+  await expect(dialog.getByRole("log")).toContainText("It printed nothing.");
+  await page.goto(peer(0) + JVM);
+  const tree = page.getByRole("list", { name: "MBeans" });
+  await expect(page.getByText(/13\u202f0\d\d MBeans/)).toBeVisible();
+  // The domain `many` is listed with its number of MBeans, although most of them were not read.
+  await expect(tree.getByRole("button", { name: /^many/ })).toContainText("13\u202f000");
+  await tree.getByRole("button", { name: /^many/ }).click();
+  await tree.getByRole("button", { name: "500 more of 13\u202f000" }).click();
+  await tree.getByRole("button", { name: /^Small/ }).click();
+  await expect(tree.locator(".leaf", { hasText: /^1\d*$/ }).first()).toBeVisible();
+  await shot(page, "jvm-many");
+  await page.getByRole("textbox", { name: "Search MBeans" }).fill("many:type=Small,number=12999");
+  await expect(tree.locator(".leaf")).toHaveCount(1);
+  await tree.locator(".leaf").click();
+  await expect(page.getByRole("table", { name: "Attributes" })).toContainText("Value");
+  await page.getByRole("textbox", { name: "Search MBeans" }).fill("threading");
+  await expect(tree.getByRole("link", { name: "Threading" })).toBeVisible();
+});
+
 test("the MBeans of a JVM in the light, and at 360 pixels", async ({ page }) => {
-  await logIn(page, "ada");
+  await logIn(page, "ada", 0, "/nowhere");
   for (const [which, path] of [
     ["tree", `${JVM}?search=memory`],
     ["one", at("java.lang:type=Memory")],
   ] as const) {
-    await page.goto(peer(0) + path);
+    await visit(page, path);
     for (const [name, width, theme] of [
       ["light", 1440, "light"],
       ["small", 360, "dark"],

@@ -1,5 +1,18 @@
 import { readFileSync } from "node:fs";
-import { accessible, ask, barriers, expect, logIn, PASSWORD, peer, plan, shot, test, visit } from "./fixture";
+import {
+  accessible,
+  ask,
+  barriers,
+  expect,
+  logIn,
+  logInByForm,
+  PASSWORD,
+  peer,
+  plan,
+  shot,
+  test,
+  visit,
+} from "./fixture";
 
 const PAGES: [string, string, string | RegExp][] = [
   ["home", "/", "Home"],
@@ -180,11 +193,11 @@ test("a trigger is seen to wait, to fire and to recover, and is tested against t
   await page.getByRole("textbox", { name: "Command" }).fill('echo 9 > "$RSCALER_DIR/load"');
   await page.getByRole("button", { name: "Run on web02" }).click();
   await expect(page.locator("h1").getByText("succeeded")).toBeVisible();
-  await page.goto(`${peer(0)}/triggers/busy`);
+  await visit(page, "/triggers/busy");
   await expect(page.locator("h1 .badge")).toHaveText(/pending|firing/);
   await expect(page.locator("h1 .badge")).toHaveText("firing");
   await shot(page, "trigger-firing");
-  await page.goto(`${peer(0)}/`);
+  await visit(page, "/");
   const needs = page.getByRole("list", { name: "Needs attention" });
   // The list may also contain a run that the trigger started.
   const fired = needs.getByRole("listitem").filter({ has: page.locator("strong", { hasText: /^busy$/ }) });
@@ -194,13 +207,13 @@ test("a trigger is seen to wait, to fire and to recover, and is tested against t
   await shot(page, "home-firing");
   // The action of the trigger waits for this file, so the trigger fires until the page has shown it.
   expect((await ask("POST", "nodes/web02/run", { command: 'touch "$RSCALER_DIR/seen"' })).ok).toBe(true);
-  await page.goto(`${peer(0)}/triggers/busy`);
+  await visit(page, "/triggers/busy");
   await expect(page.locator("h1 .badge")).toHaveText("ok", { timeout: 30_000 });
   await expect(page.locator(".feed")).toContainText("recovered");
   await page.getByRole("button", { name: "Test", exact: true }).click();
   await expect(page.getByText(/It would have fired/)).toBeVisible();
   await accessible(page);
-  await page.goto(`${peer(0)}/monitor?cluster=web&counter=load&from=-5m`);
+  await visit(page, "/monitor?cluster=web&counter=load&from=-5m");
   await expect(page.locator(".marks > *").first()).toBeVisible();
   await shot(page, "counter-fired");
   const newestRun = async () => {
@@ -370,18 +383,18 @@ test("what one may not do is not offered, and is refused all the same", async ({
     );
   await logIn(page, "vera");
   await expect(page.getByRole("link", { name: "Run a command" })).toHaveCount(0);
-  await page.goto(`${peer(0)}/triggers/busy`);
+  await visit(page, "/triggers/busy");
   await expect(page.getByRole("heading", { name: "busy" })).toBeVisible();
   await expect(page.getByRole("button", { name: "Run steps" })).toHaveCount(0);
-  await page.goto(`${peer(0)}/run`);
+  await visit(page, "/run");
   await expect(page.getByText("You can see runs, but not start them.")).toBeVisible();
   expect(await refused("nodes/web00/run", { command: "true" })).toBe(403);
   await page.getByRole("button", { name: /vera/ }).click();
   await page.getByRole("menuitem", { name: "Log out" }).click();
-  await logIn(page, "otto", 0, "/admin/clusters");
+  await logInByForm(page, "otto", 0, "/admin/clusters");
   await expect(page.getByRole("heading", { name: "Clusters" }).first()).toBeVisible();
   await expect(page.getByRole("link", { name: "New cluster" })).toHaveCount(0);
-  await page.goto(`${peer(0)}/peers`);
+  await visit(page, "/peers");
   await expect(page.getByRole("table", { name: "Peers" })).toBeVisible();
   await expect(page.getByRole("button", { name: /Actions for/ })).toHaveCount(0);
   expect(await refused("clusters", { name: "x" })).toBe(403);
@@ -455,13 +468,18 @@ test("every page in the dark, in the light, and at 360 pixels", async ({ page })
   const wrong: string[] = [];
   for (const [name, path, title] of PAGES) {
     await visit(page, path);
+    // The menu is the same on all pages.
+    const checked = name === "home" ? [] : ["nav.side"];
     for (const [theme, width, rules] of LOOKS) {
       await page.emulateMedia({ colorScheme: theme });
       await page.setViewportSize({ width, height: 900 });
       await expect(page.getByRole("heading", { name: title }).first()).toBeVisible();
       await expect(page.locator(".wait")).toHaveCount(0);
       const beyond = await page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth);
-      wrong.push(...(beyond > 0 ? [`${path} is ${beyond} px too wide`] : []), ...(await barriers(page, rules)));
+      wrong.push(
+        ...(beyond > 0 ? [`${path} is ${beyond} px too wide`] : []),
+        ...(await barriers(page, rules, checked)),
+      );
       await shot(page, `${name}-${width === 360 ? "small" : theme}`);
     }
   }

@@ -1,4 +1,4 @@
-import { expect, logIn, peer, plan, shot, test } from "./fixture";
+import { expect, logInByForm, peer, plan, shot, test } from "./fixture";
 
 const GRAPH = "/monitor?cluster=web&counter=load&from=-5m";
 
@@ -8,7 +8,7 @@ test("when its peer is killed a page goes on at another, and nobody is logged ou
   browser,
   complaints,
 }) => {
-  await logIn(page, "otto", 0, GRAPH);
+  await logInByForm(page, "otto", 0, GRAPH);
   await expect(page.locator(".legend button")).toHaveCount(3);
   await expect(page.getByText(/(live|unsteady) · 3\/3/)).toBeVisible();
   // Cookies belong to one host. This page moves to a host without its cookie, so it must use its ticket.
