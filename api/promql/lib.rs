@@ -1,11 +1,9 @@
 //! Evaluates PromQL over floats, as Prometheus 3 does.
 //!
-//! A text becomes `tokens`, is made safe for the parser in `prepare`, and the parser's tree is checked and turned into an `expr`
-//! by `lower`. Then `eval` computes each series as one column over all steps, and passes it on before it reads the next one.
+//! `parse` turns a text into an `expr`. Then `eval` computes each series as one column over all steps, and passes it on before it reads the next one.
 
 mod aggregate;
 mod budget;
-mod calls;
 mod column;
 mod condition;
 mod eval;
@@ -13,12 +11,10 @@ mod expr;
 mod histogram;
 mod inputs;
 mod join;
-mod lower;
 mod math;
 mod memory;
 mod over_time;
-mod parameters;
-mod prepare;
+mod parse;
 mod query;
 #[cfg(test)]
 mod query_test;
@@ -30,14 +26,13 @@ mod storage;
 #[cfg(test)]
 mod testing;
 mod text;
-mod tokens;
 
 pub use budget::Options;
 pub use condition::Verdict;
 pub use inputs::{Input, Inputs, Need};
 pub use memory::{Memory, expand_values};
-pub use parameters::with_values;
-pub use prepare::selectors;
+pub use parse::parameters::with_values;
+pub use parse::prepare::selectors;
 pub use query::{Answer, Query, Value, ValueType, parse_selector};
 pub use rollups::is_about_lost_samples;
 pub use storage::{Rollup, Samples, SeriesSet, Storage, StorageError};

@@ -8,8 +8,9 @@ use crate::budget::{Budget, Held};
 use crate::column::{Grid, OVERHEAD_BYTES, is_present};
 use crate::eval::{Evaluator, Notes};
 use crate::expr::{Expr, Range, Selector, Shift, TIME_MS_MAX, Vector};
+use crate::parse::prepare;
 use crate::text::DURATION_MS_MAX;
-use crate::{Options, Result, Samples, Storage, Verdict, bad, prepare};
+use crate::{Options, Result, Samples, Storage, Verdict, bad};
 
 /// The most steps of a range query after its first, as in Prometheus.
 const STEPS_MAX: i64 = 11_000;

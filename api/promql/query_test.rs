@@ -8,8 +8,8 @@ use regex::Regex;
 use rscaler_labels::{Labels, Matcher, NAME};
 
 use crate::memory::Memory;
+use crate::parse::tokens::DEPTH_MAX;
 use crate::testing::public_data;
-use crate::tokens::DEPTH_MAX;
 use crate::{
     Answer, Error, Options, Query, SeriesSet, Storage, StorageError, Value, ValueType, parse_selector,
 };

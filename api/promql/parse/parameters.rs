@@ -1,6 +1,6 @@
 //! Puts values into the strings of a query. A value stays text: it can neither end its string, nor act as a pattern.
 
-use crate::tokens::{self, Kind};
+use super::tokens::{self, Kind};
 use crate::{Result, bad};
 
 /// The query with `$name` and `${name}` replaced in its strings. `value_of` returns `None` for a name that is no parameter.

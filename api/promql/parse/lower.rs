@@ -7,12 +7,12 @@ use std::time::{Duration, UNIX_EPOCH};
 use promql_parser::parser::{self as ast, AtModifier, LabelModifier, Offset, VectorMatchCardinality, token};
 use rscaler_labels::{MatchOp, Matcher, NAME};
 
+use super::prepare::Texts;
 use crate::expr::{
     Aggregation, At, Expr, Grouping, Join, Operation, Order, Range, Scalar, Selector, SetOp, Shift, Source,
     TIME_MS_MAX, Vector,
 };
 use crate::math::Op;
-use crate::prepare::Texts;
 use crate::{Error, Result, bad, experimental};
 
 /// Each may take milliseconds and a megabyte to compile.

@@ -8,10 +8,10 @@ use std::fmt::Write;
 use promql_parser::parser;
 use rscaler_labels::{MatchOp, Matcher};
 
+use super::lower::Lowering;
+use super::tokens::{self, Kind, Token};
 use crate::expr::{Expr, Scalar};
-use crate::lower::Lowering;
 use crate::text::DURATION_MS_MAX;
-use crate::tokens::{self, Kind, Token};
 use crate::{Error, Result, bad, experimental};
 
 const PLACEHOLDER: &str = "__text_";

@@ -6,8 +6,8 @@ use jiff::civil::DateTime;
 use promql_parser::parser as ast;
 use rscaler_labels::{Labels, MatchOp, Matcher, NAME, anchored};
 
+use super::lower::{Lowering, label_name};
 use crate::expr::{Estimate, Expr, NewValue, Order, OverTime, Range, Scalar, Source, Vector};
-use crate::lower::{Lowering, label_name};
 use crate::{Error, Result, bad, experimental};
 
 impl Lowering<'_> {
