@@ -2,9 +2,9 @@
 
 use super::super::config::Draft;
 use super::{receivers, steps};
+use crate::runs::jobs::values::gets_undeclared;
 use rscaler_model::{
-    Action, ActionKind, Aggregate, Argument, Credential, Job, JobCall, Kind, Name, Pace, Spec, Target,
-    ValidationErrors,
+    Action, Aggregate, Argument, Credential, Job, JobCall, Kind, Name, Pace, Spec, Target, ValidationErrors,
 };
 
 pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors) {
@@ -36,8 +36,7 @@ pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors)
         let name = &parameter.name;
         let mut is_reached = false;
         for (step, action) in with_actions.iter().filter(|(step, _)| !step.options.with.contains_key(name)) {
-            let is_script = matches!(action.kind, ActionKind::Command(_)) && draft.state().has_rollouts();
-            is_reached |= is_script && (action.script.is_inline || !parameter.secret);
+            is_reached |= draft.state().has_rollouts() && gets_undeclared(action, name, parameter.secret);
             for theirs in
                 action.all_parameters(action_named).into_iter().filter(|theirs| theirs.name == *name)
             {

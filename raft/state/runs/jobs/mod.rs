@@ -4,7 +4,7 @@ mod dead_hosts;
 #[cfg(test)]
 mod jobs_test;
 pub(super) mod narrowing;
-pub(super) mod values;
+pub(crate) mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

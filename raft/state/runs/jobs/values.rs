@@ -54,10 +54,14 @@ pub(in crate::runs) fn share(
 }
 
 fn takes(action: &Action, name: &str, is_secret: bool) -> bool {
-    let may_have = match &action.kind {
+    gets_undeclared(action, name, is_secret) && action.parameters.iter().all(|own| own.name != name)
+}
+
+/// Whether an action gets a value of its job without asking for it.
+pub(crate) fn gets_undeclared(action: &Action, name: &str, is_secret: bool) -> bool {
+    match &action.kind {
         ActionKind::Command(_) => action.script.is_inline || !is_secret,
         ActionKind::Verify(verify) => !is_secret && verify.expression.contains(name),
         _ => false,
-    };
-    may_have && action.parameters.iter().all(|own| own.name != name)
+    }
 }
