@@ -420,23 +420,25 @@ fn a_new_machine_gets_what_was_released_whatever_is_edited_later() {
     assert_eq!(work(&mut driver, "nothing")[2], "web-1: install 2");
 }
 
+/// Stores the action `site`.
+pub(crate) fn put_playbook(driver: &mut Driver, text: &str) {
+    let playbook = AnsibleAction {
+        playbook: Value::Inline(text.to_string()),
+        files: Vec::new(),
+        variables: BTreeMap::new(),
+        tags: vec![text.to_string()],
+        skip_tags: Vec::new(),
+        check: false,
+        diff: false,
+        vault_password: None,
+        network: false,
+        extra_vars: None,
+    };
+    driver.put("site", Spec::Action(Arc::new(command(|it| it.kind = ActionKind::Ansible(playbook)))));
+}
+
 #[test]
 fn a_release_with_chosen_tags_is_remembered_with_the_whole_playbook_as_it_was_at_the_start() {
-    let put_playbook = |driver: &mut Driver, text: &str| {
-        let playbook = AnsibleAction {
-            playbook: Value::Inline(text.to_string()),
-            files: Vec::new(),
-            variables: BTreeMap::new(),
-            tags: vec![text.to_string()],
-            skip_tags: Vec::new(),
-            check: false,
-            diff: false,
-            vault_password: None,
-            network: false,
-            extra_vars: None,
-        };
-        driver.put("site", Spec::Action(Arc::new(command(|it| it.kind = ActionKind::Ansible(playbook)))));
-    };
     let mut driver = cluster_of(0, |_| ());
     put_playbook(&mut driver, "released");
     let steps =

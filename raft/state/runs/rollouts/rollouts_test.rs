@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::Absence;
 use crate::scaling::application_test::{
-    balanced, cluster_of, describe, fail, only, read, start_release, work,
+    balanced, cluster_of, describe, fail, only, put_playbook, read, start_release, work,
 };
 use crate::scaling::scaling_test::{do_task, nodes, open, set_desired};
 use crate::scaling::service::service_test::{cordon, hosts, listed};
@@ -83,17 +83,17 @@ fn states(driver: &Driver, run: RunId) -> Vec<HostState> {
 /// Ends the only open task as if its host did not answer.
 fn find_dead(driver: &mut Driver) {
     let (task, ..) = open(driver)[0];
-    let reason = Some("host:22: unreachable: connection refused".to_string());
     driver.begin(task);
-    driver.report(
-        task,
-        Progress::Finished(Ending {
-            result: EndingResult::Failed,
-            exit_code: None,
-            reason,
-            added_node: None,
-        }),
-    );
+    driver.report(task, Progress::Finished(failure("host:22: unreachable: connection refused")));
+}
+
+fn failure(reason: &str) -> Ending {
+    Ending {
+        result: EndingResult::Failed,
+        exit_code: None,
+        reason: Some(reason.to_string()),
+        added_node: None,
+    }
 }
 
 fn retry_failed(run: RunId) -> Command {
@@ -247,6 +247,31 @@ fn cordoned_and_dead_hosts_stop_no_release_and_catch_up() {
     driver.apply(Command::Uncordon(name("c"))).unwrap();
     let done = finish(&mut driver);
     assert!(done.contains("c: install 2") && !done.contains("verify"), "{done}");
+}
+
+#[test]
+fn a_playbook_that_has_not_reached_a_host_has_given_it_no_release_and_is_tried_again() {
+    let mut driver = plane(vec![script("install")], |_| ());
+    let work = ["ssh", Capabilities::PYTHON].map(String::from).into();
+    driver.open_with(1, 77, Capabilities { work, tasks_max: 64, version: "0".to_string() });
+    put_playbook(&mut driver, "site");
+    let mut release = driver.state.job(&name("release")).unwrap().clone();
+    release.parameters.clear();
+    release.steps = vec![step("site", Target::Cluster, |_| ())];
+    driver.put("release", job(|it| *it = release));
+    cordon(&mut driver, "c", None);
+    start(&mut driver, start_job("release", |_| ()));
+    finish(&mut driver);
+    driver.apply(Command::Uncordon(name("c"))).unwrap();
+    until(&mut driver, "site");
+    let (task, ..) = open(&driver)[0];
+    driver.begin(task);
+    let missed = FailedNodes { nodes: vec![name("c")], were_unreachable: true };
+    driver.report(task, Progress::Reached(missed.to_stage().unwrap()));
+    driver.report(task, Progress::Finished(failure("exit code 4")));
+    driver.pass(2000);
+    assert!(driver.state.releases_on(&name("c")).is_empty());
+    assert!(finish(&mut driver).contains("site"));
 }
 
 #[test]

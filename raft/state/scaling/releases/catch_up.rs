@@ -13,7 +13,7 @@ use crate::tasks::shorten;
 use rscaler_command::Rejection;
 use rscaler_model::{
     Actor, Cause, EventKind, JobChoices, JobRun, Name, Overlap, ReplaceReason, Run, RunId, RunState, Scaling,
-    Scope, SyncPolicy, Target,
+    Scope, SyncPolicy, Target, Task,
 };
 use rscaler_util::backoff;
 
@@ -69,7 +69,7 @@ impl State {
                 .map(|(run, _)| self.tasks_of(run))
                 .unwrap_or_default();
             let was_away = self.has_rotation()
-                && tasks.iter().filter_map(|id| self.task(*id)).any(|task| task.has_not_reached());
+                && tasks.iter().filter_map(|id| self.task(*id)).any(|task| has_reached_nobody(task));
             match self.catch_up(&node, &cluster, may_begin) {
                 CatchUp::Failed(why) => self.catching_up_failed(&node, &cluster, &why, was_away),
                 CatchUp::Done => self.caught_up(&node, &cluster),
@@ -154,7 +154,7 @@ impl State {
                     .tasks_of(run)
                     .iter()
                     .filter_map(|id| self.task(*id))
-                    .any(|it| it.has_begun() && !it.has_not_reached());
+                    .any(|it| it.has_begun() && !has_reached_nobody(it));
                 if let Some(release) =
                     self.releases_of(cluster).iter().find(|it| it.number == number && has_run).cloned()
                 {
@@ -229,4 +229,9 @@ impl State {
             })
         })
     }
+}
+
+/// Also true of a playbook, whose one task is for all its hosts.
+fn has_reached_nobody(task: &Task) -> bool {
+    task.failed_nodes().is_some_and(|failed| failed.were_unreachable)
 }
