@@ -152,6 +152,7 @@ fn a_series_without_a_block_is_found_while_its_expired_samples_wait_for_rollups(
         let mut store = SeriesStore::new();
         store.follow(Rules::Large(Retention::default()));
         store.roll_up_all(raw_only.into_iter());
+        store.limit_live_series(SERIES_MAX, SERIES_PER_NODE);
         let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
         store.push(at(1000), id, 1000, 1.0).unwrap();
         store.expire(at(now), &Retention { raw: Duration::from_secs(3600), ..Retention::default() }, id);
