@@ -90,8 +90,14 @@ test("a cluster needs only a name, and its form outlasts the session", async ({ 
   await again.getByRole("button", { name: "Log in" }).click();
   await expect(again).toHaveCount(0);
   complaints.splice(0);
-  await page.getByRole("button", { name: "Create cluster" }).click();
-  await expect(page).toHaveURL(/clusters\/outlasting$/);
+  // If the dialog was there before the click, the page has waited with saving, and now does it by itself.
+  const create = page.getByRole("button", { name: "Create cluster", disabled: false });
+  await expect(async () => {
+    if (await create.count()) {
+      await create.click({ timeout: 5000 });
+    }
+    await expect(page).toHaveURL(/clusters\/outlasting$/, { timeout: 5000 });
+  }).toPass();
   await page.getByRole("link", { name: "Add a counter" }).click();
   await expect(page.locator(".mantine-Pill-root")).toHaveText("outlasting");
   await ask("DELETE", "clusters/outlasting", undefined, 0);
