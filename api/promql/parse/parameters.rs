@@ -1,27 +1,35 @@
-//! Puts values into the strings of a query. A value stays text: it can neither end its string, nor act as a pattern.
+//! Puts values into the matchers of a query. A value stays text: it can neither end its string, nor act as a pattern.
 
 use super::tokens::{self, Kind};
 use crate::{Result, bad};
 
-/// The query with `$name` and `${name}` replaced in its strings. `value_of` returns `None` for a name that is no parameter.
+/// The query with `$name` and `${name}` replaced in its matchers. `value_of` returns `None` for a name that is no parameter.
 ///
 /// # Errors
-/// If the query is not valid, or `value_of` says why a parameter has no value.
+/// If the query is not valid, a matcher begins with an unknown name, or `value_of` says why a parameter has no value.
 pub fn with_values(query: &str, value_of: impl Fn(&str) -> Option<Result<String, String>>) -> Result<String> {
     let tokens = tokens::split(query)?;
     let mut filled = String::new();
     let mut copied = 0;
     for (before, token) in tokens.iter().zip(tokens.iter().skip(1)) {
         let Kind::String(text) = &token.kind else { continue };
-        let is_pattern = matches!(before.text, "=~" | "!~");
+        let is_pattern = match before.text {
+            "=" | "!=" => false,
+            "=~" | "!~" => true,
+            _ => continue,
+        };
         let mut parts = text.split('$');
         let mut new = parts.next().unwrap_or_default().to_string();
         for part in parts {
             let (name, rest) = split_name(part);
-            match value_of(name) {
+            match Some(name).filter(|name| !name.is_empty()).and_then(&value_of) {
                 Some(Ok(value)) if is_pattern => new.extend([&regex::escape(&value), rest]),
                 Some(Ok(value)) => new.extend([&value, rest]),
                 Some(Err(why)) => return bad(why),
+                None if new.is_empty() && !name.is_empty() => {
+                    return bad(format!("`${name}` is no parameter and no earlier result, or it is secret"));
+                }
+                // As in the name of a Java class.
                 None => new.extend(["$", part]),
             }
         }
@@ -57,8 +65,8 @@ mod tests {
                 _ => None,
             })
         };
-        let query = r#"info{a='$version', b=~"v${version}-.*$", c="$versions $1"} # $empty"#;
-        let expected = r#"info{a="1.4", b=~"v1\\.4-.*$", c="$versions $1"} # $empty"#;
+        let query = r#"info{a='$version', b=~"v${version}-.*$", c="Outer$Inner"} # $empty"#;
+        let expected = r#"info{a="1.4", b=~"v1\\.4-.*$", c="Outer$Inner"} # $empty"#;
         assert_eq!(fill(query).as_deref(), Ok(expected));
 
         let inputs =
@@ -67,5 +75,6 @@ mod tests {
         assert!(input.matchers.iter().any(|it| it.value() == "\"} or up{a=\"\\\n$version"), "{input:?}");
 
         assert_eq!(fill(r#"info{a!="$empty"}"#), bad("`empty` has no value"));
+        assert!(fill(r#"info{a!="$verison"}"#).is_err());
     }
 }

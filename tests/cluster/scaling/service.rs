@@ -60,11 +60,12 @@ async fn a_host_that_a_person_has_added_leaves_the_balancer_and_returns_with_the
     plane.cli_ok(&["cordon", "host/h1", "--reason", "new disk", "--for", "2h"]);
     file_has(&host, "members", "h2\n").await;
     assert!(plane.cli_ok(&["describe", "host", "h1"]).contains("new disk"));
-    let job = |name: &str, condition: &str| {
+    let job = |name: &str, metric: &str| {
+        let condition = format!(r#"{metric}{{cluster="$own"}} == 1"#);
         json!({"kind": "job", "name": name, "cluster": "web", "batch": 1, "drain": name == "slip", "parameters": [{"name": "own"}],
                "steps": [{"verify": condition, "timeout": "1m"}]})
     };
-    apply(&plane, json!([job("slip", "app_upp == 1"), job("look", r#"app_up{cluster="$own"} == 1"#)]));
+    apply(&plane, json!([job("slip", "app_upp"), job("look", "app_up")]));
     let warnings = String::from_utf8(plane.cli(&["jobs", "run", "slip", "--dry-run"]).stderr).unwrap();
     assert!(
         warnings.contains("`app_upp`, but `h2` has no") && warnings.contains("`h2` is the only host"),

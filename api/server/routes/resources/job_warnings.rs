@@ -78,7 +78,22 @@ impl<'a> Future<'a> {
         let batches = job.pace.and_then(|pace| second_pace(pace, action));
         let value = undeclared_secret(job, position, action)
             .or_else(|| self.empty_parameter(job, position, action, &Arguments::new()));
-        [reboot, batches, value].into_iter().flatten().collect()
+        [reboot, batches, value, self.unknown_parameter(job, position, action)]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    /// The step would fail only after a host has changed.
+    fn unknown_parameter(&self, job: &'a Job, position: usize, action: &Action) -> Option<String> {
+        let ActionKind::Verify(verify) = &action.kind else { return None };
+        let earlier = job.steps[..position].iter().filter(|it| !it.options.has_secret_result);
+        let results = earlier.filter_map(|it| it.result_in(|name| self.stored_action(name)));
+        let known =
+            Vec::from_iter(job.parameters.iter().filter(|it| !it.secret).map(|it| &it.name).chain(results));
+        let value_of = |name: &str| known.iter().any(|it| *it == name).then(|| Ok(name.to_string()));
+        let error = rscaler_promql::with_values(&verify.expression, value_of).err()?;
+        Some(format!("`verify` will fail: {error}"))
     }
 
     /// A stored action runs with an empty text where the start of a step's own script would be refused.

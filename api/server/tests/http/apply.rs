@@ -227,6 +227,8 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
         (format!("{{{patch}: 'login $key'}}\n---\n{paced}, {with_key}"), Some("does not get this secret")),
         (reading("ls /srv/$dir", ""), Some("empty unless the start gives a value")),
         (reading("ls /srv/$dir", ", required: true"), None),
+        (format!(r#"{paced}, parameters: [{{name: v}}], steps: [{{verify: 'up{{v="$v"}}'}}]}}"#), None),
+        (format!(r#"{paced}, steps: [{{verify: 'up{{v="$v"}}'}}]}}"#), Some("`$v` is no parameter")),
         (reading("ls /srv/$dir", ", default: app"), None),
         (reading(r#"[ -z "$dir" ] || ls /srv/$dir"#, ""), None),
     ] {

@@ -78,7 +78,9 @@ impl Step {
         let kind = if let Some(script) = &self.script {
             return Ok(Some(self.script_action(script.clone().into())));
         } else if let Some(expression) = self.verify.clone() {
-            expression_error("/verify", &expression).map_or(Ok(()), Err)?;
+            // Which parameters there are is up to the job.
+            let example = rscaler_promql::with_values(&expression, |_| Some(Ok("value".to_string())));
+            expression_error("/verify", example.as_ref().unwrap_or(&expression)).map_or(Ok(()), Err)?;
             ActionKind::Verify(VerifyAction {
                 expression,
                 hold: self.hold.map_or(Duration::ZERO, Into::into),
