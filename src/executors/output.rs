@@ -462,9 +462,6 @@ mod tests {
     }
 
     proptest! {
-        // Each case moves megabytes.
-        #![proptest_config(ProptestConfig::with_cases(48))]
-
         #[test]
         #[ignore = "slow"]
         fn what_is_not_dropped_comes_out_in_order_and_the_rest_is_counted(

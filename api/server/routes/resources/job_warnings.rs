@@ -208,3 +208,20 @@ fn undeclared_secret(job: &Job, position: usize, action: &Action) -> Option<Stri
         "the script reads `${name}`, but does not get this secret: give action `{stored}` the parameter `{{name: {name}, secret: true}}`"
     ))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_script_reads_a_variable_unless_it_sets_it_first() {
+        for (script, expected) in [
+            ("login $key", true),
+            ("login --key=${key} key=$key", true),
+            ("key=$(cat file)\nlogin $key", false),
+            ("echo key $keys $my_key", false),
+        ] {
+            assert_eq!(use_in(script, "key") >= Use::Tested, expected, "{script}");
+        }
+    }
+}
