@@ -75,9 +75,7 @@ pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) 
     request.reference = args.reference;
     (request.tags, request.skip_tags, request.check) = (args.tags, args.skip_tags, args.check);
     let planned = client.plan_job(name, &request).await;
-    for warning in planned.iter().flat_map(|planned| &planned.warnings) {
-        eprintln!("warning: {}", output::printable(warning));
-    }
+    crate::objects::warn(planned.iter().flat_map(|planned| &planned.warnings));
     if args.dry_run {
         let planned = planned.map_err(refusal)?;
         if format == Format::Table {
