@@ -71,18 +71,20 @@ pub struct IncidentEntry {
     pub run: Option<RunId>,
     /// How that run has ended.
     pub outcome: Option<RunState>,
-    /// The last lines of a repair, or what a message has said.
+    /// The first lines of evidence, the last lines of a repair, or what a message has said.
     pub output: String,
 }
 
 /// What an [`IncidentEntry`] tells of. Entries of the same moment are shown in this order.
-#[stored(variants = 9)]
+#[stored(variants = 10)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum EntryKind {
     /// A release to its cluster, in the day before.
     Release,
     /// One of its alerts has fired.
     Fired,
+    /// A step has looked at its host.
+    Evidence,
     /// Its trigger has started a run.
     Repair,
     /// Its trigger has started no run, or nobody was told.

@@ -84,16 +84,16 @@ pub enum IncidentState {
 pub struct IncidentEntry {
     /// When it happened.
     pub at: Time,
-    /// `release`, `edit`, `began`, `fired`, `repair`, `message`, `unmeasured`, `acknowledged`, `recovered`, `closed`, `removed`, or
+    /// `release`, `edit`, `began`, `fired`, `evidence`, `repair`, `message`, `unmeasured`, `acknowledged`, `recovered`, `closed`, `removed`, or
     /// `note`. Later releases may add types.
     #[serde(rename = "type")]
     pub kind: String,
     /// One line for people.
     pub text: String,
-    /// The run of a release, a repair or a message. It may have left the history since.
+    /// The run of a release, evidence, a repair or a message. It may have left the history since.
     pub run: Option<u64>,
     /// The state of that run.
     pub run_state: Option<RunState>,
-    /// The last lines that a repair has printed, or what a message has said.
+    /// The first lines of evidence, the last lines that a repair has printed, or what a message has said.
     pub output: String,
 }

@@ -82,3 +82,5 @@ pub const INCIDENTS: u16 = 11;
 pub const ROTATION: u16 = 11;
 /// Jobs that go host by host, steps that hold their action, and starts that narrow their hosts. Scripts get all values of their job.
 pub const ROLLOUTS: u16 = 11;
+/// Steps that collect evidence, logs whose lines are counted, and further ways to read a JVM.
+pub const EVIDENCE: u16 = 11;

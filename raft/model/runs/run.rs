@@ -319,6 +319,9 @@ pub struct RunStep {
     /// How many of the `failed` tasks have only found their host dead. A release goes on without those.
     #[since(level::ROTATION)]
     pub excused: u32,
+    /// See [`crate::StepOptions::is_evidence`].
+    #[since(level::EVIDENCE)]
+    pub is_evidence: bool,
 }
 
 impl RunStep {
@@ -342,9 +345,9 @@ impl RunStep {
         self.rounds().next().is_some()
     }
 
-    /// Whether it has failed for another reason than dead hosts that a release goes on without.
+    /// Whether it has failed for another reason than dead hosts that a release goes on without. Missing evidence is no failure.
     pub fn has_failed(&self) -> bool {
-        self.state == StepState::Failed && (self.excused == 0 || self.excused < self.failed)
+        self.state == StepState::Failed && !self.is_evidence && (self.excused == 0 || self.excused < self.failed)
     }
 
     /// Its state over all batches so far.

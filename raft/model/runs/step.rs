@@ -13,6 +13,7 @@ use crate::{
 
 /// The most steps of a run.
 pub const STEPS_MAX: usize = 64;
+const EVIDENCE_TIMEOUT_MAX: Duration = Duration::from_secs(300);
 
 /// An action and where it runs.
 #[stored(fields = 4)]
@@ -54,6 +55,9 @@ pub struct StepOptions {
     /// Whether a rollback reaches all hosts that the run has changed, and not only those of the failed batch.
     #[since(level::ROLLOUTS)]
     pub is_full_rollback: bool,
+    /// Whether it only looks at a host, and its output belongs to the incident. Its failure stops nothing.
+    #[since(level::EVIDENCE)]
+    pub is_evidence: bool,
 }
 
 /// After which results of the earlier steps a step runs.
@@ -108,6 +112,9 @@ impl Approval {
 }
 
 impl Step {
+    /// How long a step may collect evidence, unless it has a `timeout`.
+    pub const EVIDENCE_TIMEOUT: Duration = Duration::from_secs(20);
+
     /// What stands in the field `action` beside `inline`. Programs of earlier releases see this name.
     pub fn name_of_inline() -> Name {
         Name::new("rscaler.inline").expect("this is a name")
@@ -170,6 +177,34 @@ impl Step {
 
     /// Adds what is wrong with the field `steps` of an object. `state/objects/validate/steps.rs` checks them with their actions.
     pub(crate) fn check_all(steps: &[Step], errors: &mut ValidationErrors) {
+        Step::check_each(steps, errors);
+        if let Some(position) = steps.iter().position(|step| step.options.is_evidence) {
+            errors.fail(&format!("/steps/{position}/evidence"), "only the steps of a trigger collect evidence");
+        }
+    }
+
+    /// The same for a trigger.
+    pub(crate) fn check_of_trigger(steps: &[Step], errors: &mut ValidationErrors) {
+        Step::check_each(steps, errors);
+        let first_repair = steps.iter().take_while(|step| step.options.is_evidence).count();
+        for (position, Step { target, options, .. }) in steps.iter().enumerate() {
+            if !options.is_evidence {
+                continue;
+            }
+            let mut require = |holds, field: &str, detail| {
+                errors.require(holds, &format!("/steps/{position}/{field}"), detail);
+            };
+            require(position < first_repair, "evidence", "put this step first: evidence comes before the repair");
+            require(*target == Target::FiringNode, "target", "evidence is collected on the `firing-node`");
+            require(options.when == When::Succeeded, "when", "evidence is collected at every firing");
+            require(options.approval.is_none(), "approve", "evidence can't wait for an approval");
+            require(options.retry.is_none(), "retry", "evidence is tried once, because the repair waits for it");
+            let is_quick = options.timeout.is_none_or(|timeout| timeout <= EVIDENCE_TIMEOUT_MAX);
+            require(is_quick, "timeout", "at most 5m, because the repair waits for evidence");
+        }
+    }
+
+    fn check_each(steps: &[Step], errors: &mut ValidationErrors) {
         errors.require(steps.len() <= STEPS_MAX, "/steps", "give at most 64 steps");
         for (position, Step { target, options, inline, .. }) in steps.iter().enumerate() {
             let at = |field: &str| format!("/steps/{position}/{field}");

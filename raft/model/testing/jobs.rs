@@ -108,6 +108,7 @@ pub(super) fn paced_job() -> Job {
     step.options.result = Some("key".to_string());
     step.options.has_secret_result = true;
     step.options.is_full_rollback = true;
+    step.options.is_evidence = true;
     Job { steps: vec![step], pace: Some(pace()), ..job() }
 }
 

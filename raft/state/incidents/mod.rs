@@ -1,6 +1,7 @@
 //! Incidents. One begins with the first alert of a trigger on a host, and is final once the end of the last has been told. What
 //! happens in between is written into it, because runs, tasks and events are forgotten much sooner.
 
+mod evidence;
 mod people;
 mod runs;
 mod tables;
@@ -129,9 +130,13 @@ impl State {
         self.notify(Notice::Trigger(trigger));
     }
 
+    /// Open incidents are never deleted, so their stories have to stop growing.
+    fn has_room_for_entries(&mut self) -> bool {
+        self.incidents.by_id.settle() <= 2 * INCIDENTS_BYTES
+    }
+
     pub(crate) fn add_entry(&mut self, id: u64, entry: IncidentEntry) {
-        // Open incidents are never deleted, so their stories have to stop growing.
-        if self.incidents.by_id.settle() > 2 * INCIDENTS_BYTES {
+        if !self.has_room_for_entries() {
             return self
                 .change_incident(id, |incident| incident.left_out = incident.left_out.saturating_add(1));
         }

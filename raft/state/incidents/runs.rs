@@ -35,7 +35,10 @@ impl State {
             self.incident(*incident).is_some_and(|it| it.entries.iter().all(|it| it.run != Some(id)))
         };
         let Some(incident) = self.incident_at(trigger, place).filter(lacks) else { return };
-        let actions: Vec<String> = run.steps.iter().filter_map(|step| self.title_of(step)).collect();
+        let evidence = self.evidence_entries(run);
+        let repairs = || run.steps.iter().filter(|step| !step.is_evidence);
+        let has_repair = repairs().next().is_some();
+        let actions: Vec<String> = repairs().filter_map(|step| self.title_of(step)).collect();
         let what = self.job_of(id).map_or_else(|| actions.join(", "), |job| job.name.to_string());
         let mut entry = IncidentEntry::new(run.created, EntryKind::Repair, shorten(&what, DETAIL_BYTES_MAX));
         entry.run = Some(id);
@@ -43,7 +46,9 @@ impl State {
             entry.outcome = Some(run.state);
             entry.output = self.output_of_repair(run);
         }
-        self.add_entry(incident, entry);
+        for entry in evidence.into_iter().chain(has_repair.then_some(entry)) {
+            self.add_entry(incident, entry);
+        }
     }
 
     /// Writes the outcome of a run into the incidents that have it.
@@ -60,9 +65,11 @@ impl State {
             |id: &u64| self.incident(*id).is_none_or(|it| it.entries.iter().all(|it| it.run != Some(run.id)));
         for id in Vec::from_iter(incidents.into_iter().filter(|id| !lacks_run(id))) {
             self.change_incident(id, |incident| {
-                for entry in incident.entries.iter_mut().filter(|entry| entry.run == Some(run.id)) {
+                let open = |entry: &&mut IncidentEntry| entry.run == Some(run.id) && entry.outcome.is_none();
+                for entry in incident.entries.iter_mut().filter(open) {
                     entry.outcome = Some(run.state);
                     match (&output, &failure) {
+                        _ if entry.kind == EntryKind::Evidence => entry.outcome = Some(RunState::Cancelled),
                         (Some(output), _) => entry.output.clone_from(output),
                         (None, Some(why)) => entry.output = format!("{}\nNot delivered: {why}", entry.output),
                         (None, None) => {}
@@ -74,7 +81,8 @@ impl State {
 
     /// The last lines of its last tasks, or of those that have failed, and why it has failed.
     pub fn output_of_repair(&self, run: &Run) -> String {
-        let tasks = run.steps.iter().flat_map(|step| step.all_tasks()).take(TASKS_SEARCHED);
+        let repairs = run.steps.iter().filter(|step| !step.is_evidence);
+        let tasks = repairs.flat_map(|step| step.all_tasks()).take(TASKS_SEARCHED);
         let mut tasks: Vec<&Task> = tasks.filter_map(|id| self.task(id)).map(|task| &**task).collect();
         tasks.retain(|task| self.output(task.id, 0).next().is_some());
         tasks.sort_by_key(|task| matches!(task.state, TaskState::Failed | TaskState::TimedOut));

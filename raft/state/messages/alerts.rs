@@ -24,6 +24,8 @@ use rscaler_model::{
 
 /// How often alerts are looked at without a reason. Maintenance windows end, and nodes and triggers are deleted, unannounced.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+/// For how long a message waits for evidence.
+const EVIDENCE_WAIT: Duration = Duration::from_secs(10);
 /// Changes in this time count for flapping.
 const FLAPPING_WINDOW: Duration = Duration::from_secs(3600);
 /// An alert flaps until it has not changed for this long.
@@ -462,8 +464,10 @@ impl State {
                 .as_ref()
                 .is_some_and(|it| self.is_anybody_misinformed(name, &notify, it, &alerts));
         row.news_since = has_news.then(|| row.news_since.unwrap_or(now));
-        let news_due =
-            row.news_since.map(|since| if haste == Haste::AtOnce { now } else { since + notify.group_wait });
+        let news_due = row.news_since.map(|since| match haste {
+            Haste::AtOnce => now,
+            Haste::AfterGroupWait => self.end_of_gathering(since + notify.group_wait, &alerts),
+        });
         let reminder = row.conversation.as_ref().and_then(|it| self.reminder(&notify, it, &alerts));
         if reminder.is_some() || news_due.is_some_and(|due| due <= now) {
             self.send_alert(name, &notify, reminder.as_ref(), &mut row, &mut alerts);
@@ -477,6 +481,14 @@ impl State {
             _ => drop(self.messages.alerting.insert(name.clone(), row)),
         }
         count
+    }
+
+    /// When news are sent that are `due` by their `group_wait`: a little later, if their evidence is still being collected.
+    fn end_of_gathering(&self, due: Elapsed, alerts: &[Seen]) -> Elapsed {
+        let now = self.globals.clock.elapsed;
+        let mut fresh = alerts.iter().filter(|it| it.row.told == Phase::Ok).filter_map(|it| it.incident);
+        let waits = due <= now && now.since(due) < EVIDENCE_WAIT && fresh.any(|id| self.awaits_evidence_of(id));
+        if waits { now + Duration::from_secs(1) } else { due }
     }
 
     /// The alert of a row with its present value. A trigger with conditions keeps the labels that it had at the firing, because

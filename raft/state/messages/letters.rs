@@ -308,7 +308,7 @@ impl State {
         row.detail.text = shorten(&alert.summary(), DETAIL_BYTES_MAX);
         series.alert = alert;
         let Some((trigger, watch)) =
-            self.trigger(name).filter(|it| it.has_steps()).zip(self.working_watch(name))
+            self.trigger(name).filter(|it| it.has_repair()).zip(self.working_watch(name))
         else {
             return;
         };

@@ -66,7 +66,7 @@ impl State {
                 }
                 (None, why) => why.map(|why| format!("its steps have not begun: {why}")),
             });
-        if let Some(why) = held.filter(|_| self.trigger(name).is_some_and(|it| it.has_steps())) {
+        if let Some(why) = held.filter(|_| self.trigger(name).is_some_and(|it| it.has_repair())) {
             self.note_in_incident(id, &why);
         }
         id

@@ -305,8 +305,11 @@ impl State {
         if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.current = index;
             run.steps[index as usize].state = StepState::Failed;
-            run.reason.get_or_insert(format!("step {}: {why}", index + 1));
+            if !run.steps[index as usize].is_evidence {
+                run.reason.get_or_insert(format!("step {}: {why}", index + 1));
+            }
         }
+        self.keep_evidence(id, index, Some(why));
         self.note_step_in_rollout(id, index);
     }
 
@@ -359,7 +362,7 @@ impl State {
         run.is_paused = false;
         run.state = if run.cancel_requested {
             RunState::Cancelled
-        } else if run.steps.iter().any(|step| step.state == StepState::Failed)
+        } else if run.steps.iter().any(|step| step.state == StepState::Failed && !step.is_evidence)
             || run.rollout.as_ref().is_some_and(|rollout| rollout.failures > 0 || rollout.stop.is_some())
         {
             RunState::Failed

@@ -85,6 +85,7 @@ impl Planned {
             part: StepPart::Once,
             past: PastBatches::default(),
             excused: 0,
+ is_evidence: false,
         };
         Planned { step, action: Arc::clone(action), job: None, results: BTreeMap::new() }
     }
@@ -317,11 +318,13 @@ impl State {
         }
         let mut planned = planned.with(options.with.clone()).approved_by(options.approval);
         planned.step.when = options.when;
-        if options.timeout.is_none() && options.retry.is_none() && options.result.is_none() {
+        planned.step.is_evidence = options.is_evidence;
+        let timeout = options.timeout.or(options.is_evidence.then_some(Step::EVIDENCE_TIMEOUT));
+        if timeout.is_none() && options.retry.is_none() && options.result.is_none() {
             return Ok(planned);
         }
         Ok(planned.changed(|action| {
-            let timeout = options.timeout.unwrap_or(action.timeout).max(action.kind.content().timeout_min());
+            let timeout = timeout.unwrap_or(action.timeout).max(action.kind.content().timeout_min());
             let retry = options.retry.as_ref().unwrap_or(&action.retry).clone();
             let result = options.result.clone().or(action.result.clone());
             let script =

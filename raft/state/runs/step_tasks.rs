@@ -141,7 +141,9 @@ impl State {
             (_, true) => StepState::Cancelled,
             _ => StepState::Failed,
         };
-        if step.state == StepState::Failed {
+        if step.is_evidence {
+            self.keep_evidence(id, index, None);
+        } else if step.state == StepState::Failed {
             let step = step.clone();
             let reason = self.why_failed(&step);
             let outranks_dead_hosts =

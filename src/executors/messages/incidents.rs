@@ -11,6 +11,9 @@ use super::alerts::cut;
 
 /// How many of the last lines of a repair are shown.
 const LINES_MAX: usize = 5;
+/// How many of the first lines of evidence are shown, and how many bytes of each.
+const EVIDENCE_LINES_MAX: usize = 6;
+const EVIDENCE_LINE_BYTES_MAX: usize = 200;
 
 /// One trigger's firing on one host.
 #[derive(Clone, Debug, Serialize)]
@@ -23,6 +26,8 @@ pub(super) struct Incident {
     pub(super) ended: Option<Time>,
     /// From `began` to `ended`, or to the time of the message.
     pub(super) duration: Span,
+    /// The first lines of what was seen on the host at its last firing.
+    pub(super) evidence: String,
     /// What has become of its last repair, in words.
     pub(super) repair: Option<String>,
     /// The last lines that this has printed.
@@ -70,6 +75,7 @@ impl Incident {
             ended: end.map(|(ended, _)| ended.into()),
             duration: Duration::from_secs(end.map_or(at, |(ended, _)| ended).since(stored.began).as_secs())
                 .into(),
+            evidence: first_lines_of_evidence(stored),
             repair: repair.map(|it| format!("{} {}", it.text, outcome(it.outcome))),
             output: cut(&lines[lines.len().saturating_sub(LINES_MAX)..].join("\n")),
             remark: remark.map(|it| it.text.split_whitespace().collect::<Vec<_>>().join(" ")),
@@ -88,13 +94,23 @@ impl Incident {
             None => format!("Incident {id} has lasted {duration}"),
         };
         let first = self.remark.as_ref().map_or(first.clone(), |remark| format!("{first}, {}", cut(remark)));
+        let evidence = self.evidence.lines().filter(|_| self.ended.is_none()).map(|line| format!("| {line}"));
         let repair = self.repair.iter().map(|repair| format!("Repair: {repair}"));
         let printed = self.output.lines().map(|line| format!("| {line}"));
         [first]
             .into_iter()
+            .chain(evidence)
             .chain(repair)
             .chain(printed)
             .chain(self.url.clone().filter(|_| has_own_link))
             .collect()
     }
+}
+
+fn first_lines_of_evidence(incident: &Stored) -> String {
+    let all = || incident.entries_of(EntryKind::Evidence);
+    let last_run = all().next_back().and_then(|entry| entry.run);
+    let lines = all().filter(|entry| entry.run == last_run).flat_map(|entry| entry.output.lines());
+    let lines = lines.filter(|line| !line.is_empty()).take(EVIDENCE_LINES_MAX);
+    Vec::from_iter(lines.map(|line| &line[..line.floor_char_boundary(EVIDENCE_LINE_BYTES_MAX)])).join("\n")
 }

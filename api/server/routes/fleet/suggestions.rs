@@ -142,6 +142,10 @@ impl Suggester<'_> {
             "for": offer.hold,
             "annotations": {"summary": fill(offer.summary, &name)},
         });
+        if let Some(mut step) = offer.evidence.filter(|_| self.state.has_evidence()).map(|step| step()) {
+            step["evidence"] = json!(true);
+            trigger["steps"] = json!([step]);
+        }
         if let Some((host_down, _)) = self.made_of(HOST_DOWN).find(|(_, covers)| *covers) {
             trigger["depends_on"] = json!([host_down]);
         }

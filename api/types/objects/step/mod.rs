@@ -46,6 +46,10 @@ pub struct Step {
     /// Whether that result is a secret. It is then never shown, and stored encrypted until the run ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub secret: bool,
+    /// In a trigger: the step only looks at the host that fired. The incident keeps its output, and the message has the first lines.
+    /// Such steps come first, take at most 20s by default, and never fail the run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub evidence: bool,
     /// With `when: failed` in a job with `batch`: the hosts of the failed `batch` (default), or all that the run has `changed`.
     pub hosts: Option<RollbackHosts>,
     /// Whether the steps after it still run if it fails.
@@ -143,9 +147,11 @@ impl Step {
             role: self.approve_role.map_or(rscaler_model::Role::Operator, Into::into),
             within: self.approve_within.unwrap_or(APPROVE_WITHIN).into(),
         };
+        let usual_target =
+            if self.evidence { rscaler_model::Target::FiringNode } else { rscaler_model::Target::Nowhere };
         Ok(rscaler_model::Step {
             action: self.action.unwrap_or_else(rscaler_model::Step::name_of_inline),
-            target: self.target.map_or(rscaler_model::Target::Nowhere, Into::into),
+            target: self.target.map_or(usual_target, Into::into),
             on_failure: self.on_failure.into(),
             options: rscaler_model::StepOptions {
                 with: self.with.into_iter().map(|(name, argument)| (name, argument.into())).collect(),
@@ -156,6 +162,7 @@ impl Step {
                 result: self.result,
                 has_secret_result: self.secret,
                 is_full_rollback: self.hosts == Some(RollbackHosts::Changed),
+                is_evidence: self.evidence,
             },
             inline: inline.map(std::sync::Arc::new),
         })
@@ -173,6 +180,7 @@ impl From<&rscaler_model::Step> for Step {
             result: options.result.clone(),
             secret: options.has_secret_result,
             hosts: options.is_full_rollback.then_some(RollbackHosts::Changed),
+            evidence: options.is_evidence,
             on_failure: (*on_failure).into(),
             when: options.when.into(),
             approve: approval.is_some(),

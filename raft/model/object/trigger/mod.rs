@@ -138,6 +138,11 @@ impl Trigger {
         !self.steps.is_empty() || self.job.is_some()
     }
 
+    /// Whether it runs something that is no evidence.
+    pub fn has_repair(&self) -> bool {
+        self.job.is_some() || self.steps.iter().any(|step| !step.options.is_evidence)
+    }
+
     /// Whether it watches this cluster.
     pub fn covers(&self, cluster: &Name) -> bool {
         self.clusters().any(|it| it.is_none_or(|it| it == cluster))
@@ -160,7 +165,7 @@ impl Trigger {
         let notifies = self.notify.to.as_ref().is_some_and(|to| !to.is_empty());
         errors.require(self.has_steps() || notifies, "/steps", Trigger::STEPS_NEEDED);
         self.notify.check(errors);
-        Step::check_all(&self.steps, errors);
+        Step::check_of_trigger(&self.steps, errors);
         errors.duration("/for", self.hold, Duration::ZERO, DAY * 7);
         errors.duration("/cooldown", self.cooldown, Duration::ZERO, DAY * 30);
         if let NoData::FireAfter(after) = conditions.no_data {
@@ -183,7 +188,7 @@ impl Trigger {
         errors.duration("/cooldown", self.cooldown, Duration::ZERO, DAY * 30);
         errors.require(expression.annotations.len() <= 32, "/annotations", "at most 32");
         self.notify.check(errors);
-        Step::check_all(&self.steps, errors);
+        Step::check_of_trigger(&self.steps, errors);
     }
 }
 

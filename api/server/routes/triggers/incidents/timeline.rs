@@ -90,6 +90,9 @@ fn shown(
     let (kind, text) = match (entry.kind, entry.outcome) {
         (EntryKind::Release, _) => ("release", own.clone()),
         (EntryKind::Fired, _) => ("fired", format!("fired: {own}")),
+        (EntryKind::Evidence, None) => ("evidence", format!("collecting evidence: {own}")),
+        (EntryKind::Evidence, Some(RunState::Succeeded)) => ("evidence", format!("evidence: {own}")),
+        (EntryKind::Evidence, Some(_)) => ("evidence", format!("incomplete evidence: {own}")),
         (EntryKind::Repair, None) => ("repair", format!("{own} is running")),
         (EntryKind::Repair, Some(RunState::Succeeded)) => ("repair", format!("{own} ran, and succeeded")),
         (EntryKind::Repair, Some(RunState::Cancelled)) => ("repair", format!("{own} was cancelled")),
@@ -134,6 +137,7 @@ fn may_read_output(
     };
     match entry.run.filter(|id| state.run(*id).is_some()) {
         Some(id) => caller.sees(state, &ResourceRef::Run(id)),
+        None if entry.kind == EntryKind::Evidence => true,
         None => caller.has(VIEW) || entry.kind == EntryKind::Repair && stays_on_host(),
     }
 }

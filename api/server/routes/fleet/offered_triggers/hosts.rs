@@ -1,39 +1,6 @@
-//! The triggers that most fleets want. A summary says what is wrong and how much; the message adds the host and the time.
+//! The offered triggers for counters of type `linux`.
 
-/// The offer on which the others depend, so that a host that is down sends one message.
-pub(super) const HOST_DOWN: &str = "host-down";
-
-/// In its texts, `$linux` and `$jvm` keep the series of the counters of that type, and `$name` is the name of the trigger.
-pub(super) struct Offer {
-    pub(super) id: &'static str,
-    pub(super) title: &'static str,
-    pub(super) description: &'static str,
-    pub(super) severity: &'static str,
-    pub(super) expr: &'static str,
-    pub(super) summary: &'static str,
-    pub(super) hold: &'static str,
-    pub(super) interval: &'static str,
-    /// The group of metrics that it needs, if that is not collected by default.
-    pub(super) group: Option<&'static str>,
-}
-
-/// A text of an offer, for the trigger of this name.
-pub(super) fn fill(text: &str, name: &str) -> String {
-    let of_type = |kind: &str| format!("and on (job) rscaler_counter_info{{type='{kind}'}}");
-    text.replace("$linux", &of_type("linux")).replace("$jvm", &of_type("jvm")).replace("$name", name)
-}
-
-const USUAL: Offer = Offer {
-    id: "",
-    title: "",
-    description: "",
-    severity: "warning",
-    expr: "",
-    summary: "",
-    hold: "5m",
-    interval: "30s",
-    group: None,
-};
+use super::{HOST_DOWN, Offer, USUAL};
 
 /// In percent, as `df` computes it. Images are always full.
 macro_rules! disk_used {
@@ -61,7 +28,7 @@ macro_rules! has_become {
     };
 }
 
-pub(super) const OF_HOSTS: [Offer; 16] = [
+pub(crate) const OF_HOSTS: &[Offer] = &[
     Offer {
         id: HOST_DOWN,
         title: "Host down",
@@ -225,92 +192,9 @@ pub(super) const OF_HOSTS: [Offer; 16] = [
     },
 ];
 
-pub(super) const OF_JVMS: [Offer; 5] = [
-    Offer {
-        id: "jvm-down",
-        title: "JVM down",
-        description: "A JVM has not answered over JMX for 2 minutes.",
-        severity: "critical",
-        // It also fires if the whole host is down. Where `host-down` exists, `depends_on` holds back the second message.
-        expr: r#"up == 0 $jvm"#,
-        summary: r#"JVM {{ $labels.instance }} does not answer{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}: {{ . | first | label "reason" | reReplaceAll "^jvm `[^`]*` does not answer: ([^`]*)$" "$1" }}{{ end }}"#,
-        hold: "2m",
-        interval: "15s",
-        ..USUAL
-    },
-    Offer {
-        id: "jvm-heap",
-        title: "Heap running out",
-        description: "More than 90 % of a JVM's heap has been in use for 5 minutes.",
-        expr: r#"100 * jvm_memory_used_bytes{area="heap"} / (jvm_memory_max_bytes{area="heap"} > 0) > 90"#,
-        summary: r#"JVM {{ $labels.instance }} uses {{ printf "%.0f" $value }} % of its heap{{ with printf "jvm_memory_max_bytes{area='heap',instance=%q}" $labels.instance | query }} of {{ . | first | value | humanize1024 }}B{{ end }}"#,
-        ..USUAL
-    },
-    Offer {
-        id: "jvm-gc",
-        title: "JVM busy collecting garbage",
-        description: "A JVM has spent more than 20 % of its time in pauses for garbage collection, for 5 minutes.",
-        expr: "100 * sum by (node, cluster, instance, jvm) (rate(jvm_gc_collection_seconds_sum[2m])) > 20",
-        summary: r#"JVM {{ $labels.instance }} spends {{ printf "%.0f" $value }} % of its time collecting garbage"#,
-        ..USUAL
-    },
-    Offer {
-        id: "jvm-deadlock",
-        title: "Threads deadlocked",
-        description: "Threads of a JVM wait for each other. `jstack` on the host shows them, and only a restart frees them.",
-        severity: "critical",
-        expr: "jvm_threads_deadlocked > 0",
-        summary: "JVM {{ $labels.instance }} has {{ $value }} threads in a deadlock",
-        hold: "1m",
-        ..USUAL
-    },
-    Offer {
-        id: "jvm-files",
-        title: "JVM running out of files",
-        description: "A JVM has had more than 90 % of the files and sockets open that it may, for 5 minutes.",
-        expr: r#"100 * process_open_fds / (process_max_fds > 0) > 90 $jvm"#,
-        summary: r#"JVM {{ $labels.instance }} has {{ printf "%.0f" $value }} % of its limit of files open"#,
-        ..USUAL
-    },
-];
-
 #[cfg(test)]
 mod tests {
-    use rscaler_promql::{Memory, Options, Query, Value};
-    use rscaler_types::{Document, Trigger, read_document};
-    use serde_json::json;
-
-    use super::*;
-
-    /// Whether the offer has a result, given series of one host. Each is its labels, as in `__name__=up job=jvm`, and its value.
-    /// With `fall`, the first series was higher by that much a minute before.
-    fn holds_after(id: &str, series: &[(&str, f64)], fall: f64) -> bool {
-        let mut memory = Memory::default();
-        for (at, (labels, value)) in series.iter().enumerate() {
-            let labels = labels.split(' ').filter_map(|it| it.split_once('=')).chain([("node", "web01")]);
-            let before = if at == 0 { value + fall } else { *value };
-            memory.add(rscaler_labels::Labels::new(labels), [(-60_000, before), (0, *value)]);
-        }
-        for kind in ["linux", "jvm"] {
-            memory.add(
-                rscaler_labels::Labels::new([
-                    ("__name__", "rscaler_counter_info"),
-                    ("job", kind),
-                    ("type", kind),
-                ]),
-                [(0, 1.0)],
-            );
-        }
-        OF_HOSTS.iter().chain(&OF_JVMS).filter(|it| it.id == id).any(|offer| {
-            let expr = fill(offer.expr, id);
-            let answer = Query::parse(&expr).and_then(|it| it.instant(&memory, 0, &Options::default()));
-            matches!(answer.map(|it| it.value), Ok(Value::Vector(_, found)) if !found.is_empty())
-        })
-    }
-
-    fn holds(id: &str, series: &[(&str, f64)]) -> bool {
-        holds_after(id, series, 0.0)
-    }
+    use super::super::tests::{holds, holds_after};
 
     #[test]
     fn a_nearly_full_disk_is_told_once() {
@@ -341,11 +225,6 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_jvm_does_not_recover_when_its_host_dies() {
-        assert!(holds("jvm-down", &[("__name__=up job=jvm", 0.0), ("__name__=up job=linux", 0.0)]));
-    }
-
-    #[test]
     fn a_stopped_unit_does_not_recover_by_failing() {
         let series = [
             ("__name__=up job=linux", 1.0),
@@ -357,15 +236,5 @@ mod tests {
         assert!(holds("not-running", &series[..3]), "no other trigger tells it");
         assert!(!holds("not-running", &series[..4]), "`failed-unit` tells it");
         assert!(holds("not-running", &series), "it has fired already");
-    }
-
-    #[test]
-    fn each_offer_is_a_valid_trigger() {
-        for offer in OF_HOSTS.iter().chain(&OF_JVMS) {
-            let fill = |text: &str| fill(text, offer.id);
-            let document = json!({"expr": fill(offer.expr), "for": offer.hold, "interval": offer.interval, "annotations": {"summary": fill(offer.summary)}});
-            let errors = read_document::<Trigger>(document).and_then(|it| it.spec.convert()).err();
-            assert_eq!(errors, None, "{}", offer.id);
-        }
     }
 }

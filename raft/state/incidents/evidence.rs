@@ -1,0 +1,78 @@
+//! Evidence: what the first steps of a trigger's run have seen on the host, before the repair changed it.
+
+use crate::State;
+use crate::tasks::shorten;
+use crate::triggers::firing::DETAIL_BYTES_MAX;
+use rscaler_model::level::EVIDENCE;
+use rscaler_model::{EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState, Stream, Task};
+
+/// How much an incident keeps of the output of one step. The run has all of it, for as long as it is in the history.
+const BYTES_KEPT: usize = 8 << 10;
+
+impl State {
+    /// Whether steps can collect evidence. True once all peers know this.
+    pub fn has_evidence(&self) -> bool {
+        self.level_in_log() >= EVIDENCE
+    }
+
+    /// One entry for each step of a run that collects evidence, in their order.
+    pub(super) fn evidence_entries(&self, run: &Run) -> Vec<IncidentEntry> {
+        let steps = run.steps.iter().filter(|step| step.is_evidence);
+        steps.map(|step| self.evidence_entry(run, step, None)).collect()
+    }
+
+    fn evidence_entry(&self, run: &Run, step: &RunStep, why: Option<&str>) -> IncidentEntry {
+        let title = shorten(&self.title_of(step).unwrap_or_default(), DETAIL_BYTES_MAX);
+        let task = step.all_tasks().next().and_then(|id| self.task(id));
+        let outcome = match step.state {
+            StepState::Succeeded => Some(RunState::Succeeded),
+            StepState::Failed => Some(RunState::Failed),
+            _ => run.finished.map(|_| RunState::Cancelled),
+        };
+        let why = why.or(task.and_then(|it| it.reason.as_deref())).filter(|_| step.state == StepState::Failed);
+        let printed = task.map(|task| self.first_lines_of(task)).filter(|text| !text.is_empty());
+        let output = Vec::from_iter(printed.into_iter().chain(why.map(|it| shorten(it, DETAIL_BYTES_MAX))));
+        IncidentEntry {
+            run: Some(run.id),
+            outcome,
+            output: output.join("\n"),
+            ..IncidentEntry::new(run.created, EntryKind::Evidence, title)
+        }
+    }
+
+    /// Called when a step has ended. `why` is the reason of one that has failed without a task.
+    pub(crate) fn keep_evidence(&mut self, id: RunId, index: u32, why: Option<&str>) {
+        let Some(run) = self.run(id).filter(|run| run.steps[index as usize].is_evidence) else { return };
+        let collected = self.evidence_entry(run, &run.steps[index as usize], why);
+        let is_awaited =
+            |it: &&mut IncidentEntry| it.kind == EntryKind::Evidence && it.run == Some(id) && it.outcome.is_none();
+        for incident in self.incidents.awaiting.get(&id).cloned().unwrap_or_default() {
+            let has_room = self.has_room_for_entries();
+            self.change_incident(incident, |incident| {
+                if let Some(entry) = incident.entries.iter_mut().find(is_awaited) {
+                    entry.outcome = collected.outcome;
+                    entry.output = if has_room { collected.output.clone() } else { String::new() };
+                }
+            });
+        }
+    }
+
+    /// Whether evidence for an incident is still being collected.
+    pub(crate) fn awaits_evidence_of(&self, incident: u64) -> bool {
+        let is_awaited = |entry: &IncidentEntry| entry.outcome.is_none();
+        self.incident(incident).is_some_and(|it| it.entries_of(EntryKind::Evidence).any(is_awaited))
+    }
+
+    /// Secrets were masked before the output was stored.
+    fn first_lines_of(&self, task: &Task) -> String {
+        let chunks = self.output(task.id, 0).map(|(_, chunk)| chunk);
+        let chunks = chunks
+            .filter(|it| it.attempt == task.attempt && matches!(it.stream, Stream::Stdout | Stream::Stderr));
+        let bytes: Vec<u8> = chunks.flat_map(|it| it.bytes.iter()).take(BYTES_KEPT + 1).copied().collect();
+        let text = String::from_utf8_lossy(&bytes[..bytes.len().min(BYTES_KEPT)]);
+        let plain = |line: &str| line.trim_end().replace('\t', "    ").replace(char::is_control, " ");
+        let mut lines: Vec<String> = text.trim_matches(['\n', '\r']).lines().map(plain).collect();
+        lines.extend((bytes.len() > BYTES_KEPT).then(|| format!("… the rest is in run {}", task.run)));
+        lines.join("\n")
+    }
+}
