@@ -57,7 +57,7 @@ pub use objects::action::*;
 pub use objects::backup_plan::BackupPlan;
 pub use objects::cluster::{Cluster, Follow};
 pub use objects::counter::exporters::{
-    LINUX_GROUPS, LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter, Via,
+    LINUX_GROUPS, LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter, Via, WatchedLog,
 };
 pub use objects::counter::query::{QueryCounter, QueryScope};
 pub use objects::counter::{

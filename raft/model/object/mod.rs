@@ -43,6 +43,7 @@ pub use self::cluster::{Cluster, FollowedTag};
 pub use self::counter::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
 pub use self::counter::filter::MetricFilter;
 pub use self::counter::jvm::{JvmCounter, JvmRule, JvmRuleType};
+pub use self::counter::logs::WatchedLog;
 pub use self::counter::metadata::MetricMetadata;
 pub use self::counter::options::{LinuxOptions, ScrapeOptions};
 pub use self::counter::query::{QueryCounter, QueryScope};

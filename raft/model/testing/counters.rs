@@ -5,7 +5,7 @@ use rscaler_codec::golden::variants;
 use super::{metric_filter, name};
 use crate::{
     CounterSource, JvmCounter, JvmRule, JvmRuleType, LinuxCounter, LinuxOptions, Relabel, RelabelAction,
-    Relabelling, ScrapeCounter, ScrapeOptions, Value, Via,
+    Relabelling, ScrapeCounter, ScrapeOptions, Value, Via, WatchedLog,
 };
 
 fn texts(text: &str) -> Vec<String> {
@@ -50,7 +50,16 @@ pub(super) fn with_later_fields() -> Vec<CounterSource> {
         exclude_devices: texts("tap.*"),
         exclude_mounts: texts("/mnt"),
         containers: Some(true),
+        logs: Vec::new(),
     });
+    let log = WatchedLog {
+        name: "errors".to_string(),
+        file: Some("/app.log".to_string()),
+        unit: Some("app".to_string()),
+        pattern: "ERROR".to_string(),
+    };
+    let with_logs = LinuxCounter { collect: Vec::new(), filter: metric_filter() }
+        .with_options(LinuxOptions { logs: vec![log], ..LinuxOptions::default() });
     let scrape = ScrapeCounter {
         url: String::new(),
         via: Via::Peer,
@@ -70,7 +79,12 @@ pub(super) fn with_later_fields() -> Vec<CounterSource> {
         expect_text: Some("ok".to_string()),
         is_tcp: false,
     });
-    vec![CounterSource::Linux(linux), CounterSource::Scrape(Box::new(scrape)), CounterSource::Peers(filter())]
+    vec![
+        CounterSource::Linux(linux),
+        CounterSource::Scrape(Box::new(scrape)),
+        CounterSource::Peers(filter()),
+        CounterSource::Linux(with_logs),
+    ]
 }
 
 variants!(pub(super) relabel_actions: RelabelAction {

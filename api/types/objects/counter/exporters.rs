@@ -11,8 +11,8 @@ use crate::documents::variants::same_variants;
 use crate::{FieldError, Text};
 
 /// The groups that `collect` may name, beside `all`.
-pub const LINUX_GROUPS: &str = "arp bonding conntrack cpu cpufreq diskstats edac entropy filefd filesystem hwmon interrupts \
-    loadavg mdadm meminfo memory netclass netdev netstat os powersupplyclass pressure processes schedstat sockstat softnet \
+pub const LINUX_GROUPS: &str = "arp bonding cgroups conntrack cpu cpufreq diskstats edac entropy filefd filesystem hwmon interrupts \
+    loadavg mdadm meminfo memory netclass netdev netstat os powersupplyclass pressure processes programs schedstat sockstat softnet \
     stat systemd tcpstat textfile thermal_zone time timex udp_queues uname vmstat";
 
 /// A counter that reads the metrics of a Linux host, without an agent.
@@ -22,13 +22,14 @@ pub const LINUX_GROUPS: &str = "arp bonding conntrack cpu cpufreq diskstats edac
 #[serde(deny_unknown_fields)]
 pub struct LinuxCounter {
     /// Further groups of metrics, such as `vmstat`, `netstat`, `meminfo` or `hwmon`; `all` reads them all. CPU, load, memory,
-    /// pressure, file systems, disks, network, failed units, the clock and text files are always read.
+    /// pressure, file systems, disks, network, units, containers, the largest programs, the clock and text files are always read.
     pub collect: Vec<String>,
     /// Only the metrics whose whole name matches one of these regular expressions, such as `node_cpu.*`. Empty: all.
     pub keep: Vec<String>,
     /// Leave out the metrics whose whole name matches one of these regular expressions, such as `go_.*`.
     pub drop: Vec<String>,
-    /// The systemd units whose state is always read, such as `nginx` or `postgresql@*`. Failed units are read in any case.
+    /// The systemd units that must run, such as `nginx` or `postgresql@*`. Failed units, enabled services and timers are
+    /// watched in any case.
     pub units: Vec<String>,
     /// The programs whose processes are counted and measured, as `ps -e` names them, such as `nginx`.
     pub processes: Vec<String>,
@@ -41,6 +42,38 @@ pub struct LinuxCounter {
     /// Whether the network devices and mounts of containers are read. Default: no, except for counters that were created
     /// before version 0.2.0.
     pub containers: Option<bool>,
+    /// The logs whose new matching lines are counted in `node_log_matches_total`.
+    pub logs: Vec<WatchedLog>,
+}
+
+/// A log, and which of its lines are counted. Without `file` and `unit`, it is the whole journal.
+#[serde_with::skip_serializing_none]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct WatchedLog {
+    /// The label `log` of its series.
+    #[schema(example = "app-errors")]
+    pub name: String,
+    /// The path of a file, such as `/var/log/app.log`.
+    pub file: Option<String>,
+    /// The systemd unit whose journal is read, such as `nginx`.
+    pub unit: Option<String>,
+    /// A regular expression as for `grep -E`, which may match anywhere in a line. With `(?i)` at its start, case is ignored.
+    #[serde(rename = "match")]
+    #[schema(example = "ERROR|FATAL")]
+    pub pattern: String,
+}
+
+impl From<WatchedLog> for rscaler_model::WatchedLog {
+    fn from(WatchedLog { name, file, unit, pattern }: WatchedLog) -> Self {
+        rscaler_model::WatchedLog { name, file, unit, pattern }
+    }
+}
+
+impl From<rscaler_model::WatchedLog> for WatchedLog {
+    fn from(rscaler_model::WatchedLog { name, file, unit, pattern }: rscaler_model::WatchedLog) -> Self {
+        WatchedLog { name, file, unit, pattern }
+    }
 }
 
 /// A counter that takes the metrics that agents send to `/prometheus/api/v1/write`.
@@ -158,6 +191,7 @@ impl From<LinuxCounter> for rscaler_model::LinuxCounter {
             exclude_devices,
             exclude_mounts,
             containers,
+            logs,
         } = counter;
         let options = LinuxOptions {
             units,
@@ -166,6 +200,7 @@ impl From<LinuxCounter> for rscaler_model::LinuxCounter {
             exclude_devices,
             exclude_mounts,
             containers,
+            logs: logs.into_iter().map(Into::into).collect(),
         };
         rscaler_model::LinuxCounter { collect, filter: MetricFilter::new(keep, drop) }.with_options(options)
     }
@@ -182,6 +217,7 @@ impl From<&rscaler_model::LinuxCounter> for LinuxCounter {
             exclude_devices,
             exclude_mounts,
             containers,
+            logs,
         } = counter.options().clone();
         LinuxCounter {
             collect,
@@ -193,6 +229,7 @@ impl From<&rscaler_model::LinuxCounter> for LinuxCounter {
             exclude_devices,
             exclude_mounts,
             containers,
+            logs: logs.into_iter().map(Into::into).collect(),
         }
     }
 }

@@ -367,7 +367,11 @@ fn wrong_patterns(counter: &rscaler_model::Counter) -> Vec<FieldError> {
     let mut of_lists = filter.mistakes();
     let mut of_rules = filter.relabelling().mistakes();
     match &counter.source {
-        rscaler_model::CounterSource::Linux(linux) => of_lists.append(&mut linux.options().mistakes()),
+        rscaler_model::CounterSource::Linux(linux) => {
+            of_lists.append(&mut linux.options().mistakes());
+            let logs = linux.options().logs.iter().enumerate();
+            of_rules.extend(logs.filter_map(|(at, log)| Some((format!("/logs/{at}/match"), log.mistake()?))));
+        }
         rscaler_model::CounterSource::Jvm(jvm) if jvm.is_within_limits() => {
             of_rules.extend(rscaler_mbeans::Rules::new(jvm).err());
         }

@@ -4,6 +4,7 @@ mod compiled;
 pub(super) mod exporters;
 pub(super) mod filter;
 pub(super) mod jvm;
+pub(super) mod logs;
 pub(super) mod metadata;
 pub(super) mod options;
 pub(super) mod query;

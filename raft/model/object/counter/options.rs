@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::filter::{check_patterns, fits};
+use super::logs::{WatchedLog, check_logs};
+use crate::level::EVIDENCE;
 use crate::{ValidationErrors, Value, stored};
 
 const NAMES_MAX: usize = 100;
@@ -26,6 +28,9 @@ pub struct LinuxOptions {
     pub exclude_mounts: Vec<String>,
     /// Whether the devices and mounts of containers are read. `None` leaves that to the age of the counter.
     pub containers: Option<bool>,
+    /// The logs whose matching lines are counted.
+    #[since(EVIDENCE)]
+    pub logs: Vec<WatchedLog>,
 }
 
 impl LinuxOptions {
@@ -41,11 +46,6 @@ impl LinuxOptions {
     }
 
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
-        let is_unit = |name: &str| {
-            let is_template = name.ends_with('@') || name.contains("@.");
-            let is_allowed = |c: char| c.is_ascii_alphanumeric() || r":-_.@\*".contains(c);
-            (1..=255).contains(&name.len()) && name.chars().all(is_allowed) && !is_template
-        };
         check_names(
             errors,
             "/units",
@@ -66,7 +66,14 @@ impl LinuxOptions {
                 it.contains('*') && !it.contains(['.', ']', ')', '\\'])
             });
         }
+        check_logs(errors, &self.logs);
     }
+}
+
+pub(super) fn is_unit(name: &str) -> bool {
+    let is_template = name.ends_with('@') || name.contains("@.");
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || r":-_.@\*".contains(c);
+    (1..=255).contains(&name.len()) && name.chars().all(is_allowed) && !is_template
 }
 
 fn check_names(
