@@ -8,8 +8,9 @@ use serde_json::Value;
 
 use crate::convert::from_current;
 use crate::types::{
-    Acknowledge, Check, ClusterScaling, Event, Identity, Input, Login, LoginAnswer, NodeState, Peer,
-    RenewalRequest, Run, ScalingTest, Settings, Task, TestScaling, TriggerState, Usage,
+    Acknowledge, Check, ClusterScaling, CounterTrial, Event, Identity, Input, Login, LoginAnswer, Name,
+    NodeState, Peer, RenewalRequest, Run, ScalingTest, Settings, Suggestion, Task, TestScaling, TriggerState,
+    TryCounter, Usage,
 };
 
 pub use rscaler_client::{
@@ -124,6 +125,10 @@ impl Client {
         Ok(from_current(&self.0.trigger_state(trigger).await?))
     }
 
+    pub async fn try_counter(&self, request: &TryCounter) -> Result<CounterTrial, Error> {
+        Ok(from_current(&self.0.try_counter(request).await?))
+    }
+
     pub async fn whoami(&self) -> Result<Identity, Error> {
         Ok(from_current(&self.0.whoami().await?))
     }
@@ -159,6 +164,10 @@ impl Client {
         limit: usize,
     ) -> Result<Vec<Run>, Error> {
         Ok(self.0.search_runs(filter, search, limit).await?.iter().map(from_current).collect())
+    }
+
+    pub async fn suggestions(&self, cluster: &Name) -> Result<Vec<Suggestion>, Error> {
+        Ok(self.0.suggestions(cluster).await?.iter().map(from_current).collect())
     }
 
     pub async fn tasks(&self, filter: &TaskFilter, limit: usize) -> Result<Vec<Task>, Error> {

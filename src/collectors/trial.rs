@@ -59,6 +59,7 @@ impl Trials {
                 node,
                 duration_ms: 0,
                 failure: None,
+                absent: false,
                 warning: None,
                 output: None,
                 series: 0,

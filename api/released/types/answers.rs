@@ -157,6 +157,36 @@ pub struct Check {
     pub collector: Option<u64>,
 }
 
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct CounterTrial {
+    #[schema(value_type = String)]
+    pub counter: Name,
+    #[schema(value_type = String)]
+    pub cluster: Name,
+    #[schema(value_type = Option<String>)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<Name>,
+    pub duration_ms: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub output: Option<CheckOutput>,
+    pub series: usize,
+    pub samples: Vec<current::TriedSample>,
+}
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Suggestion {
+    pub id: String,
+    pub title: String,
+    pub description: String,
+    pub present: bool,
+    #[schema(value_type = Vec<Object>)]
+    pub documents: Vec<serde_json::Value>,
+}
+
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct PluginAlert {
     pub state: String,

@@ -13,17 +13,17 @@ pub use rscaler_types::{
     APPLIED, Acknowledge, Acknowledgement, ActionOptions, ActionState, AddNodeAction, Agg, Aggregate, Amount,
     Applied, ApplyAnswer, ApplyOptions, Approval, Argument, Arguments, Attempt, AuditLink, Cause, Change,
     Changes, CheckFailure, CheckOutput, Choose, ClusterFailure, Condition, ConnectionQuestion,
-    ConnectionStage, ConnectionStep, ConnectionTest, CounterOptions, CounterQuestion, CounterTrial, Counts,
-    Credential, Decision, DeleteSamples, DeliveryTrouble, Diagnosis, DiagnosisFinding, DiagnosisStatus,
-    Difference, Draft, Ec2Address, Ec2Check, Ec2Checked, Ec2Disk, Ec2Finding, Ec2Instance, Ec2Instances,
-    Ec2Policy, Ec2Profile, Ec2Running, EmailAction, Escalation, EventType, Evidence, ExecuteTrigger,
-    ExecutorLoss, Expiry, FabricArgument, FabricTask, FabricTasks, FieldError, File, FileVersion, Forecast,
-    FormerNode, GivenAnswer, HostKeyPolicy, HostKeys, IdentityProvider, Input, InvalidSize, InvalidSpan,
-    Invoke, IssuedToken, JmxCounter, JmxInvokeAction, JoinToken, JvmAnswer, JvmProfile, JvmQuestion,
-    JvmTransport, Kind, LINUX_GROUPS, Labels, LastRun, LeftOut, LikelyCause, List, ListedTasks, Login,
-    LoginProvider, LoginProviders, MachineStage, MachineWait, Match, Mbean, MbeanArgument, MbeanAttribute,
-    MbeanOperation, Mbeans, Missed, NAME_PATTERN, Name, NewLeader, NewSession, NoData, Node, OfferedHostKey,
-    OnFailure, OneOrMore, Operator, Output, OutputChunk, OutputGroup, Overlap, PanelPosition, PanelQuery,
+    ConnectionStage, ConnectionStep, ConnectionTest, CounterOptions, CounterQuestion, Counts, Credential,
+    Decision, DeleteSamples, DeliveryTrouble, Diagnosis, DiagnosisFinding, DiagnosisStatus, Difference,
+    Draft, Ec2Address, Ec2Check, Ec2Checked, Ec2Disk, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Policy,
+    Ec2Profile, Ec2Running, EmailAction, Escalation, EventType, Evidence, ExecuteTrigger, ExecutorLoss,
+    Expiry, FabricArgument, FabricTask, FabricTasks, FieldError, File, FileVersion, Forecast, FormerNode,
+    GivenAnswer, HostKeyPolicy, HostKeys, IdentityProvider, Input, InvalidSize, InvalidSpan, Invoke,
+    IssuedToken, JmxCounter, JmxInvokeAction, JoinToken, JvmAnswer, JvmProfile, JvmQuestion, JvmTransport,
+    Kind, LINUX_GROUPS, Labels, LastRun, LeftOut, LikelyCause, List, ListedTasks, Login, LoginProvider,
+    LoginProviders, MachineStage, MachineWait, Match, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation,
+    Mbeans, Missed, NAME_PATTERN, Name, NewLeader, NewSession, NoData, Node, OfferedHostKey, OnFailure,
+    OneOrMore, Operator, Output, OutputChunk, OutputGroup, Overlap, PanelPosition, PanelQuery,
     PanelThreshold, PanelType, Parameter, Parse, PasswordChange, Patch, PauseAction, PeerQuestion, PeerRole,
     PeersCounter, Per, Percent, Preset, Problem, Project, ProjectFile, ProjectFiles, ProjectPush,
     ProjectPushed, ProjectState, ProjectVersion, PromqlAnswer, PromqlPoint, PromqlResult, PromqlSeries,
@@ -33,11 +33,11 @@ pub use rscaler_types::{
     Sample, SampleQuery, SampleUsage, SamplesAnswer, SamplesDeleted, SamplesPushed, ScalingDecision,
     SchedulePreview, ScheduleState, ScheduleTimes, Seal, Secret, Selected, Selector, SeriesInfo,
     SeriesPoints, Size, SmtpSecurity, Span, SshCounter, SshProfile, Stacking, Standing, Steadiness,
-    StepState, Stream, Subject, Suggestion, SyncPolicy, SyncProjectAction, Target, TaskFile, TaskInput,
-    TaskOutput, TaskState, TerminalEnd, TerminalMessage, TerminalSession, TerminalSize, TestAction,
-    TestFiring, TestScaling, TestTrigger, TestedSize, Text, Time, TimeZones, Transcript, TriedSample,
-    TriggerFiring, TriggerSubject, TriggerTest, TryCounter, UniqueFields, UsedProject, Via, WebhookAction,
-    When, WindowPart, is_protected, read, read_order, sha256_hex, show_arguments,
+    StepState, Stream, Subject, SyncPolicy, SyncProjectAction, Target, TaskFile, TaskInput, TaskOutput,
+    TaskState, TerminalEnd, TerminalMessage, TerminalSession, TerminalSize, TestAction, TestFiring,
+    TestScaling, TestTrigger, TestedSize, Text, Time, TimeZones, Transcript, TriedSample, TriggerFiring,
+    TriggerSubject, TriggerTest, TryCounter, UniqueFields, UsedProject, Via, WebhookAction, When, WindowPart,
+    is_protected, read, read_order, sha256_hex, show_arguments,
 };
 
 pub use self::action::{
@@ -45,8 +45,8 @@ pub use self::action::{
     PuppetAction, RemoveNodeAction, TerminalAction,
 };
 pub use self::answers::{
-    Check, ClusterScaling, Event, GrafanaImport, Machine, NodeState, Peer, PluginAlert, Run, RunStep,
-    ScalingTest, Settings, Task, TriggerState, Usage, explain_scaling,
+    Check, ClusterScaling, CounterTrial, Event, GrafanaImport, Machine, NodeState, Peer, PluginAlert, Run,
+    RunStep, ScalingTest, Settings, Suggestion, Task, TriggerState, Usage, explain_scaling,
 };
 pub use self::counter::{Counter, CounterSource, LinuxCounter, RemoteWriteCounter, ScrapeCounter};
 pub use self::dashboard::{Dashboard, DashboardRow, DashboardVariable, Panel, SeriesStyle};

@@ -1,4 +1,4 @@
-use rscaler_model::{FailureKind, Name};
+use rscaler_model::{CounterSource, FailureKind, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -15,6 +15,9 @@ pub struct Check {
     pub counter: Name,
     /// Whether the last reading produced samples.
     pub ok: bool,
+    /// Whether the script has printed `# ABSENT`: the host does not have what it reads. That is no failure, so `ok` is true.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub absent: bool,
     /// When the last reading was due; absent if none has been reported yet. While the counter keeps failing, this is
     /// updated only once a minute.
     pub last: Option<Time>,
@@ -104,6 +107,7 @@ impl Check {
             node,
             counter,
             ok: false,
+            absent: false,
             last: None,
             failure: None,
             warning: None,
@@ -134,6 +138,7 @@ impl Check {
             node,
             counter,
             ok: failure.is_none(),
+            absent: failure.is_none() && definition.is_some_and(|it| Check::says_absent(it, status)),
             last: Some(status.last.into()),
             failure,
             warning,
@@ -143,6 +148,20 @@ impl Check {
             output: status.output.as_ref().map(Into::into),
             collector,
         }
+    }
+
+    /// Whether the last output of a script with `parse: metrics` said that the host does not have what it reads.
+    pub fn says_absent(counter: &rscaler_model::Counter, status: &rscaler_model::CheckStatus) -> bool {
+        let is_labelled_script = matches!(counter.source, CounterSource::Ssh(_)) && counter.is_labelled();
+        let output = status.output.as_ref().filter(|it| it.exit_code == Some(0));
+        is_labelled_script && output.is_some_and(|it| Check::is_absent_output(&it.stdout))
+    }
+
+    /// Whether such a script has printed the line `# ABSENT`, and nothing but comments.
+    pub fn is_absent_output(stdout: &[u8]) -> bool {
+        let mut lines = stdout.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
+        lines.clone().all(|line| line.is_empty() || line.starts_with(b"#"))
+            && lines.any(|line| line == b"# ABSENT")
     }
 }
 

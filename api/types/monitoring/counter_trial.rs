@@ -42,6 +42,9 @@ pub struct CounterTrial {
     pub duration_ms: u64,
     /// Why it failed. Absent if it did not.
     pub failure: Option<String>,
+    /// Whether the script has printed `# ABSENT`: the host does not have what it reads.
+    #[serde(default)]
+    pub absent: bool,
     /// What was wrong with a part of it.
     pub warning: Option<String>,
     /// What the script printed, for a counter of type `ssh`.

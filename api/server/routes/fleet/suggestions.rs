@@ -187,6 +187,8 @@ fn suggestion(
         id: id.into(),
         title: title.into(),
         description: description.into(),
+        pack: false,
+        counter: None,
         present: documents.is_empty(),
         documents,
     }
