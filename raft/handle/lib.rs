@@ -1,5 +1,6 @@
 //! How the rest of a peer uses the control plane: propose commands, read the state, wait for changes.
 
+pub mod aside;
 mod engine;
 pub mod in_memory;
 pub mod shared_state;

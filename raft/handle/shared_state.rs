@@ -9,6 +9,7 @@ use std::time::Duration;
 use parking_lot::RwLock;
 use tokio::sync::{broadcast, watch};
 
+use crate::aside::lock;
 use rscaler_command::{Outcome, Proposal};
 use rscaler_state::{Notice, State, View};
 use rscaler_util::erased::Erased;
@@ -97,13 +98,13 @@ impl SharedState {
 
     /// Reads the state. No entry is applied while `look` runs, so it should only copy what is needed.
     pub fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
-        look(&self.state.read())
+        look(&lock(|time| self.state.try_read_for(time), || self.state.read()))
     }
 
     /// For the storage layer, which takes changed rows and confirms blocks of samples. `work` must not change anything that
     /// applying an entry depends on.
     pub fn with_state_mut<T>(&self, work: impl FnOnce(&mut State) -> T) -> T {
-        work(&mut self.state.write())
+        work(&mut lock(|time| self.state.try_write_for(time), || self.state.write()))
     }
 
     /// Reads a whole view in parts, and releases the lock between them. `None` if the state was replaced since the view

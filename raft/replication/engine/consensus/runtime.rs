@@ -7,7 +7,9 @@
 use std::io;
 use std::time::Duration;
 
-use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
+pub(super) use rscaler_handle::aside::aside;
+use rscaler_handle::aside::mark_thread_as_urgent;
+use tokio::runtime::{Builder, Handle, Runtime};
 
 use crate::engine::priority::raise_priority;
 
@@ -21,14 +23,6 @@ pub struct RaftRuntime {
     runtime: Option<Runtime>,
 }
 
-/// Runs slow work, while other threads take over the remaining futures of this one.
-pub(super) fn aside<T>(work: impl FnOnce() -> T) -> T {
-    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
-        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
-        _ => work(),
-    }
-}
-
 impl RaftRuntime {
     /// Starts the threads.
     ///
@@ -40,7 +34,10 @@ impl RaftRuntime {
             .worker_threads(THREADS)
             .thread_name("raft")
             .enable_all()
-            .on_thread_start(raise_priority)
+            .on_thread_start(|| {
+                raise_priority();
+                mark_thread_as_urgent();
+            })
             .build()?;
         Ok(RaftRuntime { runtime: Some(runtime) })
     }
@@ -65,5 +62,33 @@ impl Drop for RaftRuntime {
             // Async code must not wait for the threads.
             runtime.shutdown_background();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::sync::mpsc;
+
+    use rscaler_handle::shared_state::SharedState;
+    use rscaler_state::State;
+
+    use super::*;
+
+    #[test]
+    fn a_future_that_waits_for_the_state_holds_up_no_other() {
+        let runtime = RaftRuntime::start().unwrap();
+        let shared = SharedState::new(State::default(), 0);
+        let (say, said) = mpsc::channel();
+        shared.with_state_mut(|_| {
+            let (reader, first) = (shared.clone(), say.clone());
+            runtime.handle().spawn(async move {
+                first.send("reading").unwrap();
+                reader.read(|_| ());
+            });
+            assert_eq!(said.recv_timeout(Duration::from_secs(60)), Ok("reading"));
+            runtime.handle().spawn(async move { say.send("heartbeat").unwrap() });
+            assert_eq!(said.recv_timeout(Duration::from_secs(60)), Ok("heartbeat"));
+        });
     }
 }

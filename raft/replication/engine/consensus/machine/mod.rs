@@ -153,7 +153,7 @@ impl Applier {
     /// [`Error::Io`]. It is fatal.
     pub async fn count_log(&self, wal: Arc<dyn Log>) -> Result<(), Error> {
         let from = self.core.store.current_snapshot().map_or(0, |snapshot| snapshot.manifest().id());
-        let to = self.core.progress.lock().applied.next_index();
+        let to = self.core.progress().applied.next_index();
         let counted = self.core.store.blocking(move || {
             let mut next = from.max(wal.state().first_index());
             let mut since = Since::default();
@@ -167,7 +167,7 @@ impl Applier {
         });
         let counted = counted.await.unwrap_or_else(|error| Err(io::Error::other(error)));
         let since = counted.map_err(|error| Error::io("counting the log", error))?;
-        self.core.progress.lock().since_snapshot = since;
+        self.core.progress().since_snapshot = since;
         Ok(())
     }
 
@@ -274,6 +274,11 @@ struct Run {
 type Replies = Vec<(ApplyResponder<TypeConfig>, Answer)>;
 
 impl Core {
+    /// It is locked while entries are applied.
+    fn progress(&self) -> parking_lot::MutexGuard<'_, Progress> {
+        rscaler_handle::aside::lock(|time| self.progress.try_lock_for(time), || self.progress.lock())
+    }
+
     /// Applies entries in order and answers each of them, since callers wait for entries of every kind.
     fn apply(&self, batch: Vec<Decoded>) {
         let bytes: usize = batch.iter().map(|entry| entry.bytes).sum();
@@ -289,7 +294,7 @@ impl Core {
     fn apply_now(&self, batch: Vec<Decoded>) {
         let mut replies = Replies::new();
         {
-            let mut progress = self.progress.lock();
+            let mut progress = self.progress();
             let mut run = Run::default();
             for Decoded { position, counted, content, responder, .. } in batch {
                 let mut is_proposal = false;
@@ -349,7 +354,7 @@ impl Core {
     /// Takes the changes since the last checkpoint, with their position. The storage thread reads them later. This
     /// function must be fast, because it runs on Raft's own thread and delays all proposals.
     fn take_changes(&self) -> Changes {
-        let mut progress = self.progress.lock();
+        let mut progress = self.progress();
         let log_bytes = std::mem::take(&mut progress.since_checkpoint).bytes;
         self.replica.set_storage_behind(false);
         self.taken.notify_one();
@@ -375,7 +380,7 @@ impl Core {
     /// all at once. If the storage is slower than the log, entries wait in the log, where they are already safe on
     /// disk.
     async fn wait_for_storage(&self) -> io::Result<()> {
-        while self.config.must_wait_for_storage(&self.progress.lock().since_checkpoint) {
+        while self.config.must_wait_for_storage(&self.progress().since_checkpoint) {
             if !self.is_kept_up.load(Ordering::Acquire) {
                 self.checkpoint().await?;
                 continue;
@@ -393,14 +398,14 @@ impl Core {
 
     /// The amounts applied since the last checkpoint, and since the last snapshot.
     pub(super) fn since(&self) -> (Since, Since) {
-        let progress = self.progress.lock();
+        let progress = self.progress();
         (progress.since_checkpoint, progress.since_snapshot)
     }
 
     /// Writes a checkpoint, if anything was applied since the last one.
     pub(super) async fn checkpoint(&self) -> Result<(), Error> {
         let _gate = self.gate.lock().await;
-        if self.progress.lock().since_checkpoint.entries == 0 {
+        if self.progress().since_checkpoint.entries == 0 {
             return Ok(());
         }
         self.store.checkpoint(|| self.take_changes()).await?;
@@ -422,7 +427,7 @@ impl Core {
         let _sealing = self.sealing.lock().await;
         let applied = handle.manifest().applied.clone();
         let state = self.store.install(handle, read_state).await?;
-        let mut progress = self.progress.lock();
+        let mut progress = self.progress();
         self.replica.install(state, applied.position.map_or(0, |position| position.index));
         self.comparer.begin(undigested(&self.replica));
         *progress = Progress { applied, ..Progress::default() };
@@ -443,7 +448,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
     // openraft calls this only at the start, when the applied entries are those of the checkpoint, and again after it
     // has applied the rest of the log.
     async fn applied_state(&mut self) -> Result<(Option<LogId>, RaftMembership), io::Error> {
-        let applied = self.core.progress.lock().applied.clone();
+        let applied = self.core.progress().applied.clone();
         let membership = convert::stored_membership_from(&applied.membership).map_err(Error::from)?;
         Ok((applied.position.map(to_log_id), membership))
     }
@@ -516,7 +521,7 @@ impl Core {
             .store
             .begin_snapshot(|| {
                 let changes = self.take_changes();
-                self.progress.lock().since_snapshot = Since::default();
+                self.progress().since_snapshot = Since::default();
                 changes
             })
             .await;
