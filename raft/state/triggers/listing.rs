@@ -15,10 +15,19 @@ pub const ALERTS_LISTED_MAX: usize = 100_000;
 struct Rank<'a> {
     fired: Reverse<Option<i64>>,
     trigger: usize,
+    /// The first bytes of `node`. They mostly decide, and are quicker to compare.
+    node_prefix: u128,
     node: Option<&'a str>,
     /// The place among the subjects of the trigger, which is quicker to compare than they are.
     position: usize,
     subject: &'a Subject,
+}
+
+/// A number that orders texts as their first 16 bytes do.
+fn prefix(text: &str) -> u128 {
+    let mut bytes = [0; 16];
+    bytes.iter_mut().zip(text.bytes()).for_each(|(place, byte)| *place = byte);
+    u128::from_be_bytes(bytes)
 }
 
 impl State {
@@ -35,7 +44,9 @@ impl State {
             let wanted = phases.filter(|(_, phase)| is_wanted(Standing::new(*phase, Data::Known)));
             for (position, (subject, phase)) in wanted.take(ALERTS_LISTED_MAX - ranks.len()).enumerate() {
                 let node = self.node_name_of(subject);
-                ranks.push(Rank { fired: Reverse(fired(phase)), trigger, node, position, subject });
+                let node_prefix = prefix(node.unwrap_or_default());
+                let fired = Reverse(fired(phase));
+                ranks.push(Rank { fired, trigger, node_prefix, node, position, subject });
             }
         }
         sorted_part(&mut ranks, part).iter().map(|rank| (&triggers[rank.trigger], rank.subject)).collect()
@@ -48,8 +59,14 @@ fn sorted_part<T: Ord>(all: &mut [T], part: Range<usize>) -> &[T] {
     if part.start >= end {
         return &[];
     }
-    all.select_nth_unstable(end - 1);
-    all[..end].select_nth_unstable(part.start);
+    // The second selection gets the shorter side.
+    if end < all.len() - part.start {
+        all.select_nth_unstable(end - 1);
+        all[..end].select_nth_unstable(part.start);
+    } else {
+        all.select_nth_unstable(part.start);
+        all[part.start..].select_nth_unstable(end - 1 - part.start);
+    }
     all[part.start..end].sort_unstable();
     &all[part.start..end]
 }
