@@ -15,6 +15,8 @@ use prometheus_client::registry::Registry;
 use rscaler_handle::Handle;
 use rscaler_model::Kind;
 
+use crate::sample_usage::Census;
+
 /// Labels of an answered request. `route` is the template of the path, so there are few different values.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct RequestLabels {
@@ -48,6 +50,7 @@ pub struct Metrics {
 
 struct Inner {
     registry: Mutex<Registry>,
+    census: Mutex<Option<Census>>,
     requests: Family<RequestLabels, Counter>,
     seconds: Family<RouteLabels, Histogram, fn() -> Histogram>,
     left_out: Counter,
@@ -125,6 +128,7 @@ impl Metrics {
             level
         };
         let inner = Inner {
+            census: Mutex::default(),
             requests,
             seconds,
             left_out,
@@ -277,23 +281,18 @@ impl Metrics {
             inner.balancers_failing.set(level(failures.count()));
             inner.clock_ahead.set(state.clock_error(leadership.local).unwrap_or(0) / 1000);
         });
-        let (mut series, mut next) = handle.read(|state| state.series().begin_status());
-        while let Some(from) = next {
-            // In several steps, because log entries cannot be applied while the state is being read, and there may be a
-            // million series.
-            next = handle.read(|state| state.series().add_status(from, &mut series));
-        }
+        let (series, _) = handle.read(|state| state.series().begin_status());
+        let Census { status: counted, used, .. } = Census::recent(&inner.census, handle, &series);
         inner.series.set(level(series.series));
         inner.series_memory.set(count(series.memory_bytes));
         inner.series_memory_max.set(count(handle.read(|state| state.series().memory_max())));
-        inner.series_blocks.set(level(series.blocks));
-        inner.series_block_bytes.set(count(series.block_bytes));
+        inner.series_blocks.set(level(counted.blocks));
+        inner.series_block_bytes.set(count(counted.block_bytes));
         inner.series_blocks_obsolete.set(level(series.deletions));
         inner.series_sealing.set(level(series.sealing));
         inner.resident_memory.set(count(rscaler_util::memory::resident().unwrap_or(0)));
         inner.series_open_samples.set(count(series.open_samples));
-        let used = crate::sample_usage::measure(handle);
-        inner.series_heads.set(level(series.head_bytes));
+        inner.series_heads.set(level(counted.head_bytes));
         inner.series_index.set(count(used.index_bytes()));
         inner.series_index_max.set(count(handle.read(|state| state.series().index_max())));
         let usage = crate::sample_usage::sample_usage(handle, &used);

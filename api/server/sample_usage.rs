@@ -1,8 +1,50 @@
 //! How much room the samples take, for the API and for the metrics.
 
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 use rscaler_handle::Handle;
-use rscaler_series::DiskUse;
+use rscaler_series::{DiskUse, StoreStatus};
 use rscaler_types::SampleUsage;
+
+/// With more series than this, a census is used again. To take one for each scrape would cost a sixth of what storing them costs.
+const MANY_SERIES: usize = 50_000;
+const CENSUS_AGE_MAX: Duration = Duration::from_secs(300);
+
+/// The sizes that only a look at each series can tell. They change slowly.
+#[derive(Clone)]
+pub(crate) struct Census {
+    taken: Instant,
+    pub(crate) status: StoreStatus,
+    pub(crate) used: DiskUse,
+}
+
+impl Census {
+    /// The `last` one if the store, whose status is `now`, has hardly changed since. Otherwise a new one.
+    pub(crate) fn recent(last: &Mutex<Option<Census>>, handle: &Handle, now: &StoreStatus) -> Census {
+        let is_good = |it: &Census| {
+            let has_same_series = it.status.series.abs_diff(now.series) < now.series / 50;
+            let has_few_new_samples = it.status.accepted.abs_diff(now.accepted) < 20 * now.series as u64;
+            let is_young = it.taken.elapsed() < CENSUS_AGE_MAX;
+            now.series > MANY_SERIES && has_same_series && has_few_new_samples && is_young
+        };
+        let known = last.lock().clone().filter(is_good);
+        known.unwrap_or_else(|| {
+            let new = Census::take(handle);
+            last.lock().insert(new).clone()
+        })
+    }
+
+    fn take(handle: &Handle) -> Census {
+        let (mut status, mut next) = handle.read(|state| state.series().begin_status());
+        while let Some(from) = next {
+            // In several steps, because log entries cannot be applied while the state is being read, and there may be a
+            // million series.
+            next = handle.read(|state| state.series().add_status(from, &mut status));
+        }
+        Census { taken: Instant::now(), status, used: measure(handle) }
+    }
+}
 
 /// Measures the samples of this peer. Looks at all series, but locks the state only for some at a time.
 pub(crate) fn measure(handle: &Handle) -> DiskUse {

@@ -31,6 +31,13 @@ impl Labels {
         Labels(packed.into())
     }
 
+    /// Like [`Labels::new`] for many sets in a row. It allocates only the result, and uses `buffer` again.
+    pub fn with_buffer(pairs: &mut [(&str, &str)], buffer: &mut String) -> Labels {
+        buffer.clear();
+        Labels::pack(pairs, buffer);
+        Labels(buffer.as_str().into())
+    }
+
     /// Like [`Labels::new`], but appends the packed text to `out`, so that buffers can be used again.
     pub fn pack(pairs: &mut [(&str, &str)], out: &mut String) {
         pairs.sort_by_key(|(name, _)| *name);
@@ -145,6 +152,11 @@ pub struct Iter<'a>(&'a str);
 impl<'a> Iter<'a> {
     #[inline]
     fn text(&mut self) -> Option<&'a str> {
+        if let Some(length @ ..0x80) = self.0.bytes().next() {
+            let text;
+            (text, self.0) = self.0.get(1..)?.split_at_checked(usize::from(length))?;
+            return Some(text);
+        }
         let mut chars = self.0.chars();
         let number = chars.next()? as usize;
         let length = if number < SURROGATES.start { number } else { number - SURROGATES.len() };

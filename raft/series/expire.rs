@@ -12,8 +12,12 @@ use rscaler_util::work::rows_touched;
 
 /// The most series that one call of [`SeriesStore::expire`] looks at.
 pub const LOOKED_AT_MAX: usize = if cfg!(test) { 1_024 } else { 8_192 };
-/// The most series that one call seals or removes. It also stops deleting blocks after this many.
+/// The most series that one call seals or removes.
 pub const EXPIRE_MAX: usize = 1_024;
+/// One call stops deleting blocks after this many.
+const BLOCKS_MAX: usize = if cfg!(test) { EXPIRE_MAX } else { 6 * EXPIRE_MAX };
+/// In a store with more series, a look at all of them is a noticeable part of a peer's work.
+const MANY_SERIES: usize = 50_000;
 
 /// The most series that one call of [`SeriesStore::set_future_aside`] sets aside.
 const SET_ASIDE_MAX: usize = 2_000;
@@ -48,6 +52,11 @@ impl SeriesStore {
     /// replicated clock until all series were looked at, and again about every ten seconds.
     pub fn expire(&mut self, at: At, retention: &Retention, from: SeriesId) -> Expired {
         self.expire_abandoned(at, retention, from, &[])
+    }
+
+    /// Whether [`SeriesStore::expire`] may be called less often: it has much to look at, and no series has to make room.
+    pub fn may_expire_seldom(&self) -> bool {
+        self.count() > MANY_SERIES && self.settings.is_some() && !self.is_filled(48)
     }
 
     /// Like [`SeriesStore::expire`]. If a quota is nearly full, the series of the `deleted` counters make room at once.
@@ -98,7 +107,7 @@ impl SeriesStore {
                 expired.sealed += 1;
                 self.seal(at.index, id);
             }
-            if expired.blocks < EXPIRE_MAX {
+            if expired.blocks < BLOCKS_MAX {
                 expired.blocks += self.expire_blocks(id);
             }
         }

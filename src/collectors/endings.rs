@@ -27,6 +27,7 @@ pub(super) fn find_series<'a>(
     for one in measured {
         let key = one.key(counter, place);
         one.id = match key.target().zip(key.label_set()) {
+            _ if one.id.is_some() => one.id,
             Some((target, set)) => {
                 // The series of a target follow each other, and share its text.
                 of_target.take_if(|(known, _)| *known != target.as_ptr());
@@ -60,6 +61,9 @@ pub(super) fn find_series<'a>(
     };
     let all =
         if is_labelled || store.marks_ends() { store.of_counter_on(counter, place) } else { Vec::new() };
+    if all == present {
+        return Vec::new();
+    }
     let lacking = all
         .into_iter()
         .filter(|id| present.binary_search(id).is_err() && store.is_labelled(*id) == is_labelled);

@@ -18,7 +18,7 @@ pub(super) struct Measured {
     pub(super) value: f64,
     /// Its time, if the exporter gives one.
     pub(super) at: Option<i64>,
-    /// Its series, if that was looked up and exists.
+    /// Its series, if that was looked up and exists. The labels may then be missing.
     pub(super) id: Option<SeriesId>,
 }
 

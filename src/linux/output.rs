@@ -3,7 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
+use memchr::memmem;
+
 use crate::Error;
+
+const HEADING: &str = "\n==> ";
+const STATFS: &str = "\n==> statfs <==\n";
 
 /// The sections of an output.
 pub(crate) struct Output<'a> {
@@ -14,9 +19,13 @@ pub(crate) struct Output<'a> {
 
 impl<'a> Output<'a> {
     pub(crate) fn split(text: &'a str) -> Result<Output<'a>, Error> {
-        let (files, statfs) = text.split_once("\n==> statfs <==\n").unwrap_or((text, ""));
+        let statfs = memmem::find(text.as_bytes(), STATFS.as_bytes());
+        let (files, statfs) = statfs.map_or((text, ""), |at| (&text[..at], &text[at + STATFS.len()..]));
         let mut sections = BTreeMap::new();
-        for section in files.split("\n==> ").skip(1) {
+        // This search is several times quicker than that of `str::split`.
+        let mut starts = memmem::find_iter(files.as_bytes(), HEADING).peekable();
+        while let Some(start) = starts.next() {
+            let section = &files[start + HEADING.len()..starts.peek().copied().unwrap_or(files.len())];
             let (heading, content) = section.split_once('\n').unwrap_or((section, ""));
             if let Some(name) = heading.strip_suffix(" <==") {
                 sections.entry(name).or_insert(content);

@@ -12,6 +12,9 @@ use crate::processes::Process;
 /// The most samples of a reading, apart from one for the success of each group.
 pub(crate) const SAMPLES_MAX: usize = 90_000;
 const USUAL_SAMPLES: usize = 224;
+/// A sample with no more labels than this needs only one allocation.
+const USUAL_LABELS: usize = 4;
+const PREFIX: &str = "node_";
 /// The most bytes in the labels of all samples.
 const BYTES_MAX: usize = 16 << 20;
 const NAME_BYTES_MAX: usize = 128;
@@ -25,6 +28,9 @@ pub(crate) struct Samples<'a> {
     pub(crate) metadata: Vec<Metadata>,
     pub(crate) processes: Vec<Process>,
     list: Vec<(Labels, f64)>,
+    /// The name and the packed labels of the last sample.
+    metric: String,
+    buffer: String,
     seen: HashSet<Labels, RandomState>,
     /// These two include duplicates, so that they also limit the work.
     offered: usize,
@@ -45,6 +51,8 @@ impl<'a> Samples<'a> {
             metadata: Vec::new(),
             processes: Vec::new(),
             list: Vec::with_capacity(USUAL_SAMPLES),
+            metric: PREFIX.to_string(),
+            buffer: String::new(),
             seen: HashSet::with_capacity_and_hasher(USUAL_SAMPLES, RandomState::default()),
             offered: 0,
             bytes: 0,
@@ -74,11 +82,22 @@ impl<'a> Samples<'a> {
             self.is_cut = true;
             return;
         }
-        let name = ["node_", name].concat();
-        self.add_series(
-            Labels::new([(NAME, name.as_str())].into_iter().chain(labels.iter().copied())),
-            value,
-        );
+        let labels = self.labels_of(name, labels);
+        self.add_series(labels, value);
+    }
+
+    fn labels_of(&mut self, name: &str, labels: &[(&str, &str)]) -> Labels {
+        self.metric.truncate(PREFIX.len());
+        self.metric.push_str(name);
+        let metric = (NAME, self.metric.as_str());
+        let mut few = [metric; 1 + USUAL_LABELS];
+        match few.get_mut(..=labels.len()) {
+            Some(pairs) => {
+                pairs[1..].copy_from_slice(labels);
+                Labels::with_buffer(pairs, &mut self.buffer)
+            }
+            None => Labels::new([metric].into_iter().chain(labels.iter().copied())),
+        }
     }
 
     fn is_excluded(&mut self, device: &str) -> bool {
@@ -114,7 +133,7 @@ impl<'a> Samples<'a> {
         if self.is_cut {
             self.cut_groups.push(name);
         }
-        let labels = Labels::new([(NAME, "node_scrape_collector_success"), ("collector", name)]);
+        let labels = self.labels_of("scrape_collector_success", &[("collector", name)]);
         self.list.push((labels, f64::from(self.has_data && !self.is_cut)));
     }
 

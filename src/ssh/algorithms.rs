@@ -31,10 +31,11 @@ const GROUPS: [kex::Name; 6] = [
 ];
 const EXTENSIONS: [kex::Name; 2] =
     [kex::EXTENSION_SUPPORT_AS_CLIENT, kex::EXTENSION_OPENSSH_STRICT_KEX_AS_CLIENT];
+/// Processors have instructions for AES-GCM, so it costs a fraction of what ChaCha20 does.
 const CIPHERS: [cipher::Name; 6] = [
-    cipher::CHACHA20_POLY1305,
     cipher::AES_256_GCM,
     cipher::AES_128_GCM,
+    cipher::CHACHA20_POLY1305,
     cipher::AES_256_CTR,
     cipher::AES_192_CTR,
     cipher::AES_128_CTR,

@@ -64,7 +64,7 @@ impl SeriesStore {
     }
 
     /// Whether the number of series or their memory has reached so many 64ths of its limit.
-    fn is_filled(&self, sixty_fourths: u64) -> bool {
+    pub(crate) fn is_filled(&self, sixty_fourths: u64) -> bool {
         let limits = [
             (self.dictionary.present() as u64, self.quotas().all as u64),
             (self.memory_bytes(), self.memory_max()),

@@ -41,6 +41,7 @@ const INSTANCE_BYTES_MAX: usize = 200;
 const FULL_SAID_EVERY: Duration = Duration::from_secs(60);
 /// How often the control plane begins to look for old samples to delete.
 const EXPIRE_INTERVAL: Duration = Duration::from_secs(10);
+const SELDOM_EXPIRE_INTERVAL: Duration = Duration::from_secs(60);
 
 impl State {
     pub(super) fn take_collected(&mut self, index: u64, actor: &Actor, collected: &Collected) -> Outcome {
@@ -307,9 +308,11 @@ impl State {
     /// Deletes samples that are older than the time for which they are kept. Each tick handles some series.
     pub(super) fn expire_samples(&mut self, index: u64) {
         let now = self.globals.clock.elapsed;
+        let is_seldom = self.has_evidence() && self.series.may_expire_seldom();
+        let interval = if is_seldom { SELDOM_EXPIRE_INTERVAL } else { EXPIRE_INTERVAL };
         let from = match self.globals.expire_next {
             Some(next) => next,
-            None if now.since(self.globals.expired_at) < EXPIRE_INTERVAL => return,
+            None if now.since(self.globals.expired_at) < interval => return,
             None => {
                 self.globals.expired_at = now;
                 SeriesId(0)

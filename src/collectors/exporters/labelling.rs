@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use rscaler_labels::{Labels, NAME};
 use rscaler_model::{Name, ScrapeCounter};
+use rscaler_series::KeyRef;
 use rscaler_series::labelled::{
-    SET_BYTES_MAX, TARGET_BYTES_MAX, TARGET_LABELS, write_packed_set, write_set, write_target,
+    SET_BYTES_MAX, TARGET_BYTES_MAX, TARGET_LABELS, TargetSeries, write_packed_set, write_set, write_target,
 };
+use rscaler_state::State;
 
-use super::Exposed;
+use super::{Exposed, REPORT};
 use crate::read_result::Measured;
 
 /// Makes the keys for one reading.
@@ -43,7 +45,29 @@ impl Keys {
         })
     }
 
-    /// The same for a sample whose `job` and `instance` name its target.
+    /// Like [`Keys::measured`], but a sample of one of the `stored` series gets its id in place of its key.
+    pub(super) fn known_or_measured(
+        &mut self,
+        stored: TargetSeries<'_>,
+        (labels, value, at): &(Labels, f64, Option<i64>),
+    ) -> Option<Measured> {
+        self.text.clear();
+        write_label_set(labels, &mut self.text);
+        // The metrics that tell of the reading itself are recognised by their keys.
+        let may_be_report = || self.text.strip_suffix('\0').is_some_and(|metric| REPORT.contains(&metric));
+        match stored.id(&self.text).filter(|_| !may_be_report()) {
+            Some(id) => Some(Measured { id: Some(id), value: *value, at: *at, ..Measured::default() }),
+            None => self.measured(labels, *value, *at),
+        }
+    }
+
+    /// The stored series of the target that was read at `place`.
+    pub(super) fn stored<'a>(&self, state: &'a State, counter: &Name, place: &str) -> TargetSeries<'a> {
+        let key = KeyRef { counter: counter.as_str(), node: place, jvm: Some(&self.own), instance: None };
+        state.series().target_series(key)
+    }
+
+    /// Like [`Keys::measured`] for a sample whose `job` and `instance` name its target.
     pub(super) fn of_own_target(&mut self, labels: &Labels, value: f64, at: Option<i64>) -> Option<Measured> {
         self.text.clear();
         write_target(&mut ["instance", "job"].map(|name| (name, labels.get(name))), &mut self.text);

@@ -9,7 +9,7 @@ use rscaler_model::{FailureKind, LinuxCounter, MetricFilter};
 use rscaler_ssh::CheckEnd;
 
 use super::labelling::Keys;
-use super::{Exposed, result};
+use super::{Exposed, result_of_host};
 use crate::plan::Job;
 use crate::read_result::{Failure, ReadResult};
 use crate::round::Earlier;
@@ -79,7 +79,7 @@ impl Linux {
             }
             Err(failure) => Err(failure?),
         };
-        Some(result(&job.counter, visit.node.as_str(), began, read, &mut secrets))
+        Some(result_of_host(visit, job, began, read, &mut secrets))
     }
 }
 

@@ -7,6 +7,7 @@ pub(super) mod scrape;
 pub(super) mod script;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_command::Command;
@@ -16,6 +17,7 @@ use rscaler_scrape::{Format, Scraped};
 use rscaler_series::labelled::read_set;
 use rscaler_series::{FUTURE_MS, SERIES_PER_NODE};
 use rscaler_ssh::mask::Secrets;
+use rscaler_state::State;
 use tokio::time::timeout;
 
 use self::labelling::Keys;
@@ -23,7 +25,7 @@ use super::endings::{Completeness, find_series};
 use super::forward::forward;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, ReadResult};
-use super::ssh::Reader;
+use super::ssh::{Reader, Visit};
 
 /// The metrics that tell of the reading itself. An exporter's own of these names are left out.
 const REPORT: [&str; 4] =
@@ -31,6 +33,8 @@ const REPORT: [&str; 4] =
 /// Missing descriptions are looked for when there are new series, and otherwise with one of this many readings.
 const DESCRIBE_EVERY: i64 = 64;
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The keys of a larger reading are not made while the state is locked.
+const LOOKED_UP_MAX: usize = 5_000;
 
 /// A reading that has succeeded, at least in part.
 struct Exposed {
@@ -76,6 +80,36 @@ fn result(
     read: Result<Exposed, Failure>,
     secrets: &mut Secrets,
 ) -> ReadResult {
+    result_with(None, counter, instance, began, read, secrets)
+}
+
+/// The same for a reading of a host itself. It mostly has the series of the last one, and these need no keys.
+fn result_of_host(
+    visit: &Visit<'_>,
+    job: &Job,
+    began: Instant,
+    read: Result<Exposed, Failure>,
+    secrets: &mut Secrets,
+) -> ReadResult {
+    let node = visit.node.as_str();
+    // Trials and remote stores need the names.
+    let is_only_stored = visit.reader.forwarder.as_ref().is_some_and(|it| it.route(&job.counter).is_none());
+    let is_small = read.as_ref().is_ok_and(|it| it.scraped.samples.len() <= LOOKED_UP_MAX);
+    if !is_only_stored || !is_small {
+        return result(&job.counter, node, began, read, secrets);
+    }
+    visit.reader.handle.read(|state| result_with(Some(state), &job.counter, node, began, read, secrets))
+}
+
+/// With a `state`, `instance` is a host, whose stored series are named by their ids.
+fn result_with(
+    state: Option<&State>,
+    counter: &Name,
+    instance: &str,
+    began: Instant,
+    read: Result<Exposed, Failure>,
+    secrets: &mut Secrets,
+) -> ReadResult {
     let mut keys = Keys::new(counter, instance);
     let counts = read.as_ref().map_or([0; 2], |it| [it.scraped.scraped, it.scraped.samples.len()]);
     let values = [
@@ -93,11 +127,12 @@ fn result(
     };
     let mut kept = Vec::with_capacity(scraped.samples.len());
     let mut too_long = 0;
-    for (labels, value, at) in &scraped.samples {
-        let one = if has_targets {
-            keys.of_own_target(labels, *value, *at)
-        } else {
-            keys.measured(labels, *value, *at)
+    let stored = state.map(|state| keys.stored(state, counter, instance));
+    for sample @ (labels, value, at) in &scraped.samples {
+        let one = match stored {
+            _ if has_targets => keys.of_own_target(labels, *value, *at),
+            Some(stored) => keys.known_or_measured(stored, sample),
+            None => keys.measured(labels, *value, *at),
         };
         too_long += usize::from(one.is_none());
         kept.extend(one.filter(|one| !keys.is_one_of(one, &REPORT)));
@@ -142,8 +177,12 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
     }
     let mut described = std::mem::take(&mut read.metadata);
     if matches!(job.work, Work::Linux(_) | Work::Jvm(_)) {
-        let sets = read.result.iter().flatten().filter_map(|measured| measured.own_labels.as_deref());
-        let metrics: BTreeSet<&str> = sets.map(|set| read_set(set).0).collect();
+        let sets: Vec<Arc<str>> = handle.read(|state| {
+            let stored = |id| state.series().key(id)?.instance.clone();
+            let all = read.result.iter().flatten();
+            all.filter_map(|it| it.own_labels.clone().or_else(|| stored(it.id?))).collect()
+        });
+        let metrics: BTreeSet<&str> = sets.iter().map(|set| read_set(set).0).collect();
         let describe =
             |metric| rscaler_linux::metadata(metric).or_else(|| rscaler_mbeans::builtin::metadata(metric));
         described.extend(metrics.into_iter().filter_map(describe).map(MetricMetadata::from));

@@ -79,7 +79,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let series = all.len() as f64;
     let blocks = std::cell::Cell::new(0.0);
     until("the expired blocks to be deleted", Duration::from_secs(3600), || async {
-        tokio::time::sleep(Duration::from_secs(30)).await;
+        // A peer counts the blocks of a large store every five minutes.
+        tokio::time::sleep(Duration::from_secs(305)).await;
         checkpoint(&plane).await;
         let now = metric(&plane, 0, "series_blocks").await;
         println!("   {now} blocks");
