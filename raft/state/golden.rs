@@ -338,7 +338,7 @@ pub(crate) fn run() -> Run {
             part: StepPart::Once,
             past: PastBatches::default(),
             excused: 0,
- is_evidence: false,
+            is_evidence: false,
         }],
         current: 0,
         state: RunState::Running,

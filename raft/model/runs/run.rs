@@ -347,7 +347,9 @@ impl RunStep {
 
     /// Whether it has failed for another reason than dead hosts that a release goes on without. Missing evidence is no failure.
     pub fn has_failed(&self) -> bool {
-        self.state == StepState::Failed && !self.is_evidence && (self.excused == 0 || self.excused < self.failed)
+        self.state == StepState::Failed
+            && !self.is_evidence
+            && (self.excused == 0 || self.excused < self.failed)
     }
 
     /// Its state over all batches so far.

@@ -179,7 +179,8 @@ impl Step {
     pub(crate) fn check_all(steps: &[Step], errors: &mut ValidationErrors) {
         Step::check_each(steps, errors);
         if let Some(position) = steps.iter().position(|step| step.options.is_evidence) {
-            errors.fail(&format!("/steps/{position}/evidence"), "only the steps of a trigger collect evidence");
+            errors
+                .fail(&format!("/steps/{position}/evidence"), "only the steps of a trigger collect evidence");
         }
     }
 
@@ -194,11 +195,19 @@ impl Step {
             let mut require = |holds, field: &str, detail| {
                 errors.require(holds, &format!("/steps/{position}/{field}"), detail);
             };
-            require(position < first_repair, "evidence", "put this step first: evidence comes before the repair");
+            require(
+                position < first_repair,
+                "evidence",
+                "put this step first: evidence comes before the repair",
+            );
             require(*target == Target::FiringNode, "target", "evidence is collected on the `firing-node`");
             require(options.when == When::Succeeded, "when", "evidence is collected at every firing");
             require(options.approval.is_none(), "approve", "evidence can't wait for an approval");
-            require(options.retry.is_none(), "retry", "evidence is tried once, because the repair waits for it");
+            require(
+                options.retry.is_none(),
+                "retry",
+                "evidence is tried once, because the repair waits for it",
+            );
             let is_quick = options.timeout.is_none_or(|timeout| timeout <= EVIDENCE_TIMEOUT_MAX);
             require(is_quick, "timeout", "at most 5m, because the repair waits for evidence");
         }

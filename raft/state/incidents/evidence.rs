@@ -4,7 +4,10 @@ use crate::State;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use rscaler_model::level::EVIDENCE;
-use rscaler_model::{EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState, Stream, Task};
+use rscaler_model::{
+    ActionKind, CommandAction, EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState, Stream,
+    Task, Value, misleads,
+};
 
 /// How much an incident keeps of the output of one step. The run has all of it, for as long as it is in the history.
 const BYTES_KEPT: usize = 8 << 10;
@@ -22,30 +25,42 @@ impl State {
     }
 
     fn evidence_entry(&self, run: &Run, step: &RunStep, why: Option<&str>) -> IncidentEntry {
-        let title = shorten(&self.title_of(step).unwrap_or_default(), DETAIL_BYTES_MAX);
+        let title = self.heading_of(step).or_else(|| self.title_of(step)).unwrap_or_default();
         let task = step.all_tasks().next().and_then(|id| self.task(id));
         let outcome = match step.state {
             StepState::Succeeded => Some(RunState::Succeeded),
             StepState::Failed => Some(RunState::Failed),
             _ => run.finished.map(|_| RunState::Cancelled),
         };
-        let why = why.or(task.and_then(|it| it.reason.as_deref())).filter(|_| step.state == StepState::Failed);
+        let why =
+            why.or(task.and_then(|it| it.reason.as_deref())).filter(|_| step.state == StepState::Failed);
         let printed = task.map(|task| self.first_lines_of(task)).filter(|text| !text.is_empty());
         let output = Vec::from_iter(printed.into_iter().chain(why.map(|it| shorten(it, DETAIL_BYTES_MAX))));
         IncidentEntry {
             run: Some(run.id),
             outcome,
             output: output.join("\n"),
-            ..IncidentEntry::new(run.created, EntryKind::Evidence, title)
+            ..IncidentEntry::new(run.created, EntryKind::Evidence, shorten(&title, DETAIL_BYTES_MAX))
         }
+    }
+
+    /// The comment with which the script of a step begins.
+    fn heading_of(&self, step: &RunStep) -> Option<String> {
+        let ActionKind::Command(CommandAction { script: Value::Inline(script), .. }) =
+            &self.plan(&step.plan)?.kind
+        else {
+            return None;
+        };
+        Some(script.lines().next()?.strip_prefix("# ")?.replace(misleads, " "))
     }
 
     /// Called when a step has ended. `why` is the reason of one that has failed without a task.
     pub(crate) fn keep_evidence(&mut self, id: RunId, index: u32, why: Option<&str>) {
         let Some(run) = self.run(id).filter(|run| run.steps[index as usize].is_evidence) else { return };
         let collected = self.evidence_entry(run, &run.steps[index as usize], why);
-        let is_awaited =
-            |it: &&mut IncidentEntry| it.kind == EntryKind::Evidence && it.run == Some(id) && it.outcome.is_none();
+        let is_awaited = |it: &&mut IncidentEntry| {
+            it.kind == EntryKind::Evidence && it.run == Some(id) && it.outcome.is_none()
+        };
         for incident in self.incidents.awaiting.get(&id).cloned().unwrap_or_default() {
             let has_room = self.has_room_for_entries();
             self.change_incident(incident, |incident| {

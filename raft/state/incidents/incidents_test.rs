@@ -393,3 +393,84 @@ fn built_in_triggers_escalate_and_no_route_swallows_the_warning_of_itself() {
     let told = Vec::from_iter(driver.deliver(100).into_iter().map(|(to, ..)| to.to_string()));
     assert_eq!(told, ["tell", "boss", "tell"]);
 }
+
+fn looking() -> Step {
+    step("tidy", Target::FiringNode, |options| options.is_evidence = true)
+}
+
+impl Driver {
+    fn evidence(&self, id: u64) -> Vec<(Option<RunState>, String)> {
+        let entries = self.state.incident(id).unwrap().entries_of(EntryKind::Evidence);
+        entries.map(|entry| (entry.outcome, entry.output.clone())).collect()
+    }
+}
+
+#[test]
+fn evidence_is_kept_before_the_repair_begins_and_the_message_waits_for_it() {
+    let mut driver = with_trigger(hot(|trigger| {
+        trigger.notify.group_wait = secs(0);
+        trigger.steps = vec![looking(), step("tidy", Target::FiringNode, |_| ())];
+    }));
+    driver.push(&[("web01", 1, 9.0)]);
+    assert_eq!(driver.story(1), [EntryKind::Fired, EntryKind::Evidence, EntryKind::Repair]);
+    let run = driver.repairs()[0];
+    assert_eq!(driver.state.tasks_of(run).len(), 1, "the repair waits");
+    driver.pass(3000);
+    assert!(!driver.story(1).contains(&EntryKind::Message));
+
+    driver.restart();
+    driver.finish_repair(run, &format!("java\t97 %\n{}", "more\n".repeat(5000)));
+    let (outcome, kept) = driver.evidence(1).remove(0);
+    assert_eq!(outcome, Some(RunState::Succeeded));
+    assert!(kept.starts_with("java    97 %\nmore\n") && kept.len() < 9000, "{kept:.40}");
+    assert!(kept.ends_with(&format!("the rest is in run {run}")));
+    driver.pass(2000);
+    assert!(driver.story(1).contains(&EntryKind::Message));
+
+    driver.carry_out(driver.state.tasks_of(run)[1].0, EndingResult::Succeeded);
+    let incident = driver.state.incident(1).unwrap();
+    let repair = incident.entries_of(EntryKind::Repair).next().unwrap();
+    assert_eq!((repair.outcome, repair.output.as_str()), (Some(RunState::Succeeded), ""));
+    assert_eq!(driver.evidence(1), [(outcome, kept)]);
+}
+
+#[test]
+fn evidence_that_hangs_holds_up_the_message_briefly_and_fails_nothing() {
+    let mut driver = with_trigger(hot(|trigger| {
+        trigger.notify.group_wait = secs(0);
+        trigger.steps = vec![looking()];
+    }));
+    driver.push(&[("web01", 1, 9.0)]);
+    assert_eq!(driver.story(1), [EntryKind::Fired, EntryKind::Evidence], "that is no repair");
+    let run = driver.repairs()[0];
+    let task = driver.state.tasks_of(run)[0].0;
+    driver.begin(task);
+    driver.pass(12_000);
+    assert!(driver.story(1).contains(&EntryKind::Message));
+    driver.finish(task, EndingResult::TimedOut);
+    assert_eq!(driver.evidence(1)[0].0, Some(RunState::Failed));
+    assert_eq!(driver.run_state(run), RunState::Succeeded);
+}
+
+#[test]
+fn the_repair_of_another_trigger_waits_for_evidence_also_if_that_fails() {
+    let mut driver = with_trigger(hot(|trigger| trigger.steps = vec![looking()]));
+    driver.put("restart", action());
+    driver.put("mend", hot(|trigger| trigger.steps = vec![step("restart", Target::FiringNode, |_| ())]));
+    driver.pass(1000);
+    driver.push(&[("web01", 2, 9.0)]);
+    let [run] = driver.repairs()[..] else { panic!("{:?}", driver.repairs()) };
+    driver.carry_out(driver.state.tasks_of(run)[0].0, EndingResult::Failed);
+    driver.pass(1000);
+    assert_eq!(driver.repairs().len(), 2);
+}
+
+#[test]
+fn evidence_comes_first_and_only_in_triggers() {
+    let mut driver = with_trigger(hot(|_| ()));
+    let late = hot(|trigger| trigger.steps = vec![step("tidy", Target::FiringNode, |_| ()), looking()]);
+    assert!(driver.refused("late", late).message.contains("put this step first"));
+    let of_job = job(|job| job.steps = vec![looking()]);
+    let refusal = driver.refused("look", of_job);
+    assert!(refusal.fields.iter().any(|it| it.pointer == "/steps/0/evidence"), "{refusal:?}");
+}

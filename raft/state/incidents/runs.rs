@@ -4,7 +4,9 @@ use super::Place;
 use crate::State;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
-use rscaler_model::{EntryKind, IncidentEntry, Name, Run, RunId, RunState, Stream, Target, Task, TaskState};
+use rscaler_model::{
+    EntryKind, IncidentEntry, Name, Run, RunId, RunState, RunStep, StepState, Stream, Target, Task, TaskState,
+};
 
 /// Of so many tasks of a repair, an incident keeps so many of the last lines and bytes.
 const TASKS_KEPT: usize = 3;
@@ -119,14 +121,17 @@ impl State {
         last.map(|line| line.replace(char::is_control, " ")).collect::<Vec<_>>().join("\n")
     }
 
-    /// An open repair on a node that a new one of this trigger has to wait for: its own, or one that runs one of its actions.
+    /// An open run on a node that a new one of this trigger has to wait for: its own, one that runs one of its actions, or one that
+    /// collects evidence which its repair could destroy.
     pub(crate) fn repair_at_work(&self, name: &Name, node: Option<&Name>) -> Option<RunId> {
         let (node, trigger) = node.zip(self.trigger(name)).filter(|_| self.has_incidents())?;
         let steps = self.steps_behind(&trigger.steps, trigger.job.as_ref());
         let is_shared =
             |action: &Name| steps.iter().any(|it| it.named() == Some(action) && it.target != Target::Nowhere);
         let is_alike = |run: &Run| {
+            let collects = |step: &RunStep| step.is_evidence && step.state == StepState::Running;
             run.cause.trigger() == Some(name)
+                || trigger.has_repair() && run.steps.iter().any(collects)
                 || run.steps.iter().filter_map(|step| step.action.as_ref()).any(is_shared)
         };
         let open = self.incidents.repairs.range((node.clone(), RunId(0))..=(node.clone(), RunId(u64::MAX)));

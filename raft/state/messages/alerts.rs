@@ -487,7 +487,8 @@ impl State {
     fn end_of_gathering(&self, due: Elapsed, alerts: &[Seen]) -> Elapsed {
         let now = self.globals.clock.elapsed;
         let mut fresh = alerts.iter().filter(|it| it.row.told == Phase::Ok).filter_map(|it| it.incident);
-        let waits = due <= now && now.since(due) < EVIDENCE_WAIT && fresh.any(|id| self.awaits_evidence_of(id));
+        let waits =
+            due <= now && now.since(due) < EVIDENCE_WAIT && fresh.any(|id| self.awaits_evidence_of(id));
         if waits { now + Duration::from_secs(1) } else { due }
     }
 

@@ -155,7 +155,9 @@ impl State {
     }
 
     fn has_acted(&self, step: &RunStep) -> bool {
-        step.has_tasks() && !step.is_evidence && self.plan(&step.plan).is_some_and(|it| !matches!(it.kind, ActionKind::Pause(_)))
+        step.has_tasks()
+            && !step.is_evidence
+            && self.plan(&step.plan).is_some_and(|it| !matches!(it.kind, ActionKind::Pause(_)))
     }
 
     pub(super) fn skip_step(&mut self, id: RunId, index: u32, why: &str) {

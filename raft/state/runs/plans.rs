@@ -85,7 +85,7 @@ impl Planned {
             part: StepPart::Once,
             past: PastBatches::default(),
             excused: 0,
- is_evidence: false,
+            is_evidence: false,
         };
         Planned { step, action: Arc::clone(action), job: None, results: BTreeMap::new() }
     }

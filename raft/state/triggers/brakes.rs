@@ -24,7 +24,13 @@ impl State {
             }
         }
         if let Some(run) = self.repair_at_work(&due.trigger, due.node.as_ref()) {
-            return Err(State::too_many(format!("run {run} still repairs this host")));
+            let is_evidence = |it: &Run| it.steps.get(it.current as usize).is_some_and(|it| it.is_evidence);
+            let does = if self.run(run).is_some_and(|it| is_evidence(it)) {
+                "collects evidence on"
+            } else {
+                "repairs"
+            };
+            return Err(State::too_many(format!("run {run} still {does} this host")));
         }
         let open = self.runs.shares().open_runs(&RunOwner::Trigger(due.trigger.clone()));
         match trigger.at_once {

@@ -166,8 +166,8 @@ fn story(incident: &Incident) -> String {
         let run =
             entry.run.filter(|_| entry.kind != "edit").map(|run| format!(" (run {run})")).unwrap_or_default();
         lines.push(format!("{at}  {}{run}", cell(&entry.text)));
-        let printed =
-            entry.output.lines().filter(|line| entry.kind == "repair" || line.starts_with("Not delivered"));
+        let is_of_host = ["evidence", "repair"].contains(&entry.kind.as_str());
+        let printed = entry.output.lines().filter(|line| is_of_host || line.starts_with("Not delivered"));
         lines.extend(printed.map(|line| format!("{:width$}    | {}", "", printable(line), width = at.len())));
     }
     lines.join("\n")

@@ -351,7 +351,8 @@ impl Trigger {
         let is_each = self.aggregate.unwrap_or_default() == Aggregate::Each;
         let acts_where_it_fired =
             |step: &Step| matches!(step.target, Some(Target::FiringNode | Target::OtherNodes));
-        let is_about_hosts = self.steps.is_empty() || self.steps.iter().any(|step| step.evidence || acts_where_it_fired(step));
+        let is_about_hosts =
+            self.steps.is_empty() || self.steps.iter().any(|step| step.evidence || acts_where_it_fired(step));
         if is_each && is_about_hosts { Per::Node } else { Per::Trigger }
     }
 

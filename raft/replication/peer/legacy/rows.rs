@@ -214,7 +214,7 @@ fn run_step(step: old::RunStep, plans: &mut BTreeMap<PlanId, Action>) -> RunStep
         part: Default::default(),
         past: Default::default(),
         excused: 0,
- is_evidence: false,
+        is_evidence: false,
     }
 }
 
