@@ -19,8 +19,8 @@ use crate::command::{Change, Proposal};
 use crate::convert::{Released, wraps};
 use crate::decide::scale::Verdict;
 use crate::model::{
-    Action, Event, Link, Machine, MaintenanceWindow, Object, PlanId, Run, Scaling, ScalingMeasure,
-    ScalingPolicy, Settings, Spec, Token, Trigger,
+    Action, Event, JvmProfile, Link, Machine, MaintenanceWindow, Object, PlanId, Run, Scaling,
+    ScalingMeasure, ScalingPolicy, Settings, Spec, Token, Trigger,
 };
 
 pub use rscaler_state::{
@@ -152,6 +152,10 @@ impl State {
 
     pub fn trigger(&self, name: &Name) -> Option<&Trigger> {
         self.content(Kind::Trigger, name)
+    }
+
+    pub fn jvm_profile(&self, name: &Name) -> Option<&JvmProfile> {
+        self.content(Kind::JvmProfile, name)
     }
 
     pub fn maintenance_windows(&self) -> impl Iterator<Item = (&Name, &MaintenanceWindow)> {

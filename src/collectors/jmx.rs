@@ -236,6 +236,7 @@ mod tests {
                 trust_store_password: None,
                 tls_server_name: None,
                 transport: JvmTransport::Jolokia,
+                process: None,
             };
             world.put(jvm, Spec::JvmProfile(Box::new(profile))).await;
         }

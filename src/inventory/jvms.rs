@@ -137,10 +137,7 @@ impl JvmTargets {
             Ok(parts) => parts.profile.transport,
             Err((transport, _)) => *transport,
         };
-        let endpoint = match transport {
-            JvmTransport::RmiOverSsh => Some(self.targets.endpoint(node)?),
-            JvmTransport::Rmi | JvmTransport::Jolokia => None,
-        };
+        let endpoint = transport.uses_ssh().then(|| self.targets.endpoint(node)).transpose()?;
         let parts = match parts {
             Ok(parts) => parts,
             Err((_, address)) => {
@@ -176,9 +173,9 @@ impl JvmTargets {
     ) -> Result<Address, JvmError> {
         let parts =
             self.handle.read(|state| Parts::find(state, Origin::new(), &document.hostname, jvm, profile))?;
-        let endpoint = match profile.transport {
-            JvmTransport::RmiOverSsh => Some(self.targets.draft(node, document)?.0),
-            JvmTransport::Rmi | JvmTransport::Jolokia => None,
+        let endpoint = match profile.transport.uses_ssh() {
+            true => Some(self.targets.draft(node, document)?.0),
+            false => None,
         };
         self.make(node, jvm, parts, endpoint)
     }
@@ -220,8 +217,8 @@ impl JvmTargets {
             (JvmTransport::RmiOverSsh, Some(endpoint)) => {
                 Route::OverSsh { node: node.to_string(), endpoint, agent: agent("127.0.0.1")? }
             }
-            (JvmTransport::RmiOverSsh, None) => return Err(TargetError::NoProfile(node.clone()).into()),
             (JvmTransport::Jolokia, _) => Route::Jolokia(jolokia_url(&profile, &hostname)),
+            _ => return Err(TargetError::NoProfile(node.clone()).into()),
         };
         let trust_store = trust_store.unwrap_or_default();
         Ok(Address { route, credentials, tls: profile.tls, trust_store, server_name })
@@ -235,11 +232,9 @@ fn server_name(profile: &JvmProfile, hostname: &str) -> String {
         return name.replace("{host}", hostname);
     }
     let url = profile.url.as_deref();
-    let host = match profile.transport {
-        JvmTransport::Jolokia => url.and_then(|_| host_of(&jolokia_url(profile, hostname))),
-        JvmTransport::Rmi | JvmTransport::RmiOverSsh => {
-            url.and_then(|url| ServiceUrl::parse(url, hostname)).map(|url| url.host)
-        }
+    let host = match profile.transport.is_jolokia() {
+        true => url.and_then(|_| host_of(&jolokia_url(profile, hostname))),
+        false => url.and_then(|url| ServiceUrl::parse(url, hostname)).map(|url| url.host),
     };
     host.unwrap_or_else(|| hostname.trim_matches(['[', ']']).to_string())
 }
@@ -314,6 +309,7 @@ mod tests {
                 trust_store_password: None,
                 tls_server_name: name.map(str::to_string),
                 transport,
+                process: None,
             };
             assert_eq!(server_name(&profile, "web01"), expected, "{transport:?} {url:?}");
         }

@@ -259,6 +259,7 @@ mod tests {
             trust_store_password: None,
             tls_server_name: None,
             transport: rscaler_model::JvmTransport::Rmi,
+            process: None,
         };
         world.put("app", Spec::JvmProfile(Box::new(app))).await;
         let counter = rscaler_model::Counter {

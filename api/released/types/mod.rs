@@ -6,6 +6,7 @@ mod counter;
 mod dashboard;
 mod deprecated;
 mod document;
+mod jvm_profile;
 mod objects;
 mod rights;
 
@@ -19,25 +20,25 @@ pub use rscaler_types::{
     Ec2Profile, Ec2Running, EmailAction, Escalation, EventType, Evidence, ExecuteTrigger, ExecutorLoss,
     Expiry, FabricArgument, FabricTask, FabricTasks, FieldError, File, FileVersion, Forecast, FormerNode,
     GivenAnswer, HostKeyPolicy, HostKeys, IdentityProvider, Input, InvalidSize, InvalidSpan, Invoke,
-    IssuedToken, JmxCounter, JmxInvokeAction, JoinToken, JvmAnswer, JvmProfile, JvmQuestion, JvmTransport,
-    Kind, LINUX_GROUPS, Labels, LastRun, LeftOut, LikelyCause, List, ListedTasks, Login, LoginProvider,
-    LoginProviders, MachineStage, MachineWait, Match, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation,
-    Mbeans, Missed, NAME_PATTERN, Name, NewLeader, NewSession, NoData, Node, OfferedHostKey, OnFailure,
-    OneOrMore, Operator, Output, OutputChunk, OutputGroup, Overlap, PanelPosition, PanelQuery,
-    PanelThreshold, PanelType, Parameter, Parse, PasswordChange, Patch, PauseAction, PeerQuestion, PeerRole,
-    PeersCounter, Per, Percent, Preset, Problem, Project, ProjectFile, ProjectFiles, ProjectPush,
-    ProjectPushed, ProjectState, ProjectVersion, PromqlAnswer, PromqlPoint, PromqlResult, PromqlSeries,
-    PromqlValue, Provider, ProviderAnswer, PushCounter, Pushed, QueryCounter, QueryScope, Question, Redirect,
-    Reduction, RemoteStore, Renewal, RenewalRequest, RenewalStep, ReplaceReason, Resource, ResourceRef,
-    Retry, RetryOn, RetryRequest, Role, RolledUp, RuleWant, RunOutput, RunRequest, RunStarted, RunState,
-    Sample, SampleQuery, SampleUsage, SamplesAnswer, SamplesDeleted, SamplesPushed, ScalingDecision,
-    SchedulePreview, ScheduleState, ScheduleTimes, Seal, Secret, Selected, Selector, SeriesInfo,
-    SeriesPoints, Size, SmtpSecurity, Span, SshCounter, SshProfile, Stacking, Standing, Steadiness,
-    StepState, Stream, Subject, SyncPolicy, SyncProjectAction, Target, TaskFile, TaskInput, TaskOutput,
-    TaskState, TerminalEnd, TerminalMessage, TerminalSession, TerminalSize, TestAction, TestFiring,
-    TestScaling, TestTrigger, TestedSize, Text, Time, TimeZones, Transcript, TriedSample, TriggerFiring,
-    TriggerSubject, TriggerTest, TryCounter, UniqueFields, UsedProject, Via, WebhookAction, When, WindowPart,
-    is_protected, read, read_order, sha256_hex, show_arguments,
+    IssuedToken, JmxCounter, JmxInvokeAction, JoinToken, JvmAnswer, JvmQuestion, Kind, LINUX_GROUPS, Labels,
+    LastRun, LeftOut, LikelyCause, List, ListedTasks, Login, LoginProvider, LoginProviders, MachineStage,
+    MachineWait, Match, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans, Missed, NAME_PATTERN,
+    Name, NewLeader, NewSession, NoData, Node, OfferedHostKey, OnFailure, OneOrMore, Operator, Output,
+    OutputChunk, OutputGroup, Overlap, PanelPosition, PanelQuery, PanelThreshold, PanelType, Parameter,
+    Parse, PasswordChange, Patch, PauseAction, PeerQuestion, PeerRole, PeersCounter, Per, Percent, Preset,
+    Problem, Project, ProjectFile, ProjectFiles, ProjectPush, ProjectPushed, ProjectState, ProjectVersion,
+    PromqlAnswer, PromqlPoint, PromqlResult, PromqlSeries, PromqlValue, Provider, ProviderAnswer,
+    PushCounter, Pushed, QueryCounter, QueryScope, Question, Redirect, Reduction, RemoteStore, Renewal,
+    RenewalRequest, RenewalStep, ReplaceReason, Resource, ResourceRef, Retry, RetryOn, RetryRequest, Role,
+    RolledUp, RuleWant, RunOutput, RunRequest, RunStarted, RunState, Sample, SampleQuery, SampleUsage,
+    SamplesAnswer, SamplesDeleted, SamplesPushed, ScalingDecision, SchedulePreview, ScheduleState,
+    ScheduleTimes, Seal, Secret, Selected, Selector, SeriesInfo, SeriesPoints, Size, SmtpSecurity, Span,
+    SshCounter, SshProfile, Stacking, Standing, Steadiness, StepState, Stream, Subject, SyncPolicy,
+    SyncProjectAction, Target, TaskFile, TaskInput, TaskOutput, TaskState, TerminalEnd, TerminalMessage,
+    TerminalSession, TerminalSize, TestAction, TestFiring, TestScaling, TestTrigger, TestedSize, Text, Time,
+    TimeZones, Transcript, TriedSample, TriggerFiring, TriggerSubject, TriggerTest, TryCounter, UniqueFields,
+    UsedProject, Via, WebhookAction, When, WindowPart, is_protected, read, read_order, sha256_hex,
+    show_arguments,
 };
 
 pub use self::action::{
@@ -52,6 +53,7 @@ pub use self::counter::{Counter, CounterSource, LinuxCounter, RemoteWriteCounter
 pub use self::dashboard::{Dashboard, DashboardRow, DashboardVariable, Panel, SeriesStyle};
 pub use self::deprecated::{ActionType, CounterType};
 pub use self::document::{Document, Fields, Filter, Typed, read_document};
+pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::objects::{
     Cluster, Desired, MaintenanceWindow, ScalingPolicy, ScalingRule, Schedule, Step, Trigger,
 };

@@ -10,7 +10,7 @@ use crate::{Credential, Document, FieldError, Fields, Text};
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JvmProfile {
-    /// The port of the JMX agent, or of Jolokia, on the host. Give the port or the `url`.
+    /// The port of the JMX agent, or of Jolokia, on the host. Give the port or the `url`, except for `hsperfdata`.
     #[schema(example = 9010)]
     pub port: Option<u16>,
     /// The whole address, if the port alone does not say it: `service:jmx:rmi:///jndi/rmi://{host}:9010/jmxrmi`, or
@@ -33,9 +33,13 @@ pub struct JvmProfile {
     #[schema(example = "jmx.example.org")]
     pub tls_server_name: Option<String>,
     /// How to connect: `rmi` is what JMX does by default, `rmi-over-ssh` needs no open port but that of SSH, `jolokia` needs a Jolokia agent
-    /// in the JVM.
+    /// in the JVM, and `jolokia-over-ssh` reaches that agent through SSH. `hsperfdata` reads a JVM that has no port, through SSH.
     #[serde(default)]
     pub transport: JvmTransport,
+    /// For `hsperfdata`: which JVM of the host to read. Give its systemd unit, its main class, the name of its JAR, or one of its
+    /// arguments. `*` stands for any text, as in `shop-*.jar`.
+    #[schema(example = "tomcat10.service")]
+    pub process: Option<String>,
 }
 
 impl Document for JvmProfile {
@@ -54,6 +58,7 @@ impl Document for JvmProfile {
                 trust_store_password: seal("trust_store_password", self.trust_store_password)?,
                 tls_server_name: self.tls_server_name,
                 transport: self.transport.into(),
+                process: self.process,
             })))
         })))
     }
@@ -69,6 +74,7 @@ impl Document for JvmProfile {
             trust_store_password,
             tls_server_name,
             transport,
+            process,
         } = profile.clone();
         JvmProfile {
             port,
@@ -80,6 +86,7 @@ impl Document for JvmProfile {
             trust_store_password: trust_store_password.as_ref().map(Into::into),
             tls_server_name,
             transport: transport.into(),
+            process,
         }
     }
 }
@@ -90,6 +97,9 @@ impl Document for JvmProfile {
 /// - `rmi-over-ssh`: the same, through the SSH connection of the host. Only the SSH port must be open, and a wrong
 ///   `java.rmi.server.hostname` in the JVM does not matter.
 /// - `jolokia`: JSON over HTTP to a Jolokia agent in the JVM. No peer needs Java.
+/// - `jolokia-over-ssh`: the same, through the SSH connection of the host. The agent may listen only on localhost.
+/// - `hsperfdata`: the file that `jstat` reads, through the SSH connection of the host. The JVM needs no port and no restart, and no
+///   peer needs Java. It yields memory, garbage collection, threads and classes, but no MBeans.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum JvmTransport {
@@ -100,8 +110,12 @@ pub enum JvmTransport {
     RmiOverSsh,
     /// JSON over HTTP to a Jolokia agent in the JVM. No peer needs Java.
     Jolokia,
+    /// Jolokia, through the SSH connection of the host.
+    JolokiaOverSsh,
+    /// The file that `jstat` reads, through the SSH connection of the host. It has no MBeans.
+    Hsperfdata,
 }
 
 same_variants! {
-    JvmTransport { Rmi, RmiOverSsh, Jolokia }
+    JvmTransport { Rmi, RmiOverSsh, Jolokia, JolokiaOverSsh, Hsperfdata }
 }

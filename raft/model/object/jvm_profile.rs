@@ -1,10 +1,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
-use crate::level::FIRST;
+use crate::level::{EVIDENCE, FIRST};
 use crate::{Capabilities, Credential, KIB, References, ServiceUrl, ValidationErrors, Value, stored};
 
 const URL_BYTES_MAX: usize = 1024;
+const PROCESS_BYTES_MAX: usize = 255;
 
 /// How to connect to a JVM of a node.
 #[stored(fields = 9)]
@@ -29,8 +30,12 @@ pub struct JvmProfile {
     /// The DNS name that the certificate must have, if it differs from the host of the connection. `{host}` is replaced by
     /// the node's host name.
     pub tls_server_name: Option<String>,
-    /// Selects RMI, RMI over SSH, or Jolokia.
+    /// The protocol, and whether it goes through SSH.
     pub transport: JvmTransport,
+    /// For [`JvmTransport::Hsperfdata`]: the JVM's systemd unit, its main class, the name of its JAR, or one of its arguments.
+    /// `*` stands for any text.
+    #[since(EVIDENCE)]
+    pub process: Option<String>,
 }
 
 /// The protocol for talking to a JVM.
@@ -43,6 +48,12 @@ pub enum JvmTransport {
     RmiOverSsh,
     /// Jolokia: JSON over HTTP.
     Jolokia,
+    /// Jolokia through the node's SSH connection.
+    #[since(EVIDENCE)]
+    JolokiaOverSsh,
+    /// No JMX: the file in which HotSpot keeps its counters, read through the node's SSH connection.
+    #[since(EVIDENCE)]
+    Hsperfdata,
 }
 
 impl JvmTransport {
@@ -50,8 +61,23 @@ impl JvmTransport {
     pub fn needs(self) -> &'static [&'static str] {
         match self {
             JvmTransport::Rmi | JvmTransport::RmiOverSsh => &[Capabilities::JMX],
-            JvmTransport::Jolokia => &[],
+            JvmTransport::Jolokia | JvmTransport::JolokiaOverSsh | JvmTransport::Hsperfdata => &[],
         }
+    }
+
+    /// Whether the node needs an SSH profile.
+    pub fn uses_ssh(self) -> bool {
+        !matches!(self, JvmTransport::Rmi | JvmTransport::Jolokia)
+    }
+
+    /// Whether it is Jolokia, directly or through SSH.
+    pub fn is_jolokia(self) -> bool {
+        matches!(self, JvmTransport::Jolokia | JvmTransport::JolokiaOverSsh)
+    }
+
+    /// Whether MBeans can be read and invoked.
+    pub fn has_jmx(self) -> bool {
+        self != JvmTransport::Hsperfdata
     }
 }
 
@@ -59,6 +85,32 @@ impl JvmProfile {
     /// The credentials, in the order of [`ObjectContent::credentials`].
     pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         vec![&mut self.password, &mut self.trust_store_password]
+    }
+
+    fn check_without_jmx(&self, errors: &mut ValidationErrors) {
+        let fits =
+            |text: &String| (1..=PROCESS_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control);
+        errors.require(
+            self.process.as_ref().is_some_and(fits),
+            "/process",
+            "give the JVM's unit, main class or JAR in at most 255 bytes, such as `tomcat10.service` or `shop-*.jar`",
+        );
+        for (pointer, is_set) in [
+            ("/port", self.port.is_some()),
+            ("/url", self.url.is_some()),
+            ("/user", self.user.is_some()),
+            ("/password", self.password.is_some()),
+            ("/tls", self.tls),
+            ("/trust_store", self.trust_store.is_some()),
+            ("/trust_store_password", self.trust_store_password.is_some()),
+            ("/tls_server_name", self.tls_server_name.is_some()),
+        ] {
+            errors.require(
+                !is_set,
+                pointer,
+                "`transport: hsperfdata` reads a file over SSH, and takes only `process`",
+            );
+        }
     }
 }
 
@@ -84,6 +136,7 @@ impl ObjectContent for JvmProfile {
             trust_store_password,
             tls_server_name: _,
             transport: _,
+            process: _,
         } = self;
         vec![("password", password.as_ref()), ("trust_store_password", trust_store_password.as_ref())]
     }
@@ -95,22 +148,24 @@ impl ObjectContent for JvmProfile {
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
+        if !self.transport.has_jmx() {
+            return self.check_without_jmx(errors);
+        }
+        errors.require(self.process.is_none(), "/process", "only `transport: hsperfdata` chooses a process");
         match (&self.url, self.port) {
             (Some(_), Some(_)) => errors.fail("/url", "give `port` or `url`, not both"),
             (None, None) => errors.fail("/port", "give `port`, or `url` if a port is not enough"),
             (None, Some(port)) => errors.require(port != 0, "/port", "give a port, 1 to 65535"),
             (Some(url), None) => {
                 let fits = url.len() <= URL_BYTES_MAX
-                    && match self.transport {
-                        JvmTransport::Jolokia => is_http(url, self.tls),
-                        JvmTransport::Rmi | JvmTransport::RmiOverSsh => {
-                            ServiceUrl::parse(url, "host").is_some()
-                        }
+                    && match self.transport.is_jolokia() {
+                        true => is_http(url, self.tls),
+                        false => ServiceUrl::parse(url, "host").is_some(),
                     };
                 if !fits {
-                    let form = match (self.transport, self.tls) {
-                        (JvmTransport::Jolokia, false) => "http://HOST:PORT/jolokia",
-                        (JvmTransport::Jolokia, true) => "https://HOST:PORT/jolokia",
+                    let form = match (self.transport.is_jolokia(), self.tls) {
+                        (true, false) => "http://HOST:PORT/jolokia",
+                        (true, true) => "https://HOST:PORT/jolokia",
                         _ => ServiceUrl::FORM,
                     };
                     errors.fail(

@@ -380,7 +380,25 @@ variants!(pub transports: JvmTransport {
     JvmTransport::Rmi => JvmTransport::Rmi,
     JvmTransport::RmiOverSsh => JvmTransport::RmiOverSsh,
     JvmTransport::Jolokia => JvmTransport::Jolokia,
+    JvmTransport::JolokiaOverSsh => JvmTransport::JolokiaOverSsh,
+    JvmTransport::Hsperfdata => JvmTransport::Hsperfdata,
 });
+
+fn jvm_profile_with_process() -> JvmProfile {
+    JvmProfile {
+        port: None,
+        url: None,
+        user: None,
+        password: None,
+        tls: false,
+        trust_store: None,
+        trust_store_password: None,
+        tls_server_name: None,
+        transport: JvmTransport::Hsperfdata,
+        process: Some("tomcat10.service".to_string()),
+    }
+}
+
 variants!(pub selectors: ClusterSelector {
     ClusterSelector::All => ClusterSelector::All,
     ClusterSelector::Named(_) => ClusterSelector::Named(name("web")),
@@ -591,6 +609,7 @@ variants!(pub specs: Spec {
         trust_store_password: Some(Credential::Sealed(sealed())),
         tls_server_name: Some("jmx.example.org".to_string()),
         transport: JvmTransport::RmiOverSsh,
+        process: None,
     })),
     Spec::Ec2Profile(_) => Spec::Ec2Profile(Box::new(Ec2Profile {
         region: "eu-west-1".to_string(),
@@ -1036,6 +1055,7 @@ pub fn family() -> Vec<Entry> {
         entries("via", vias()),
         entries("query-scope", query_scopes()),
         entries("jvm-transport", transports()),
+        entries("jvm-profile-with-process", vec![jvm_profile_with_process()]),
         entries("cluster-selector", selectors()),
         entries("role", roles()),
         entries("operator", operators()),

@@ -2,6 +2,7 @@
 
 mod action;
 mod history;
+mod jvm_profile;
 mod object;
 mod rights;
 mod scaling;
@@ -14,21 +15,21 @@ pub use rscaler_model::{
     Ec2Disk, Ec2DiskOptions, Ec2Options, Ec2Profile, Elapsed, EmailAction, Escalation, EventId, EventKind,
     EventSource, Evidence, Executor, FailedSubnet, FailureKind, FederatedLogin, File, Fingerprint,
     FollowedTag, FormerNode, GitSource, Held, HostKeyPolicy, HostPath, IdentityProvider, InvalidName,
-    JmxCounter, JmxInvokeAction, JoinToken, JvmProfile, JvmTransport, KIB, KeyInUse, Kind, KindInfo,
-    LabelCondition, LabelSelector, LinuxCounter, LogPosition, MIB, MachineChoice, MachineFacts,
-    MachineReport, MachineSource, MachineStage, MachineWait, Matching, Meta, MetricFilter, MetricMetadata,
-    Missed, Name, Named, Need, Needs, Neighbour, NoData, Node, NodeSelector, Notification, Notify,
-    ObjectContent, Occasion, OnExecutorLoss, OnFailure, Operator, Order, OrderMiss, Origin, OutputChunk,
-    OutputTotals, Overlap, Parameter, Parse, PasswordHash, PasswordMark, PauseAction, Peer, PeerClock,
-    PeerClocks, PeerId, PeerRole, Per, Phase, Piece, Preset, Project, ProjectHistory, ProjectVersion,
-    PuppetAction, QueryCounter, QueryScope, Question, RecordedKeys, References, Registration, RemoteStore,
-    RemoteWriteCounter, RemovePart, ReplaceReason, RequestId, Retry, RetryOn, Right, Role, RuleInput, RunId,
-    RunOwner, RunState, STEPS_MAX, ScalingChange, ScalingDecision, ScalingFailure, Scope, ScrapeCounter,
-    Sealed, Secret, SeriesId, SeriesKey, ServiceUrl, Session, SmtpSecurity, Spread, SshCounter, SshOptions,
-    SshProfile, Standing, Status, StepApproval, StepState, StepTasks, Stream, Subject, SubjectReport,
-    SubjectState, Summary, SyncPolicy, SyncProjectAction, Target, Task, TaskFile, TaskId, TaskState, Times,
-    Timestamp, TokenHash, TriggerReport, UsedVersion, ValidationErrors, Value, Via, Want, Watched,
-    WebhookAction, When, WindowPart, WindowScope, cluster_of_place, cluster_place, misleads,
+    JmxCounter, JmxInvokeAction, JoinToken, KIB, KeyInUse, Kind, KindInfo, LabelCondition, LabelSelector,
+    LinuxCounter, LogPosition, MIB, MachineChoice, MachineFacts, MachineReport, MachineSource, MachineStage,
+    MachineWait, Matching, Meta, MetricFilter, MetricMetadata, Missed, Name, Named, Need, Needs, Neighbour,
+    NoData, Node, NodeSelector, Notification, Notify, ObjectContent, Occasion, OnExecutorLoss, OnFailure,
+    Operator, Order, OrderMiss, Origin, OutputChunk, OutputTotals, Overlap, Parameter, Parse, PasswordHash,
+    PasswordMark, PauseAction, Peer, PeerClock, PeerClocks, PeerId, PeerRole, Per, Phase, Piece, Preset,
+    Project, ProjectHistory, ProjectVersion, PuppetAction, QueryCounter, QueryScope, Question, RecordedKeys,
+    References, Registration, RemoteStore, RemoteWriteCounter, RemovePart, ReplaceReason, RequestId, Retry,
+    RetryOn, Right, Role, RuleInput, RunId, RunOwner, RunState, STEPS_MAX, ScalingChange, ScalingDecision,
+    ScalingFailure, Scope, ScrapeCounter, Sealed, Secret, SeriesId, SeriesKey, ServiceUrl, Session,
+    SmtpSecurity, Spread, SshCounter, SshOptions, SshProfile, Standing, Status, StepApproval, StepState,
+    StepTasks, Stream, Subject, SubjectReport, SubjectState, Summary, SyncPolicy, SyncProjectAction, Target,
+    Task, TaskFile, TaskId, TaskState, Times, Timestamp, TokenHash, TriggerReport, UsedVersion,
+    ValidationErrors, Value, Via, Want, Watched, WebhookAction, When, WindowPart, WindowScope,
+    cluster_of_place, cluster_place, misleads,
 };
 
 pub use self::action::{
@@ -37,6 +38,7 @@ pub use self::action::{
 };
 pub(crate) use self::history::PlaneSettings;
 pub use self::history::{Event, Link, PlanId, Revision, Run, RunStep, Settings, StartedStep};
+pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::object::{Cluster, MaintenanceWindow, Object, Schedule, Spec, Step, StepOptions, Trigger};
 pub use self::rights::{Grant, Group, Place, Rights, Token, User};
 pub use self::scaling::{Machine, Renewal, Scaling, ScalingMeasure, ScalingPolicy, ScalingRule};

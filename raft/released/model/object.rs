@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use rscaler_model::{
     self as current, Aggregate, Approval, Arguments, BackupPlan, ClusterSelector, Condition, Counter,
-    Credential, Dashboard, Ec2Profile, File, FollowedTag, GiveUp, IdentityProvider, Job, JvmProfile, Kind,
-    KindInfo, Leveled, MachineProfile, Matching, Meta, Missed, Name, NoData, Node, Notify, ObjectContent,
-    OnFailure, Overlap, Per, Project, Purpose, References, RemoteStore, Retry, Rule, Sealed, Secret,
-    SshProfile, Target, Times, Timestamp, ValidationErrors, When, WindowPart, WindowScope,
+    Credential, Dashboard, Ec2Profile, File, FollowedTag, GiveUp, IdentityProvider, Job, Kind, KindInfo,
+    Leveled, MachineProfile, Matching, Meta, Missed, Name, NoData, Node, Notify, ObjectContent, OnFailure,
+    Overlap, Per, Project, Purpose, References, RemoteStore, Retry, Rule, Sealed, Secret, SshProfile, Target,
+    Times, Timestamp, ValidationErrors, When, WindowPart, WindowScope,
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Group, ScalingPolicy, Token, User};
+use super::{Action, Group, JvmProfile, ScalingPolicy, Token, User};
 use crate::convert::{Released, same_bytes};
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -254,7 +254,7 @@ impl Spec {
             Spec::Secret(secret) => return vec![&mut secret.sealed],
             Spec::User(user) => return vec![&mut user.password.hash],
             Spec::SshProfile(profile) => profile.credentials_mut(),
-            Spec::JvmProfile(profile) => profile.credentials_mut(),
+            Spec::JvmProfile(profile) => vec![&mut profile.password, &mut profile.trust_store_password],
             Spec::Ec2Profile(profile) => profile.credentials_mut(),
             Spec::BackupPlan(plan) => plan.credentials_mut(),
             Spec::Job(job) => job.credentials_mut(),

@@ -18,6 +18,7 @@ fn jvm(transport: JvmTransport) -> Spec {
         trust_store_password: None,
         tls_server_name: None,
         transport,
+        process: None,
     }))
 }
 

@@ -111,6 +111,7 @@ impl Converter {
             trust_store_password: seal("trust_store_password", trust_store_password)?,
             tls_server_name: None,
             transport,
+            process: None,
         })
     }
 

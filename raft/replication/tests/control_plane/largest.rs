@@ -112,6 +112,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 trust_store_password: None,
                 tls_server_name: None,
                 transport: JvmTransport::Rmi,
+                process: None,
             }))
         }),
         Kind::Counter => Spec::Counter(Arc::new(Counter {
@@ -373,6 +374,7 @@ fn everything() -> Vec<Command> {
         trust_store_password: None,
         tls_server_name: None,
         transport: JvmTransport::Rmi,
+        process: None,
     };
     let jvms = (0..64).map(|number| put(&format!("jvm-{number}"), Spec::JvmProfile(Box::new(jvm.clone()))));
     all.extend(jvms);

@@ -1,7 +1,7 @@
 use super::super::config::Draft;
 use super::follow_jumps;
 use rscaler_model::level::FINAL_DOT;
-use rscaler_model::{JvmTransport, Kind, Name, Node, Spec, ValidationErrors};
+use rscaler_model::{Kind, Name, Node, Spec, ValidationErrors};
 
 const JVMS_MAX: usize = 64;
 
@@ -45,5 +45,5 @@ pub(crate) fn jvm_out_of_reach<'n>(draft: &Draft<'_>, node: &'n Node) -> Option<
 
 fn is_out_of_reach(draft: &Draft<'_>, node: &Node, jvm: &Name) -> bool {
     node.ssh_profile.is_none()
-        && matches!(draft.spec(Kind::JvmProfile, jvm), Some(Spec::JvmProfile(profile)) if profile.transport == JvmTransport::RmiOverSsh)
+        && matches!(draft.spec(Kind::JvmProfile, jvm), Some(Spec::JvmProfile(profile)) if profile.transport.uses_ssh())
 }
