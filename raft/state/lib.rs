@@ -73,7 +73,7 @@ use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 
-pub use backups::{BackupProgress, GoodBackup};
+pub use backups::{BackupProgress, EarlierPlan, GoodBackup};
 pub use history::Usage;
 pub use import::ImportedGlobals;
 pub use import::plan_row;

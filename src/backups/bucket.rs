@@ -3,7 +3,7 @@
 use std::io;
 use std::time::{Duration, SystemTime};
 
-use anyhow::{Context as _, anyhow, bail};
+use anyhow::{Context as _, anyhow, bail, ensure};
 use async_trait::async_trait;
 use base64::Engine as _;
 use bytes::{Bytes, BytesMut};
@@ -12,7 +12,6 @@ use futures::{StreamExt, TryStreamExt};
 use reqwest::{Client, RequestBuilder, Response, StatusCode, Url, redirect};
 use rscaler_handle::Handle;
 use rscaler_model::{BackupBucket, Kind, Name};
-use rusty_s3::actions::{CreateMultipartUpload, ListObjectsV2};
 use rusty_s3::{Credentials, S3Action, UrlStyle};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
@@ -54,10 +53,34 @@ impl Bucket {
         let open = |it| rscaler_inventory::credential(handle, Kind::BackupPlan, plan, "credentials", it);
         let credentials = bucket.credentials.as_ref().map(open).transpose()?;
         let ca = bucket.ca.as_ref().map(|ca| rscaler_inventory::bytes(handle, ca, |_| ())).transpose()?;
+        Bucket::reached_with(bucket, credentials, ca.as_deref())
+    }
+
+    /// The bucket of this name, as AWS's variables in the environment say to reach it.
+    pub(crate) fn of_environment(name: &str) -> anyhow::Result<Bucket> {
+        let variable = |names: &[&str]| {
+            names.iter().find_map(|name| std::env::var(name).ok().filter(|it| !it.is_empty()))
+        };
+        let bucket = BackupBucket {
+            name: name.to_string(),
+            prefix: String::new(),
+            region: variable(&["AWS_REGION", "AWS_DEFAULT_REGION"])
+                .unwrap_or_else(|| "us-east-1".to_string()),
+            endpoint_url: variable(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]),
+            credentials: None,
+            ca: None,
+        };
+        let ca = variable(&["AWS_CA_BUNDLE"]).map(std::fs::read).transpose().context("AWS_CA_BUNDLE")?;
+        Bucket::reached_with(&bucket, None, ca.as_deref())
+    }
+
+    fn reached_with(
+        bucket: &BackupBucket,
+        credentials: Option<String>,
+        ca: Option<&[u8]>,
+    ) -> anyhow::Result<Bucket> {
         let http = Client::builder()
-            .tls_backend_preconfigured(
-                rscaler_trust::named(ca.as_deref()).map_err(|why| anyhow!("`ca`: {why}"))?,
-            )
+            .tls_backend_preconfigured(rscaler_trust::named(ca).map_err(|why| anyhow!("`ca`: {why}"))?)
             // S3 redirects to another region, for which the signature is not valid.
             .redirect(redirect::Policy::none())
             .connect_timeout(CONNECT_TIMEOUT)
@@ -156,7 +179,7 @@ impl Bucket {
         loop {
             tried += 1;
             let answer = text(self.send(&complete).await?).await?;
-            if !answer.contains("<Error>") {
+            if elements(&answer, "Error").is_empty() {
                 return Ok(());
             } else if tried == TRIES || !may_pass(StatusCode::OK, &answer) {
                 return Err(refusal(StatusCode::OK, &answer));
@@ -196,9 +219,8 @@ impl Destination for Bucket {
         let key = &self.key(name);
         let create =
             |keys: &Credentials| self.http.post(self.create_url(keys, key)).header("content-length", 0);
-        let created = CreateMultipartUpload::parse_response(&text(self.send(&create).await?).await?);
-        let created = created.map_err(|_| anyhow!(NOT_S3))?;
-        let id = created.upload_id();
+        let created = text(self.send(&create).await?).await?;
+        let id = &elements(&created, "UploadId").pop().context(NOT_S3)?;
         let uploaded = self.upload(key, id, pieces).await;
         if uploaded.is_err() {
             let abort = |keys: &Credentials| {
@@ -231,11 +253,12 @@ impl Destination for Bucket {
                 }
                 self.http.get(action.sign(SIGNED_FOR))
             };
-            let page = ListObjectsV2::parse_response(&text(self.send(&list).await?).await?);
-            let page = page.map_err(|_| anyhow!(NOT_S3))?;
-            let keys = page.contents.iter().map(|object| &object.key);
-            names.extend(keys.filter_map(|key| key.strip_prefix(&self.prefix)).map(str::to_string));
-            token = page.next_continuation_token;
+            let page = text(self.send(&list).await?).await?;
+            let is_list = ["IsTruncated", "Name"].iter().any(|name| !elements(&page, name).is_empty());
+            ensure!(is_list, NOT_S3);
+            let keys = elements(&page, "Key");
+            names.extend(keys.iter().filter_map(|key| key.strip_prefix(&self.prefix)).map(str::to_string));
+            token = elements(&page, "NextContinuationToken").pop().filter(|token| !token.is_empty());
             if token.is_none() {
                 return Ok(names);
             }
@@ -278,9 +301,18 @@ async fn text(mut response: Response) -> anyhow::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
+/// The texts of the elements with this local name. Services differ in their namespaces, and in the names of their roots.
+fn elements(answer: &str, name: &str) -> Vec<String> {
+    // A service that keeps a connection alive sends spaces first.
+    let Ok(document) = roxmltree::Document::parse(answer.trim_start()) else { return Vec::new() };
+    let found = document.descendants().filter(|node| node.tag_name().name() == name);
+    found.map(|node| node.text().unwrap_or_default().to_string()).collect()
+}
+
 /// Whether the same request may succeed later.
 fn may_pass(status: StatusCode, answer: &str) -> bool {
-    let has_code = |code| answer.contains(&format!("<Code>{code}</Code>"));
+    let codes = elements(answer, "Code");
+    let has_code = |code: &str| codes.iter().any(|it| it == code);
     status.is_server_error()
         || status == StatusCode::TOO_MANY_REQUESTS
         || ["RequestTimeout", "InternalError", "SlowDown"].into_iter().any(has_code)
@@ -288,8 +320,7 @@ fn may_pass(status: StatusCode, answer: &str) -> bool {
 
 /// Takes only the code and the message of an error. Its other elements may repeat the request with its token.
 fn refusal(status: StatusCode, answer: &str) -> anyhow::Error {
-    let element = |name| answer.split_once(&format!("<{name}>"))?.1.split_once('<').map(|(text, _)| text);
-    match (element("Code"), element("Message")) {
+    match (elements(answer, "Code").pop().as_deref(), elements(answer, "Message").pop()) {
         (Some(code @ "PermanentRedirect"), _) => anyhow!("{code}: the bucket is in another `region`"),
         (Some(code), Some(message)) => anyhow!("{code}: {message}"),
         (Some(code), None) => anyhow!("{code}"),
@@ -320,6 +351,18 @@ mod tests {
             };
             assert_eq!(locate(&bucket).unwrap().base_url().as_str(), expected);
         }
+    }
+
+    #[test]
+    fn elements_are_found_whatever_their_root_and_namespace() {
+        for answer in [
+            r#"<?xml version="1.0"?><InitiateMultipartUpload><UploadId>a&amp;b</UploadId></InitiateMultipartUpload>"#,
+            r#" <Result xmlns="http://doc.s3.amazonaws.com/2006-03-01"><UploadId>a&#38;b</UploadId></Result>"#,
+            r#"<s3:Result xmlns:s3="urn:s3"><s3:UploadId>a&amp;b</s3:UploadId></s3:Result>"#,
+        ] {
+            assert_eq!(elements(answer, "UploadId"), ["a&b"], "{answer}");
+        }
+        assert!(elements("<html><p>Sign in</html>", "UploadId").is_empty());
     }
 
     #[test]

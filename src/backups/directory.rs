@@ -183,7 +183,7 @@ mod tests {
     use rscaler_model::{Name, Timestamp};
 
     use super::*;
-    use crate::store::store;
+    use crate::store::{Keep, store};
 
     struct Place {
         dir: tempfile::TempDir,
@@ -207,7 +207,14 @@ mod tests {
         async fn store(&self, day: i64, needed_bytes: u64, last: io::Result<Bytes>) -> Result<u64, String> {
             let directory = self.directory(needed_bytes);
             let pieces = futures::stream::iter([Ok(Bytes::from("abc")), last]).boxed();
-            let stored = store(&directory, &self.names, Timestamp(day * 86_400_000), 3, pieces).await;
+            let stored = store(
+                &directory,
+                &self.names,
+                Timestamp(day * 86_400_000),
+                Keep { newest: 3, earlier: &[] },
+                pieces,
+            )
+            .await;
             stored.map(|stored| stored.bytes).map_err(|error| format!("{error:#}"))
         }
 

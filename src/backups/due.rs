@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use rscaler_model::{BackupPlan, Timestamp};
-use rscaler_state::BackupProgress;
+use rscaler_state::{BackupProgress, EarlierPlan};
 use rscaler_types::cron::Calendar;
 
-/// A backup that has failed is tried again after this time, or at the plan's next time if that comes first.
+/// A backup that has failed is tried again after this time, or at the plan's next time if that comes first. The time doubles with
+/// each failure, because a try may leave a whole backup that nobody can delete.
 const RETRY_AFTER: Duration = Duration::from_secs(300);
 
 pub(crate) fn is_due(plan: &BackupPlan, progress: &BackupProgress, now: Timestamp) -> bool {
@@ -15,12 +16,21 @@ pub(crate) fn is_due(plan: &BackupPlan, progress: &BackupProgress, now: Timestam
         let Ok(calendar) = Calendar::new(&plan.times) else { return now.since(last) >= rscaler_model::DAY };
         last > now || calendar.after(last).next().is_some_and(|next| next <= now)
     };
+    let pause = RETRY_AFTER * 2u32.pow(progress.further_failures.min(7));
     match (&progress.failure, &progress.last) {
         _ if progress.is_untried => true,
-        (Some((failed, _)), _) => now.since(*failed) >= RETRY_AFTER || has_time_since(*failed),
+        (Some((failed, _)), _) => now.since(*failed) >= pause || has_time_since(*failed),
         (None, Some(last)) => has_time_since(last.at),
         (None, None) => true,
     }
+}
+
+/// Whether the plan as it was before an edit would `now` still keep the backup that was `made` at that time.
+pub(crate) fn is_still_kept(earlier: &EarlierPlan, made: Timestamp, now: Timestamp) -> bool {
+    let Ok(calendar) = Calendar::new(&earlier.times) else { return made <= earlier.last_backup };
+    let later_backups =
+        calendar.after(made).take_while(|time| *time <= now).take(earlier.keep as usize).count();
+    made <= earlier.last_backup && later_backups < earlier.keep as usize
 }
 
 #[cfg(test)]
@@ -49,5 +59,15 @@ mod tests {
 
         progress.failure = Some((minute(121), String::new()));
         assert_eq!([125, 126].map(|now| is_due(&plan, &progress, minute(now))), [false, true]);
+        progress.further_failures = 2;
+        assert_eq!([140, 141].map(|now| is_due(&plan, &progress, minute(now))), [false, true]);
+    }
+
+    #[test]
+    fn a_backup_from_before_an_edit_stays_until_the_old_plan_would_have_replaced_it() {
+        let times = Times::Every(Duration::from_secs(3600));
+        let earlier = EarlierPlan { times, keep: 3, last_backup: minute(120) };
+        assert_eq!([239, 240].map(|now| is_still_kept(&earlier, minute(60), minute(now))), [true, false]);
+        assert!(!is_still_kept(&earlier, minute(121), minute(122)), "the new plan has made it");
     }
 }

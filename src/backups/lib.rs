@@ -26,13 +26,15 @@ use futures::stream::{BoxStream, FuturesUnordered};
 use rscaler_command::{BackupChange, Command, StoredBackup};
 use rscaler_handle::{Handle, SubmitError};
 use rscaler_model::{Actor, BackupDestination, BackupPlan, Executor, Name, Timestamp};
+use tokio::io::AsyncReadExt;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use tokio_util::io::StreamReader;
 use tracing::{debug, info, warn};
 
 use self::bucket::Bucket;
 use self::directory::Directory;
 use self::names::Names;
-use self::store::Destination;
+use self::store::{Destination, Keep};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// How long one backup may take.
@@ -169,7 +171,36 @@ impl Maker {
             BackupDestination::Bucket(bucket) => Box::new(Bucket::new(&self.handle, name, bucket)?),
         };
         let pieces = (self.source)().await.map_err(anyhow::Error::msg)?;
-        store::store(&*destination, &names, began, plan.keep as usize, pieces).await
+        let earlier = self.handle.read(|state| state.backup_progress(name).earlier);
+        let keep = Keep { newest: plan.keep as usize, earlier: &earlier };
+        store::store(&*destination, &names, began, keep, pieces).await
+    }
+}
+
+/// Reads the backup at `BUCKET/KEY`. AWS's variables in the environment say how to reach it. Only a thread that may block can use
+/// the reader.
+///
+/// # Errors
+/// Why the service does not give it.
+pub fn download(address: &str) -> BoxFuture<'_, anyhow::Result<Box<dyn io::Read + Send>>> {
+    Box::pin(async move {
+        let (bucket, key) = address.split_once('/').context("write `s3://BUCKET/KEY`")?;
+        let pieces = Bucket::of_environment(bucket)?.read(key).await?;
+        Ok(Box::new(Download {
+            reader: StreamReader::new(pieces),
+            runtime: tokio::runtime::Handle::current(),
+        }) as _)
+    })
+}
+
+struct Download {
+    reader: StreamReader<Pieces, Bytes>,
+    runtime: tokio::runtime::Handle,
+}
+
+impl io::Read for Download {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.runtime.block_on(self.reader.read(buffer))
     }
 }
 

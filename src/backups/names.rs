@@ -32,9 +32,15 @@ impl Names {
     }
 
     pub(crate) fn has(&self, name: &str) -> bool {
-        let time = name.strip_prefix(&self.start).and_then(|rest| rest.strip_suffix(&self.end));
-        let parsed = time.and_then(|time| jiff::civil::DateTime::strptime(TIME, time).ok());
-        parsed.is_some_and(|parsed| time == Some(&parsed.strftime(TIME).to_string()))
+        self.time_of(name).is_some()
+    }
+
+    /// When the backup of this name was made. `None` if it does not belong to the plan.
+    pub(crate) fn time_of(&self, name: &str) -> Option<Timestamp> {
+        let time = name.strip_prefix(&self.start)?.strip_suffix(&self.end)?;
+        let parsed = jiff::civil::DateTime::strptime(TIME, time).ok()?;
+        let made = Timestamp(jiff::tz::TimeZone::UTC.to_timestamp(parsed).ok()?.as_millisecond());
+        (self.at(made) == name).then_some(made)
     }
 
     /// Those of `all` that belong to the plan, oldest first.

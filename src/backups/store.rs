@@ -10,8 +10,10 @@ use futures::{StreamExt, TryStreamExt};
 use ring::digest::{Context as Hasher, SHA256};
 use rscaler_command::StoredBackup;
 use rscaler_model::Timestamp;
+use rscaler_state::EarlierPlan;
 
 use crate::Pieces;
+use crate::due::is_still_kept;
 use crate::names::Names;
 
 const READS_MAX: usize = 3;
@@ -33,11 +35,20 @@ pub(crate) trait Destination: Send + Sync {
     async fn delete(&self, name: &str) -> anyhow::Result<()>;
 }
 
+/// Which backups stay.
+#[derive(Clone, Copy)]
+pub(crate) struct Keep<'a> {
+    /// So many of the newest.
+    pub(crate) newest: usize,
+    /// Also those that the plan would keep if it had not been edited.
+    pub(crate) earlier: &'a [EarlierPlan],
+}
+
 pub(crate) async fn store(
     destination: &dyn Destination,
     names: &Names,
     began: Timestamp,
-    keep: usize,
+    keep: Keep<'_>,
     pieces: Pieces,
 ) -> anyhow::Result<StoredBackup> {
     let name = names.at(began);
@@ -55,7 +66,7 @@ pub(crate) async fn store(
         let _ = destination.delete(&name).await;
         return Err(error.context(format!("cannot read {location} back")));
     }
-    let left_over = delete_older(destination, names, &name, keep).await.err();
+    let left_over = delete_older(destination, names, began, keep).await.err();
     let left_over = left_over.map(|error| format!("older backups can't be deleted: {error:#}"));
     Ok(StoredBackup { location, bytes, warning: warning.or(left_over) })
 }
@@ -80,17 +91,18 @@ async fn read_back(destination: &dyn Destination, name: &str, written: Hasher) -
     Ok(())
 }
 
-/// `newest` stays, even if a wrong clock has given others a later name.
+/// The backup that `began` now stays, even if a wrong clock has given others a later name.
 async fn delete_older(
     destination: &dyn Destination,
     names: &Names,
-    newest: &str,
-    keep: usize,
+    began: Timestamp,
+    keep: Keep<'_>,
 ) -> anyhow::Result<()> {
     let mut others = names.among(destination.list(names.start()).await?);
-    others.retain(|name| name != newest);
-    let too_many = (others.len() + 1).saturating_sub(keep);
-    for name in others.iter().take(too_many) {
+    others.retain(|name| *name != names.at(began));
+    let too_many = (others.len() + 1).saturating_sub(keep.newest);
+    let is_kept = |made| keep.earlier.iter().any(|earlier| is_still_kept(earlier, made, began));
+    for name in others.iter().take(too_many).filter(|name| !names.time_of(name).is_some_and(is_kept)) {
         destination.delete(name).await?;
     }
     Ok(())

@@ -12,10 +12,15 @@ pub(super) use tables::Tables;
 
 use crate::State;
 use rscaler_command::{BackupChange, Outcome, Rejection, Reply, StoredBackup};
-use rscaler_model::{BackupPlan, EventKind, Executor, Kind, Name, Object, Origin, PeerId, Timestamp, stored};
+use rscaler_model::level::EVIDENCE;
+use rscaler_model::{
+    BackupPlan, EventKind, Executor, Kind, Name, Object, Origin, PeerId, Times, Timestamp, stored,
+};
 
 /// The longest location, warning or reason that is kept.
 const TEXT_BYTES_MAX: usize = 2048;
+/// For how many edits of a plan its earlier backups are kept.
+const EARLIER_PLANS_MAX: usize = 32;
 
 /// How far a backup plan has come.
 #[stored(fields = 4)]
@@ -29,6 +34,24 @@ pub struct BackupProgress {
     pub begun: Option<(Executor, Timestamp)>,
     /// Whether no backup has begun since the way to the destination was changed, or a plan that fails.
     pub is_untried: bool,
+    /// How many tries in a row have failed after the first.
+    #[since(EVIDENCE)]
+    pub further_failures: u32,
+    /// What the plan was before its last edits, oldest first.
+    #[since(EVIDENCE)]
+    pub earlier: Vec<EarlierPlan>,
+}
+
+/// A plan before an edit. Its backups stay for as long as it would have kept them, so that a slip deletes none.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct EarlierPlan {
+    /// When a backup was due.
+    pub times: Times,
+    /// How many of the newest stayed.
+    pub keep: u32,
+    /// When the last backup before the edit began.
+    pub last_backup: Timestamp,
 }
 
 /// A backup that was stored and read back.
@@ -130,8 +153,11 @@ impl State {
                 let stored = StoredBackup { location, bytes: *bytes, warning };
                 progress.last = Some(GoodBackup { at, peer, stored });
                 progress.failure = None;
+                progress.further_failures = 0;
             }
             Err(why) => {
+                let is_further = progress.failure.is_some() && self.has_evidence();
+                progress.further_failures = progress.further_failures.saturating_add(u32::from(is_further));
                 progress.failure =
                     Some((self.globals.clock.wall, bounded(&format!("on peer {peer}: {why}"))));
             }
@@ -153,8 +179,17 @@ impl State {
             self.backups.by_plan.remove(name);
             return;
         };
-        if let Some(progress) = self.backups.by_plan.get_mut(name) {
-            progress.is_untried |= progress.failure.is_some() || before.destination != after.destination;
+        let keeps_others = self.has_evidence() && (before.times != after.times || before.keep != after.keep);
+        let Some(progress) = self.backups.by_plan.get_mut(name) else { return };
+        progress.is_untried |= progress.failure.is_some() || before.destination != after.destination;
+        if let Some(last_backup) = progress.last.as_ref().map(|last| last.at).filter(|_| keeps_others) {
+            progress.earlier.retain(|it| it.times != before.times || it.keep != before.keep);
+            progress.earlier.push(EarlierPlan {
+                times: before.times.clone(),
+                keep: before.keep,
+                last_backup,
+            });
+            progress.earlier.drain(..progress.earlier.len().saturating_sub(EARLIER_PLANS_MAX));
         }
     }
 
@@ -165,7 +200,10 @@ impl State {
             |plan: &Name| self.backup_progress(plan).last.is_some_and(|it| Some(&it.peer) == name);
         let plans = self.backup_plans().filter(|(name, plan)| plan.bucket().is_none() && is_its_own(name));
         for plan in plans.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            self.backups.by_plan.remove(&plan);
+            let earlier = self.backups.by_plan.remove(&plan).map(|it| it.earlier.clone()).unwrap_or_default();
+            if !earlier.is_empty() {
+                self.backups.by_plan.insert(plan, BackupProgress { earlier, ..BackupProgress::default() });
+            }
         }
     }
 
@@ -250,6 +288,28 @@ mod tests {
         assert_eq!(driver.state.last_backup(), Some(began));
         driver.put("daily", backup_plan("/b"));
         assert_eq!(driver.state.backup_progress(&name("daily")), BackupProgress::default());
+    }
+
+    #[test]
+    fn an_edit_is_remembered_with_the_last_backup_and_failures_in_a_row_are_counted() {
+        let mut driver = with_plan();
+        driver.use_level();
+        let first = maker(&driver, 1);
+        let began = driver.state.clock().wall;
+        for (after, failure) in [(None, None), (Some(began), Some("full")), (Some(began), Some("full"))] {
+            begin(&mut driver, 1, after).unwrap();
+            end(&mut driver, first, failure);
+        }
+        let before = driver.state.backup_plans().next().unwrap().1.clone();
+        let edited = BackupPlan { keep: before.keep + 1, ..before.clone() };
+        driver.put("daily", rscaler_model::Spec::BackupPlan(Box::new(edited)));
+        driver.restart();
+        let progress = driver.state.backup_progress(&name("daily"));
+        assert_eq!(progress.further_failures, 1);
+        assert_eq!(
+            progress.earlier,
+            [EarlierPlan { times: before.times, keep: before.keep, last_backup: began }]
+        );
     }
 
     #[test]

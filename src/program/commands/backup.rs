@@ -29,7 +29,7 @@ pub(crate) struct BackupArgs {
     /// Back up what the answering peer has. This needs no majority, and may lack the newest changes
     #[arg(long, conflicts_with = "verify")]
     stale: bool,
-    /// Write nothing, but check that FILE is a whole backup; `-` is standard input
+    /// Write nothing, but check that FILE is a whole backup; `-` is standard input, and `s3://…` a backup in a bucket
     #[arg(long)]
     verify: bool,
     /// With --verify: also check that this keyring opens it, by restoring it into a temporary directory
@@ -42,7 +42,7 @@ pub(crate) struct BackupArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct RestoreArgs {
-    /// Backup file to restore; `-` is standard input
+    /// Backup file to restore; `-` is standard input, and `s3://…` a backup in a bucket
     file: PathBuf,
     /// The data directory of the new control plane's first peer; must be empty
     #[arg(long, value_name = "DIR")]
@@ -137,7 +137,7 @@ async fn to_file(client: &Client, args: &BackupArgs) -> Done {
     let write = async {
         let bytes = write_backup(client, args.stale, &mut out).await?;
         out.sync_all().map_err(|error| cannot(&partial, error))?;
-        peer::verify(open(&partial)?).await.map_err(failed)?;
+        peer::verify(open(&partial).await?).await.map_err(failed)?;
         Ok(bytes)
     };
     let written = tokio::select! {
@@ -183,7 +183,7 @@ async fn write_backup(client: &Client, is_stale: bool, out: &mut impl Write) -> 
 }
 
 async fn verify(args: &BackupArgs) -> Done {
-    let source = open(&args.file)?;
+    let source = open(&args.file).await?;
     let Some(keyring) = &args.keyring else {
         peer::verify(source).await.map_err(failed)?;
         eprintln!("the backup is whole; with --keyring, this also checks that the keyring opens it");
@@ -212,7 +212,15 @@ fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
     Failure::Failed(format!("cannot read {}: {error}", path.display()))
 }
 
-fn open(path: &Path) -> Result<Box<dyn Read + Send>, Failure> {
+async fn open(path: &Path) -> Result<Box<dyn Read + Send>, Failure> {
+    if let Some(address) = path.to_str().and_then(|it| it.strip_prefix("s3://")).filter(|_| !path.exists()) {
+        return rscaler_backups::download(address).await.map_err(|error| {
+            Failure::Failed(format!(
+                "cannot read s3://{address}: {error:#}. Here, the bucket is reached by the variables AWS_ACCESS_KEY_ID, \
+                 AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL"
+            ))
+        });
+    }
     if path == Path::new("-") {
         return Ok(Box::new(std::io::stdin()));
     }
@@ -228,7 +236,7 @@ fn read_keyring(path: &Path) -> Result<Keyring, Failure> {
 
 pub(crate) async fn restore(args: RestoreArgs) -> Done {
     let keyring = read_keyring(&args.keyring)?;
-    let source = open(&args.file)?;
+    let source = open(&args.file).await?;
     let api_url = format!("http://{}", args.api);
     let config = PeerConfig::new(&args.data_dir, &args.name, &args.peer, api_url);
     let identity = peer::restore_as(config, &keyring, source, args.paused).await.map_err(failed)?;

@@ -115,10 +115,14 @@ async fn backups_go_to_a_bucket_and_a_failure_is_told() {
     let keys = values(std::str::from_utf8(&moto.s3("GET", "/safe?list-type=2").await).unwrap(), "Key");
     assert_eq!(keys[1..], [key, "rscaler/s3-notes"]);
 
-    let file = plane.path("fetched");
     let keyring = plane.peers[0].data.join("keyring");
-    std::fs::write(&file, moto.s3("GET", &format!("/safe/{key}")).await).unwrap();
-    plane.cli_ok(&["backup", "--verify", file.to_str().unwrap(), "--keyring", keyring.to_str().unwrap()]);
+    let address = format!("s3://safe/{key}");
+    let mut verify =
+        plane.cli_command(&["backup", "--verify", &address, "--keyring", keyring.to_str().unwrap()]);
+    verify.env("AWS_ENDPOINT_URL", moto.url()).env("AWS_EC2_METADATA_DISABLED", "true");
+    let verified =
+        verify.env("AWS_ACCESS_KEY_ID", "test").env("AWS_SECRET_ACCESS_KEY", "test").output().unwrap();
+    assert!(String::from_utf8_lossy(&verified.stderr).contains("the keyring opens it"), "{verified:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
