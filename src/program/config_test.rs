@@ -21,6 +21,9 @@ fn flags_win_over_the_environment_and_that_over_the_file() {
         ("RSCALER_SERVER_API", "127.0.0.1:2"),
         ("RSCALER_API", "http://a.client.s"),
         ("RSCALER_SERVER_CONFIG", "x.yaml"),
+        ("RSCALER_SERVER_PORT", "tcp://10.0.0.9:7700"),
+        ("RSCALER_SERVER_PORT_7700_TCP_ADDR", "10.0.0.9"),
+        ("RSCALER_SERVER_SERVICE_HOST", "10.0.0.9"),
     ]));
     let flags = Flags { data_dir: Some("/flag".to_string()), ..Flags::default() };
     layers.add_flags(&flags);

@@ -105,6 +105,10 @@ impl Layers {
             if name == "CONFIG" {
                 continue;
             }
+            // Kubernetes sets these for a service named `rscaler-server`, and so do Docker's links.
+            if name == "PORT" || name.starts_with("PORT_") || name.starts_with("SERVICE_") {
+                continue;
+            }
             let source = format!("{ENV_PREFIX}{name}");
             match value.into_string() {
                 Ok(text) => self.add(&name.to_lowercase(), text, source.clone(), || source.clone()),
