@@ -1,5 +1,14 @@
 import type { Dashboard } from "../types";
-import { cpuUsed, diskUsed, memoryUsed, NETWORK_DEVICES, REAL_DISKS, stillRead, whileRead } from "./linux";
+import {
+  cpuUsed,
+  diskUsed,
+  memoryAvailable,
+  memoryUsed,
+  NETWORK_DEVICES,
+  REAL_DISKS,
+  stillRead,
+  whileRead,
+} from "./linux";
 import { graph, HOW_FULL, meanRate, number, PERCENT, row } from "./panels";
 
 const HOST = 'node="$node"';
@@ -46,8 +55,8 @@ export const host: Dashboard = {
         "Memory",
         "bytes",
         {
-          used: `${memory("MemTotal")} - ${memory("MemAvailable")}`,
-          cache: `clamp_min(${memory("MemAvailable")} - ${memory("MemFree")}, 0)`,
+          used: `${memory("MemTotal")} - ${memoryAvailable(HOST)}`,
+          cache: `clamp_min(${memoryAvailable(HOST)} - ${memory("MemFree")}, 0)`,
           total: memory("MemTotal"),
         },
         { min: 0, stack: "normal", styles: [{ series: "total", color: "gray", dashed: true, unstacked: true }] },

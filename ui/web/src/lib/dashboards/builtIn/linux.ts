@@ -42,9 +42,15 @@ function hasBusyModes(hosts: string): string {
   return `node_cpu_seconds_total{${hosts}, mode="user", cpu="0"}`;
 }
 
+/** In bytes, as in the suggested trigger. The kernel counts the cache of ZFS as used, although it can shrink to its minimum. */
+export function memoryAvailable(hosts = ""): string {
+  const only = hosts && `{${hosts}}`;
+  const available = `node_memory_MemAvailable_bytes${only}`;
+  return `(${available} + clamp_min(node_zfs_arc_size${only} - node_zfs_arc_c_min${only}, 0) or ${available})`;
+}
+
 export function memoryUsed(hosts: string, by = "node"): string {
-  const sum = (what: string) => `sum by (${by}) (node_memory_${what}_bytes{${hosts}})`;
-  return `100 * (1 - ${sum("MemAvailable")} / ${sum("MemTotal")})`;
+  return `100 * (1 - sum by (${by}) ${memoryAvailable(hosts)} / sum by (${by}) (node_memory_MemTotal_bytes{${hosts}}))`;
 }
 
 /**

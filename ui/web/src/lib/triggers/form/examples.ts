@@ -1,4 +1,4 @@
-import { REAL_DISKS } from "../../dashboards/builtIn/linux";
+import { memoryAvailable, REAL_DISKS } from "../../dashboards/builtIn/linux";
 
 /** Expressions to begin with, on the metrics of a counter of type `linux`. */
 export const EXAMPLES = [
@@ -13,7 +13,7 @@ export const EXAMPLES = [
     title: "Memory",
     summary: 'memory is {{ $value | printf "%.0f" }} % used',
     unit: "%",
-    expr: "100 * max by (node, cluster) (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes)",
+    expr: `100 * max by (node, cluster) (1 - ${memoryAvailable()} / node_memory_MemTotal_bytes)`,
   },
   {
     title: "Disk",
