@@ -66,13 +66,24 @@ export const counter: Hints = withRare(RARE, {
   "jmx:rate": "For values that only grow, such as a count of requests: records the growth per second.",
   "linux:collect": {
     label: "Further groups",
-    hint: "Such as vmstat, netstat or hwmon, or all. CPU, load, memory, pressure, file systems, disks and network are always read.",
+    hint: "Such as vmstat, netstat or hwmon, or all. CPU, load, memory, pressure, file systems, disks, network, units, containers and the largest programs are always read.",
   },
-  "linux:units": { label: "systemd units", hint: "Such as nginx. Units that have failed are always read." },
+  "linux:units": {
+    label: "systemd units",
+    hint: "Those that must run, such as nginx. Failed units, enabled services and timers are always watched.",
+  },
   "linux:processes": {
     label: "Programs",
     hint: "The names that ps -e shows. Their processes are counted and measured.",
   },
+  "linux:logs": { label: "Logs", hint: "New lines that match are counted in node_log_matches_total." },
+  "linux:logs.name": "The label log of its series, such as app-errors.",
+  "linux:logs.match": {
+    label: "Lines that match",
+    hint: "As for grep -E, such as ERROR|FATAL. Begin with (?i) to ignore case.",
+  },
+  "linux:logs.file": "Such as /var/log/app.log. If empty, the journal.",
+  "linux:logs.unit": { label: "systemd unit", hint: "Only the journal of this unit, such as nginx." },
   "linux:textfile_directory": {
     label: "Folder with text files",
     hint: "Its *.prom files are read. If empty, the folders that node exporters usually have.",
