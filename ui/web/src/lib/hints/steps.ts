@@ -54,6 +54,7 @@ export const STEPS: Hints = {
     isRare: true,
   },
   "steps.secret": { label: "That output is secret", hint: "It is never shown.", isRare: true },
+  "steps.evidence": { hint: "Only in a trigger.", isRare: true, isFor: ({ evidence }) => evidence === true },
   "steps.hosts": {
     label: "Rolls back",
     hint: "Only for a job that goes host by host.",

@@ -49,7 +49,7 @@ export function repairName(incident: Incident): string | undefined {
 export function marksOfIncident({ timeline = [] }: Incident): Mark[] {
   return timeline.flatMap((entry) => {
     const { at, type, text, run } = entry;
-    if (typeof run !== "number" || type === "message") {
+    if (typeof run !== "number" || type === "message" || type === "evidence") {
       return [];
     }
     const title = text.replaceAll("`", "");

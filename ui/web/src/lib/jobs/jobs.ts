@@ -21,6 +21,11 @@ export function workOf({ job, steps = [] }: Work): string[] {
   return job ? [`job ${job}`] : steps.map(stepLine);
 }
 
+/** The same for a trigger, without the steps that only collect evidence. */
+export function repairsOf(work: Work): string[] {
+  return workOf({ ...work, steps: work.steps?.filter(({ evidence }) => !evidence) });
+}
+
 /** The request that has started the run of a job. */
 export function startedWith(run: Schemas["Run"]): Schemas["JobRequest"] {
   return { ...run.started_with, ...run.narrowed_to };

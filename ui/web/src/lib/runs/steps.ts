@@ -63,11 +63,15 @@ export function textOf(text: Schemas["Text"]): string {
 const LINE_MAX = 60;
 
 /** What a step of a document does, in one line. */
-export function stepLine({ action, script, verify, reboot }: Partial<Schemas["Step"]>): string {
+export function stepLine({ action, script, verify, reboot, evidence }: Partial<Schemas["Step"]>): string {
   if (action || reboot) {
     return action || (reboot === true ? "reboot" : "reboot if required");
   }
   const all = (verify ? `check ${verify}` : textOf(script ?? "")).split("\n").map((line) => line.trim());
+  // The first command of a long script for evidence says less than its title.
+  if (evidence && all[0]?.startsWith("# ")) {
+    return all[0].slice(2, 2 + LINE_MAX);
+  }
   const [first = "", ...others] = all.filter((line) => line !== "" && !line.startsWith("#"));
   return first.length > LINE_MAX || others.length > 0 ? `${first.slice(0, LINE_MAX)}…` : first;
 }
@@ -90,6 +94,7 @@ export function optionsOf(step: Schemas["Step"]): string[] {
   const attempts = step.retry?.attempts ?? 1;
   const options = [
     ...valuesOf(step.with),
+    step.evidence && "only looks",
     step.sudo && `as ${step.sudo === true ? "root" : step.sudo}`,
     step.for && `for ${spanText(parseSpan(step.for) ?? 0)}`,
     step.result && `its output becomes ${step.secret ? "the secret " : ""}$${step.result}`,

@@ -34,6 +34,8 @@ export const FIELDS_OF: Record<StepKind, readonly string[]> = {
   action: ["action", "with", "result", "secret"],
 };
 
+export const NOT_OF_EVIDENCE = /^(when$|hosts$|approve|retry$|on_failure$)/;
+
 /** The step with which each kind begins. */
 export const NEW_STEP: Record<StepKind, Step> = {
   script: { script: "" },
@@ -47,6 +49,12 @@ export function splitByKind(step: Step): { own: Step; common: Step } {
   const part = (isOwn: boolean) =>
     Object.fromEntries(Object.entries(step).filter(([name]) => FIELDS_OF[kindOf(step)].includes(name) === isOwn));
   return { own: part(true), common: part(false) };
+}
+
+/** A step that collects evidence. It runs on the host that fired, at every firing, once, and without an approval. */
+export function asEvidence(step: Step): Step {
+  const kept = Object.entries(step).filter(([name]) => !NOT_OF_EVIDENCE.test(name));
+  return { ...Object.fromEntries(kept), evidence: true, target: "firing-node" };
 }
 
 /** The name of the variable in which later steps get the output of a step. */

@@ -2,7 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { listText } from "../graphs/value";
-import { workOf } from "../jobs/jobs";
+import { repairsOf } from "../jobs/jobs";
 import { onlyCluster } from "./clusters";
 import { coveringTrigger, type Labelled, mutes, type Window } from "./maintenance";
 import { FIRINGS_TOLD, type Trigger } from "./triggers";
@@ -10,7 +10,7 @@ import { FIRINGS_TOLD, type Trigger } from "./triggers";
 type Host = Labelled & { cluster: string };
 
 function actionsOf(triggers: readonly Trigger[]): string[] {
-  return [...new Set(triggers.flatMap(workOf))];
+  return [...new Set(triggers.flatMap(repairsOf))];
 }
 
 /** The actions that triggers don't run while these windows last. */

@@ -9,7 +9,7 @@ import { NoteButton } from "../../components/alerts/NoteButton";
 import { Icon } from "../../components/Icon";
 import { Mute } from "../../components/mutes/Mute";
 import { type Incident, isOpen } from "../../lib/incidents/incidents";
-import { workOf } from "../../lib/jobs/jobs";
+import { repairsOf } from "../../lib/jobs/jobs";
 import { terminalPath } from "../../lib/navigation/paths";
 import { placesOfTrigger } from "../../lib/plane/rights";
 import type { Trigger } from "../../lib/triggers/triggers";
@@ -20,7 +20,7 @@ export function Actions({ incident, trigger }: { incident: Incident; trigger: Tr
   const { id, node, cluster, selector } = incident;
   const may = useRights();
   const host = useQuery({ ...oneNode(node ?? ""), enabled: Boolean(node) }).data;
-  const hasRepair = trigger && workOf(trigger).length > 0 && (!node || host);
+  const hasRepair = trigger && repairsOf(trigger).length > 0 && (!node || host);
   return (
     <>
       <AcknowledgeIncident incident={incident} isMain />

@@ -1,10 +1,11 @@
 import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../api/queries";
 import { Badge } from "../../components/parts";
+import { StepList } from "../../components/runs/StepList";
 import { WorkList } from "../../components/runs/WorkList";
 import { unitsOf } from "../../lib/fleet/fleet";
 import { plural } from "../../lib/graphs/value";
-import { workOf } from "../../lib/jobs/jobs";
+import { repairsOf } from "../../lib/jobs/jobs";
 import { parseSpan, spanText } from "../../lib/time";
 import { clustersText, onlyCluster } from "../../lib/triggers/clusters";
 import type { Window } from "../../lib/triggers/maintenance";
@@ -17,6 +18,8 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
   const units = unitsOf(counters);
   const kept = parseSpan(trigger.keep_firing_for ?? "0s") ?? 0;
   const cooldown = parseSpan(trigger.cooldown ?? "0s") ?? 0;
+  const { steps = [] } = trigger;
+  const evidence = steps.filter((step) => step.evidence);
   return (
     <dl className="facts">
       <dt>Fires when</dt>
@@ -34,11 +37,19 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
             ),
         )}
       </dd>
-      {workOf(trigger).length > 0 && (
+      {evidence.length > 0 && (
+        <>
+          <dt>Evidence</dt>
+          <dd>
+            <StepList steps={evidence} cluster={onlyCluster(trigger)} />
+          </dd>
+        </>
+      )}
+      {repairsOf(trigger).length > 0 && (
         <>
           <dt>Then</dt>
           <dd>
-            <WorkList work={trigger} cluster={onlyCluster(trigger)} />{" "}
+            <WorkList work={{ ...trigger, steps: steps.slice(evidence.length) }} cluster={onlyCluster(trigger)} />{" "}
             <Held of={trigger} windows={windows} part="steps" text="does not run" />
           </dd>
           <dt>Brakes</dt>

@@ -7,11 +7,16 @@ export function hasSteps({ steps, job }: Value): boolean {
   return typeof job === "string" || (Array.isArray(steps) && steps.length > 0);
 }
 
-/** A trigger after a change of its steps. A new one gets brakes with its first step, and all lose them with their last. */
+/** Evidence changes nothing, so it needs no brakes. */
+export function hasRepair({ steps, job }: Value): boolean {
+  return hasSteps({ job, steps: Array.isArray(steps) && steps.filter((step) => !step?.evidence) });
+}
+
+/** A trigger after a change of its steps. A new one gets brakes with its first repair, and all lose them with their last. */
 export function withBrakes(before: Value, after: Value, isNew: boolean): Value {
-  if (hasSteps(before) && !hasSteps(after)) {
+  if (hasRepair(before) && !hasRepair(after)) {
     const { at_once: _atOnce, give_up: _giveUp, ...rest } = after;
     return rest;
   }
-  return isNew && !hasSteps(before) && hasSteps(after) ? { at_once: 1, give_up: GIVE_UP, ...after } : after;
+  return isNew && !hasRepair(before) && hasRepair(after) ? { at_once: 1, give_up: GIVE_UP, ...after } : after;
 }

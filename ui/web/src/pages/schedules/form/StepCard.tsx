@@ -3,9 +3,11 @@ import { type ReactNode, useRef } from "react";
 import { optionText } from "../../../lib/forms/fieldNames";
 import { isPaced } from "../../../lib/jobs/pace";
 import {
+  asEvidence,
   FIELDS_OF,
   kindOf,
   NEW_STEP,
+  NOT_OF_EVIDENCE,
   needsHost,
   type Step,
   type StepKind,
@@ -24,12 +26,12 @@ const KINDS: { value: StepKind; label: string }[] = [
 ];
 
 /** The fields that have inputs of their own. The others are folded. */
-const OWN = ["action", "script", "sudo", "verify", "for", "reboot", "target", "when", "hosts", "approve"];
+const OWN = ["action", "script", "sudo", "verify", "for", "reboot", "target", "when", "hosts", "approve", "evidence"];
 const OF_SOME_KINDS = Object.values(FIELDS_OF).flat();
 
 /** One step, with all that it does in sight. `children` are the buttons that move and remove it. */
 export function StepCard({ children, ...props }: StepProps & { children: ReactNode }) {
-  const { step, at, actions, fields, path, state, isJob } = props;
+  const { step, at, actions, fields, path, state, isJob, hasFiringHost } = props;
   const kind = kindOf(step);
   const Body = BODIES[kind];
   const action = actions.find(({ name }) => name === step.action);
@@ -43,41 +45,69 @@ export function StepCard({ children, ...props }: StepProps & { children: ReactNo
   };
   const isFolded = (name: string) =>
     !OWN.includes(name) &&
+    (!step.evidence || !NOT_OF_EVIDENCE.test(name) || name in step) &&
     (name === "with" ? kind === "script" : !OF_SOME_KINDS.includes(name) || FIELDS_OF[kind].includes(name)) &&
     (!name.startsWith("approve_") || Boolean(step.approve) || name in step);
   const approve = () => {
     const { approve: was, approve_role: _role, approve_within: _within, ...rest } = step;
     setAt(state, path, was ? rest : { ...step, approve: true });
   };
+  const toggleEvidence = () => {
+    const { evidence: was, ...rest } = step;
+    setAt(state, path, was ? rest : asEvidence(step));
+  };
+  const mayBeEvidence = hasFiringHost && (kind === "script" || kind === "action");
   return (
     <section className={`card stack step-card when-${step.when ?? "succeeded"}`} aria-label={`Step ${at + 1}`}>
       <div className="row">
         <strong className="num">{at + 1}</strong>
         <SegmentedControl size="xs" aria-label="Kind of step" data={KINDS} value={kind} onChange={changeKind} />
-        <Checkbox
-          ml={8}
-          label="Wait for approval"
-          checked={Boolean(step.approve)}
-          error={errorAt(state, [...path, "approve"])}
-          onChange={approve}
-        />
+        {(mayBeEvidence || step.evidence) && (
+          <Checkbox
+            ml={8}
+            label="Evidence"
+            checked={Boolean(step.evidence)}
+            error={errorAt(state, [...path, "evidence"])}
+            onChange={toggleEvidence}
+          />
+        )}
+        {(!step.evidence || step.approve) && (
+          <Checkbox
+            ml={8}
+            label="Wait for approval"
+            checked={Boolean(step.approve)}
+            error={errorAt(state, [...path, "approve"])}
+            onChange={approve}
+          />
+        )}
         <span className="row tight push">{children}</span>
       </div>
       <Body {...props} />
-      <div className="step-options">
-        {(isOnHosts || step.target) && (
-          <Target
-            {...props}
-            action={action}
-            hasDefault={Boolean(isJob) && (kind !== "action" || isPaced(state.value))}
-          />
-        )}
-        <When {...props} />
-      </div>
+      {step.evidence ? (
+        <p className="quiet small">
+          It looks at the host that fired, before any repair. The incident keeps its output, and the message has the
+          first lines.
+        </p>
+      ) : (
+        <div className="step-options">
+          {(isOnHosts || step.target) && (
+            <Target
+              {...props}
+              action={action}
+              hasDefault={Boolean(isJob) && (kind !== "action" || isPaced(state.value))}
+            />
+          )}
+          <When {...props} />
+        </div>
+      )}
       {isOnHosts && step.target && <Reach target={step.target} cluster={state.value["cluster"]} type={action?.type} />}
       <MoreOptions
         title={
-          FIELDS_OF[kind].includes("result") ? "Timeout, result, failure and retries" : "Timeout, failure and retries"
+          step.evidence
+            ? "Timeout and result"
+            : FIELDS_OF[kind].includes("result")
+              ? "Timeout, result, failure and retries"
+              : "Timeout, failure and retries"
         }
         fields={fields.filter(({ name }) => isFolded(name))}
         path={path}

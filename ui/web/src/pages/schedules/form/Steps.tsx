@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "react";
 import { objects } from "../../../api/queries";
 import { Icon } from "../../../components/Icon";
 import { withTargetInJob } from "../../../lib/jobs/form";
-import { NEW_STEP, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
+import { asEvidence, NEW_STEP, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
 import { errorAt, type Parts, setAt } from "./inputs";
 import { StepCard } from "./StepCard";
 import type { Owner } from "./Target";
@@ -50,6 +50,14 @@ export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) 
     setAt(state, ["steps"], change(steps));
   };
   const swap = (at: number) => arrange((list) => list.toSpliced(at, 2, ...list.slice(at, at + 2).reverse()));
+  // Evidence comes before the repair.
+  const addEvidence = () => {
+    const at = steps.findLastIndex(({ evidence }) => evidence) + 1;
+    fresh.current = null;
+    setAdded(at);
+    setMoved(keys.toSpliced(at, 0, Math.max(0, ...keys) + 1));
+    setAt(state, ["steps"], steps.toSpliced(at, 0, asEvidence(NEW_STEP.script)));
+  };
   return (
     <div className="stack">
       {steps.map((step, at) => (
@@ -99,6 +107,16 @@ export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) 
             {what}
           </Button>
         ))}
+        {owner.hasFiringHost && (
+          <Button
+            aria-label="Add evidence"
+            disabled={steps.length >= STEPS_MAX}
+            leftSection={<Icon name="plus" size={14} />}
+            onClick={addEvidence}
+          >
+            evidence
+          </Button>
+        )}
         {state.errors.has("/steps") && <span className="field-error">{errorAt(state, ["steps"])}</span>}
       </div>
     </div>

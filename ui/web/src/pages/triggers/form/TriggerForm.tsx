@@ -7,7 +7,7 @@ import { NotifyInput } from "../../../components/receivers/NotifyInput";
 import { labelOf } from "../../../lib/forms/fieldNames";
 import { valueAt } from "../../../lib/forms/pointer";
 import { ALL_CLUSTERS } from "../../../lib/triggers/clusters";
-import { hasSteps, withBrakes } from "../../../lib/triggers/form/brakes";
+import { hasRepair, hasSteps, withBrakes } from "../../../lib/triggers/form/brakes";
 import { fitsForm } from "../../../lib/triggers/form/conditions";
 import { isUnusual } from "../../../lib/triggers/form/unusual";
 import { ObjectForm } from "../../admin/edit/ObjectForm";
@@ -93,7 +93,7 @@ export function TriggerForm({ form }: Props) {
             isTrigger
             hasFiringHost={!isUnusual(value, "aggregate")}
           />
-          {hasSteps(value) && <Brakes form={form} />}
+          {hasRepair(value) && <Brakes form={form} />}
         </Fold>
         <Folded form={form} title="Reminders, grouping and escalation" has={(name) => OF_MESSAGES.includes(name)} />
         <Folded
