@@ -1,11 +1,21 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../api/client";
-import { candidates, chosenHosts, type JvmForm, jvmErrors, knownAs, type Profile, planJvms } from "./jvm";
+import {
+  candidates,
+  chosenHosts,
+  type JvmForm,
+  jvmErrors,
+  knownAs,
+  nameOfProcess,
+  type Profile,
+  planJvms,
+} from "./jvm";
 
 const FORM: JvmForm = {
   profile: null,
   address: "9010",
   places: [],
+  process: null,
   transport: "auto",
   user: "",
   password: "",
@@ -21,8 +31,24 @@ it("tries SSH first where a host has it, and Jolokia for a URL of HTTP", () => {
   expect([tried("9010"), tried("9010", bare), tried("https://{host}/jolokia")]).toEqual([
     ["rmi-over-ssh", "rmi"],
     ["rmi"],
-    ["jolokia"],
+    ["jolokia-over-ssh", "jolokia"],
   ]);
+});
+
+it("names a JVM without a port by its process, and sends no password that was typed for a port", () => {
+  const form = { ...FORM, process: " shop-*.jar ", user: "ops", password: "secret" };
+  const profile: Profile = { name: "new", transport: "hsperfdata", process: "shop-*.jar" };
+  expect(candidates(form, web, [])).toEqual([profile]);
+  expect(jvmErrors(form, [web, bare], [])).toEqual({});
+  expect(Object.keys(jvmErrors({ ...form, process: " " }, [web], []))).toEqual(["process"]);
+  const other: Profile = { ...profile, name: "tomcat", process: "tomcat10.service" };
+  expect([knownAs(web, profile, [other]), knownAs(web, other, [other])]).toEqual([undefined, "tomcat"]);
+  expect(planJvms([{ node: web, profile }], "tomcat", [other]).created).toEqual([{ ...profile, name: "tomcat-2" }]);
+});
+
+it("makes a valid name of a process", () => {
+  const processes = ["tomcat10.service", "Shop_1.4.jar", "kafka.Kafka", "solr@main.service", "*"];
+  expect(processes.map(nameOfProcess)).toEqual(["tomcat10", "shop-1-4", "kafka", "solr-main", "java"]);
 });
 
 it("refuses what would reach other JVMs than were meant", () => {

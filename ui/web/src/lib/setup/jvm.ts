@@ -11,6 +11,8 @@ export interface JvmForm {
   profile: string | null;
   /** A port or a URL. */
   address: string;
+  /** What names a JVM that is read without a port; `null` if it has one. */
+  process: string | null;
   /** Names of hosts, and of clusters after `CLUSTER`. Empty: all hosts. */
   places: string[];
   transport: Transport | "auto";
@@ -36,18 +38,24 @@ const isUrl = (address: string) => isHttp(address) || address.startsWith("servic
 export function jvmErrors(form: JvmForm, hosts: readonly Node[], profiles: readonly Profile[]): JvmErrors {
   const errors: JvmErrors = {};
   const stored = profiles.find(({ name }) => name === form.profile);
+  const password = form.process === null && form.password;
   if (hosts.length === 0) {
     errors.places = "Choose at least one host.";
-  } else if (form.places.length === 0 && hosts.length > 1 && (form.profile === null ? form.password : stored?.user)) {
+  } else if (form.places.length === 0 && hosts.length > 1 && (form.profile === null ? password : stored?.user)) {
     errors.places = "Choose the hosts, because each of them is sent the password.";
   }
   if (form.profile !== null) {
     return stored ? errors : { ...errors, profile: "Choose a profile." };
   }
+  if (form.process !== null) {
+    return form.process.trim()
+      ? errors
+      : { ...errors, process: "Say which JVM to read, or enter * if a host has only one." };
+  }
   const address = form.address.trim();
   if (!isUrl(address) && !(/^\d+$/.test(address) && Number(address) >= 1 && Number(address) <= 65_535)) {
     errors.address = "Enter a port from 1 to 65535, or a URL that begins with service:jmx: or http://.";
-  } else if (isUrl(address) && !address.includes("{host}") && hosts.length > 1 && form.transport !== "rmi-over-ssh") {
+  } else if (isUrl(address) && !address.includes("{host}") && hosts.length > 1 && !form.transport.endsWith("-ssh")) {
     errors.address = "All hosts would show the same JVM. Write {host} in place of its address, or choose one host.";
   }
   if (Boolean(form.user) !== Boolean(form.password)) {
@@ -56,28 +64,54 @@ export function jvmErrors(form: JvmForm, hosts: readonly Node[], profiles: reado
   return errors;
 }
 
+/** A stored profile of the same name would be checked against its hosts. */
+function nameForTest(profiles: readonly Profile[]): string {
+  return freeName("new", (name) => profiles.some((one) => one.name === name));
+}
+
+/** The profile to try for a JVM without a port. */
+export function processProfile(process: string, profiles: readonly Profile[]): Profile {
+  return { name: nameForTest(profiles), transport: "hsperfdata", process };
+}
+
+/** A name for the profile of a unit, a JAR or a main class: `tomcat10` for `tomcat10.service`. */
+export function nameOfProcess(process: string): string {
+  const stem = /\.(service|[jw]ar)$/.test(process) ? process.replace(/\.\w+$/, "") : process.replace(/.*\./, "");
+  return (
+    stem
+      .toLowerCase()
+      .match(/[a-z0-9]+/g)
+      ?.join("-")
+      .slice(0, 50) ?? "java"
+  );
+}
+
 /** The profiles to try on a host, in order. SSH comes first, because it needs no open port and is encrypted. */
 export function candidates(form: JvmForm, node: Node, profiles: readonly Profile[]): Profile[] {
   if (form.profile !== null) {
     return profiles.filter(({ name }) => name === form.profile);
   }
+  if (form.process !== null) {
+    return [processProfile(form.process.trim(), profiles)];
+  }
   const address = form.address.trim();
   const tls = form.tls || address.startsWith("https:");
   const common = {
-    // A stored profile of the same name would be checked against its hosts.
-    name: freeName("new", (name) => profiles.some((one) => one.name === name)),
+    name: nameForTest(profiles),
     ...(isUrl(address) ? { url: address } : { port: Number(address) }),
     ...(form.user && { user: form.user, password: form.password }),
     ...(tls && { tls }),
     ...(tls && form.certificates.trim() && { trust_store: form.certificates }),
   };
-  const usual: Transport[] = isHttp(address) ? ["jolokia"] : node.ssh_profile ? ["rmi-over-ssh", "rmi"] : ["rmi"];
+  const direct = isHttp(address) ? "jolokia" : "rmi";
+  const usual: Transport[] = node.ssh_profile ? [`${direct}-over-ssh`, direct] : [direct];
   return (form.transport === "auto" ? usual : [form.transport]).map((transport) => ({ ...common, transport }));
 }
 
-/** The name under which a host has a JVM at this port or URL already. */
-export function knownAs(node: Node, { port, url }: Profile, profiles: readonly Profile[]): string | undefined {
-  const isSame = (one: Profile) => (url ? one.url === url : one.port === port || one.url?.includes(`:${port}/`));
+/** The name under which a host has a JVM at this port or URL, or of this process, already. */
+export function knownAs(node: Node, { port, url, process }: Profile, profiles: readonly Profile[]): string | undefined {
+  const isSame = (one: Profile) =>
+    process ? one.process === process : url ? one.url === url : one.port === port || one.url?.includes(`:${port}/`);
   return profiles.find((one) => node.jvms?.includes(one.name) && isSame(one))?.name;
 }
 
@@ -92,7 +126,7 @@ function freeName(wanted: string, isTaken: (name: string) => boolean, port?: num
 
 /** Passwords can't be compared, so a profile with one is never shared unasked. */
 function fits(stored: Profile, wanted: Profile): boolean {
-  const place = ({ port, url, transport }: Profile) => `${port ?? url} ${transport ?? "rmi"}`;
+  const place = ({ port, url, process, transport }: Profile) => `${port ?? url ?? process} ${transport ?? "rmi"}`;
   return place(stored) === place(wanted) && [stored, wanted].every(({ user, tls }) => !user && !tls);
 }
 

@@ -16,7 +16,7 @@ import { Results } from "./Results";
 import { Save } from "./Save";
 import { useJvmTest } from "./useJvmTest";
 
-/** From a port to a JVM that is watched. Nothing is saved before the JVM has answered. */
+/** From a port or a process to a JVM that is watched. Nothing is saved before the JVM has answered. */
 export function AddJvm() {
   const may = useMay("admin");
   const nodes = useQuery(objects("node"));
@@ -44,6 +44,7 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
   const [form, setForm] = useState<JvmForm>({
     profile: params.get("profile"),
     address: "",
+    process: params.get("process"),
     places: [...params.getAll("node"), ...params.getAll("cluster").map((cluster) => CLUSTER + cluster)],
     transport: "auto",
     user: "",
@@ -59,6 +60,10 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
   const isTesting = test.rows.some(({ stage }) => stage === "testing");
   const codes = test.rows.flatMap((row) => (row.stage === "failed" ? row.tries.map(({ test }) => test.code) : null));
   const canSave = found.length > 0 && !isTesting;
+  const change = (changes: Partial<JvmForm>) => {
+    test.reset();
+    setForm((old) => ({ ...old, ...changes }));
+  };
   return (
     <>
       <Steps of="jvm" at={canSave ? 1 : 0} />
@@ -80,10 +85,7 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
             profiles={profiles}
             errors={wasSent ? errors : {}}
             needsLogin={codes.includes("authentication")}
-            onChange={(change) => {
-              test.reset();
-              setForm((old) => ({ ...old, ...change }));
-            }}
+            onChange={change}
           />
           {test.error && <Trouble error={test.error} />}
           <div className="row wide">
@@ -96,7 +98,9 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
         <aside className="stack" aria-label="Result of the test">
           {test.rows.length > 0 && <Results rows={test.rows} />}
           {canSave && <Save found={found} profiles={profiles} isNew={form.profile === null} />}
-          {codes.every((code) => code === "unreachable") && <Flags />}
+          {codes.every((code) => code === "unreachable") && (
+            <Flags onProcess={form.process === null ? () => change({ profile: null, process: "*" }) : undefined} />
+          )}
         </aside>
       </div>
     </>

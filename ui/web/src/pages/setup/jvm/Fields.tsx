@@ -4,6 +4,7 @@ import type { Schemas } from "../../../api/client";
 import { Fold } from "../../../components/form/Fold";
 import { MONO } from "../../../components/form/field";
 import { plural } from "../../../lib/graphs/value";
+import { PROCESS_HINT } from "../../../lib/hints/jvmProfile";
 import { CLUSTER, type JvmErrors, type JvmForm, type Profile } from "../../../lib/setup/jvm";
 
 interface Props {
@@ -16,32 +17,48 @@ interface Props {
 
 const WAYS = [
   { value: "port", label: "By its port" },
-  { value: "profile", label: "With a JVM profile" },
+  { value: "process", label: "Without a port" },
+  { value: "profile", label: "With a profile" },
 ];
 
 const TRANSPORTS = [
-  { value: "auto", label: "JMX through SSH, or else directly" },
+  { value: "auto", label: "Through SSH, or else directly" },
   { value: "rmi-over-ssh", label: "JMX through SSH" },
   { value: "rmi", label: "JMX directly" },
-  { value: "jolokia", label: "Jolokia" },
+  { value: "jolokia-over-ssh", label: "Jolokia through SSH" },
+  { value: "jolokia", label: "Jolokia directly" },
 ];
 
 /** Where a JVM listens, and on which hosts. */
 export function Fields({ nodes, profiles, ...props }: Props & { nodes: Schemas["Node"][]; profiles: Profile[] }) {
   const { form, onChange, errors } = props;
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))].sort();
+  const way = form.profile !== null ? "profile" : form.process !== null ? "process" : "port";
   return (
     <>
-      {(profiles.length > 0 || form.profile !== null) && (
-        <SegmentedControl
-          size="xs"
-          aria-label="How to find the JVM"
-          data={WAYS}
-          value={form.profile === null ? "port" : "profile"}
-          onChange={(way) => onChange({ profile: way === "port" ? null : (profiles[0]?.name ?? "") })}
+      <SegmentedControl
+        size="xs"
+        aria-label="How to find the JVM"
+        data={WAYS.filter(({ value }) => value !== "profile" || value === way || profiles.length > 0)}
+        value={way}
+        onChange={(next) =>
+          onChange({
+            profile: next === "profile" ? (profiles[0]?.name ?? "") : null,
+            process: next === "process" ? "*" : null,
+          })
+        }
+      />
+      {way === "process" ? (
+        <TextInput
+          label="Process"
+          description={PROCESS_HINT}
+          value={form.process ?? ""}
+          onChange={(event) => onChange({ process: event.currentTarget.value })}
+          error={errors.process}
+          autoComplete="off"
+          autoCapitalize="none"
         />
-      )}
-      {form.profile === null ? (
+      ) : way === "port" ? (
         <TextInput
           label="Port"
           description="The JVM's port for JMX. Or a whole URL, with {host} for the address of each host."
@@ -57,7 +74,10 @@ export function Fields({ nodes, profiles, ...props }: Props & { nodes: Schemas["
         <Select
           label="JVM profile"
           searchable
-          data={profiles.map(({ name, port, url }) => ({ value: name, label: `${name} (${url ?? `port ${port}`})` }))}
+          data={profiles.map(({ name, port, url, process }) => ({
+            value: name,
+            label: `${name} (${process ?? url ?? `port ${port}`})`,
+          }))}
           value={form.profile || null}
           onChange={(profile) => onChange({ profile: profile ?? "" })}
           error={errors.profile}
@@ -79,7 +99,7 @@ export function Fields({ nodes, profiles, ...props }: Props & { nodes: Schemas["
         onChange={(places) => onChange({ places })}
         error={errors.places}
       />
-      {form.profile === null && <Connection {...props} />}
+      {way === "port" && <Connection {...props} />}
     </>
   );
 }

@@ -15,7 +15,13 @@ const STAGES: Record<Row["stage"], [state: string, text: string]> = {
   failed: ["failed", "failed"],
 };
 
-const WAYS = { "rmi-over-ssh": "through SSH", rmi: "directly", jolokia: "by Jolokia" };
+const WAYS = {
+  "rmi-over-ssh": "through SSH",
+  rmi: "directly",
+  jolokia: "by Jolokia",
+  "jolokia-over-ssh": "by Jolokia through SSH",
+  hsperfdata: "without a port",
+};
 
 /** What the test has found on each host. */
 export function Results({ rows }: { rows: Row[] }) {

@@ -14,7 +14,7 @@ import { NAME } from "../../../lib/setup/plan";
 import type { Row } from "./useJvmTest";
 
 /** Each step can be repeated, so a save that has failed halfway goes on with the next try. */
-async function carryOut({ created, jvms }: JvmPlan, once: Once): Promise<void> {
+export async function carryOut({ created, jvms }: JvmPlan, once: Once): Promise<void> {
   for (const body of created) {
     await once.ask(body, (header) => api.POST("/api/v1/jvm-profiles", { body, params: { header } }));
   }
