@@ -264,12 +264,16 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await expect(page.getByRole("table")).not.toContainText("db00");
   await page.getByRole("link", { name: "web00", exact: true }).click();
   await expect(page.getByRole("link", { name: "Terminal" })).toBeVisible();
-  await page.getByRole("button", { name: "Cordon…" }).click();
+  await page.getByRole("button", { name: "Menu of web00" }).click();
+  await page.getByRole("menuitem", { name: "Cordon…" }).click();
   await page.getByLabel("Reason (optional)").fill("new disk");
   await page.getByRole("dialog").getByRole("button", { name: "Cordon", exact: true }).click();
   await expect(page.getByText(/cordoned by .*wanda.*: new disk/)).toBeVisible();
   await page.getByRole("button", { name: "Uncordon" }).click();
-  await expect(page.getByRole("button", { name: "Cordon…" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Uncordon" })).toBeHidden();
+  await page.getByRole("button", { name: "Menu of web00" }).click();
+  await expect(page.getByRole("menuitem")).toHaveText(["Mute…", "Cordon…", "Test connection", "History"]);
+  await page.keyboard.press("Escape");
   const own = ["/clusters/web", "/clusters/web?view=scaling", "/hosts/web00", "/admin/actions/relieve"];
   expect(await browse(page, [...PAGES, ...own, "/clusters/db", "/hosts/db00", "/triggers/slow"])).toEqual([]);
 });

@@ -130,7 +130,10 @@ test("the link of a message tells on a phone why somebody was paged, and what wa
       group_wait: "0s",
       annotations: { summary: "memory is in use" },
       notify: ["al-hook"],
-      steps: [{ action: "al-mend", target: "firing-node" }],
+      steps: [
+        { script: "# Who it was\necho java $((9 * 11)) %", evidence: true },
+        { action: "al-mend", target: "firing-node" },
+      ],
     },
   ];
   const applied = await ask("POST", "apply", documents, 0);
@@ -143,7 +146,10 @@ test("the link of a message tells on a phone why somebody was paged, and what wa
   const title = page.getByRole("heading", { level: 1 });
   await expect(title).toHaveText(/^web01: memory is in use, for .+; al-mend ran; still firing\.$/);
   const timeline = page.getByRole("list", { name: "Timeline" });
-  await expect(timeline.locator("pre")).toHaveText("freed 42 MB");
+  await expect(timeline.locator("pre")).toHaveText(["java 99 %", "freed 42 MB"]);
+  const largest = page.getByRole("region", { name: "Largest by memory" });
+  await expect(largest).toContainText("when it fired");
+  await expect(largest.getByRole("list", { name: "Programs" }).getByRole("listitem")).toHaveCount(5);
   await timeline
     .getByRole("button", { name: /al-hook/ })
     .first()
@@ -160,6 +166,22 @@ test("the link of a message tells on a phone why somebody was paged, and what wa
   await page.getByRole("main").getByRole("link", { name: "Alerts" }).click();
   const row = page.getByRole("list", { name: "Open incidents" }).getByRole("listitem").filter({ hasText: "al-one" });
   await expect(row).toContainText("acknowledged by otto");
+});
+
+test("the form of a trigger keeps its evidence, and puts more before the repair", async ({ page }) => {
+  await logIn(page, "ada", 0, "/admin/triggers/al-one");
+  const step = (number: number) => page.getByRole("region", { name: `Step ${number}` });
+  await expect(step(1).getByRole("checkbox", { name: "Evidence" })).toBeChecked();
+  await page.getByRole("button", { name: "Add evidence" }).click();
+  await step(2).getByRole("textbox", { name: "Script" }).fill("uptime");
+  await page.getByRole("button", { name: "Save" }).click();
+  await expect(page).toHaveURL(`${peer(0)}/triggers/al-one`);
+  await expect(page.locator("dl.facts")).toContainText(/Evidence1\. Who it was.*2\. uptime.*Thenal-mend/);
+  expect((await read("triggers/al-one")).steps).toMatchObject([
+    { evidence: true },
+    { evidence: true, script: "uptime" },
+    { action: "al-mend" },
+  ]);
 });
 
 test("a mute says which steps will not run, and its end which run at once", async ({ page }) => {

@@ -1,7 +1,7 @@
 import type { Page } from "@playwright/test";
 import { BUILT_IN } from "../src/lib/dashboards/builtIn";
 import { diskUsed } from "../src/lib/dashboards/builtIn/linux";
-import { accessible, ask, expect, logIn, PASSWORD, peer, plan, test } from "./fixture";
+import { accessible, ask, expect, logIn, PASSWORD, peer, plan, test, visit } from "./fixture";
 
 const panel = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
@@ -115,11 +115,34 @@ test("a panel of the host's dashboard is shown large, and added to another", asy
   await expect(page).toHaveURL(/from=-5m/);
 });
 
+test("the page of a host names its largest programs, at the time that is chosen in a graph", async ({ page }) => {
+  await logIn(page, "vera", 0, "/hosts/web00?from=-10s&refresh=2s");
+  const largest = panel(page, "Largest by memory");
+  await expect(largest.getByRole("list", { name: "Programs" }).getByRole("listitem")).toHaveCount(5);
+  await expect(page.getByText(/processors? · .* · up /)).toBeVisible();
+  await accessible(page);
+  // The host was not read yet at the start of this range.
+  await visit(page, "/hosts/web00?from=-24h");
+  const plot = panel(page, "Memory").locator(".u-over");
+  const early = { position: { x: 30, y: 50 } };
+  await plot.hover(early);
+  await expect(largest).toContainText("web00 has no reading at this time.");
+  await page.mouse.move(0, 0);
+  await expect(largest.getByRole("list", { name: "Programs" })).toBeVisible();
+  await plot.click(early);
+  await page.mouse.move(0, 0);
+  await expect(page).toHaveURL(/at=\d+/);
+  await expect(panel(page, "Largest by CPU")).toContainText("web00 has no reading at this time.");
+  await largest.getByRole("button", { name: "Back to the latest" }).click();
+  await expect(largest.getByRole("list", { name: "Programs" })).toBeVisible();
+});
+
 test("the admin of one cluster makes a trigger of a panel, and is told which clusters are not theirs", async ({
   page,
 }) => {
   await ask("POST", "users", { name: "wanda", password: PASSWORD, grants: [{ role: "admin", clusters: ["web"] }] }, 0);
   await logIn(page, "wanda", 0, "/hosts/web00");
+  await page.getByRole("link", { name: "Open as a dashboard" }).click();
   await button(page, "Menu of Fullest disk").click();
   await page.getByRole("menuitem", { name: "Alert on this" }).click();
   await page.getByRole("textbox", { name: "Name", exact: true }).fill("of-a-panel");

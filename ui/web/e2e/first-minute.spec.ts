@@ -16,6 +16,18 @@ test.describe.configure({ mode: "serial" });
 // Most people see the animations, which the other tests turn off.
 test.use({ contextOptions: { reducedMotion: "no-preference" } });
 
+/** The host is this machine, whose own services a test must not touch. So these are the answers to the search for services. */
+const TRIALS: Record<string, object> = {
+  redis: { output: { stdout: "" } },
+  postgresql: { output: { stdout: "" }, failure: "grant it the role pg_monitor" },
+};
+
+test.beforeEach(async ({ page }) => {
+  await page.route("**/api/v1/counters/try", (route) =>
+    route.fulfill({ json: TRIALS[route.request().postDataJSON().counter.name] ?? { absent: true } }),
+  );
+});
+
 test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async ({ page }) => {
   test.slow();
   const effort = await counted(page);
@@ -46,6 +58,21 @@ test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async (
   await page.getByRole("button", { name: "Create 16 triggers" }).click();
   await expect(page.getByText("created. Messages go to")).toContainText("nobody");
   expect(await names("triggers")).toHaveLength(16);
+
+  const services = page.getByRole("region", { name: "Found services" });
+  await expect(services).toContainText("found: postgresql, redis");
+  await expect(services).toContainText("postgresql can't be read yet: grant it the role pg_monitor");
+  // For the same reason, the packs are only checked.
+  await page.route("**/api/v1/apply", (route) => route.continue({ url: `${route.request().url()}?dry_run=true` }));
+  const applied = page.waitForRequest("**/api/v1/apply");
+  await services.getByRole("button", { name: "Watch them" }).click();
+  const documents: { kind: string; labels: { pack: string } }[] = (await applied).postDataJSON();
+  expect(new Set(documents.map(({ kind, labels }) => `${labels.pack} ${kind}`))).toEqual(
+    new Set(
+      ["postgresql", "redis"].flatMap((pack) => ["counter", "trigger", "dashboard"].map((kind) => `${pack} ${kind}`)),
+    ),
+  );
+  await expect(services).toContainText("Now watched: postgresql, redis.");
 
   await page.goto(`${peer(0)}/hosts`);
   await expect(page.getByRole("table", { name: "Hosts" }).getByRole("meter")).toHaveCount(3);
@@ -91,7 +118,8 @@ test("a host without a recorded key is new, and its failed run can be dismissed"
   const { hostname, port, user } = { ...host, hostname: "localhost" };
   await ask("POST", "nodes", { name: "other", cluster: "default", hostname, port, ssh_profile: user }, 0);
   await logIn(page, "admin", 0, "/hosts/other");
-  await page.getByRole("button", { name: "Test connection" }).click();
+  await page.getByRole("button", { name: "Menu of other" }).click();
+  await page.getByRole("menuitem", { name: "Test connection" }).click();
   const result = page.getByRole("status", { name: "Result of the connection test" });
   await expect(result).toContainText("This host is new.");
   await expect(result).toContainText(host.fingerprint);

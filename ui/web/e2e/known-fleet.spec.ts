@@ -6,7 +6,19 @@
 import { expect, test } from "@playwright/test";
 import type { BuiltInName } from "../src/lib/dashboards/paths";
 import { ask, peer, plan } from "./fixture";
-import { controlPlanePeer, FULL_LOAD, GIB, INTERVAL_S, linuxHost, SUDDEN_LOAD, seriesOf, tomcat } from "./knownFleet";
+import {
+  CONSUMERS,
+  controlPlanePeer,
+  FULL_LOAD,
+  GIB,
+  HOG,
+  INTERVAL_S,
+  linuxHost,
+  SUDDEN_LOAD,
+  seriesOf,
+  tomcat,
+  ZFS,
+} from "./knownFleet";
 import { remoteWrite } from "./remoteWrite";
 
 const HOSTS = ["steady", "sudden", "new", "dead", "removed"];
@@ -16,6 +28,8 @@ const OBJECTS: [string, object][] = [
   ["clusters/zoo", {}],
   ["clusters/zoo-empty", {}],
   ["clusters/zoo-jitter", {}],
+  ["clusters/tank", {}],
+  ["nodes/zfs", { cluster: "tank", hostname: "zfs.invalid" }],
   ["counters/zoo-agents", { type: "remote-write" }],
   ["counters/zoo-linux", { type: "linux", interval: "15s", clusters: ["zoo-empty"] }],
   ["counters/zoo-jvm", { type: "jvm", interval: "15s", clusters: ["zoo-empty"] }],
@@ -64,6 +78,7 @@ async function loadPage() {
     ...(await import("../src/api/promql")),
     ...(await import("../src/api/queries")),
     ...(await import("../src/lib/dashboards/builtIn")),
+    ...(await import("../src/lib/dashboards/builtIn/largest")),
     ...(await import("../src/lib/dashboards/expand")),
     ...(await import("../src/lib/dashboards/variables")),
     ...(await import("../src/lib/fleet/usage")),
@@ -97,6 +112,11 @@ test.beforeAll(async () => {
     ...seriesOf(linuxHost(end), on("late", "linux"), end, LATE),
     ...seriesOf(linuxHost(end), on("early", "linux"), end, EARLY),
     ...seriesOf(withIdleOnly(linuxHost(end)), on("idle-only", "linux"), end),
+    ...seriesOf({ ...linuxHost(end, { memory: 75 }), ...ZFS }, on("zfs", "linux"), end),
+    ...seriesOf(CONSUMERS, on("steady", "linux"), end),
+    // It has no marker at its end, as if the peer that read it had died.
+    ...seriesOf(HOG, on("steady", "linux"), end, { first: -300, last: -120 }),
+    ...seriesOf(CONSUMERS, on("dead", "linux"), end, { last: -30 }),
     // A second counter for the same host, such as a node exporter.
     ...seriesOf(linuxHost(end), on("early", "exporter"), end),
     // The hourly probe has reached all hosts a minute ago.
@@ -171,6 +191,18 @@ async function listedCpu() {
   const range = { from: String(end - RANGE_MS), to: String(end) };
   const { series } = await page.client.fetchQuery(page.instantQuery(page.cpuNow('cluster=~"zoo.*"'), { range }));
   return Object.fromEntries(series.map(({ labels, points }) => [labels["node"], Number(points[0]?.[1]?.toFixed(2))]));
+}
+
+/** The lists beside a graph of the host's page, `seconds` after the end. Each entry has its share of the host in percent. */
+async function largest(node: string, resource: "CPU" | "memory", seconds = 0) {
+  const to = end + 1000 * seconds;
+  const range = { from: String(to - 1000), to: String(to) };
+  const { series } = await page.client.fetchQuery(page.instantQuery(page.largestQuery(node, resource), { range }));
+  const found = page.largestOf(series);
+  const all = found && [...found.programs, ...found.groups];
+  return all
+    ?.map(({ name, isContainer, share }) => `${isContainer ? "container " : ""}${name} ${(100 * share).toFixed(1)}`)
+    .join(", ");
 }
 
 const HOST: Figures = {
@@ -285,6 +317,20 @@ test("each panel of the built-in dashboards shows the known values", async () =>
   expect.soft(await figuresOf("host", { cluster: "zoo-jitter", node: "idle-only" }, "CPU used")).toEqual({});
   const listed = { steady: 30, sudden: 90, new: 30, late: 30, early: 30, "idle-only": 30 };
   expect.soft(await listedCpu(), "the list of hosts").toEqual(listed);
+  const ofZfs = (only: string) => figuresOf("host", { cluster: "tank", node: "zfs" }, only);
+  expect.soft(await ofZfs("Memory used"), "the cache of ZFS").toEqual({ "Memory used": 50 });
+  expect.soft(await ofZfs("Memory")).toEqual({ Memory: { used: 4 * GIB, cache: 3.5 * GIB, total: 8 * GIB } });
+  const groups = "container web 20.0, web 5.0";
+  expect.soft(await largest("steady", "CPU")).toBe(`p5 2.5, p4 2.0, p3 1.5, p2 1.0, p1 0.5, ${groups}`);
+  expect
+    .soft(await largest("steady", "CPU", -150), "in the past")
+    .toBe(`java 50.0, p5 2.5, p4 2.0, p3 1.5, p2 1.0, ${groups}`);
+  expect.soft(await largest("steady", "CPU", -285), "busy for half of the window").toMatch(/^java 25\.0, p5/);
+  expect.soft(await largest("steady", "memory")).toBe("p5 7.8, p4 6.3, p3 4.7, p2 3.1, p1 1.6, web 12.5");
+  expect.soft(await largest("steady", "memory", -150)).toMatch(/^java 50\.0, p5/);
+  expect.soft(await largest("sudden", "CPU"), "a host without these series").toBe("");
+  expect.soft(await largest("dead", "CPU"), "a dead host").toBeUndefined();
+  expect.soft(await largest("dead", "memory"), "a dead host").toBeUndefined();
   expect.soft(await jvm("steady", "shop"), "a steady JVM").toEqual(JVM);
   expect.soft(await jvm("new", "shop"), "a JVM that was added 30 s ago").toEqual(JVM);
   expect.soft(await jvm("steady", "dead"), "a dead JVM").toEqual({});

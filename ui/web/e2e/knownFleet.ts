@@ -112,6 +112,26 @@ export function linuxHost(end: number, { user = growing(0.2), memory = 25, disk 
   };
 }
 
+/** Five programs, a unit and a container. */
+export const CONSUMERS: Metrics = {
+  ...Object.fromEntries(
+    [1, 2, 3, 4, 5].flatMap((at) => [
+      [`node_program_cpu_cores program=p${at}`, at / 100],
+      [`node_program_memory_bytes program=p${at}`, at * 0.125 * GIB],
+    ]),
+  ),
+  "node_cgroup_cpu_seconds_total kind=unit name=web": growing(0.1),
+  "node_cgroup_cpu_seconds_total kind=container name=web": growing(0.4),
+  "node_cgroup_memory_bytes kind=unit name=web": GIB,
+};
+export const HOG: Metrics = {
+  "node_program_cpu_cores program=java": 1,
+  "node_program_memory_bytes program=java": 4 * GIB,
+};
+
+/** A cache of 3 GiB, of which 2 can shrink. */
+export const ZFS: Metrics = { node_zfs_arc_size: 3 * GIB, node_zfs_arc_c_min: GIB };
+
 /** The time of `user` on a host that went from 10 % to 90 % of CPU two minutes ago. */
 export const SUDDEN_LOAD: Course = (seconds) => 0.8 * Math.max(0, seconds + 120) + 1000;
 export const FULL_LOAD = growing(0.9);

@@ -79,7 +79,8 @@ test("the page of a host asks only about that host", async ({ page }) => {
   );
   await logIn(page, "otto", 0, "/hosts/web00");
   await expect(page.getByText(/counters? (is|are) read|cannot be read/).first()).toBeVisible();
-  await page.getByRole("tab", { name: "Last readings" }).click();
+  await page.getByRole("button", { name: "Last readings" }).click();
+  await expect(page.getByRole("table", { name: "Last readings" })).toBeVisible();
   await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
   expect(lists.length).toBeGreaterThan(2);
   expect(lists.filter((url) => !url.includes("=web00"))).toEqual([]);
@@ -242,15 +243,16 @@ test("a host is found by its words, and shows its health, graphs, runs, outputs 
   await expect(hosts.locator("tbody tr")).toHaveCount(1);
   await hosts.getByRole("link", { name: "web01" }).click();
   await expect(page.getByRole("heading", { name: "web01" })).toBeVisible();
-  await expect(page.getByRole("link", { name: "load", exact: true })).toBeVisible();
-  await page.getByRole("tab", { name: "Last readings" }).click();
+  await expect(page.getByText("are not collected yet")).toBeVisible();
+  await expect(page.locator("section", { hasText: /^Configuration/ })).toContainText(/Address127\.0\.0\.\d+:/);
+  // An address that names a part puts it first.
+  await visit(page, "/hosts/web01?view=outputs");
+  await expect(page.locator("main h2").first()).toHaveText("Last readings");
   await expect(page.getByRole("table", { name: "Last readings" })).toContainText("is no number");
-  await page.getByRole("tab", { name: "Configuration" }).click();
-  await expect(page.getByRole("tabpanel")).toContainText(/Address127\.0\.0\.\d+:/);
-  await page.getByRole("tab", { name: "Runs" }).click();
-  await expect(page).toHaveURL(/view=runs/);
+  await visit(page, "/hosts/web01?view=runs");
+  await expect(page.locator("main h2").first()).toHaveText("Runs");
   await accessible(page);
-  await page.getByRole("tab", { name: "Graphs" }).click();
+  await visit(page, "/hosts/web01");
   await page.getByRole("link", { name: "load", exact: true }).click();
   await expect(page).toHaveURL(/\/monitor\?cluster=web&node=web01&counter=load$/);
 });

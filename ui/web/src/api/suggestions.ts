@@ -2,7 +2,7 @@ import { queryOptions } from "@tanstack/react-query";
 import { type Schemas, send } from "./client";
 import { client } from "./queries";
 
-/** The counters and triggers that most clusters want. */
+/** The counters, triggers and packs that most clusters want. */
 export function suggestions(cluster: string) {
   return queryOptions({
     queryKey: ["suggestions", cluster],
@@ -33,6 +33,6 @@ export async function acceptSuggestions(cluster: string, ids: readonly string[],
     await send("POST", "/api/v1/apply", [...documents.values()]);
   }
   await Promise.all(
-    ["suggestions", "counter", "trigger"].map((kind) => client.invalidateQueries({ queryKey: [kind] })),
+    ["suggestions", "counter", "trigger", "dashboard"].map((kind) => client.invalidateQueries({ queryKey: [kind] })),
   );
 }

@@ -6,7 +6,7 @@ import { resolveVariables } from "../../lib/dashboards/variables";
 import { searchOf } from "../../lib/graphs/range";
 import { useView } from "../graph/view";
 import { Collected, type Subject, useClusterOf } from "./Collected";
-import { Rows } from "./Rows";
+import { type Arrange, Rows } from "./Rows";
 import type { View } from "./useBoard";
 
 interface Props {
@@ -16,9 +16,10 @@ interface Props {
   view?: View;
   /** The title of a folded row that is shown open. */
   openRow?: string | undefined;
+  arrange?: Arrange;
 }
 
-export default function Embedded({ name, values = {}, view: given, openRow }: Props) {
+export default function Embedded({ name, values = {}, view: given, openRow, arrange }: Props) {
   const usual = useView();
   const view = given ?? usual;
   const dashboard = useMemo(() => {
@@ -45,7 +46,7 @@ export default function Embedded({ name, values = {}, view: given, openRow }: Pr
   return (
     <Collected key={search} name={name} subject={values} range={view.range}>
       <div className="board">
-        <Rows dashboard={dashboard} board={{ view, variables, cluster }} />
+        <Rows dashboard={dashboard} board={{ view, variables, cluster }} arrange={arrange} />
         <Link
           className="link small push"
           to={`${builtInPath(name)}?${[search, searchOf(view.range)].filter(Boolean).join("&")}`}

@@ -14,10 +14,14 @@ interface Props {
   dashboard: Dashboard;
   board: Board;
   onEdit?: ((spot: Spot) => void) | undefined;
+  /** Lays out the graphs of the first row, in place of that row. */
+  arrange?: Arrange | undefined;
 }
 
+export type Arrange = (graphs: ReactNode[]) => ReactNode;
+
 /** The rows of a dashboard, and the panel that the address asks to see large. */
-export function Rows({ dashboard, board, onEdit }: Props) {
+export function Rows({ dashboard, board, onEdit, arrange }: Props) {
   const { params, change } = board.view;
   const rows = useMemo(() => shownRows(dashboard.rows ?? [], board.variables), [dashboard.rows, board.variables]);
   const large = rows.flatMap((row) => row.panels.filter((one) => addressOf(row, one) === params.get("panel")))[0];
@@ -45,9 +49,13 @@ export function Rows({ dashboard, board, onEdit }: Props) {
               {note}
             </p>
           ))}
-          <Grid panels={row.panels.map(({ panel }) => panel)}>
-            {(_, at) => row.panels[at] && card(row, row.panels[at])}
-          </Grid>
+          {arrange && row.index === 0 ? (
+            arrange(row.panels.filter(({ panel }) => panel.type === "graph").map((one) => card(row, one)))
+          ) : (
+            <Grid panels={row.panels.map(({ panel }) => panel)}>
+              {(_, at) => row.panels[at] && card(row, row.panels[at])}
+            </Grid>
+          )}
         </Foldable>
       ))}
       <Modal

@@ -1,10 +1,11 @@
 import { useElementSize } from "@mantine/hooks";
-import { type KeyboardEvent, useMemo, useState } from "react";
+import { type KeyboardEvent, type MouseEvent, use, useMemo, useState } from "react";
 import "uplot/dist/uPlot.min.css";
 import { axesOf } from "../../lib/graphs/axis";
 import { strokesOf } from "../../lib/graphs/colours";
 import { fitting } from "../../lib/graphs/range";
 import { placed } from "../../lib/graphs/stack";
+import { MomentContext } from "./boardContext";
 import { CursorTip } from "./CursorTip";
 import "./Graph.css";
 import { Legend } from "./Legend";
@@ -21,6 +22,9 @@ export function Graph(props: GraphProps) {
   const [pointer, setPointer] = useState<{ x: number; y: number } | null>(null);
   const { ref: whole, ...room } = useElementSize();
   const isEmpty = data.times.length === 0;
+  const moment = use(MomentContext);
+  const pinnedSample = moment?.pinned ? (sampleNear(moment.pinned, props) ?? -1) : undefined;
+  const pinned = ((moment?.pinned ?? -1) - from) / (to - from);
   return (
     <div className={fill ? "plot-fill" : undefined} ref={fill ? whole : undefined}>
       <div
@@ -31,19 +35,34 @@ export function Graph(props: GraphProps) {
         aria-label={`Graph of ${title}. Arrow keys pan, plus and minus zoom, Escape goes back.`}
         style={fill ? undefined : { minHeight: height }}
         onKeyDown={(event) => moveByKey(event, props)}
-        onMouseMove={(event) => setPointer(event.buttons ? null : { x: event.clientX, y: event.clientY })}
-        onMouseLeave={() => setPointer(null)}
+        onMouseMove={(event) => {
+          setPointer(event.buttons ? null : { x: event.clientX, y: event.clientY });
+          moment?.point(timeUnder(event, props));
+        }}
+        onMouseLeave={() => {
+          setPointer(null);
+          moment?.point(null);
+        }}
+        onClick={(event) => {
+          const at = timeUnder(event, props);
+          if (at !== null && !event.shiftKey) {
+            moment?.pin(at);
+          }
+        }}
         onTouchMove={() => setPointer(null)}
       >
         {isEmpty ? <div className="nodata">{props.nothing ?? "No samples in this range."}</div> : <Fit {...props} />}
         {box && marks.length > 0 && <Marks marks={marks} from={from} to={to} box={box} />}
+        {box && pinned >= 0 && pinned <= 1 && (
+          <i className="plot-pin" style={{ left: box.left + pinned * box.width }} />
+        )}
       </div>
       {pointer && cursor && <CursorTip graph={graph} cursor={cursor} pointer={pointer} />}
       {!isEmpty && props.legend !== "hidden" && (
         <Legend
           graph={graph}
           room={room.height > 0 ? room : undefined}
-          index={cursor?.index ?? (props.hasEnded ? -1 : data.times.length - 1)}
+          index={cursor?.index ?? pinnedSample ?? (props.hasEnded ? -1 : data.times.length - 1)}
           onFocus={focus}
         />
       )}
@@ -68,6 +87,24 @@ function useDrawn(props: GraphProps): Drawn {
     [data, strokes, stack, hidden, labels],
   );
   return { ...props, ...look, hidden, onHide, placed: lines };
+}
+
+/** The place of the sample at a time in ms, or within a few pixels of it. */
+function sampleNear(at: number, { data: { times }, from, to }: GraphProps): number | undefined {
+  const away = (index: number) => Math.abs((times[index] ?? Infinity) * 1000 - at);
+  const nearest = times.reduce((best, _, index) => (away(index) < away(best) ? index : best), 0);
+  return away(nearest) < (to - from) / 100 ? nearest : undefined;
+}
+
+/** The time under the pointer, if that is over the plot. Near a sample it is the time of that, as in the tooltip. */
+function timeUnder({ target, clientX }: MouseEvent, graph: GraphProps): number | null {
+  const plot = (target as Element).closest(".u-over")?.getBoundingClientRect();
+  if (!plot) {
+    return null;
+  }
+  const at = graph.from + ((graph.to - graph.from) * (clientX - plot.left)) / plot.width;
+  const seconds = graph.data.times[sampleNear(at, graph) ?? -1];
+  return Math.round(seconds === undefined ? at : seconds * 1000);
 }
 
 /** Offers a shorter range if the samples have only just begun. */

@@ -24,3 +24,15 @@ export function useSharedByBoard(notes: string[]): Shared | null {
   }, [setNotes, id, text]);
   return shared;
 }
+
+/** The time that somebody asks about by pointing at a graph, in ms. */
+export interface Moment {
+  /** Where the pointer is, while it is over a graph. */
+  pointed: number | null;
+  /** What a click or a tap has chosen. */
+  pinned: number | null;
+  point: (at: number | null) => void;
+  pin: (at: number | null) => void;
+}
+
+export const MomentContext = createContext<Moment | null>(null);

@@ -1,6 +1,6 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
-import { olderOutput } from "../../lib/fleet/checks";
+import { hasNotRun, olderOutput } from "../../lib/fleet/checks";
 import { plural } from "../../lib/graphs/value";
 import { failureText } from "../../lib/triggers/triggers";
 import { Highlighted } from "../Highlighted";
@@ -55,7 +55,11 @@ function Result({ check }: { check: Check }) {
       <Badge
         bare
         state={!ok ? "failed" : (plugin?.state ?? (warning ? "pending" : "read"))}
-        text={!ok ? failureText(failure?.code ?? "") : (plugin?.state ?? (warning ? "in part" : "read"))}
+        text={
+          !ok
+            ? failureText(failure?.code ?? "")
+            : (plugin?.state ?? (warning ? "in part" : check.absent ? "not on this host" : "read"))
+        }
       />
       {plugin && <div className="desc">{plugin.text}</div>}
       {!ok && failure && (
@@ -80,8 +84,7 @@ function Result({ check }: { check: Check }) {
 function Output({ check, search }: { check: Check; search: string }) {
   const { output } = check;
   // Other readings ran the script. Their output is reported only if it has changed.
-  const hasNotRun = /^(unreachable|host-key|authentication|configuration)$/.test(check.failure?.code ?? "");
-  const older = hasNotRun ? olderOutput(check) : null;
+  const older = hasNotRun(check) ? olderOutput(check) : null;
   if (!output) {
     return <span className="quiet">nothing is kept</span>;
   }

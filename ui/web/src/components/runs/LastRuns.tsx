@@ -8,13 +8,13 @@ const RUNS = 50;
 
 type Owner = "node" | "cluster" | "schedule" | "action" | "job";
 
-export function lastRuns(of: Owner, name: string) {
-  return runs({ [of]: name }, RUNS);
+export function lastRuns(of: Owner, name: string, limit = RUNS) {
+  return runs({ [of]: name }, limit);
 }
 
 /** The last runs on a host or a cluster, or those of a schedule, an action or a job. */
-export function LastRuns({ of, name }: { of: Owner; name: string }) {
-  const query = useQuery(lastRuns(of, name));
+export function LastRuns({ of, name, limit }: { of: Owner; name: string; limit?: number | undefined }) {
+  const query = useQuery(lastRuns(of, name, limit));
   const isPlace = of === "node" || of === "cluster";
   const all = `/runs?${of}=${encodeURIComponent(name)}`;
   return (

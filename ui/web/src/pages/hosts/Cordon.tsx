@@ -1,4 +1,4 @@
-import { Button, Modal, SegmentedControl, TextInput } from "@mantine/core";
+import { Button, SegmentedControl, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
@@ -19,27 +19,22 @@ function show(stand: Schemas["NodeState"]): void {
   client.setQueryData(nodeState(stand.node).queryKey, stand);
 }
 
-/** Takes a host out of service, or ends its cordon. That also ends the absence of a host that a job has stranded. */
-export function Cordon({ stand: { node, out_of_service: absences = [] } }: { stand: Schemas["NodeState"] }) {
-  const [isOpen, setOpen] = useState(false);
+/** Whether `Uncordon` applies. It also ends the absence of a host that a job has stranded. */
+export function isCordoned({ out_of_service: absences = [] }: Schemas["NodeState"]): boolean {
+  return absences.some(({ reason }) => reason === "cordoned" || reason === "stranded");
+}
+
+export function Uncordon({ node }: { node: string }) {
   const end = useMutation({ mutationFn: () => uncordon(node), onSuccess: show, onError: sayProblem });
   return (
-    <>
-      {absences.some(({ reason }) => reason === "cordoned" || reason === "stranded") ? (
-        <Button loading={end.isPending} onClick={() => end.mutate()}>
-          Uncordon
-        </Button>
-      ) : (
-        <Button onClick={() => setOpen(true)}>Cordon…</Button>
-      )}
-      <Modal opened={isOpen} onClose={() => setOpen(false)} title={`Take ${node} out of service`}>
-        <CordonForm node={node} onDone={() => setOpen(false)} />
-      </Modal>
-    </>
+    <Button loading={end.isPending} onClick={() => end.mutate()}>
+      Uncordon
+    </Button>
   );
 }
 
-function CordonForm({ node, onDone }: { node: string; onDone: () => void }) {
+/** Takes a host out of service. */
+export function CordonForm({ node, onDone }: { node: string; onDone: () => void }) {
   const [span, setSpan] = useState(OPEN_END);
   const [reason, setReason] = useState("");
   const begin = useMutation({

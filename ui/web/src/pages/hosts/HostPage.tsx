@@ -1,36 +1,46 @@
-import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { useState } from "react";
-import { Link, useParams } from "react-router";
+import { Fragment, type ReactNode, useState } from "react";
+import { Link, useParams, useSearchParams } from "react-router";
 import { alerts } from "../../api/alerts";
 import type { Schemas } from "../../api/client";
 import { checks, nodeState, oneNode, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { ALERTS_SHOWN, AlertTable } from "../../components/alerts/AlertTable";
-import { HistoryButton } from "../../components/HistoryButton";
-import { useFilter } from "../../components/hooks/useQueryString";
-import { AddJvmButton } from "../../components/hosts/AddJvmButton";
+import { RecentIncidents } from "../../components/alerts/RecentIncidents";
+import { Fold } from "../../components/form/Fold";
+import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
+import { RangeBar } from "../../components/graph/RangeBar";
+import { useView } from "../../components/graph/view";
+import { CheckList } from "../../components/hosts/CheckList";
 import { HostCauses } from "../../components/hosts/HostCauses";
+import { HostGraphs } from "../../components/hosts/HostGraphs";
 import { AbsenceBadges } from "../../components/hosts/Service";
 import { SilentJvms } from "../../components/hosts/SilentJvms";
 import { Tested } from "../../components/hosts/Tested";
-import { Icon } from "../../components/Icon";
 import { ActiveWindows } from "../../components/mutes/ActiveWindows";
-import { Mute } from "../../components/mutes/Mute";
 import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, Head, Loaded, Section } from "../../components/parts";
-import { Tabs } from "../../components/Tabs";
-import { hostsOf } from "../../lib/fleet/nodes";
-import { terminalPath } from "../../lib/navigation/paths";
+import { LastRuns } from "../../components/runs/LastRuns";
+import { SessionTable } from "../../components/runs/SessionTable";
+import { hostsOf, standText } from "../../lib/fleet/nodes";
+import { plural } from "../../lib/graphs/value";
+import { incidentPath } from "../../lib/navigation/paths";
+import { type Alert, pageOf } from "../../lib/triggers/alerts";
 import { covering } from "../../lib/triggers/maintenance";
+import { FindServices } from "../setup/FindServices";
+import { Actions } from "./Actions";
 import { Configuration } from "./Configuration";
-import { Cordon } from "./Cordon";
+import { Facts } from "./Facts";
 import { Health } from "./Health";
-import { Graphs, Jvms, LastReadings, RunsHere, SessionsHere } from "./lists";
+import "./HostPage.css";
 import { CRUMBS, RemovedHost } from "./RemovedHost";
+import { Services } from "./Services";
 
-/** One host: its health, graphs, runs, JVMs, outputs and configuration. */
+/** So many runs are listed below the graphs. */
+const RUNS_SHOWN = 5;
+
+/** One host: what is wrong with it, who uses it up, what runs on it, and what was done there. */
 export function HostPage() {
   const { name = "" } = useParams();
   const query = useQuery(oneNode(name));
@@ -48,99 +58,106 @@ export function HostPage() {
   );
 }
 
-const VIEWS = {
-  graphs: { title: "Graphs", Content: Graphs },
-  runs: { title: "Runs", Content: RunsHere },
-  sessions: { title: "Sessions", Content: SessionsHere },
-  jvms: { title: "JVMs", Content: Jvms },
-  outputs: { title: "Last readings", Content: LastReadings },
-  configuration: { title: "Configuration", Content: Configuration },
-};
-
 function One({ node }: { node: Schemas["Node"] }) {
-  const { filter, set } = useFilter(["view"], true);
-  const asked = filter["view"] ?? "";
-  const shown = Object.hasOwn(VIEWS, asked) ? (asked as keyof typeof VIEWS) : "graphs";
-  const stand = useQuery(nodeState(node.name)).data ?? undefined;
+  const { name, cluster } = node;
+  const view = useView();
+  const stand = useQuery(nodeState(name)).data ?? undefined;
   const states = useQuery(triggerStates).data;
-  const failing = useQuery(checks({ node: node.name, failing: "true" })).data;
+  const failing = useQuery(checks({ node: name, failing: "true" })).data;
+  const readings = useQuery(checks({ node: name }));
   const worst = states && hostsOf([node], stand && [stand], states, failing)[0]?.health.states[0];
-  const own = useQuery(alerts({ selector: `node=${node.name}` }, ALERTS_SHOWN)).data;
-  const windows = covering(useWindows(), node.cluster, [node]);
-  const seesTriggers = useMay("viewer", { cluster: node.cluster });
+  const own = useQuery(alerts({ selector: `node=${name}` }, ALERTS_SHOWN)).data;
+  const windows = covering(useWindows(), cluster, [node]);
+  const seesTriggers = useMay("viewer", { cluster });
   const [tests, setTests] = useState(0);
+  const [looks, setLooks] = useState(0);
   // Only a test tells a new host from one whose key has changed, and brings the key to trust.
-  const isUntrusted = useMay("operator", { node: node.name }) && stand?.failure?.code === "host-key";
-  const { title, Content } = VIEWS[shown];
+  const isUntrusted = useMay("operator", { node: name }) && stand?.failure?.code === "host-key";
+  // The part that the address names stands first, and open.
+  const asked = view.params.get("view");
+  const rare = (key: string, title: string, content: ReactNode) =>
+    key === asked ? <Section title={title}>{content}</Section> : <Fold title={title}>{content}</Fold>;
+  const parts = Object.entries({
+    jvms: <Services node={node} readings={readings.data ?? []} range={view.range} />,
+    incidents: <RecentIncidents node={name} />,
+    mutes: <ActiveWindows windows={windows} scope={{ field: "node", value: name }} />,
+    runs: (
+      <Section title="Runs">
+        <LastRuns of="node" name={name} limit={asked === "runs" ? undefined : RUNS_SHOWN} />
+      </Section>
+    ),
+    configuration: (
+      <div className="columns even">
+        <Section title="Health">
+          <Health node={node} stand={stand} seesTriggers={seesTriggers} />
+        </Section>
+        <Section title="Configuration">
+          <Configuration node={node} />
+        </Section>
+      </div>
+    ),
+    alerts: own && own.items.length > 0 && rare("alerts", "Alerts", <AlertTable list={own} by="trigger" />),
+    outputs: rare("outputs", "Last readings", <Loaded query={readings}>{(all) => <CheckList items={all} />}</Loaded>),
+    sessions: rare("sessions", "Sessions", <SessionTable node={name} />),
+  });
+  const actions = (
+    <Actions node={node} stand={stand} onTest={() => setTests(tests + 1)} onLook={() => setLooks(looks + 1)} />
+  );
   return (
     <>
-      <Head title={node.name} crumbs={CRUMBS} actions={<Actions node={node} onTest={() => setTests(tests + 1)} />}>
-        {stand && worst && (seesTriggers || worst !== "ok") && (
-          <Badge state={worst} text={stand.failure?.code === "host-key" ? "key not trusted" : undefined} />
-        )}
-        <AbsenceBadges absences={stand?.out_of_service} />
-        {windows[0] && <Muted by={windows[0]} />}
-      </Head>
-      <Health node={node} stand={stand} seesTriggers={seesTriggers} />
-      {own && own.items.length > 0 && (
-        <Section title="Alerts">
-          <AlertTable list={own} by="trigger" />
-        </Section>
-      )}
-      <ActiveWindows windows={windows} scope={{ field: "node", value: node.name }} />
-      {!isUntrusted && <HostCauses cluster={node.cluster} node={node.name} />}
-      {stand?.state !== "unreachable" && <SilentJvms node={node.name} />}
-      {(isUntrusted || tests > 0) && <Tested key={tests} node={node.name} />}
-      <Tabs
-        label="Views of the host"
-        tabs={Object.entries(VIEWS).map(([key, { title }]) => ({ key, text: title }))}
-        shown={shown}
-        onShow={(key) => set("view", key === "graphs" ? null : key)}
-      />
-      <div className="stack" role="tabpanel" aria-label={title}>
-        <Content node={node} />
+      <div className="host-top">
+        <Head title={name} crumbs={CRUMBS} actions={actions}>
+          {stand && worst && (seesTriggers || worst !== "ok") && (
+            <Badge state={worst} text={stand.failure?.code === "host-key" ? "key not trusted" : undefined} />
+          )}
+          <AbsenceBadges absences={stand?.out_of_service} />
+          {windows[0] && <Muted by={windows[0]} />}
+        </Head>
+        <div className="row">
+          <Facts node={node} view={view} />
+          <RangeBar range={view.range} refresh={view.refresh} change={view.change} />
+        </div>
+        <Wrong alerts={own?.items ?? []} stand={stand} />
       </div>
+      {!isUntrusted && <HostCauses cluster={cluster} node={name} />}
+      {stand?.state !== "unreachable" && <SilentJvms node={name} />}
+      {(isUntrusted || tests > 0) && <Tested key={tests} node={name} />}
+      {looks > 0 && <FindServices key={`look ${looks}`} cluster={cluster} nodes={[node]} />}
+      {parts.find(([key]) => key === asked)?.[1]}
+      <HostGraphs node={name} cluster={cluster} view={view} />
+      <PlaceGraphs cluster={cluster} node={name} />
+      {parts.map(([key, part]) => key !== asked && <Fragment key={key}>{part}</Fragment>)}
     </>
   );
 }
 
-function Actions({
-  node: { name, ssh_profile: profile, jvms = [] },
-  onTest,
-}: {
-  node: Schemas["Node"];
-  onTest: () => void;
-}) {
-  const mayOpen = useMay("terminals", { node: name });
-  const mayRun = useMay("operator", { node: name });
-  const mayConfigure = useMay("admin", { node: name });
-  const stand = useQuery(nodeState(name)).data;
+/** The worst alert and the counters that fail, in one line, so that the graphs keep their place. */
+function Wrong({ alerts: [first, ...others], stand }: { alerts: Alert[]; stand: Schemas["NodeState"] | undefined }) {
+  const [params] = useSearchParams();
+  const partPath = (view: string) => `?${new URLSearchParams({ ...Object.fromEntries(params), view })}`;
+  const isFailing = stand?.state === "failing";
   return (
-    <>
-      {mayOpen && profile && (
-        <Button component={Link} to={terminalPath(name)} leftSection={<Icon name="terminal" size={14} />}>
-          Terminal
-        </Button>
-      )}
-      {mayRun && (
-        <Button
-          component={Link}
-          to={`/run?node=${encodeURIComponent(name)}`}
-          leftSection={<Icon name="run" size={14} />}
-        >
-          Run on {name}
-        </Button>
-      )}
-      {mayRun && <Mute scope={{ field: "node", value: name }} />}
-      {mayRun && stand && <Cordon stand={stand} />}
-      {mayRun && (profile || jvms.length > 0) && <Button onClick={onTest}>Test connection</Button>}
-      <AddJvmButton node={name} />
-      <HistoryButton kind="node" name={name} />
-      {mayConfigure && (
-        <Button component={Link} to={`/admin/nodes/${encodeURIComponent(name)}`}>
-          Edit
-        </Button>
-      )}
-    </>
+    (first || isFailing) && (
+      <p className="row nowrap">
+        {first && (
+          <Link
+            className="link cut"
+            to={typeof first.incident === "number" ? incidentPath(first.incident) : pageOf(first)}
+          >
+            {first.trigger}: {first.summary}
+          </Link>
+        )}
+        {others.length > 0 && (
+          <Link className="link cut" to={partPath("alerts")}>
+            and {plural(others.length, "more alert")}
+          </Link>
+        )}
+        {isFailing && (
+          <Link className="link cut" to={partPath("outputs")}>
+            {standText(stand)}
+          </Link>
+        )}
+      </p>
+    )
   );
 }

@@ -2,7 +2,8 @@ import { expect, it, vi } from "vitest";
 import { rendered } from "../../components/rendered";
 
 vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
-vi.mock("./lists", () => ({}));
+vi.mock("../../components/hosts/HostGraphs", () => ({}));
+vi.mock("../../components/graph/PlaceGraphs", () => ({}));
 const { formerHosts, RemovedHost } = await import("./RemovedHost");
 
 const page = (former: object[]) => rendered(<RemovedHost name="web-1" />, [[formerHosts("web-1"), former]]).text;

@@ -1,12 +1,15 @@
 import { queryOptions, useQuery } from "@tanstack/react-query";
-import { Link, Navigate, useSearchParams } from "react-router";
+import { Link, Navigate } from "react-router";
 import { all, type Schemas } from "../../api/client";
+import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
+import { RangeBar } from "../../components/graph/RangeBar";
+import { useView } from "../../components/graph/view";
 import { HistoryButton } from "../../components/HistoryButton";
+import { HostGraphs } from "../../components/hosts/HostGraphs";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { absolute, searchOf } from "../../lib/graphs/range";
 import { clusterPath } from "../../lib/navigation/paths";
-import { Graphs } from "./lists";
 
 export const CRUMBS = [{ to: "/hosts", text: "Hosts" }];
 
@@ -45,8 +48,8 @@ export function RemovedHost({ name }: { name: string }) {
 }
 
 function Past({ host: { name, cluster, joined, left } }: { host: Schemas["FormerNode"] }) {
-  const [params] = useSearchParams();
-  if (!params.has("from")) {
+  const view = useView();
+  if (!view.params.has("from")) {
     // At the moment of the removal its series have ended, and the numbers would be empty.
     const end = Date.parse(left) - 1000;
     return <Navigate replace to={`?${searchOf(absolute(Math.max(Date.parse(joined), end - HOUR), end))}`} />;
@@ -58,7 +61,9 @@ function Past({ host: { name, cluster, joined, left } }: { host: Schemas["Former
         <When at={joined} as="moment" /> until <When at={left} as="moment" />. Its samples are still kept.
       </p>
       <div className="stack">
-        <Graphs node={{ name, cluster, hostname: "" }} />
+        <RangeBar range={view.range} refresh={view.refresh} change={view.change} />
+        <HostGraphs node={name} cluster={cluster} view={view} />
+        <PlaceGraphs cluster={cluster} node={name} />
       </div>
       <Section title="Runs">
         <LastRuns of="node" name={name} />

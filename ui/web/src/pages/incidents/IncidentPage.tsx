@@ -6,16 +6,16 @@ import { objects } from "../../api/queries";
 import { AlertTable } from "../../components/alerts/AlertTable";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
+import { HostGraphs } from "../../components/hosts/HostGraphs";
 import { Empty, Head, Loaded, Section } from "../../components/parts";
-import { absolute, refreshOf } from "../../lib/graphs/range";
+import { absolute, refreshOf, searchOf } from "../../lib/graphs/range";
 import { type Incident, isOpen, rangeOf, sentenceOf } from "../../lib/incidents/incidents";
 import { repairName } from "../../lib/incidents/timeline";
-import { ALERTS } from "../../lib/navigation/paths";
+import { ALERTS, hostPath } from "../../lib/navigation/paths";
 import { TriggerGraph } from "../triggers/TriggerGraph";
 import { Actions } from "./Actions";
 import { Causes } from "./Causes";
 import { Facts } from "./Facts";
-import { HostGraphs } from "./HostGraphs";
 import "./IncidentPage.css";
 import { Timeline } from "./Timeline";
 
@@ -50,6 +50,7 @@ function Content({ incident }: { incident: Incident }) {
   const { id, node, alerts = [] } = incident;
   const trigger = useQuery(objects("trigger")).data?.find(({ name }) => name === incident.trigger);
   const view = useView(rangeOf(incident, Date.now()));
+  const fired = Date.parse(incident.fired);
   return (
     <>
       <div className="incident-head">
@@ -81,7 +82,18 @@ function Content({ incident }: { incident: Incident }) {
         <Section title="Timeline">
           <Timeline incident={incident} />
         </Section>
-        {node && <HostGraphs node={node} view={view} />}
+        {node && (
+          <Section
+            title={`${node} at that time`}
+            more={
+              <Link className="more" to={`${hostPath(node)}?${searchOf(view.range)}&at=${fired}`}>
+                The host's page
+              </Link>
+            }
+          >
+            <HostGraphs node={node} cluster={incident.cluster ?? undefined} view={view} fired={fired} />
+          </Section>
+        )}
       </div>
       {alerts.length > 1 && (
         <Section title="Alerts that still fire">

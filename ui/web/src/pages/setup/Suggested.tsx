@@ -33,7 +33,7 @@ export function Suggested({ cluster, onlyJvms = false }: { cluster: string; only
       </p>
     );
   }
-  const lacking = query.data?.filter(({ present }) => !present) ?? [];
+  const lacking = query.data?.filter(({ present, pack }) => !present && !pack) ?? [];
   const offered = lacking
     .filter(({ documents }) => (documents as { kind?: string }[]).some(({ kind }) => kind === "trigger"))
     .filter(({ id }) => !onlyJvms || id.startsWith("jvm-"));

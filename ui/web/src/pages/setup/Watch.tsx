@@ -11,15 +11,19 @@ import { Head, Loaded } from "../../components/parts";
 import { searchOf } from "../../lib/graphs/range";
 import { clusterPath } from "../../lib/navigation/paths";
 import { addHostsPath } from "../../lib/setup/paths";
+import { FindServices } from "./FindServices";
 import { Steps } from "./Steps";
 import { Suggested } from "./Suggested";
 
-/** The first graphs of new hosts, and the triggers that most clusters want. */
+/** The first graphs of new hosts, their services, and the triggers that most clusters want. */
 export function Watch() {
   const { params, range, refresh, change } = useView();
   const [cluster, node] = [params.get("cluster") ?? "", params.get("node")];
   const clusters = useQuery({ ...objects("cluster"), staleTime: 0 });
   const may = useMay("admin", { cluster });
+  const hosts = useQuery(objects("node")).data?.filter(
+    (one) => one.cluster === cluster && one.name === (node ?? one.name),
+  );
   if (!clusters.isFetching && clusters.data?.every(({ name }) => name !== cluster)) {
     return <Navigate to="/hosts" replace />;
   }
@@ -51,6 +55,7 @@ export function Watch() {
           <>
             <HostCauses cluster={cluster} node={node} />
             {may && <Suggested key={cluster} cluster={cluster} />}
+            {may && hosts && <FindServices cluster={cluster} nodes={hosts} />}
             <div className="row wide">
               <RangeBar range={range} refresh={refresh} change={change} />
               <span className="quiet small">CPU and network appear with a host's second reading.</span>

@@ -8,6 +8,7 @@ import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { ALERTS_SHOWN, AlertTable } from "../../components/alerts/AlertTable";
+import { RecentIncidents } from "../../components/alerts/RecentIncidents";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
@@ -19,6 +20,7 @@ import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, Empty, Head, Loaded, Section, When, Words } from "../../components/parts";
 import { Messages } from "../../components/receivers/Messages";
 import { absolute, refreshOf } from "../../lib/graphs/range";
+import { repairsOf } from "../../lib/jobs/jobs";
 import { ALERTS } from "../../lib/navigation/paths";
 import { placesOfTrigger } from "../../lib/plane/rights";
 import { isBuiltIn } from "../../lib/triggers/alerts";
@@ -29,7 +31,6 @@ import { Acknowledge } from "./Acknowledge";
 import { Execute } from "./Execute";
 import { History } from "./History";
 import { Mishaps } from "./Mishaps";
-import { RecentIncidents } from "./RecentIncidents";
 import { Rule } from "./Rule";
 import { Subjects } from "./Subjects";
 import { Test } from "./Test";
@@ -137,7 +138,9 @@ function Actions({ trigger }: { trigger: Trigger }) {
     <>
       <Acknowledge name={trigger.name} />
       {mayRun && <Mute scope={{ field: "trigger", value: trigger.name }} cluster={onlyCluster(trigger)} />}
-      {mayRun && Boolean(trigger.job || trigger.steps?.length) && <Execute trigger={trigger} verb="Run steps" />}
+      {mayRun && Boolean(trigger.job || trigger.steps?.length) && (
+        <Execute trigger={trigger} verb={repairsOf(trigger).length > 0 ? "Run steps" : "Collect evidence"} />
+      )}
       {mayConfigure && (
         <Button component={Link} to={`/admin/triggers/${trigger.name}`}>
           Edit

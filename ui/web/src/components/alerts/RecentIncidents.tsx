@@ -1,20 +1,20 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { incidents } from "../../api/incidents";
-import { IncidentList } from "../../components/alerts/IncidentList";
-import { Section, Trouble } from "../../components/parts";
 import { ALERTS } from "../../lib/navigation/paths";
+import { Section, Trouble } from "../parts";
+import { IncidentList } from "./IncidentList";
 
 const SHOWN_MAX = 5;
 
-/** The open incidents of a trigger and those of the last week, if there are any. */
-export function RecentIncidents({ trigger }: { trigger: string }) {
-  const { data, error } = useQuery(incidents({ trigger, from: "-7d" }, SHOWN_MAX));
+/** The open incidents of a trigger or a host and those of the last week, if there are any. */
+export function RecentIncidents(filter: { trigger: string } | { node: string }) {
+  const { data, error } = useQuery(incidents({ ...filter, from: "-7d" }, SHOWN_MAX));
   if (data ? data.items.length === 0 : !error) {
     return null;
   }
   const more = (
-    <Link className="more" to={`${ALERTS}?${new URLSearchParams({ trigger })}`}>
+    <Link className="more" to={`${ALERTS}?${new URLSearchParams(filter)}`}>
       All
     </Link>
   );

@@ -1,0 +1,122 @@
+import { Button } from "@mantine/core";
+import { useMutation, useQueries, useQuery } from "@tanstack/react-query";
+import { useId, useState } from "react";
+import { Once, type Schemas } from "../../api/client";
+import { useMay } from "../../api/rights";
+import { suggestions } from "../../api/suggestions";
+import { Trouble, Words } from "../../components/parts";
+import { Notified } from "../../components/receivers/Notified";
+import { listText } from "../../lib/graphs/value";
+import { takingTurns } from "../../lib/promql/turns";
+import { findServices, type Service, watchServices } from "./services";
+
+const HOSTS_MAX = 12;
+/** Browsers open six connections to a peer, and the graphs need some. */
+const inTurn = takingTurns(2);
+
+const textOf = ({ name, profile }: Service) => (profile ? `a JVM (${name})` : name);
+
+/** Looks for services on some hosts of a cluster as soon as it appears, and offers to watch them. */
+export function FindServices({ cluster, nodes }: { cluster: string; nodes: readonly Schemas["Node"][] }) {
+  const withJvms = useMay("admin");
+  const offers = useQuery(suggestions(cluster)).data;
+  const newestFirst = nodes
+    .filter((one) => one.ssh_profile)
+    .sort((a, b) => (b.created ?? "").localeCompare(a.created ?? ""));
+  const hosts = newestFirst.slice(0, HOSTS_MAX);
+  const id = useId();
+  const searches = useQueries({
+    queries: hosts.map((node) => ({
+      queryKey: ["services", node.name, id],
+      queryFn: ({ signal }: { signal: AbortSignal }) => inTurn(() => findServices(node, withJvms, signal), signal),
+      // It runs scripts on the host, so only a person repeats it.
+      staleTime: "static" as const,
+      retry: false,
+      gcTime: 0,
+    })),
+  });
+  const [once] = useState(() => new Once());
+  const watch = useMutation({ mutationFn: (services: Service[]) => watchServices(cluster, services, once) });
+  const isLooking = searches.some(({ isFetching }) => isFetching);
+  const found = searches.flatMap(({ data, isError }) => (isError ? [] : (data ?? [])));
+  // A pack keeps trying until it has its rights. A JVM is added only where it answers.
+  const fresh = found.filter(({ name, profile, trouble }) =>
+    profile ? !trouble : offers?.some((one) => one.id === name && !one.present),
+  );
+  const namesOf = (services: Service[]) => listText([...new Set(services.map(textOf))], 8);
+  const again = () => {
+    watch.reset();
+    for (const { refetch } of searches) {
+      void refetch();
+    }
+  };
+  return (
+    hosts.length > 0 && (
+      <section className="card pad stack" aria-label="Found services">
+        <ul aria-live="polite" style={{ overflowWrap: "anywhere" }}>
+          {searches.map(({ data = [], error, isFetching }, at) => (
+            <li key={hosts[at]?.name}>
+              <strong>{hosts[at]?.name}</strong>{" "}
+              {isFetching ? (
+                <span className="quiet">looking for services…</span>
+              ) : error ? (
+                <Words text={`could not be searched: ${error.message}`} />
+              ) : (
+                <Found services={data} />
+              )}
+            </li>
+          ))}
+          {newestFirst.length > HOSTS_MAX && (
+            <li className="quiet">Only the {HOSTS_MAX} newest hosts are searched. A pack also watches the others.</li>
+          )}
+        </ul>
+        {watch.error && <Trouble error={watch.error} />}
+        <div className="row">
+          {watch.isSuccess ? (
+            <p role="status">
+              <span className="dot tone-ok" /> Now watched: {namesOf(watch.variables)}. Messages go to{" "}
+              <Notified notify={undefined} />
+            </p>
+          ) : fresh.length > 0 ? (
+            <>
+              <Button
+                variant="filled"
+                disabled={isLooking}
+                loading={watch.isPending}
+                onClick={() => watch.mutate(fresh)}
+              >
+                Watch them
+              </Button>
+              <span className="quiet small">
+                This creates the counters, triggers and dashboards for {namesOf(fresh)}.
+              </span>
+            </>
+          ) : (
+            !isLooking && found.length > 0 && <span className="quiet">There is nothing more to set up.</span>
+          )}
+          <Button ml="auto" disabled={isLooking} onClick={again}>
+            Look again
+          </Button>
+        </div>
+      </section>
+    )
+  );
+}
+
+function Found({ services }: { services: Service[] }) {
+  return (
+    <>
+      {services.length > 0
+        ? `found: ${services.map(textOf).join(", ")}`
+        : "has none of the services that the packs know"}
+      {services.map(
+        (one) =>
+          one.trouble && (
+            <p key={textOf(one)} className="notice small" style={{ margin: "4px 0" }}>
+              <Words text={`${one.name} can't be read yet: ${one.trouble}`} />
+            </p>
+          ),
+      )}
+    </>
+  );
+}
