@@ -15,6 +15,8 @@ use crate::OutputSink;
 /// The most of a refusal that is shown, and the most that is read. The rest of that may hold the end of a secret.
 const SHOWN_BYTES_MAX: usize = 300;
 const READ_BYTES_MAX: usize = 16 << 10;
+/// The most headers of an answer.
+const HEADERS_MAX: usize = 1000;
 /// Shorter parts of a path are words, which an answer may need.
 const KEY_BYTES_MIN: usize = 16;
 /// The limits of a look-up.
@@ -55,6 +57,11 @@ impl<'a> Receiver<'a> {
             .tls_backend_preconfigured(tls.map_err(|error| format!("`ca`: {error}"))?)
             // A redirect would take the headers with their keys elsewhere, and the message nowhere.
             .redirect(redirect::Policy::none())
+            // The status says whether the message was taken. A sloppy header must not make rscaler send it again.
+            .http1_allow_obsolete_multiline_headers_in_responses(true)
+            .http1_allow_spaces_after_header_name_in_responses(true)
+            .http1_ignore_invalid_headers_in_responses(true)
+            .http1_max_headers(HEADERS_MAX)
             .user_agent(concat!("rscaler/", env!("CARGO_PKG_VERSION")));
         let public = action.preset.and_then(Preset::url).unwrap_or_default();
         let base = text(action.url.as_ref())?.unwrap_or_else(|| public.to_string());

@@ -17,6 +17,8 @@ os.chdir(sys.argv[1])
 received = os.open("received", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 attempts: collections.Counter[str] = collections.Counter()
 direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+# Such headers are not valid, but the message is taken.
+SLOPPY = b"HTTP/1.0 200 OK\r\nServer : old\r\nVia: a,\r\n b\r\nno colon\r\n\r\n"
 
 
 class Http(BaseHTTPRequestHandler):
@@ -63,6 +65,8 @@ class Http(BaseHTTPRequestHandler):
             self.answer(429, b'{"ok": false, "parameters": {"retry_after": 1}}')
         elif self.path == "/picky" and body["status"] == "firing":
             self.answer(400, b"invalid_payload")
+        elif self.path == "/slack":
+            self.wfile.write(SLOPPY)
         else:
             self.answer(200)
 
