@@ -386,6 +386,9 @@ impl Fleet {
             self.metrics.check_ms.inc_by(u64::try_from(duration.as_millis()).unwrap_or(0));
             watched.priority.observe(outcome.output.as_ref().map(|output| output.duration_ms));
             watched.log.observe(tick, &outcome);
+            if outcome.is_absent {
+                watched.due_ms = watched.due_ms.max(watched.cadence.due_after_absent(tick.0));
+            }
             if watched.log.urgency(now) == Urgency::Now {
                 reports.extend(watched.log.take(counter, now));
             }

@@ -49,6 +49,8 @@ pub(super) struct ReadResult {
     pub(super) warning: Option<String>,
     /// Whether the warning tells of something that is not watched, or of a probe that has failed.
     pub(super) is_incomplete: bool,
+    /// Whether the script says that the host does not have what it reads.
+    pub(super) is_absent: bool,
     /// What the script printed, if it ran. Secrets are removed.
     pub(super) output: Option<CheckOutput>,
     /// Values that are stored also if the reading has failed: `up` and the like, and the ends of series.
@@ -65,6 +67,7 @@ impl ReadResult {
             result,
             warning,
             is_incomplete: false,
+            is_absent: false,
             output: None,
             report: Vec::new(),
             nulls: Vec::new(),

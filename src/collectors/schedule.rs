@@ -15,6 +15,9 @@ use fnv::FnvHasher;
 const FIRST_WAIT_MS_MAX: i64 = 15_000;
 const FIRST_SPREAD_MS: i64 = 5_000;
 
+/// How long a script is not asked again that has said that the host does not have what it reads.
+const ABSENT_MS: i64 = 300_000;
+
 /// When the counters of one interval are due on one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Cadence {
@@ -36,6 +39,11 @@ impl Cadence {
     /// The first reading that is due after `now`.
     pub(super) fn next_due(&self, now_ms: i64) -> i64 {
         self.last_due(now_ms) + self.interval_ms
+    }
+
+    /// The reading after one that has found nothing to read.
+    pub(super) fn due_after_absent(&self, tick_ms: i64) -> i64 {
+        self.last_due(tick_ms + ABSENT_MS).max(self.next_due(tick_ms))
     }
 
     /// The first reading by a peer that has just taken over the node. `newest` is the time of the counter's last sample. If the
@@ -131,6 +139,15 @@ mod tests {
             ("there were never any", None, next),
         ] {
             assert_eq!(cadence.first_due(1_000_000, newest), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn what_is_absent_is_looked_for_every_five_minutes_or_at_its_interval() {
+        for (seconds, pause_ms) in [(30, 300_000), (200, 200_000), (3600, 3_600_000)] {
+            let cadence = Cadence::new(Duration::from_secs(seconds), "web01");
+            let tick = cadence.last_due(1_000_000_000);
+            assert_eq!(cadence.due_after_absent(tick) - tick, pause_ms);
         }
     }
 

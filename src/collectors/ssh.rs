@@ -22,7 +22,7 @@ use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{CheckEnd, CheckLimits, Connection, Endpoint, Error, HostKeyError, Pool, Urgency};
 
 /// How many bytes of a script's output are parsed.
-const OUTPUT_BYTES_MAX: usize = 512 << 10;
+pub(super) const OUTPUT_BYTES_MAX: usize = 512 << 10;
 /// A script that prints more bytes than this is killed.
 const FLOOD_BYTES_MAX: u64 = 8 << 20;
 /// How many bytes of stderr the reason of a failure quotes.
@@ -137,16 +137,16 @@ impl<'a> Visit<'a> {
         }
     }
 
-    pub(super) async fn run(
-        &self,
-        job: &Job,
-        check: &Check,
-    ) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
+    async fn run(&self, job: &Job, check: &Check) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
+        let script = self.script(check)?;
+        self.run_script(job, &script, OUTPUT_BYTES_MAX).await
+    }
+
+    /// The text of a counter's script.
+    pub(super) fn script(&self, check: &Check) -> Result<String, Failure> {
         check.form().map_err(misconfigured)?;
         // Nothing to hide: validation refuses a secret as a script.
-        let script =
-            rscaler_inventory::text(&self.reader.handle, &check.script, |_| ()).map_err(misconfigured)?;
-        self.run_script(job, &script, OUTPUT_BYTES_MAX).await
+        rscaler_inventory::text(&self.reader.handle, &check.script, |_| ()).map_err(misconfigured)
     }
 
     /// Runs a script when it is its turn, and keeps `kept_bytes` of its output.

@@ -46,6 +46,9 @@ pub(super) struct CheckLog {
     is_settled: bool,
     /// Whether the last reading gave samples, which then show that the node is being read.
     has_samples: bool,
+    /// Whether the last reading has found nothing to read, and whether the last reported one has.
+    is_absent: bool,
+    is_reported_absent: bool,
 }
 
 /// Monotonic time since the collectors started.
@@ -81,6 +84,7 @@ impl CheckLog {
             Ok(_) => outcome.warning.clone().map(|warning| (FailureKind::Partly, warning)),
         };
         self.has_samples = outcome.result.as_ref().is_ok_and(|values| !values.is_empty());
+        self.is_absent = outcome.is_absent;
         self.unreported = Some(Seen { tick, failure, output: outcome.output.clone() });
     }
 
@@ -90,7 +94,8 @@ impl CheckLog {
         let Some((reported_at, reported)) = &self.reported else { return Urgency::Now };
         let since = now.saturating_sub(*reported_at);
         let kind = |failure: &Option<(FailureKind, String)>| failure.as_ref().map(|(kind, _)| *kind);
-        if kind(reported) != kind(&unreported.failure) || self.has_plugin_changed() {
+        let has_come_or_gone = self.is_absent != self.is_reported_absent;
+        if kind(reported) != kind(&unreported.failure) || self.has_plugin_changed() || has_come_or_gone {
             Urgency::Now
         } else if (*reported != unreported.failure && since >= REASON_EVERY)
             || since >= REFRESH_EVERY
@@ -146,6 +151,7 @@ impl CheckLog {
         }
         self.is_settled =
             matches!(self.reported, Some((_, None))) && unreported.failure.is_none() && !has_plugin_changed;
+        self.is_reported_absent = self.is_absent;
         self.reported = Some((now, unreported.failure.clone()));
         Some(CheckReport {
             counter: counter.clone(),
@@ -241,6 +247,16 @@ mod tests {
                 [(Urgency::Now, true), (Urgency::Due, second > 0), (Urgency::Due, false)],
                 "{code}"
             );
+        }
+    }
+
+    #[test]
+    fn a_service_that_comes_or_goes_is_told_at_once_with_the_output_that_says_so() {
+        let mut log = CheckLog::default();
+        for (second, is_absent) in [(0, true), (1, false), (2, true)] {
+            log.observe(Timestamp(0), &ReadResult { is_absent, ..well("") });
+            assert_eq!(log.urgency(seconds(second)), Urgency::Now);
+            assert!(log.take(&counter(), seconds(second)).unwrap().output.is_some());
         }
     }
 

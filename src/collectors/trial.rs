@@ -101,6 +101,11 @@ impl Trials {
         };
         trial.failure = read.result.as_ref().err().map(|failure| failure.reason.clone());
         (trial.warning, trial.output) = (read.warning.clone(), read.output.as_ref().map(Into::into));
+        trial.absent = read.is_absent;
+        // The script has said so itself, and its check would fail.
+        if matches!(job.work, Work::Metrics(_)) && read.is_incomplete && trial.failure.is_none() {
+            trial.failure = trial.warning.take();
+        }
         let place = trial.node.as_ref().map_or_else(Arc::default, |node| Arc::clone(node.as_arc()));
         Some(read.into_measured().map(|measured| (Arc::clone(&place), measured)).collect())
     }

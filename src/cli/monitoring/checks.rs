@@ -50,6 +50,7 @@ fn reason(check: &Check) -> String {
         (Some(failure), _, _) => cell(&failure.detail),
         (None, Some(plugin), Some(warning)) => cell(&format!("{}; {warning}", plugin.text)),
         (None, Some(plugin), None) => cell(&plugin.text),
+        (None, None, None) if check.absent => "the host does not have this service".to_string(),
         (None, None, warning) => cell(warning),
     }
 }
@@ -61,6 +62,7 @@ fn state(check: &Check) -> String {
     match (&check.failure, &check.last, &check.warning) {
         (Some(failure), _, _) => coloured(&failure.code, 31),
         (None, None, _) => "not read yet".to_string(),
+        (None, Some(_), None) if check.absent => "absent".to_string(),
         (None, Some(_), None) => coloured("ok", 32),
         (None, Some(_), Some(_)) => coloured("ok in part", 33),
     }

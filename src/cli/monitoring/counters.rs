@@ -116,6 +116,11 @@ fn option(pointer: &str) -> String {
 fn show(trial: &CounterTrial) -> Done {
     let CounterTrial { counter, cluster, duration_ms, series, .. } = trial;
     let place = trial.node.as_ref().map_or("for".to_string(), |node| format!("on host {node} of"));
+    if trial.absent {
+        return output::say(&format!(
+            "{counter} {place} cluster {cluster}: the host does not have this service"
+        ));
+    }
     output::say(&format!("{counter} {place} cluster {cluster}: {series} series in {duration_ms} ms"))?;
     if !trial.samples.is_empty() {
         output::items(Format::Table, &trial.samples, COLUMNS)?;

@@ -110,6 +110,12 @@ fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
     let shortest = counters().map(|(_, counter)| counter.interval).min().unwrap_or_default();
     let samples = counters().filter_map(|(counter, _)| newest_sample(state, counter, name));
     let newest = checks.iter().map(|status| status.last).chain(samples).max();
+    let is_absent = |(counter, status): (&Name, &std::sync::Arc<CheckStatus>)| {
+        state.counter(counter).is_some_and(|it| rscaler_types::Check::says_absent(it, status))
+    };
+    // A script that has found nothing to read is asked again only after five minutes.
+    let is_resting = !checks.is_empty() && state.checks_of(name).all(is_absent);
+    let shortest = if is_resting { shortest.max(Duration::from_secs(300)) } else { shortest };
     newest.is_some_and(|at| state.clock().wall.since(at) <= (shortest * 3).max(REPORTED_WITHIN))
 }
 

@@ -96,9 +96,14 @@ impl OwnAlerts {
             let shows_it = is_host_down && alert.node.is_some() && (is_down || is_silence)
                 || is_of_counter && is_down && !has_samples && reads("up")
                 || is_of_counter
-                    && ["probe_success", "rscaler_check_failure", "node_filesystem_device_error"]
-                        .into_iter()
-                        .any(reads)
+                    && [
+                        "probe_success",
+                        "rscaler_check_failure",
+                        "node_filesystem_device_error",
+                        "service_info",
+                    ]
+                    .into_iter()
+                    .any(reads)
                 || is_silence && compares
                 || is_plugin && (compares || reads(source.counter.as_str()));
             shows_it
@@ -113,7 +118,7 @@ impl OwnAlerts {
 
 fn may_show_failure(state: &State, metric: &str) -> bool {
     OF_READINGS.contains(&metric)
-        || metric == "node_filesystem_device_error"
+        || ["node_filesystem_device_error", "service_info"].contains(&metric)
         || Name::new(metric).is_ok_and(|it| state.counter(&it).is_some())
 }
 
