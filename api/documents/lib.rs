@@ -8,6 +8,7 @@
 mod encoding;
 mod json;
 mod libyaml;
+pub mod packs;
 mod quoting;
 mod shape;
 mod spaces;

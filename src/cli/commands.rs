@@ -68,6 +68,9 @@ pub enum FleetCommand {
     /// List counters, and try them before you save them
     #[command(subcommand)]
     Counters(monitoring::counters::CountersCommand),
+    /// Find and watch services such as PostgreSQL, Redis and nginx
+    #[command(subcommand, alias = "pack")]
+    Packs(fleet::add_nodes::packs::PacksCommand),
     /// Try to log in to a host, and show which step fails
     ///
     /// If the login works, all peers reconnect to the host.
@@ -248,6 +251,7 @@ impl FleetCommand {
                 FleetCommand::Scale(args) => {
                     shown(&connect()?, async |to| fleet::scale::scale(to, format, args).await).await
                 }
+                FleetCommand::Packs(command) => fleet::add_nodes::packs::run(connect, format, command).await,
                 FleetCommand::Jmx(command) => fleet::jmx::run(connect, format, command).await,
                 FleetCommand::Import(command) => fleet::import::run(connect, format, command).await,
                 FleetCommand::Peers(command) => plane::peers::run(&connect()?, format, command).await,

@@ -1,6 +1,6 @@
 //! Commands that take in, reach and scale hosts.
 
-mod add_nodes;
+pub(super) mod add_nodes;
 pub(super) mod cordon;
 pub(super) mod ec2;
 pub(super) mod import;

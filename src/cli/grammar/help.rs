@@ -7,7 +7,7 @@ use clap::{Arg, Command};
 
 /// The headings of the program's help, each with its commands.
 pub const GROUPS: &[(&str, &[&str])] = &[
-    ("Set up", &["demo", "init", "join", "server", "hosts", "import"]),
+    ("Set up", &["demo", "init", "join", "server", "hosts", "packs", "import"]),
     ("Read objects of any kind", &["get", "describe", "explain", "history", "wait"]),
     ("Change objects of any kind", &["apply", "diff", "create", "edit", "patch", "label", "delete", "undo"]),
     (
@@ -144,6 +144,7 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
         &["triggers list --cluster web", "triggers test web-busy --since 7d", "triggers ack web-busy"],
     ),
     ("hosts", &["hosts add ops@10.0.0.11 --cluster web --triggers", "hosts list", "hosts describe web01"]),
+    ("packs", &["packs add", "packs add redis --cluster web", "packs show postgresql"]),
     ("incidents", &["incidents --since 12h", "incidents show 41", "incidents ack 41 --note looking"]),
     ("alerts", &["alerts", "alerts -l severity=critical --watch"]),
     ("events", &["events --object host/web01 --since 1d", "events --audit --by user/ada", "events --watch"]),

@@ -1,7 +1,10 @@
-//! The counters and triggers that the page and `rscaler nodes add` offer for new hosts.
+//! The counters, triggers and packs that the page and `rscaler nodes add` offer for new hosts.
+
+use std::sync::LazyLock;
 
 use rscaler_access::{ADMINISTER, Access};
-use rscaler_model::{Counter, CounterSource, Kind, Name, Trigger};
+use rscaler_documents::packs::{self, Pack};
+use rscaler_model::{Counter, CounterSource, Dashboard, Kind, Name, Spec, Trigger};
 use rscaler_state::State;
 use rscaler_types::{List, ResourceRef, Suggestion};
 use serde_json::{Value, json};
@@ -14,11 +17,16 @@ use crate::routes::reply;
 /// The label by which a suggested trigger is found again, whatever was changed in it.
 const LABEL: &str = "suggestion";
 
+/// Each pack with its documents for all clusters.
+static PACKS: LazyLock<Vec<(&Pack, Vec<Value>)>> =
+    LazyLock::new(|| packs::ALL.iter().map(|pack| (pack, pack.documents())).collect());
+
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/suggestions", Access::VIEWER.somewhere(), "Suggests counters and triggers", list)
+        Endpoint::get("/api/v1/suggestions", Access::VIEWER.somewhere(), "Suggests counters, triggers and packs", list)
             .describe("The triggers read what the suggestions `linux` and `jvm` collect. They notify the receivers of the settings. For an admin of \
-                 everything they watch all clusters. If you apply `host-down` with others, put its name into their `depends_on`.")
+                 everything they watch all clusters. If you apply `host-down` with others, put its name into their `depends_on`. \
+                 Apply a pack only if a trial of its counter finds its service on a host.")
             .query("cluster", "The cluster to watch, which need not exist yet. Without it, only `peers` is suggested.")
             .pages()
             .answers::<List<Suggestion>>(200, "One page of the list."),
@@ -29,6 +37,7 @@ async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let cluster = query.value::<Name>("cluster")?;
     let caller = request.caller()?;
+    LazyLock::force(&PACKS);
     let items = request.ctx.handle().read(|state| {
         let mut items = Vec::new();
         if let Some(cluster) = &cluster {
@@ -96,7 +105,53 @@ impl Suggester<'_> {
         let linux =
             suggestion("linux", "Linux metrics", "CPU, memory, disks and network, read over SSH.", document);
         let offers = OF_HOSTS.iter().filter(|it| it.group.is_none_or(is_collected));
-        [linux].into_iter().chain(offers.map(|it| self.trigger(it))).chain(self.jvm()).collect()
+        let packs = PACKS.iter().map(|(pack, documents)| self.pack(pack, documents));
+        [linux].into_iter().chain(offers.map(|it| self.trigger(it))).chain(self.jvm()).chain(packs).collect()
+    }
+
+    /// A pack is present if its counter is. Then people may have edited or deleted the rest.
+    fn pack(&self, pack: &Pack, documents: &[Value]) -> Suggestion {
+        let mut counters = self.specs_of_pack(pack, Kind::Counter);
+        let counter = counters.find(|(_, it)| it.get::<Counter>().is_some_and(|it| it.covers(self.cluster)));
+        let counter = counter.map(|(name, _)| name.to_string());
+        let missing = documents.iter().filter(|_| counter.is_none());
+        let missing: Vec<_> = missing.filter_map(|it| self.of_pack(pack, it.clone())).collect();
+        let description = documents.first().and_then(|it| it["description"].as_str()).unwrap_or_default();
+        Suggestion { pack: true, counter, ..suggestion(pack.name, pack.title, description, missing) }
+    }
+
+    fn specs_of_pack(&self, pack: &Pack, kind: Kind) -> impl Iterator<Item = (&Name, &Spec)> {
+        let labelled = self.state.objects_of(kind);
+        let labelled =
+            labelled.filter(|(_, it)| it.meta.labels.get(packs::LABEL).is_some_and(|it| it == pack.name));
+        labelled.map(|(name, object)| (name, &object.spec))
+    }
+
+    /// A document of a pack as the cluster needs it. `None` if the cluster has it already.
+    fn of_pack(&self, pack: &Pack, mut document: Value) -> Option<Value> {
+        let id = document["name"].as_str()?.to_string();
+        match Kind::meant_by(document["kind"].as_str()?)? {
+            Kind::Counter => self.place_counter(&id, &mut document),
+            Kind::Trigger => {
+                self.place_trigger(&id, &mut document)?;
+                if let Some(fields) = document.as_object_mut().filter(|_| !self.state.has_evidence()) {
+                    fields.remove("steps");
+                }
+            }
+            kind => {
+                let mut dashboards =
+                    self.specs_of_pack(pack, kind).filter_map(|(_, it)| it.get::<Dashboard>());
+                if dashboards.any(|it| it.cluster.as_ref().is_none_or(|its| its == self.cluster)) {
+                    return None;
+                }
+                let wanted = if self.is_admin { id } else { format!("{id}-{}", self.cluster) };
+                document["name"] = json!(free_name(self.state, kind, &wanted));
+                if !self.is_admin {
+                    document["cluster"] = json!(self.cluster);
+                }
+            }
+        }
+        Some(document)
     }
 
     /// Nothing for a cluster without JVMs.
@@ -124,32 +179,41 @@ impl Suggester<'_> {
     }
 
     fn trigger(&self, offer: &Offer) -> Suggestion {
-        if self.made_of(offer.id).any(|(_, covers)| covers) {
-            return suggestion(offer.id, offer.title, offer.description, None);
-        }
-        // Other clusters may have theirs already, and must not get each message twice.
-        let covers_all = self.is_admin && self.made_of(offer.id).next().is_none();
-        let wanted = if covers_all { offer.id.to_string() } else { format!("{}-{}", offer.id, self.cluster) };
-        let name = free_name(self.state, Kind::Trigger, &wanted);
         let mut trigger = json!({
             "kind": "trigger",
-            "name": name,
             "description": offer.description,
-            "labels": {LABEL: offer.id, "severity": offer.severity},
-            "expr": fill(offer.expr, &name),
-            "clusters": [if covers_all { "*" } else { self.cluster.as_str() }],
+            "labels": {"severity": offer.severity},
             "interval": offer.interval,
             "for": offer.hold,
-            "annotations": {"summary": fill(offer.summary, &name)},
         });
+        let Some(name) = self.place_trigger(offer.id, &mut trigger) else {
+            return suggestion(offer.id, offer.title, offer.description, None);
+        };
+        trigger["expr"] = json!(fill(offer.expr, &name));
+        trigger["annotations"] = json!({"summary": fill(offer.summary, &name)});
         if let Some(mut step) = offer.evidence.filter(|_| self.state.has_evidence()).map(|step| step()) {
             step["evidence"] = json!(true);
             trigger["steps"] = json!([step]);
         }
+        suggestion(offer.id, offer.title, offer.description, Some(trigger))
+    }
+
+    /// Gives a trigger its name, which it returns, and its clusters. `None` if one of its sort watches the cluster already.
+    fn place_trigger(&self, id: &str, trigger: &mut Value) -> Option<String> {
+        if self.made_of(id).any(|(_, covers)| covers) {
+            return None;
+        }
+        // Other clusters may have theirs already, and must not get each message twice.
+        let covers_all = self.is_admin && self.made_of(id).next().is_none();
+        let wanted = if covers_all { id.to_string() } else { format!("{id}-{}", self.cluster) };
+        let name = free_name(self.state, Kind::Trigger, &wanted);
+        trigger["name"] = json!(name);
+        trigger["labels"][LABEL] = json!(id);
+        trigger["clusters"] = json!([if covers_all { "*" } else { self.cluster.as_str() }]);
         if let Some((host_down, _)) = self.made_of(HOST_DOWN).find(|(_, covers)| *covers) {
             trigger["depends_on"] = json!([host_down]);
         }
-        suggestion(offer.id, offer.title, offer.description, Some(trigger))
+        Some(name)
     }
 
     /// The name of a fitting counter on the cluster, and its document if it has to be made.
@@ -164,15 +228,16 @@ impl Suggester<'_> {
         {
             return (name.to_string(), None);
         }
-        let name = free_name(self.state, Kind::Counter, &self.own_name(wanted));
-        let cluster = if self.covers_all { "*" } else { self.cluster.as_str() };
-        (fields["kind"], fields["name"], fields["clusters"]) =
-            (json!("counter"), json!(name), json!([cluster]));
-        (name, Some(fields))
+        self.place_counter(wanted, &mut fields);
+        (fields["name"].as_str().unwrap_or_default().to_string(), Some(fields))
     }
 
-    fn own_name(&self, wanted: &str) -> String {
-        if self.covers_all { wanted.to_string() } else { format!("{wanted}-{}", self.cluster) }
+    /// Gives a counter its name and its clusters.
+    fn place_counter(&self, wanted: &str, counter: &mut Value) {
+        let wanted = if self.covers_all { wanted.to_string() } else { format!("{wanted}-{}", self.cluster) };
+        counter["kind"] = json!("counter");
+        counter["name"] = json!(free_name(self.state, Kind::Counter, &wanted));
+        counter["clusters"] = json!([if self.covers_all { "*" } else { self.cluster.as_str() }]);
     }
 }
 

@@ -1,9 +1,10 @@
-//! `nodes add`: from an address to a watched host. [`plan`] makes the documents, [`trust`] gets each host to the login, and [`jvms`]
-//! looks for its JVMs.
+//! `nodes add`: from an address to a watched host. [`plan`] makes the documents, [`trust`] gets each host to the login, [`jvms`]
+//! looks for its JVMs, and [`packs`] for its other services.
 //!
 //! It changes no object that exists, but for adding JVMs to a node. A host that does not let it in is deleted again, so the same command can be corrected and repeated.
 
 mod jvms;
+pub(crate) mod packs;
 mod plan;
 mod trust;
 
@@ -25,7 +26,8 @@ use crate::{complete, values};
 const DEFAULT_CLUSTER: &str = "default";
 
 /// Options of `nodes add`.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
+#[command(group = clap::ArgGroup::new("alerts").multiple(true).args(["triggers", "services"]))]
 pub struct AddArgs {
     /// The hosts, such as ops@10.0.0.11, ops@web01:2222 or `ops@web[01:20]`
     #[arg(required = true, value_name = "USER@HOST")]
@@ -48,8 +50,11 @@ pub struct AddArgs {
     /// Also create triggers for a host that is down, a disk that fills, and memory that runs out; and the same for JVMs
     #[arg(long)]
     triggers: bool,
+    /// Look for services such as PostgreSQL, Redis and nginx, and create their counters, triggers and dashboards. This includes --jvms
+    #[arg(long)]
+    services: bool,
     /// The actions of type email or webhook that these triggers notify. Default: those of the settings
-    #[arg(long, requires = "triggers", value_name = "ACTIONS", value_delimiter = ',')]
+    #[arg(long, requires = "alerts", value_name = "ACTIONS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
     notify: Vec<Name>,
     /// Watch the JVMs of the hosts that have a port for JMX, without asking
@@ -58,6 +63,34 @@ pub struct AddArgs {
     /// Trust the keys of new hosts without asking. A key that has changed is never trusted
     #[arg(long, short)]
     yes: bool,
+}
+
+impl AddArgs {
+    /// The options with which hosts that exist are searched again.
+    fn of_known_hosts(cluster: Name, jvms: bool) -> AddArgs {
+        AddArgs {
+            hosts: Vec::new(),
+            identity: None,
+            ssh_profile: None,
+            cluster,
+            name: None,
+            fingerprints: Vec::new(),
+            triggers: false,
+            services: true,
+            notify: Vec::new(),
+            jvms,
+            yes: true,
+        }
+    }
+}
+
+/// Which of the suggestions are created.
+#[derive(Default)]
+struct Wanted {
+    linux: bool,
+    jvms: bool,
+    triggers: bool,
+    packs: BTreeSet<String>,
 }
 
 /// What has become of one host.
@@ -85,14 +118,8 @@ const COLUMNS: &[Column<Host>] = &[
 ];
 
 pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done {
-    for receiver in &args.notify {
-        let action: serde_json::Value = client.get(Kind::Action, receiver.as_str()).await?;
-        if action["type"] != "email" && action["type"] != "webhook" {
-            return Err(Failure::Usage(format!(
-                "--notify: action `{receiver}` is not of type email or webhook"
-            )));
-        }
-    }
+    check_receivers(client, &args.notify).await?;
+    let args = &AddArgs { jvms: args.jvms || args.services, ..args.clone() };
     let mut plan = Plan::carry_out(client, args).await?;
     let differs = |host: &Host| {
         args.identity.is_some()
@@ -125,7 +152,25 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     let wants_jvms = has_new_jvms || args.jvms || args.triggers;
     let watched = || reached().filter(|it| wants_jvms || it.cluster == args.cluster.as_str());
     for cluster in watched().filter_map(|host| Name::new(&host.cluster).ok()).collect::<BTreeSet<_>>() {
-        watch(client, args, &cluster, wants_jvms).await?;
+        let mut wanted =
+            Wanted { linux: true, jvms: wants_jvms, triggers: args.triggers, ..Wanted::default() };
+        if args.services {
+            let hosts: Vec<&Host> = reached().filter(|host| host.cluster == cluster.as_str()).collect();
+            // The handlers above have replaced the default of these signals.
+            wanted.packs = tokio::select! {
+                biased;
+                _ = tokio::signal::ctrl_c() => BTreeSet::new(),
+                () = received(SignalKind::hangup()) => BTreeSet::new(),
+                () = received(SignalKind::terminate()) => BTreeSet::new(),
+                found = packs::find(client, &cluster, &hosts) => found?.packs,
+            };
+        }
+        watch(client, &cluster, &wanted, &args.notify).await?;
+    }
+    if !args.services && watched().next().is_some() {
+        eprintln!(
+            "`rscaler packs add`, or --services, finds and watches PostgreSQL, Redis, nginx, updates and more."
+        );
     }
     if let Some((peer, host)) = client.endpoints().first().zip(watched().next()) {
         eprintln!("Graphs: {peer}/hosts/{}", host.name);
@@ -136,6 +181,18 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     }
 }
 
+async fn check_receivers(client: &Client, notify: &[Name]) -> Done {
+    for receiver in notify {
+        let action: serde_json::Value = client.get(Kind::Action, receiver.as_str()).await?;
+        if action["type"] != "email" && action["type"] != "webhook" {
+            return Err(Failure::Usage(format!(
+                "--notify: action `{receiver}` is not of type email or webhook"
+            )));
+        }
+    }
+    Ok(())
+}
+
 async fn received(kind: SignalKind) {
     match signal(kind) {
         Ok(mut signals) => drop(signals.recv().await),
@@ -143,21 +200,27 @@ async fn received(kind: SignalKind) {
     }
 }
 
-/// Creates what the control plane suggests for the cluster.
-async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool) -> Done {
+/// Creates what the control plane suggests for the cluster. Returns whether anything was missing.
+async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]) -> Result<bool, Failure> {
     let is_trigger = |document: &serde_json::Value| document["kind"] == Kind::Trigger.as_str();
     let mut documents = Vec::new();
     let mut offered = Vec::new();
     for suggestion in client.suggestions(cluster).await? {
         let is_alert = suggestion.documents.iter().any(is_trigger);
-        if suggestion.id == "linux" || suggestion.id == "jvm" && wants_jvms || is_alert && args.triggers {
+        let is_wanted = match suggestion.id.as_str() {
+            id if suggestion.pack => wanted.packs.contains(id),
+            "linux" => wanted.linux,
+            "jvm" => wanted.jvms,
+            _ => is_alert && wanted.triggers,
+        };
+        if is_wanted {
             documents.extend(suggestion.documents);
-        } else if is_alert {
+        } else if is_alert && wanted.linux && !suggestion.pack {
             offered.push(suggestion.title.to_lowercase().replace("jvm", "JVM"));
         }
     }
-    for trigger in documents.iter_mut().filter(|it| is_trigger(it) && !args.notify.is_empty()) {
-        trigger["notify"] = json!(args.notify);
+    for trigger in documents.iter_mut().filter(|it| is_trigger(it) && !notify.is_empty()) {
+        trigger["notify"] = json!(notify);
     }
     // A host that is down then sends one message.
     let is_host_down = |document: &serde_json::Value| document["labels"]["suggestion"] == "host-down";
@@ -178,12 +241,12 @@ async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool
     if !triggers.is_empty() {
         eprintln!("triggers created: {}", triggers.join(", "));
     }
-    if documents.iter().any(is_trigger) && args.notify.is_empty() {
+    if documents.iter().any(is_trigger) && notify.is_empty() {
         eprintln!(
             "The triggers notify only the default receivers, if there are any: see Notifications on the web page."
         );
     }
-    if !documents.iter().any(is_trigger) && !args.notify.is_empty() {
+    if !documents.iter().any(is_trigger) && !notify.is_empty() {
         eprintln!(
             "Cluster `{cluster}` has its triggers already, so --notify has changed nothing: set `notify` with `rscaler edit trigger NAME`."
         );
@@ -199,5 +262,5 @@ async fn watch(client: &Client, args: &AddArgs, cluster: &Name, wants_jvms: bool
             more.unwrap_or_default()
         );
     }
-    Ok(())
+    Ok(!documents.is_empty())
 }

@@ -1,0 +1,58 @@
+kind: counter
+name: certificates
+description: When the certificates of a host's listening ports end.
+labels: {pack: certificates}
+clusters: ["*"]
+type: ssh
+parse: metrics
+interval: 10m
+timeout: 28s
+script: SCRIPT
+---
+kind: trigger
+name: certificates-ending
+description: A certificate ends within 14 days. Those that renew themselves do so earlier.
+labels: {pack: certificates, severity: warning}
+clusters: ["*"]
+expr: |-
+  ssl_cert_not_after - time() < 14 * 86400
+    unless on (node, port, cn) (ssl_cert_not_after < time() unless on (node, port, cn) ALERTS{pack="certificates", severity="warning", alertstate="firing"})
+interval: 1m
+for: 0s
+annotations:
+  summary: 'the certificate of {{ $labels.cn }} on port {{ $labels.port }} {{ if gt $value 0.0 }}ends in {{ $value | humanizeDuration }}{{ else }}has ended{{ end }}'
+---
+kind: trigger
+name: certificates-ended
+description: A port shows a certificate that has ended.
+labels: {pack: certificates, severity: critical}
+clusters: ["*"]
+expr: time() - ssl_cert_not_after > 0
+interval: 1m
+for: 0s
+annotations:
+  summary: 'the certificate of {{ $labels.cn }} on port {{ $labels.port }} has ended {{ $value | humanizeDuration }} ago'
+---
+kind: dashboard
+name: certificates
+title: Certificates
+labels: {pack: certificates}
+range: 6h
+variables:
+  - {name: node, title: Hosts, label: node, of: 'ssl_cert_not_after', multi: true, all: true, all_value: ".*"}
+rows:
+  - panels:
+      - type: table
+        title: Certificates
+        at: {x: 0, y: 0, w: 24, h: 14}
+        queries:
+          - expr: ssl_cert_not_after{node=~"$node"}
+          - expr: floor((ssl_cert_not_after{node=~"$node"} - time()) / 86400)
+        columns:
+          - {label: node, name: Host}
+          - {label: port, name: Port}
+          - {label: cn, name: Name}
+          - {label: issuer_cn, name: Issuer}
+          - {query: 1, name: Ends, unit: date}
+          - {query: 2, name: Days left, unit: none, sort: ascending}
+          - {pattern: ".*", hidden: true}

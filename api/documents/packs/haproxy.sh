@@ -1,0 +1,67 @@
+# shellcheck shell=sh disable=SC2034,SC2154 # servers.sh follows.
+title=HAProxy programs=haproxy client=haproxy prefix=haproxy label=config
+
+# The server is its first configuration file. The label `server` is for the servers of its backends.
+locate() {
+    case $args in *' -c '* | *' -v'*) return ;; esac
+    after ' -f ' "$args" && server=$value || server=/etc/haproxy/haproxy.cfg
+}
+
+measure() {
+    set --
+    for file in "$server" "$server"/*.cfg; do [ -f "$file" ] && [ -r "$file" ] && set -- "$@" "$file"; done
+    [ $# != 0 ] || { unread "can't be read: let $(id -un) read that file" && return; }
+    socket=
+    # shellcheck disable=SC2013 # These paths have no spaces.
+    for path in $(awk '$1 == "stats" && $2 == "socket" { gsub(/"|^unix@/, "", $3); print $3 }' "$@"); do
+        [ -S "$path" ] && [ -w "$path" ] && socket=$path && break
+    done
+    if [ -z "$socket" ]; then
+        unread "has no socket for this login. Add this to its section global, and reload: stats socket /run/haproxy-monitor.sock user $(id -un) mode 600 level user"
+        return
+    fi
+    if command -v socat >/dev/null; then set -- socat -t 5 - "UNIX-CONNECT:$socket"; else
+        # shellcheck disable=SC2016 # This is Perl.
+        set -- perl -e 'socket(S, 1, 1, 0) && connect(S, pack("S Z108", 1, shift)) or die "$!\n"; syswrite(S, <STDIN>); print <S>' "$socket"
+    fi
+    answer=$(echo 'show info; show stat' | timeout 4 "$@" 2>&1)
+    case $?:$answer in
+    0:*'# pxname'*) printf '%s\n' "$answer" | awk -F , -v own="config=\"$server\"" -v server="$server" '
+        function put(name, labels, value) { if (value ~ /^[0-9.]+$/) print "haproxy_" name "{" own labels "} " value }
+        function plain(text) { gsub(/[^A-Za-z0-9_.:-]/, "_", text); return "\"" text "\"" }
+        function copy(list, i, n, pair, names) {
+            n = split(list, names, " ")
+            for (i = 1; i <= n; i++) { split(names[i], pair, "="); put(kind "_" pair[2], labels, $at[pair[1]]) }
+        }
+        sub(/^CurrConns: /, "") { put("process_current_connections", "", $0) }
+        sub(/^Maxconn: /, "") { put("process_max_connections", "", $0) }
+        sub(/^Uptime_sec: /, "") { put("process_uptime_seconds", "", $0) }
+        sub(/^# pxname/, "pxname") { for (i = 1; i <= NF; i++) at[$i] = i; next }
+        NF < 50 || $at["type"] == 3 { next }
+        {
+            kind = $2 == "FRONTEND" ? "frontend" : $2 == "BACKEND" ? "backend" : "server"
+            labels = ",proxy=" plain($1) (kind == "server" ? ",server=" plain($2) : "")
+            if (seen[kind labels]++) next
+            if (++rows > 1500) exit
+            if (kind != "frontend") put(kind "_status", labels ",state=\"DOWN\"", $at["status"] ~ /^DOWN/)
+            # Beyond these, only the state fits into the limits of a reading.
+            if (++of_kind[kind] > (kind == "server" ? 100 : 40)) next
+            copy("scur=current_sessions slim=limit_sessions")
+            for (i = 2; i <= 5; i++) put(kind "_http_responses_total", labels ",code=\"" i "xx\"", $at["hrsp_" i "xx"])
+            if (kind == "frontend") { copy("stot=sessions_total bin=bytes_in_total bout=bytes_out_total dcon=denied_connections_total"); next }
+            put(kind "_status", labels ",state=\"UP\"", $at["status"] ~ /^(UP|no check)/)
+            copy("econ=connection_errors_total eresp=response_errors_total")
+            if (kind == "server") { copy("chkfail=check_failures_total"); next }
+            copy("qcur=current_queue wretr=retry_warnings_total act=active_servers bck=backup_servers")
+            put("backend_response_time_average_seconds", labels, $at["rtime"] / 1000)
+            if (at["ttime_max"]) put("backend_max_total_time_seconds", labels, $at["ttime_max"] / 1000)
+        }
+        END {
+            put("up", "", 1)
+            if (rows > 1500) print "# INCOMPLETE HAProxy " server " is read in part: the limit is 1,500 proxies and servers"
+        }' ;;
+    124:* | 143:* | 0: | *'Connection refused'*) down "does not answer at $socket" ;;
+    127:*) unread "can't be read: install socat or perl" ;;
+    *) unread "can't be read: $answer" ;;
+    esac
+}

@@ -1,0 +1,84 @@
+kind: counter
+name: nginx
+description: Requests and connections of nginx, from its status page.
+labels: {pack: nginx}
+clusters: ["*"]
+type: ssh
+parse: metrics
+interval: 30s
+timeout: 25s
+script: SCRIPT
+---
+kind: trigger
+name: nginx-down
+description: A server of nginx has stopped, or has not answered for a minute.
+labels: {pack: nginx, severity: critical}
+clusters: ["*"]
+expr: max by (node, cluster, job, server, name) (service_info and on (node, job, server) nginx_up == 0)
+interval: 30s
+for: 1m
+annotations:
+  summary: '{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}{{ . | first | label "reason" }}{{ else }}nginx {{ $labels.server }} is down{{ end }}'
+steps:
+  - type: command
+    evidence: true
+    target: firing-node
+    script: |
+      # What systemd knows of it
+      unit=${RSCALER_LABEL_name-}
+      [ "$unit" ] || { echo "It was not started by systemd." && exit; }
+      systemctl show -p ActiveState -p Result -p ExecMainStatus -- "$unit" | tr '\n' ' ' && echo
+      journalctl --no-pager -r -n 30 -o cat --unit="$unit"
+---
+kind: trigger
+name: nginx-drops
+description: nginx has dropped connections in the last 5 minutes, usually for want of worker_connections.
+labels: {pack: nginx, severity: warning}
+clusters: ["*"]
+expr: |-
+  (nginx_connections_accepted - nginx_connections_handled)
+    - (nginx_connections_accepted offset 5m - nginx_connections_handled offset 5m) > 0
+interval: 30s
+for: 2m
+annotations:
+  summary: 'nginx has dropped {{ $value }} connections in 5 minutes: raise worker_connections in {{ $labels.server }}'
+---
+kind: dashboard
+name: nginx
+title: nginx
+labels: {pack: nginx}
+range: 6h
+variables:
+  - {name: node, title: Hosts, label: node, of: 'nginx_up', multi: true, all: true, all_value: ".*"}
+rows:
+  - panels:
+      - type: graph
+        title: Up
+        draw: states
+        mappings: [{from: 0, text: down, color: red}, {from: 1, text: up, color: green}]
+        queries:
+          - expr: nginx_up{node=~"$node"}
+            legend: "{{node}} {{server}}"
+      - type: graph
+        title: Requests
+        unit: /s
+        queries:
+          - expr: rate(nginx_http_requests_total{node=~"$node"}[$__rate_interval])
+            legend: "{{node}}"
+      - type: graph
+        title: Open connections
+        queries:
+          - expr: nginx_connections_reading{node=~"$node"}
+            legend: "{{node}} reading"
+          - expr: nginx_connections_writing{node=~"$node"}
+            legend: "{{node}} writing"
+          - expr: nginx_connections_waiting{node=~"$node"}
+            legend: "{{node}} waiting"
+      - type: graph
+        title: New connections
+        unit: /s
+        queries:
+          - expr: rate(nginx_connections_accepted{node=~"$node"}[$__rate_interval])
+            legend: "{{node}} accepted"
+          - expr: rate(nginx_connections_handled{node=~"$node"}[$__rate_interval])
+            legend: "{{node}} handled"

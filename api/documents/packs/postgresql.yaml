@@ -1,0 +1,138 @@
+kind: counter
+name: postgresql
+description: Connections, transactions, locks and replication of PostgreSQL.
+labels: {pack: postgresql}
+clusters: ["*"]
+type: ssh
+parse: metrics
+interval: 30s
+timeout: 25s
+script: SCRIPT
+---
+kind: trigger
+name: postgresql-down
+description: A server of PostgreSQL has stopped, or has not answered for a minute.
+labels: {pack: postgresql, severity: critical}
+clusters: ["*"]
+expr: max by (node, cluster, job, server, name) (service_info and on (node, job, server) pg_up == 0)
+interval: 30s
+for: 1m
+annotations:
+  summary: '{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}{{ . | first | label "reason" }}{{ else }}PostgreSQL {{ $labels.server }} is down{{ end }}'
+steps:
+  - type: command
+    evidence: true
+    target: firing-node
+    script: |
+      # What systemd knows of it
+      unit=${RSCALER_LABEL_name-}
+      [ "$unit" ] || { echo "It was not started by systemd." && exit; }
+      systemctl show -p ActiveState -p Result -p ExecMainStatus -- "$unit" | tr '\n' ' ' && echo
+      journalctl --no-pager -r -n 30 -o cat --unit="$unit"
+---
+kind: trigger
+name: postgresql-connections
+description: More than 90 % of the connections have been in use for 5 minutes.
+labels: {pack: postgresql, severity: warning}
+clusters: ["*"]
+expr: |-
+  100 * sum without (datname, state) (pg_stat_activity_count)
+    / (pg_settings_max_connections - pg_settings_superuser_reserved_connections) > 90
+interval: 30s
+for: 5m
+annotations:
+  summary: 'PostgreSQL {{ $labels.server }} uses {{ printf "%.0f" $value }} % of its connections'
+---
+kind: trigger
+name: postgresql-replica-lag
+description: A replica has been more than 5 minutes behind, or cut off, for 5 minutes.
+labels: {pack: postgresql, severity: warning}
+clusters: ["*"]
+expr: pg_replication_lag_seconds > 300
+interval: 30s
+for: 5m
+annotations:
+  summary: 'PostgreSQL {{ $labels.server }} is {{ $value | humanizeDuration }} behind its primary'
+---
+kind: trigger
+name: postgresql-unused-slot
+description: A replication slot that nobody reads keeps more than 1 GiB of WAL, and will fill the disk.
+labels: {pack: postgresql, severity: warning}
+clusters: ["*"]
+expr: pg_replication_slots_unused_bytes > 1073741824
+interval: 30s
+for: 15m
+annotations:
+  summary: 'PostgreSQL {{ $labels.server }} keeps {{ $value | humanize1024 }}B of WAL for an unused slot: see pg_replication_slots'
+---
+kind: trigger
+name: postgresql-long-transaction
+description: A transaction has been open for an hour. Meanwhile, vacuum can't remove old rows.
+labels: {pack: postgresql, severity: warning}
+clusters: ["*"]
+expr: max without (state) (pg_stat_activity_max_tx_duration) > 3600
+interval: 30s
+for: 5m
+annotations:
+  summary: 'PostgreSQL {{ $labels.server }} has had a transaction open in {{ $labels.datname }} for {{ $value | humanizeDuration }}'
+---
+kind: trigger
+name: postgresql-wraparound
+description: A database has used half of its transaction IDs since it was last frozen. At the end, PostgreSQL refuses writes.
+labels: {pack: postgresql, severity: critical}
+clusters: ["*"]
+expr: 100 * max without (datname) (pg_database_wraparound_age_datfrozenxid_seconds) / 2^31 > 50
+interval: 30s
+for: 5m
+annotations:
+  summary: 'PostgreSQL {{ $labels.server }} has used {{ printf "%.0f" $value }} % of its transaction IDs: run vacuumdb --all --freeze'
+---
+kind: dashboard
+name: postgresql
+title: PostgreSQL
+labels: {pack: postgresql}
+range: 6h
+variables:
+  - {name: node, title: Hosts, label: node, of: 'pg_up', multi: true, all: true, all_value: ".*"}
+rows:
+  - panels:
+      - type: graph
+        title: Up
+        draw: states
+        mappings: [{from: 0, text: down, color: red}, {from: 1, text: up, color: green}]
+        queries:
+          - expr: pg_up{node=~"$node"}
+            legend: "{{node}} {{server}}"
+      - type: graph
+        title: Connections
+        queries:
+          - expr: sum by (node, server, state) (pg_stat_activity_count{node=~"$node"})
+            legend: "{{node}} {{server}} {{state}}"
+      - type: graph
+        title: Transactions
+        unit: /s
+        queries:
+          - expr: sum by (node, server) (rate(pg_stat_database_xact_commit{node=~"$node"}[$__rate_interval]))
+            legend: "{{node}} {{server}} committed"
+          - expr: sum by (node, server) (rate(pg_stat_database_xact_rollback{node=~"$node"}[$__rate_interval]))
+            legend: "{{node}} {{server}} rolled back"
+      - type: graph
+        title: Blocks
+        unit: /s
+        queries:
+          - expr: sum by (node, server) (rate(pg_stat_database_blks_hit{node=~"$node"}[$__rate_interval]))
+            legend: "{{node}} {{server}} from the cache"
+          - expr: sum by (node, server) (rate(pg_stat_database_blks_read{node=~"$node"}[$__rate_interval]))
+            legend: "{{node}} {{server}} read"
+      - type: graph
+        title: Longest transaction
+        unit: s
+        queries:
+          - expr: max by (node, server) (pg_stat_activity_max_tx_duration{node=~"$node"})
+            legend: "{{node}} {{server}}"
+      - type: graph
+        title: Replication lag
+        unit: s
+        queries:
+          - expr: pg_replication_lag_seconds{node=~"$node"}
+            legend: "{{node}} {{server}}"

@@ -1,0 +1,55 @@
+# shellcheck shell=sh disable=SC2034,SC2154 # servers.sh follows.
+title=Redis programs='redis-server|valkey-server' client=redis-cli prefix=redis label=server
+
+# The server is the address in its process title.
+locate() {
+    case $args in *'[sentinel]'* | *--sentinel* | *--version* | *" -v "* | redis-rdb-* | redis-aof-*) return ;; esac
+    server=${args#* } server=${server%% *}
+    case $server in
+    unixsocket:*) server=${server#*:} ;;
+    '*':* | 0.0.0.0:* | :::*) server=127.0.0.1:${server##*:} ;;
+    *:[0-9]*) ;;
+    *) after '--port ' "$args" && server=127.0.0.1:$value || server=127.0.0.1:6379 ;;
+    esac
+}
+
+measure() {
+    set -- redis-cli
+    command -v redis-cli >/dev/null || set -- valkey-cli
+    case $server in /*) set -- "$@" -s "$server" ;; *) set -- "$@" -h "${server%:*}" -p "${server##*:}" ;; esac
+    # Each server has its own file, so that none gets the password of another. Its second line has further options of the client.
+    file=.redis/${server##*/} password='' options=''
+    [ -r ~/"$file" ] && { read -r password && read -r options; } <~/"$file"
+    answer=$(
+        [ "$password" ] && export REDISCLI_AUTH="$password"
+        # shellcheck disable=SC2086 # There are several options.
+        timeout 5 "$@" $options INFO 2>&1
+    )
+    case $?:$answer in
+    0:*uptime_in_seconds:*) printf '%s\n' "$answer" | awk -F '[:,=\r]' -v own="server=\"$server\"" '
+        function put(name, labels, value) { if (value ~ /^-?[0-9.]+$/) print "redis_" name "{" own labels "} " value }
+        function plain(text) { gsub(/[^A-Za-z0-9_.-]/, "_", text); return "\"" text "\"" }
+        /^db[0-9]+:/ && ++databases <= 16 { put("db_keys", ",db=" plain($1), $3); put("db_keys_expiring", ",db=" plain($1), $5) }
+        { info[$1] = $2 == "ok" || $2 == "up" ? 1 : $2 == "err" || $2 == "down" ? 0 : $2 }
+        END {
+            n = split("uptime_in_seconds connected_clients blocked_clients connected_slaves maxclients=config_maxclients " \
+                "used_memory=memory_used_bytes used_memory_rss=memory_used_rss_bytes maxmemory=memory_max_bytes " \
+                "total_system_memory=total_system_memory_bytes loading=loading_dump_file rdb_changes_since_last_save " \
+                "rdb_last_save_time=rdb_last_save_timestamp_seconds rdb_last_bgsave_status aof_enabled aof_last_write_status " \
+                "total_connections_received=connections_received_total rejected_connections=rejected_connections_total " \
+                "total_commands_processed=commands_processed_total total_net_input_bytes=net_input_bytes_total " \
+                "total_net_output_bytes=net_output_bytes_total expired_keys=expired_keys_total evicted_keys=evicted_keys_total " \
+                "keyspace_hits=keyspace_hits_total keyspace_misses=keyspace_misses_total master_link_status=master_link_up", names, " ")
+            for (i = 1; i <= n; i++) { last = split(names[i], name, "="); put(name[last], "", info[name[1]]) }
+            put("instance_info", ",role=" plain(info["role"]) ",redis_version=" plain(info["redis_version"]) ",maxmemory_policy=" plain(info["maxmemory_policy"]), 1)
+            put("replica_cut_off", "", info["role"] == "slave" && info["master_link_status"] != 1)
+            put("up", "", 1)
+        }' ;;
+    124:* | 143:*) down "does not answer within 5 s" ;;
+    127:*) unread "can't be read: install redis-cli" ;;
+    *NOAUTH* | *WRONGPASS*) unread "wants its password: write it into ~/$file of $(id -un), with mode 600" ;;
+    *NOPERM*) unread "refuses INFO: give the user +info with ACL SETUSER" ;;
+    *'max number of clients'* | *'Connection refused'* | *BUSY*) down "refuses connections: $answer" ;;
+    *) unread "can't be read. If it needs options such as --tls, write them into the second line of ~/$file: $answer" ;;
+    esac
+}

@@ -1,0 +1,241 @@
+//! `packs`, and the search for the services of hosts, which `nodes add --services` makes too.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand};
+use futures::{StreamExt as _, stream};
+use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_documents::packs;
+use rscaler_types::{CounterTrial, Kind, Name, Suggestion, TryCounter};
+use serde::Serialize;
+use serde_json::Value;
+
+use super::trust::AT_ONCE;
+use super::{AddArgs, Host, Wanted, check_receivers, jvms, watch};
+use crate::failure::{Done, Failure};
+use crate::output::{self, Column, Format, cell, field};
+use crate::{complete, values};
+
+/// After so many hosts of a cluster, the search goes on only for the services that were not found yet.
+const HOSTS_SHOWN_MAX: usize = 24;
+
+/// What can be done with packs.
+#[derive(Subcommand, Debug)]
+pub enum PacksCommand {
+    /// List the packs, and the clusters that have them
+    #[command(visible_alias = "ls")]
+    List,
+    /// Print the documents of a pack, for `rscaler apply -f`
+    Show {
+        /// The pack
+        #[arg(value_parser = names())]
+        name: String,
+    },
+    /// Look for services and JVMs on the hosts, and set up the packs of those that are found
+    Add(AddPacks),
+}
+
+#[derive(Args, Debug)]
+pub struct AddPacks {
+    /// Set up only these packs, without looking
+    #[arg(value_name = "PACK", value_parser = names())]
+    names: Vec<String>,
+    /// Only for this cluster. Default: for each cluster that has hosts
+    #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
+    cluster: Option<Name>,
+    /// The actions of type email or webhook that the new triggers notify. Default: those of the settings
+    #[arg(long, value_name = "ACTIONS", value_delimiter = ',')]
+    #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
+    notify: Vec<Name>,
+    /// Only look, and set up nothing
+    #[arg(long, conflicts_with = "names")]
+    dry_run: bool,
+}
+
+fn names() -> PossibleValuesParser {
+    PossibleValuesParser::new(packs::ALL.iter().map(|pack| pack.name))
+}
+
+#[derive(Serialize)]
+struct Listed {
+    name: String,
+    /// Those that its counters cover.
+    clusters: Vec<String>,
+    description: String,
+}
+
+const COLUMNS: &[Column<Listed>] = &[
+    ("pack", |it| cell(&it.name)),
+    ("clusters", |it| cell(&(!it.clusters.is_empty()).then(|| it.clusters.join(",")))),
+    ("description", |it| cell(&it.description)),
+];
+
+/// Calls `connect` only if it needs a control plane, which `show` does not.
+pub(crate) async fn run(
+    connect: impl Fn() -> Result<Client, Failure>,
+    format: Format,
+    command: PacksCommand,
+) -> Done {
+    match command {
+        PacksCommand::List => list(&connect()?, format).await,
+        PacksCommand::Show { name } => {
+            let pack =
+                packs::named(&name).ok_or_else(|| Failure::Usage(format!("there is no pack `{name}`")))?;
+            match format {
+                Format::Json => output::items(format, &pack.documents(), &[]),
+                _ => output::say(pack.text().trim_end()),
+            }
+        }
+        PacksCommand::Add(args) => add(&connect()?, args).await,
+    }
+}
+
+/// People's own packs are listed too.
+async fn list(client: &Client, format: Format) -> Done {
+    let stored: Vec<Value> = client.list(Kind::Counter, None, ITEMS_MAX).await?;
+    let shipped = packs::ALL.iter().filter_map(|pack| pack.documents().into_iter().next());
+    let mut all = BTreeMap::new();
+    for (counter, is_stored) in shipped.map(|it| (it, false)).chain(stored.into_iter().map(|it| (it, true))) {
+        let Some(name) = counter["labels"][packs::LABEL].as_str() else { continue };
+        let listed = all.entry(name.to_string()).or_insert_with(|| Listed {
+            name: name.to_string(),
+            clusters: Vec::new(),
+            description: counter["description"].as_str().unwrap_or_default().to_string(),
+        });
+        let clusters = counter["clusters"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        listed.clusters.extend(clusters.filter(|_| is_stored).map(str::to_string));
+    }
+    output::items(format, &all.into_values().collect::<Vec<_>>(), COLUMNS)
+}
+
+async fn add(client: &Client, args: AddPacks) -> Done {
+    check_receivers(client, &args.notify).await?;
+    let nodes: Vec<Value> = client.list(Kind::Node, None, ITEMS_MAX).await?;
+    let mut clusters: BTreeMap<Name, Vec<Host>> = BTreeMap::new();
+    if let Some(cluster) = &args.cluster {
+        client.get::<Value>(Kind::Cluster, cluster.as_str()).await?;
+        clusters.insert(cluster.clone(), Vec::new());
+    }
+    for node in nodes.iter().filter(|node| node["ssh_profile"].is_string()) {
+        let [name, cluster, profile] = ["name", "cluster", "ssh_profile"].map(|it| field(node, it));
+        let is_meant = |it: &Name| args.cluster.as_ref().is_none_or(|only| only == it);
+        if let Some(key) = Name::new(&cluster).ok().filter(is_meant) {
+            clusters.entry(key).or_default().push(Host {
+                name,
+                cluster,
+                known: true,
+                profile,
+                failure: None,
+            });
+        }
+    }
+    if clusters.is_empty() {
+        return Err(Failure::Failed("no host has an SSH profile: add one with `rscaler hosts add`".into()));
+    }
+    let mut unsearched = 0;
+    for (cluster, hosts) in clusters {
+        let mut wanted = Wanted { packs: args.names.iter().cloned().collect(), ..Wanted::default() };
+        if args.names.is_empty() {
+            let as_if = AddArgs::of_known_hosts(cluster.clone(), !args.dry_run);
+            wanted.jvms = jvms::offer(client, &as_if, hosts.iter().collect()).await? || !args.dry_run;
+            let found = find(client, &cluster, &hosts.iter().collect::<Vec<_>>()).await?;
+            wanted.packs = found.packs;
+            unsearched += found.unsearched;
+        }
+        if !args.dry_run && !watch(client, &cluster, &wanted, &args.notify).await? {
+            eprintln!("Cluster `{cluster}` needs nothing new.");
+        }
+    }
+    match unsearched {
+        0 => Ok(()),
+        _ => Err(Failure::Failed(format!("{unsearched} of the hosts could not be searched"))),
+    }
+}
+
+/// The result of a search.
+#[derive(Default)]
+pub(super) struct Found {
+    /// The packs whose service runs on any of the hosts.
+    pub(super) packs: BTreeSet<String>,
+    /// How many hosts could not be searched.
+    pub(super) unsearched: usize,
+}
+
+/// What was found on one host.
+#[derive(Default)]
+struct Services {
+    packs: Vec<String>,
+    /// What keeps these from being read.
+    troubles: Vec<String>,
+    /// Why the search has ended early.
+    failure: Option<String>,
+}
+
+/// Tries the counter of each pack on the hosts of a cluster, and tells what it finds.
+pub(super) async fn find(client: &Client, cluster: &Name, hosts: &[&Host]) -> Result<Found, Failure> {
+    let mut offered = client.suggestions(cluster).await?;
+    offered.retain(|it| it.pack);
+    if offered.is_empty() {
+        return Err(Failure::Failed("the peer is too old to have packs: upgrade it".into()));
+    }
+    let mut found = Found::default();
+    for (number, some) in hosts.chunks(HOSTS_SHOWN_MAX).enumerate() {
+        offered.retain(|it| !found.packs.contains(&it.id));
+        let searches = stream::iter(some).map(|host| search(client, host, &offered)).buffered(AT_ONCE);
+        for (host, services) in some.iter().zip(searches.collect::<Vec<_>>().await) {
+            let mut names = services.packs.clone();
+            if number == 0 {
+                let node: Value = client.get(Kind::Node, &host.name).await?;
+                match node["jvms"].as_array().map_or(0, Vec::len) {
+                    0 => {}
+                    1 => names.push("a JVM".to_string()),
+                    count => names.push(format!("{count} JVMs")),
+                }
+            }
+            if !names.is_empty() {
+                eprintln!("{} found: {}", host.name, names.join(", "));
+            } else if number == 0 && services.failure.is_none() {
+                eprintln!("{} has none of the services that the packs know", host.name);
+            }
+            services.troubles.iter().for_each(|why| eprintln!("  {}", cell(why)));
+            if let Some(why) = &services.failure {
+                eprintln!("{} could not be searched for services: {}", host.name, cell(why));
+                found.unsearched += 1;
+            }
+            found.packs.extend(services.packs);
+        }
+    }
+    if hosts.len() > HOSTS_SHOWN_MAX {
+        eprintln!(
+            "Further hosts of `{cluster}` may have these services too: `rscaler checks` will show them."
+        );
+    }
+    Ok(found)
+}
+
+async fn search(client: &Client, host: &Host, offered: &[Suggestion]) -> Services {
+    let mut services = Services::default();
+    for pack in offered {
+        let asked = TryCounter {
+            counter: pack.documents.iter().find(|it| it["kind"] == Kind::Counter.as_str()).cloned(),
+            name: pack.counter.as_deref().and_then(|name| Name::new(name).ok()),
+            node: Name::new(&host.name).ok(),
+            cluster: None,
+        };
+        match client.try_counter(&asked).await {
+            Ok(CounterTrial { absent: true, .. }) => {}
+            // Without output, the script has not run.
+            Ok(CounterTrial { output: None, failure: Some(why), .. }) => services.failure = Some(why),
+            Ok(trial) => {
+                services.packs.push(pack.id.clone());
+                services.troubles.extend(trial.failure.map(|why| format!("{}: {why}", pack.id)));
+            }
+            Err(error) => services.failure = Some(Failure::from(error).message().unwrap_or_default()),
+        }
+        if services.failure.is_some() {
+            break;
+        }
+    }
+    services
+}
