@@ -20,8 +20,7 @@ for: 1m
 annotations:
   summary: '{{ with printf "rscaler_check_failure{node=%q,job=%q}" $labels.node $labels.job | query }}{{ . | first | label "reason" }}{{ else }}MySQL {{ $labels.server }} is down{{ end }}'
 steps:
-  - type: command
-    evidence: true
+  - evidence: true
     target: firing-node
     script: |
       # What systemd knows of it

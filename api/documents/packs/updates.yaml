@@ -20,8 +20,7 @@ for: 2d
 annotations:
   summary: '{{ if eq $value 1.0 }}a security update is{{ else }}{{ $value }} security updates are{{ end }} pending'
 steps:
-  - type: command
-    evidence: true
+  - evidence: true
     target: firing-node
     script: |
       # The pending security updates
@@ -42,8 +41,7 @@ for: 1d
 annotations:
   summary: 'it needs a reboot to use its updates'
 steps:
-  - type: command
-    evidence: true
+  - evidence: true
     target: firing-node
     script: |
       # Why it needs a reboot
