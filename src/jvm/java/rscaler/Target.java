@@ -12,6 +12,7 @@ import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.net.InetSocketAddress;
 import java.net.SocketException;
 import java.rmi.ConnectIOException;
 import java.rmi.MarshalException;
@@ -27,7 +28,9 @@ import java.rmi.server.RemoteRef;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.management.remote.rmi.RMIConnection;
@@ -70,8 +73,8 @@ final class Target {
     private final Wire wire;
     private SSLContext context;
     private RMIConnection connection;
-    /** Whether to try the address that the JVM reports before the one in its profile. */
-    private boolean prefersReported;
+    /** Which of the agent's possible addresses to try first. */
+    private int preferred;
     private final Reads reads = new Reads();
     private Scrape scrape;
     private volatile long left;
@@ -258,36 +261,47 @@ final class Target {
 
     /**
      * The address that a JVM reports for its agent is often one that only its own host can reach, such as 127.0.1.1. So the agent is looked for on the host
-     * of the registry first.
+     * of the registry first. In a container, the port that it reports may be published under another number. If the agent shares that port with its
+     * registry, it is found at the address of the registry.
      */
     private RMIConnection connect() throws Exception {
         RemoteObject agent = agent();
         Object endpoint = endpoint(live(agent));
         String reported = (String) endpoint.getClass().getMethod("getHost").invoke(endpoint);
         int on = port(endpoint);
-        boolean hasChoice = tunnelPort == 0 && !reported.equals(host);
+        List<InetSocketAddress> choices = new ArrayList<InetSocketAddress>();
+        if (on != port) {
+            choices.add(InetSocketAddress.createUnresolved(host, port));
+        }
+        choices.add(InetSocketAddress.createUnresolved(host, on));
+        if (tunnelPort == 0 && !reported.equals(host)) {
+            choices.add(InetSocketAddress.createUnresolved(reported, on));
+        }
         String failures = "";
         int kind = 0;
-        for (int tries = hasChoice ? 2 : 1; tries > 0; tries--) {
-            String at = hasChoice && prefersReported ? reported : host;
+        for (int tries = choices.size(); tries > 0; tries--) {
+            InetSocketAddress at = choices.get(preferred % choices.size());
             try {
                 return logIn(agent, at);
             } catch (RemoteException failed) {
-                Fault why = unreachable(failed);
-                kind = kind == 0 ? why.kind : kind;
-                failures += "; " + at + ":" + on + ": " + why.getMessage();
-                prefersReported = !prefersReported;
+                // That the agent is not at the port of its registry is usual, and not worth telling.
+                if (at.getPort() == on) {
+                    Fault why = unreachable(failed);
+                    kind = kind == 0 ? why.kind : kind;
+                    failures += "; " + at.getHostString() + ":" + on + ": " + why.getMessage();
+                }
+                preferred = (preferred + 1) % choices.size();
             }
             // An operation has no deadline here.
-            if (trusts && isLate()) {
+            if (trusts && isLate() && kind != 0) {
                 break;
             }
         }
         throw new Fault(kind, "the JVM reports " + reported + ":" + on + " (java.rmi.server.hostname, com.sun.management.jmxremote.rmi.port)" + failures);
     }
 
-    private RMIConnection logIn(RemoteObject agent, String at) throws Exception {
-        RMIServer server = new RMIServerImpl_Stub(unicastRef(liveRef(agent, at)));
+    private RMIConnection logIn(RemoteObject agent, InetSocketAddress at) throws Exception {
+        RMIServer server = new RMIServerImpl_Stub(unicastRef(liveRef(agent, at.getHostString(), at.getPort())));
         RMIConnection made;
         refill(Memory.AGENT_BYTES_MAX);
         try {
@@ -296,7 +310,8 @@ final class Target {
             String why = credentials == null ? "it wants user and password" : "it refuses user or password";
             throw new Fault(Fault.AUTHENTICATION, why + ": " + Fault.text(refused));
         }
-        Object ref = liveRef(remote(made), at);
+        int on = port(endpoint(live(remote(made))));
+        Object ref = liveRef(remote(made), at.getHostString(), on == port(endpoint(live(agent))) ? at.getPort() : on);
         RMIConnection usable = new RMIConnectionImpl_Stub(unicastRef(ref));
         keepAlive(ref);
         return usable;
@@ -399,7 +414,7 @@ final class Target {
         return ((Integer) endpoint.getClass().getMethod("getPort").invoke(endpoint)).intValue();
     }
 
-    private Object liveRef(RemoteObject stub, String at) throws Exception {
+    private Object liveRef(RemoteObject stub, String at, int on) throws Exception {
         Object live = live(stub);
         Object endpoint = endpoint(live);
         Class<?> type = endpoint.getClass();
@@ -409,7 +424,7 @@ final class Target {
                 make = constructor;
             }
         }
-        Object ours = make.newInstance(at, port(endpoint), wire, null);
+        Object ours = make.newInstance(at, on, wire, null);
         ObjID id = (ObjID) live.getClass().getMethod("getObjID").invoke(live);
         Class<?> interfaced = Class.forName("sun.rmi.transport.Endpoint");
         return live.getClass().getConstructor(ObjID.class, interfaced, boolean.class).newInstance(id, ours, false);
@@ -423,7 +438,7 @@ final class Target {
     private static void keepAlive(Object live) throws Exception {
         Class<?> client = Class.forName("sun.rmi.transport.DGCClient");
         Class<?> interfaced = Class.forName("sun.rmi.transport.Endpoint");
-        Method register = client.getDeclaredMethod("registerRefs", interfaced, java.util.List.class);
+        Method register = client.getDeclaredMethod("registerRefs", interfaced, List.class);
         register.setAccessible(true);
         register.invoke(null, endpoint(live), Collections.singletonList(live));
     }
