@@ -95,7 +95,12 @@ impl JmxReader {
         rates: &Rates,
         limit: Duration,
     ) -> ReadResult {
-        let jvms = self.targets.jvms(node);
+        // The counter is for a whole cluster, so a JVM without JMX is no failure.
+        let (jvms, others): (Vec<_>, Vec<_>) =
+            self.targets.jvms(node).into_iter().partition(|jvm| self.targets.has_jmx(jvm));
+        if let ([], [other, ..]) = (jvms.as_slice(), others.as_slice()) {
+            return ReadResult::new(Ok(Vec::new()), Some(self.failure(other, &Fault::no_jmx()).reason));
+        }
         let read = jvms.iter().map(|jvm| self.one(node, jvm, counter, limit));
         let read = join_all(read).await;
         self.join(counter, rates, jvms.into_iter().zip(read))

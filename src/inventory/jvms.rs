@@ -12,13 +12,15 @@ use rscaler_state::State;
 
 use super::values::{self, Found, ValueError};
 use super::{TargetError, Targets};
-use rscaler_jvm::{Address, Agent, Fault, FaultKind, Route, TrustStores};
+use rscaler_jvm::{Address, Agent, Fault, FaultKind, Route, SshHost, TrustStores};
 use rscaler_ssh::{Endpoint, Secret};
 
 /// The maximum number of cached addresses. If there are more, the cache is emptied.
 const CACHED_MAX: usize = 50_000;
 /// The name of the JDK's agent in its RMI registry.
 const AGENT: &str = "jmxrmi";
+/// Where a port is looked for over SSH, because the connection starts at the node.
+const LOOPBACK: &str = "127.0.0.1";
 
 /// Why there is no address for a JVM.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -105,6 +107,11 @@ impl JvmTargets {
     /// The JVMs of a node.
     pub fn jvms(&self, node: &Name) -> Vec<Name> {
         self.handle.read(|state| state.node(node).map(|node| node.jvms.clone()).unwrap_or_default())
+    }
+
+    /// Whether MBeans can be read over this profile. One that does not exist fails later, with its own reason.
+    pub fn has_jmx(&self, jvm: &Name) -> bool {
+        self.handle.read(|state| state.jvm_profile(jvm).is_none_or(|profile| profile.transport.has_jmx()))
     }
 
     /// Why a JVM can't be read, for people.
@@ -211,14 +218,21 @@ impl JvmTargets {
                 Ok(Agent { host: host.to_string(), port: port.unwrap_or(0), name: AGENT.to_string() })
             }
         };
-        let route = match (profile.transport, endpoint) {
-            (JvmTransport::Rmi, _) => Route::Rmi(agent(&hostname)?),
-            // The address is relative to the node, because the connection starts there.
-            (JvmTransport::RmiOverSsh, Some(endpoint)) => {
-                Route::OverSsh { node: node.to_string(), endpoint, agent: agent("127.0.0.1")? }
+        let through = || match endpoint {
+            Some(endpoint) => Ok(Arc::new(SshHost { node: node.to_string(), endpoint })),
+            None => Err(TargetError::NoProfile(node.clone())),
+        };
+        let route = match profile.transport {
+            JvmTransport::Rmi => Route::Rmi(agent(&hostname)?),
+            JvmTransport::RmiOverSsh => Route::RmiOverSsh(through()?, agent(LOOPBACK)?),
+            JvmTransport::Jolokia => Route::Jolokia(jolokia_url(&profile, &hostname)),
+            JvmTransport::JolokiaOverSsh => {
+                let host = if profile.url.is_some() { &hostname } else { LOOPBACK };
+                Route::JolokiaOverSsh(through()?, jolokia_url(&profile, host))
             }
-            (JvmTransport::Jolokia, _) => Route::Jolokia(jolokia_url(&profile, &hostname)),
-            _ => return Err(TargetError::NoProfile(node.clone()).into()),
+            JvmTransport::Hsperfdata => {
+                Route::Hsperfdata(through()?, profile.process.clone().unwrap_or_default())
+            }
         };
         let trust_store = trust_store.unwrap_or_default();
         Ok(Address { route, credentials, tls: profile.tls, trust_store, server_name })

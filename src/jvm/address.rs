@@ -27,10 +27,7 @@ impl Address {
     /// All credentials, including those of the SSH connection, and the password as HTTP encodes it. A server may repeat them in
     /// its error messages.
     pub(super) fn secrets(&self) -> Secrets {
-        let way = match &self.route {
-            Route::OverSsh { endpoint, .. } => endpoint.secrets(),
-            Route::Rmi(_) | Route::Jolokia(_) => Vec::new(),
-        };
+        let way = self.route.ssh().map(|host| host.endpoint.secrets()).unwrap_or_default();
         let mut secrets: Secrets = self.credentials.iter().map(|(_, password)| password).chain(way).collect();
         if let Some((user, password)) = &self.credentials {
             secrets.add(BASE64_STANDARD.encode(format!("{user}:{}", password.expose())).as_bytes());
@@ -45,16 +42,22 @@ pub enum Route {
     /// A direct RMI connection.
     Rmi(Agent),
     /// RMI over the node's SSH connection. The agent's host name is resolved by the node.
-    OverSsh {
-        /// The node whose SSH connection carries the traffic.
-        node: String,
-        /// How to log in to the node.
-        endpoint: Arc<Endpoint>,
-        /// How to log in to the JVM, and where it listens.
-        agent: Agent,
-    },
+    RmiOverSsh(Arc<SshHost>, Agent),
     /// A Jolokia agent at this URL.
     Jolokia(String),
+    /// The same, from the node.
+    JolokiaOverSsh(Arc<SshHost>, String),
+    /// The hsperfdata file of the node's process that matches this text.
+    Hsperfdata(Arc<SshHost>, String),
+}
+
+/// A node whose SSH connection leads to a JVM.
+#[derive(Debug)]
+pub struct SshHost {
+    /// Its name.
+    pub node: String,
+    /// How to log in to it.
+    pub endpoint: Arc<Endpoint>,
 }
 
 /// The RMI registry of a JMX agent.
@@ -71,6 +74,20 @@ pub struct Agent {
 impl Route {
     /// Whether this peer needs Java to use the route.
     pub fn needs_java(&self) -> bool {
-        !matches!(self, Route::Jolokia(_))
+        matches!(self, Route::Rmi(_) | Route::RmiOverSsh(..))
+    }
+
+    /// Whether the JVM's MBeans can be read and invoked.
+    pub fn has_jmx(&self) -> bool {
+        !matches!(self, Route::Hsperfdata(..))
+    }
+
+    pub(super) fn ssh(&self) -> Option<&Arc<SshHost>> {
+        match self {
+            Route::RmiOverSsh(host, _) | Route::JolokiaOverSsh(host, _) | Route::Hsperfdata(host, _) => {
+                Some(host)
+            }
+            Route::Rmi(_) | Route::Jolokia(_) => None,
+        }
     }
 }

@@ -74,6 +74,15 @@ impl Fault {
         Fault { kind: self.kind, text: secrets.quote(self.text.as_bytes(), SHOWN_BYTES_MAX) }
     }
 
+    /// The fault of a JVM that is read from its hsperfdata file, if MBeans are wanted.
+    pub fn no_jmx() -> Fault {
+        Fault::new(
+            FaultKind::Invalid,
+            "this JVM has no JMX: its profile has `transport: hsperfdata`, which only counters of type `jvm` can read. \
+             MBeans need a JMX port or a Jolokia agent",
+        )
+    }
+
     pub(super) fn unavailable(text: impl AsRef<str>) -> Fault {
         Fault::new(FaultKind::Unavailable, text)
     }

@@ -7,6 +7,9 @@ use rscaler_mbeans::builtin::{self, Builtin};
 
 use super::{Address, Fault, FaultKind, Jvms};
 
+const NO_HEAP: &str = "with this garbage collector, the hsperfdata file does not say how full the heap is now, so no trigger \
+                       can watch that. JMX does";
+
 /// What a JVM has told of itself.
 #[derive(Debug)]
 pub struct Identity {
@@ -41,7 +44,9 @@ impl Jvms {
         let runtime = self.scrape(jvm, address, &builtin::runtime_request(), left).await.ok();
         let version = runtime.map(|answer| format!("{:.80}", builtin::runtime_info(&answer).get("version")));
         let version = version.filter(|version| version != "unknown");
-        Ok(Identity { version, is_tomcat, warning: metrics.trouble })
+        let has_heap = metrics.samples.iter().any(|(labels, _)| labels.name() == "jvm_memory_used_bytes");
+        let no_heap = (!has_heap && !address.route.has_jmx()).then(|| NO_HEAP.to_string());
+        Ok(Identity { version, is_tomcat, warning: metrics.trouble.or(no_heap) })
     }
 }
 

@@ -13,9 +13,11 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::address::{Address, Agent, Route};
 use super::error::{Fault, FaultKind};
+use super::hsperfdata::Hsperfdata;
 use super::java::Java;
 use super::jolokia::{Jolokia, is_pattern};
 use super::target::Target;
+use super::thread_dump;
 use super::tunnel::{Tunnels, Way};
 use super::wire::{self, Browsed, Group, Invocation, MbeanList, Spec, Wanted};
 use rscaler_ssh::Pool;
@@ -59,6 +61,7 @@ pub struct Readings {
 /// All JVMs of this peer.
 pub struct Jvms {
     java: Java,
+    pool: Pool,
     tunnels: Tunnels,
     known: Mutex<HashMap<(String, String), Arc<Jvm>>>,
     browsing: Semaphore,
@@ -84,6 +87,7 @@ enum Line {
         _way: Option<Arc<Way>>,
     },
     Jolokia(Box<Jolokia>),
+    Hsperfdata(Hsperfdata),
     /// It is impossible, for this reason.
     None(Fault),
 }
@@ -105,10 +109,10 @@ struct Item {
 }
 
 impl Jvms {
-    /// Uses `java` for RMI and the connections of `pool` for RMI over SSH.
+    /// Uses `java` for RMI and the connections of `pool` for all that goes through SSH.
     pub fn new(java: Java, pool: Pool) -> Jvms {
         let browsing = Semaphore::new(BROWSING_MAX);
-        Jvms { java, tunnels: Tunnels::new(pool), known: Mutex::default(), browsing }
+        Jvms { java, tunnels: Tunnels::new(pool.clone()), pool, known: Mutex::default(), browsing }
     }
 
     /// Shares only Java with `self`, so that a test neither uses nor disturbs the connections of counters.
@@ -164,12 +168,17 @@ impl Jvms {
             return Line::None(no_java());
         }
         let made = match &address.route {
-            Route::Jolokia(url) => Jolokia::new(url, address).map(|agent| Line::Jolokia(Box::new(agent))),
+            Route::Jolokia(url) | Route::JolokiaOverSsh(_, url) => {
+                let through = address.route.ssh().map(|host| (self.pool.clone(), Arc::clone(host)));
+                Jolokia::new(url, address, through).map(|agent| Line::Jolokia(Box::new(agent)))
+            }
             Route::Rmi(agent) => Ok(self.by_java(address, agent, None)),
-            Route::OverSsh { node, endpoint, agent } => self
-                .tunnels
-                .way(node, endpoint, &agent.host)
-                .map(|(port, way)| self.by_java(address, agent, Some((port, way)))),
+            Route::RmiOverSsh(host, agent) => {
+                self.tunnels.way(host, &agent.host).map(|way| self.by_java(address, agent, Some(way)))
+            }
+            Route::Hsperfdata(host, process) => {
+                Ok(Line::Hsperfdata(Hsperfdata::new(self.pool.clone(), host, process)))
+            }
         };
         made.unwrap_or_else(Line::None)
     }
@@ -244,6 +253,7 @@ impl Jvms {
             let jvm = self.jvm(node, jvm, address);
             let answer = match &jvm.line {
                 Line::None(fault) => Err(fault.clone()),
+                Line::Hsperfdata(file) => file.scrape(request, limit).await,
                 Line::Jolokia(agent) => agent.scrape(request, limit).await,
                 Line::Java { java, bulk, .. } => {
                     let answer = ask_twice(java, bulk, |limit| wire::scrape(request, limit), limit).await;
@@ -275,6 +285,7 @@ impl Jvms {
             };
             let told = match &jvm.line {
                 Line::None(fault) => Err(fault.clone()),
+                Line::Hsperfdata(_) => Err(Fault::no_jmx()),
                 Line::Jolokia(agent) => agent.browse(list, limit).await,
                 Line::Java { java, aside, .. } => {
                     let answer = java.ask(aside, wire::browse(list, limit), limit).await;
@@ -304,13 +315,9 @@ impl Jvms {
     ) -> BoxFuture<'a, Result<String, Fault>> {
         Box::pin(async move {
             let jvm = self.jvm(node, jvm, address);
-            let result = match &jvm.line {
-                Line::None(fault) => Err(fault.clone()),
-                Line::Jolokia(agent) => agent.invoke(invocation, limit).await,
-                Line::Java { java, aside, .. } => {
-                    let answer = java.ask(aside, wire::invoke(invocation), limit).await;
-                    answer.and_then(|answer| wire::text(&answer))
-                }
+            let result = match thread_dump::is_asked_by(invocation) {
+                true => jvm.line.dump_threads(limit).await,
+                false => jvm.line.invoke(invocation, limit).await,
             };
             let mut secrets = jvm.secrets.lock();
             result.map(|text| secrets.clean_text(&text)).map_err(|fault| fault.cleaned(&mut secrets))
@@ -324,6 +331,40 @@ fn no_java() -> Fault {
         "the peer that collects this node has no Java runtime: install one (Debian: default-jre-headless), or use \
          transport jolokia",
     )
+}
+
+impl Line {
+    async fn invoke(&self, invocation: &Invocation, limit: Duration) -> Result<String, Fault> {
+        match self {
+            Line::None(fault) => Err(fault.clone()),
+            Line::Hsperfdata(_) => Err(Fault::no_jmx()),
+            Line::Jolokia(agent) => agent.invoke(invocation, limit).await,
+            Line::Java { java, aside, .. } => {
+                wire::text(&java.ask(aside, wire::invoke(invocation), limit).await?)
+            }
+        }
+    }
+
+    /// A second dump shows which threads are busy now. A JVM that is slow to answer is not asked for it.
+    async fn dump_threads(&self, limit: Duration) -> Result<String, Fault> {
+        let began = Instant::now();
+        let first = self.threads(limit).await?;
+        let taken = Instant::now();
+        if began.elapsed() + thread_dump::PAUSE < limit / 3 {
+            sleep(thread_dump::PAUSE).await;
+            if let Ok(second) = self.threads(limit / 2).await {
+                return Ok(thread_dump::ordered(&second, Some((&first, taken.elapsed()))));
+            }
+        }
+        Ok(thread_dump::ordered(&first, None))
+    }
+
+    async fn threads(&self, limit: Duration) -> Result<String, Fault> {
+        match self {
+            Line::Hsperfdata(process) => process.threads(limit).await,
+            _ => self.invoke(&thread_dump::over_jmx(), limit).await,
+        }
+    }
 }
 
 impl Jvm {
@@ -357,6 +398,7 @@ impl Jvm {
     async fn ask(&self, groups: &[Group], limit: Duration) -> Result<Vec<wire::GroupAnswer>, Fault> {
         match &self.line {
             Line::None(fault) => Err(fault.clone()),
+            Line::Hsperfdata(_) => Err(Fault::no_jmx()),
             Line::Jolokia(agent) => Ok(agent.read(groups, limit).await),
             Line::Java { java, target, .. } => {
                 let answer = ask_twice(java, target, |limit| wire::read(groups, limit), limit).await;

@@ -4,6 +4,7 @@
 //!  collectors, executors, API ---> [jvms]: one queue for each JVM ---> [java] ===pipe===> [worker]: the child ---> RMI ---> a JVM
 //!                                     |        one request for all that waits                 embeds Java
 //!                                     +---> [jolokia]: HTTP, without Java
+//!                                     +---> [hsperfdata]: a file over SSH, without JMX
 //! ```
 //!
 //! Java runs in a child process, which is the same program started again. If the child crashes, hangs or runs out of memory,
@@ -17,19 +18,21 @@ mod embed;
 mod error;
 mod find;
 mod frame;
+mod hsperfdata;
 mod identify;
 mod java;
 mod jolokia;
 mod jvms;
 mod shop;
 mod target;
+mod thread_dump;
 mod trust;
 mod tunnel;
 mod wire;
 mod work;
 mod worker;
 
-pub use address::{Address, Agent, Route};
+pub use address::{Address, Agent, Route, SshHost};
 pub use error::Fault;
 pub use error::FaultKind;
 pub use find::JavaChoice;

@@ -15,9 +15,10 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
+use super::address::SshHost;
 use super::error::{Fault, FaultKind};
 use rscaler_ssh::mask::Secrets;
-use rscaler_ssh::{Endpoint, Pool, Urgency};
+use rscaler_ssh::{Pool, Urgency};
 
 /// How many connections are forwarded at once.
 const STREAMS_MAX: usize = 2048;
@@ -30,8 +31,7 @@ const ERROR_BYTES_MAX: usize = 255;
 #[derive(Debug)]
 pub(super) struct Way {
     token: [u8; 16],
-    node: String,
-    endpoint: Arc<Endpoint>,
+    through: Arc<SshHost>,
     host: String,
     ways: Ways,
 }
@@ -74,21 +74,15 @@ impl Tunnels {
         Tunnels { pool, ways: Ways::default(), listener: Mutex::new(listener), port }
     }
 
-    /// Creates a token for `host`, as resolved by `node`, and returns it with the port. The token is valid until the
+    /// Creates a token for `host`, as resolved by the node, and returns it with the port. The token is valid until the
     /// [`Way`] is dropped.
-    pub(super) fn way(
-        &self,
-        node: &str,
-        endpoint: &Arc<Endpoint>,
-        host: &str,
-    ) -> Result<(u16, Arc<Way>), Fault> {
+    pub(super) fn way(&self, through: &Arc<SshHost>, host: &str) -> Result<(u16, Arc<Way>), Fault> {
         let port = self.port.clone().map_err(|error| {
             Fault::new(FaultKind::Unavailable, format!("no port for connections over SSH: {error}"))
         })?;
         let way = Arc::new(Way {
             token: rand::random(),
-            node: node.to_string(),
-            endpoint: Arc::clone(endpoint),
+            through: Arc::clone(through),
             host: host.to_string(),
             ways: Arc::clone(&self.ways),
         });
@@ -138,7 +132,8 @@ async fn forward(mut stream: TcpStream, pool: Pool, ways: Ways) {
     let Some(way) = way else { return };
     let port = u16::from_be_bytes([port[0], port[1]]);
     let opened = async {
-        let connection = pool.connection(&way.node, &way.endpoint, Urgency::Background).await?;
+        let connection =
+            pool.connection(&way.through.node, &way.through.endpoint, Urgency::Background).await?;
         let tcp = connection.open_tcp(&way.host, port).await?;
         Ok::<_, rscaler_ssh::Error>((connection, tcp))
     };
@@ -146,11 +141,11 @@ async fn forward(mut stream: TcpStream, pool: Pool, ways: Ways) {
         Ok((_connection, mut tcp)) => {
             if stream.write_all(&[0]).await.is_ok() {
                 let ended = copy_bidirectional(&mut stream, &mut tcp).await;
-                debug!(node = way.node, port, ?ended, "a connection over SSH ended");
+                debug!(node = way.through.node, port, ?ended, "a connection over SSH ended");
             }
         }
         Err(error) => {
-            let mut secrets: Secrets = way.endpoint.secrets().into_iter().collect();
+            let mut secrets: Secrets = way.through.endpoint.secrets().into_iter().collect();
             let words = secrets.beginning(reason(&error, &way.host, port).as_bytes(), ERROR_BYTES_MAX);
             let mut answer = vec![1, u8::try_from(words.len()).unwrap_or(u8::MAX)];
             answer.extend(words);
@@ -159,8 +154,8 @@ async fn forward(mut stream: TcpStream, pool: Pool, ways: Ways) {
     }
 }
 
-/// Why there is no tunnel to `host` and `port`. Java puts that address before the reason.
-fn reason(error: &rscaler_ssh::Error, host: &str, port: u16) -> String {
+/// Why there is no tunnel to `host` and `port`. The caller puts that address before the reason.
+pub(super) fn reason(error: &rscaler_ssh::Error, host: &str, port: u16) -> String {
     match error {
         rscaler_ssh::Error::Unreachable { host: failed, detail } if *failed == format!("{host}:{port}") => {
             let is_closed = host == "127.0.0.1" && detail.ends_with("Connect failed");

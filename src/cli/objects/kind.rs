@@ -86,6 +86,7 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("url", |i| field(i, "url")),
             ("user", |i| field(i, "user")),
             ("tls", |i| field(i, "tls")),
+            ("process", |i| field(i, "process")),
         ],
         Kind::Counter => &[
             ("name", name),

@@ -112,7 +112,8 @@ impl Jvm {
             rules.map(Arc::new).map_err(|(pointer, why)| format!("{pointer}: {why}"))
         };
         let rules = self.rules.get_or_init(compile).await.clone()?;
-        let Some(request) = rules.request() else { return Ok(Metrics::default()) };
+        let request = rules.request().filter(|_| session.reader.targets.has_jmx(session.jvm));
+        let Some(request) = request else { return Ok(Metrics::default()) };
         let answer = session.ask(request).await.map_err(|fault| fault.text)?;
         let deadline = session.deadline + job.timeout;
         spawn_blocking(move || rules.metrics(&answer, deadline)).await.map_err(|error| error.to_string())

@@ -1,6 +1,7 @@
 //! A client for Jolokia, which provides JMX as JSON over HTTP. Everything that is read from a JVM at one time is one POST.
 
 mod browse;
+mod client;
 mod names;
 mod parts;
 mod read;
@@ -10,31 +11,33 @@ mod testing;
 mod values;
 mod whole;
 
-use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, ORIGIN, USER_AGENT};
+use http::{Request, StatusCode};
 use parking_lot::Mutex;
-use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::header::ORIGIN;
-use reqwest::{Client, StatusCode, Url};
-use rscaler_util::errors::root_cause;
+use reqwest::Url;
+use rscaler_ssh::Pool;
 use serde_json::{Value, json};
-use tokio::net::lookup_host;
+use tokio::time::timeout;
 
+use self::client::Client;
 pub(super) use self::names::is_pattern;
 use self::read::Suspects;
 use self::whole::Described;
-use super::address::Address;
+use super::address::{Address, SshHost};
 use super::error::{Fault, FaultKind};
 use super::wire::Invocation;
 
-const ANSWER_BYTES_MAX: usize = 16 << 20;
 /// The maximum number of objects and lists in an answer. Each takes some hundred bytes of memory, even if its text is short.
 const ANSWER_PARTS_MAX: usize = 300_000;
 /// The maximum number of values in an answer. Each takes 32 bytes of memory, even if it has one digit.
 const ANSWER_VALUES_MAX: usize = 2_000_000;
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+const OPTIONS: &str = "ignoreErrors=true&canonicalNaming=false&maxDepth=8&includeStackTrace=false";
 /// How many POSTs run at once, if values must be read separately.
 const POSTS_AT_ONCE: usize = 8;
 /// The prefix of error messages that Jolokia before 2.4.2 returns in place of a value.
@@ -45,7 +48,7 @@ const ORIGIN_REFUSED: &str = "is not allowed to call this agent";
 pub(super) struct Jolokia {
     http: Client,
     url: Url,
-    /// The same URL, but with the name for which the certificate must be valid.
+    /// The same URL with our options, and with the name for which the certificate must be valid.
     target: Url,
     credentials: Option<(String, rscaler_ssh::Secret)>,
     /// Whether the agent has refused a request without `Origin`.
@@ -69,26 +72,23 @@ fn check_parts(body: &[u8]) -> Result<(), Fault> {
 }
 
 impl Jolokia {
-    pub(super) fn new(url: &str, address: &Address) -> Result<Jolokia, Fault> {
-        let invalid = |text: String| Fault::new(FaultKind::Invalid, text);
-        let url = Url::parse(url).map_err(|error| invalid(format!("`{url}` is not a URL: {error}")))?;
-        let store = Some(address.trust_store.as_slice()).filter(|store| !store.is_empty());
-        let tls =
-            rscaler_trust::named(store).map_err(|error| invalid(format!("the trust store: {error}")))?;
-        let target = named(&url, address)?;
-        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']).to_string();
-        let http = Client::builder()
-            .dns_resolver(At(host))
-            .tls_backend_preconfigured(tls)
-            .connect_timeout(CONNECT_TIMEOUT)
-            .redirect(reqwest::redirect::Policy::none())
-            .no_proxy()
-            .http1_allow_obsolete_multiline_headers_in_responses(true)
-            .http1_allow_spaces_after_header_name_in_responses(true)
-            .http1_ignore_invalid_headers_in_responses(true)
-            .user_agent(concat!("rscaler/", env!("CARGO_PKG_VERSION")))
-            .build()
-            .map_err(|error| invalid(format!("the HTTP client can't be created: {error}")))?;
+    /// With `through`, connections start at that node.
+    pub(super) fn new(
+        url: &str,
+        address: &Address,
+        through: Option<(Pool, Arc<SshHost>)>,
+    ) -> Result<Jolokia, Fault> {
+        let url = Url::parse(url)
+            .map_err(|error| Fault::new(FaultKind::Invalid, format!("`{url}` is not a URL: {error}")))?;
+        let http = Client::new(&url, address, through)?;
+        let mut target = url.clone();
+        target.set_query(Some(
+            &url.query().map_or_else(|| OPTIONS.to_string(), |own| format!("{own}&{OPTIONS}")),
+        ));
+        if address.tls {
+            // This only fails for an IPv6 address, which no server needs in order to choose a site.
+            let _ = target.set_host(Some(&address.server_name));
+        }
         Ok(Jolokia {
             http,
             url,
@@ -135,47 +135,30 @@ impl Jolokia {
         origin: Option<&str>,
         limit: Duration,
     ) -> Result<Vec<Value>, Fault> {
-        let mut request = self
-            .http
-            .post(self.target.clone())
-            .query(&[
-                ("ignoreErrors", "true"),
-                ("canonicalNaming", "false"),
-                ("maxDepth", "8"),
-                ("includeStackTrace", "false"),
-            ])
-            .timeout(limit)
-            .json(requests);
+        let path = format!("{}?{}", self.target.path(), self.target.query().unwrap_or_default());
+        let mut request = Request::post(path)
+            .header(HOST, self.target.authority())
+            .header(USER_AGENT, concat!("rscaler/", env!("CARGO_PKG_VERSION")))
+            .header(ACCEPT, "*/*")
+            .header(CONTENT_TYPE, "application/json");
         if let Some(origin) = origin {
             request = request.header(ORIGIN, origin);
         }
         if let Some((user, password)) = &self.credentials {
-            request = request.basic_auth(user, Some(password.expose()));
+            let login = BASE64_STANDARD.encode(format!("{user}:{}", password.expose()));
+            request = request.header(AUTHORIZATION, format!("Basic {login}"));
         }
-        let failed = |error: reqwest::Error, otherwise: FaultKind| {
-            let kind =
-                if error.is_timeout() && !error.is_connect() { FaultKind::TimedOut } else { otherwise };
-            let why = root_cause(&error);
-            let hint = match why.contains("not valid for name") {
-                true => "; if that is right, set `tls_server_name`",
-                false => "",
-            };
-            Fault::new(kind, format!("{}: {why}{hint}", self.url))
+        let request = request.body(json!(requests).to_string().into());
+        let request = request.map_err(|error| self.http.fault(FaultKind::Invalid, &error.to_string()))?;
+        let exchange = async {
+            // Connecting gives up first, so that an agent that is out of reach is not taken for a slow one.
+            let answering = self.http.send(request, limit.mul_f64(0.9)).await?;
+            let status = answering.response.status();
+            self.check_status(status)?;
+            Ok::<_, Fault>((status, self.http.body(answering).await?))
         };
-        rscaler_sockets::check_room()
-            .map_err(|error| Fault::new(FaultKind::Unavailable, error.to_string()))?;
-        let mut response = request.send().await.map_err(|error| failed(error, FaultKind::Unreachable))?;
-        let status = response.status();
-        self.check_status(status)?;
-        let mut body = Vec::new();
-        // An agent breaks off its answer if it fails to write a value.
-        while let Some(chunk) = response.chunk().await.map_err(|error| failed(error, FaultKind::Threw))? {
-            if body.len() + chunk.len() > ANSWER_BYTES_MAX {
-                let text = format!("an answer has more than {} MiB", ANSWER_BYTES_MAX >> 20);
-                return Err(Fault::new(FaultKind::TooLarge, text));
-            }
-            body.extend_from_slice(&chunk);
-        }
+        let late = |_| self.http.fault(FaultKind::TimedOut, "operation timed out");
+        let (status, body) = timeout(limit, exchange).await.map_err(late)??;
         check_parts(&body)?;
         self.answers(status, &body, requests.len())
     }
@@ -244,35 +227,6 @@ impl Jolokia {
             other => Ok(other.to_string()),
         }
     }
-}
-
-/// Resolves every name to the host's address. The certificate may be valid for another name, and the HTTP library checks it
-/// against the name that it connects to.
-struct At(String);
-
-impl Resolve for At {
-    fn resolve(&self, _: Name) -> Resolving {
-        let host = self.0.clone();
-        Box::pin(async move {
-            let found: Vec<SocketAddr> = lookup_host((host.as_str(), 0)).await?.collect();
-            Ok(Box::new(found.into_iter()) as Addrs)
-        })
-    }
-}
-
-/// Replaces the host in `url` with the name for which the certificate must be valid.
-fn named(url: &Url, address: &Address) -> Result<Url, Fault> {
-    let mut named = url.clone();
-    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-    if address.tls && !host.eq_ignore_ascii_case(&address.server_name) {
-        let is_set = named.set_host(Some(&address.server_name)).is_ok();
-        // The HTTP library would connect to an IP address directly, instead of to the host.
-        if !is_set || named.domain().is_none() {
-            let text = format!("tls_server_name: `{}` is not a DNS name", address.server_name);
-            return Err(Fault::new(FaultKind::Invalid, text));
-        }
-    }
-    Ok(named)
 }
 
 /// A part of a path. Slashes separate the parts.

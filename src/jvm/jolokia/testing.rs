@@ -17,7 +17,7 @@ pub(super) fn client(url: &str) -> Jolokia {
         trust_store: Vec::new(),
         server_name: "127.0.0.1".to_string(),
     };
-    Jolokia::new(url, &address).unwrap()
+    Jolokia::new(url, &address, None).unwrap()
 }
 
 /// The client of a new agent. `answer` gets the head and the requests of a POST, and returns the status and the body.

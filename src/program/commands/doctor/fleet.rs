@@ -105,7 +105,9 @@ async fn check_need_for_java(client: &Client, abilities: Abilities) -> Result<Ve
     if abilities.java {
         return Ok(Vec::new());
     }
-    let profiles = names(client, Kind::JvmProfile, |profile| profile["transport"] != "jolokia").await?;
+    let is_rmi =
+        |profile: &serde_json::Value| profile["transport"] == "rmi" || profile["transport"] == "rmi-over-ssh";
+    let profiles = names(client, Kind::JvmProfile, is_rmi).await?;
     let message = format!("no live peer has Java, which these JVM profiles need: {}", some_of(&profiles));
     let advice = "install it on a peer (Debian: `apt install default-jre-headless`), and restart that peer";
     Ok(Vec::from_iter((!profiles.is_empty()).then(|| Finding::failed("java", message, advice))))

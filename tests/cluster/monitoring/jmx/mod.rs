@@ -1,6 +1,7 @@
 //! JVMs are monitored over JMX: working and broken ones, by peers with and without Java.
 
 mod agreeing;
+mod any_jvm;
 mod browsing;
 mod classes;
 mod connection_test;

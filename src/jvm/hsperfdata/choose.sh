@@ -1,0 +1,69 @@
+# shellcheck shell=sh disable=SC2034,SC2154 # This is the middle of a script.
+# Finds the one JVM that a profile means. It gets the profile's `process` as $wanted and as the regular expression $pattern, and the
+# whole script as $script. It sets $pid and $process, and the arguments to the fields of the process's `stat` from its state on.
+exec 2>/dev/null
+export LC_ALL=C pattern
+cd / || exit
+uid=$(id -u)
+me() { id -un || echo "#$uid"; }
+
+# The peer knows these exit codes.
+down() { printf '%s\n' "$1" && exit 3; }
+denied() { printf '%s\n' "$1" && exit 4; }
+unusable() { printf '%s\n' "$1" && exit 5; }
+
+# Runs all again as root, and ends with its result. Returns if sudo refuses. The script is not an argument, because sudo logs those.
+again_as_root() {
+    [ "$uid" != 0 ] || return 0
+    printf '%s\n' "$script" | sudo -n sh -s
+    code=$?
+    case $code in 1 | 127) ;; *) exit "$code" ;; esac
+}
+
+# Prints a line with the id of each JVM, and then a line for each word that may choose it.
+words() {
+    # shellcheck disable=SC2013 # These paths have no spaces.
+    for process in $(grep -lxF -e java -e jsvc -e "$wanted" /proc/[0-9]*/comm); do
+        process=${process%/comm}
+        read -r stat <"$process/stat" || continue
+        read -r name <"$process/comm" || continue
+        # shellcheck disable=SC2086 # Each field becomes an argument.
+        set -- ${stat##*) }
+        # A JVM has several threads. The controller of jsvc has one, and so has a zombie.
+        [ "${18:-0}" -gt 1 ] || continue
+        printf '\n\001%s\n%s\n' "${process#/proc/}" "$name"
+        while IFS= read -r group; do printf '\002%s\n' "$group"; done <"$process/cgroup"
+        tr '\000\001\002' '\n??' <"$process/cmdline"
+    done
+}
+
+pids=$(words | awk '
+    function try(word) { if (word ~ wanted && !(pid in found)) { found[pid] = 1; printf " %d", pid } }
+    BEGIN { wanted = "^" ENVIRON["pattern"] "$" }
+    /^\001[0-9]+$/ { pid = substr($0, 2); is_path = is_main = is_main_seen = 0; next }
+    /^\002/ { for (at = split($0, groups, "/"); at > 1; at--) try(groups[at]); next }
+    is_path { is_path = 0; next }
+    /^(-cp|-classpath|--class-path|-p|--module-path)$/ && !is_main_seen { is_path = 1; next }
+    /^$|^-Djava\.class\.path=/ { next }
+    { try($0) }
+    is_main { is_main_seen = 1; sub(/.*\//, ""); try($0) }
+    { is_main = /^(-jar|-m|--module)$/ }')
+
+# shellcheck disable=SC2086 # Each process becomes an argument.
+set -- $pids
+if [ $# = 0 ] && [ ! -e /proc/1/stat ]; then
+    again_as_root
+    down "\`$(me)\` sees no Java process that matches \`$wanted\`. The option hidepid of /proc hides those of other users: add \`$(me)\` to the group of its option gid"
+fi
+[ $# != 0 ] || down "no Java process matches \`$wanted\`"
+[ $# = 1 ] || unusable "$# Java processes match \`$wanted\`:$pids. Set \`process\` to the unit, or to an argument that only one of them has"
+pid=$1
+process=/proc/$pid
+read -r stat <"$process/stat" || down "process $pid has ended"
+# shellcheck disable=SC2086 # Each field becomes an argument.
+set -- ${stat##*) }
+case $1 in T | t) down "process $pid is stopped by a signal or a debugger" ;; esac
+
+# A column of a line in the process's `status`.
+status() { awk -v line="$1:" "\$1 == line { print \$$2 }" "$process/status"; }
+has_our_mounts() { [ "$(cksum <"$process/mountinfo")" = "$(cksum </proc/self/mountinfo)" ]; }

@@ -1,0 +1,66 @@
+# shellcheck shell=sh disable=SC2154 # It follows choose.sh.
+# Prints a line with the process's id, CPU ticks, virtual memory, open files and limit of open files, and then its hsperfdata file in Base64.
+#
+# The file is found through the memory that the process has mapped. So a private /tmp, a container and another user name in it make no
+# difference, and the file of a dead JVM is never taken.
+check_flags() {
+    flag=$(tr '\0' '\n' <"$process/cmdline" | grep -x -e -XX:-UsePerfData -e '-XX:+PerfDisableSharedMem' | sed 1q)
+    [ -z "$flag" ] || unusable "process $pid runs with $flag, so it has no hsperfdata file. Remove this option and restart it, or give it a JMX port"
+}
+
+no_file() {
+    check_flags
+    unusable "process $pid has no hsperfdata file: it is no HotSpot JVM, its user has no name, it can't write to /tmp, or it gets -XX:-UsePerfData or -XX:+PerfDisableSharedMem from a file or a variable"
+}
+
+# Since Linux 6.2, everybody gets the number of open files as the size of this folder.
+files=$(stat -c %s "$process/fd")
+[ "${files:-0}" != 0 ] || files=$(find "$process/fd/" -mindepth 1 -maxdepth 1 | wc -l)
+while read -r _ first second files_max _ && [ "$first $second" != 'open files' ]; do :; done <"$process/limits"
+facts="$pid $((${12} + ${13})) ${21} $files $files_max"
+
+show() {
+    [ -f "$1" ] && [ -r "$1" ] || return 0
+    echo "$facts"
+    head -c "$bytes_max" "$1" | base64
+    exit 0
+}
+
+# Tools such as jstatd also map the files of other JVMs, but only to read them.
+mapped=$(grep -m 1 ' rw-s .*/hsperfdata_[^/]*/[0-9]' "$process/maps")
+case $? in
+0)
+    # Only root may follow this link. It also leads to a file that was deleted.
+    show "$process/map_files/${mapped%% *}"
+    file="$process/root/${mapped#*/}"
+    [ -h "$file" ] || show "$file"
+    ;;
+1) no_file ;;
+*)
+    # In a container, root may read the file, but may not look into the processes of other users.
+    owner=$(status Uid 3)
+    file=/tmp/hsperfdata_$(id -un "$owner")/$pid
+    has_our_mounts && [ "$(stat -c '%u %F' "$file")" = "$owner regular file" ] && show "$file"
+    ;;
+esac
+
+# A rule for sudo can allow just this command. Slashes fill the number up to seven places, so that the rule needs no `*`, which would
+# also match further arguments.
+filled=$pid
+while [ ${#filled} -lt 7 ]; do filled=/$filled; done
+if [ "$uid" != 0 ]; then
+    copy() { sudo -n /usr/bin/find "/proc/$filled/map_files" -lname '*/hsperfdata_*' -perm -200 -exec /bin/cat {} + || echo ! >&3; }
+    copied=$({ copy | head -c "$bytes_max" | base64; } 3>&1)
+    case $copied in '') no_file ;; *!*) ;; *) printf '%s\n' "$facts" "$copied" && exit 0 ;; esac
+fi
+check_flags
+again_as_root
+
+case $mapped in *' (deleted)')
+    unusable "the hsperfdata file of process $pid was deleted, probably by a cleaner of /tmp. Restart the JVM, and keep /tmp/hsperfdata_* from being cleaned" ;;
+esac
+[ "$uid" != 0 ] || denied "even root may not look into process $pid. In a container, root needs the capability SYS_PTRACE"
+rule='/usr/bin/find /proc/[/0-9][/0-9][/0-9][/0-9][/0-9][/0-9][0-9]/map_files -lname [*]/hsperfdata_[*] -perm -200 -exec /bin/cat {} +'
+# In a container, not even root may follow the links in map_files.
+grep -q '^ *0 *0 *4294967295$' /proc/self/uid_map && [ $((0x$(awk '/^CapBnd/ { print $2 }' /proc/self/status) & 1 << 21)) != 0 ] || rule='/bin/sh -s'
+denied "\`$(me)\` may not read the hsperfdata file of process $pid. Add this line with \`visudo -f /etc/sudoers.d/rscaler-jvm\`: $(me) ALL=(root) NOPASSWD: $rule"

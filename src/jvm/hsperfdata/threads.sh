@@ -1,0 +1,57 @@
+# shellcheck shell=sh disable=SC2154 # It follows choose.sh.
+# Prints a thread dump with jcmd. If that is impossible, it says why, and prints the CPU time of each thread in the form of a dump.
+#
+# jcmd wakes a JVM with a signal. If the two don't meet, it repeats that, and the JVM writes its threads to its own log each time. So
+# jcmd only runs as the JVM's user and in the JVM's namespaces. This also makes it safe to run a program that the JVM's user has chosen.
+owner=$(status Uid 3)
+group=$(status Gid 3)
+own_pid=$(status NSpid NF)
+own_pid=${own_pid:-$pid}
+
+dump() {
+    printed=$("$@" "$own_pid" Thread.print)
+    code=$?
+    case $printed in *'Full thread dump'*) printf '%s\n' "$printed" && exit 0 ;; esac
+}
+
+program=$(readlink "$process/exe" || tr '\0' '\n' <"$process/cmdline" | sed 1q)
+jcmd=$(command -v jcmd)
+for tool in "${program%/*}/jcmd" "${program%/jre/bin/*}/bin/jcmd"; do
+    # The path ends up in a rule for sudo, so it must be plain.
+    case $tool in *[!a-zA-Z0-9/._+-]*) ;; /*) [ -x "$tool" ] || [ -e "$process/root$tool" ] && jcmd=$tool ;; esac
+done
+
+caught=$(status SigCgt 2)
+why="the JVM has not answered jcmd"
+rule=
+if [ $((0x${caught#"${caught%?}"} & 4)) = 0 ] || tr '\0' '\n' <"$process/cmdline" | grep -qx -e '-XX:+DisableAttachMechanism'; then
+    why="the JVM does not let jcmd in, because of -Xrs or -XX:+DisableAttachMechanism"
+elif [ -n "$jcmd" ] && [ "$own_pid" = "$pid" ] && has_our_mounts; then
+    case $uid in
+    "$owner") dump "$jcmd" ;;
+    0) dump nsenter -S "$owner" -G "$group" "$jcmd" ;;
+    *)
+        dump sudo -n -u "#$owner" "$jcmd"
+        sudo -n -l -u "#$owner" "$jcmd" "$pid" Thread.print >/dev/null || rule="($(id -un "$owner" || echo "#$owner")) NOPASSWD: $jcmd ^[0-9]+ Thread.print\$"
+        ;;
+    esac
+elif [ -n "$jcmd" ] && [ "$uid" = 0 ]; then
+    dump nsenter -t "$pid" -m -p -S "$owner" -G "$group" "$jcmd"
+else
+    # Only root can find the jcmd of a container.
+    again_as_root
+    code=127
+    set -- /usr/bin/nsenter -t "$pid" -m -p -S "$owner" -G "$group" "$jcmd"
+    [ -z "$jcmd" ] || dump sudo -n "$@"
+    [ -z "$jcmd" ] || sudo -n -l "$@" "$own_pid" Thread.print >/dev/null ||
+        rule="(root) NOPASSWD: $1 ^-t [0-9]+ -m -p -S $owner -G $group $jcmd [0-9]+ Thread.print\$"
+fi
+[ "${code-}" != 127 ] || why="there is no jcmd beside the JVM. Install a JDK (Debian: default-jdk-headless), or give the JVM a JMX port"
+[ -z "$rule" ] || why="\`$(me)\` may not run jcmd for it. Add this line with \`visudo -f /etc/sudoers.d/rscaler-jvm\`: $(me) ALL=$rule"
+
+printf 'No stacks: %s\n' "$why"
+cat "$process"/task/*/stat | awk '{
+    name = $0; sub(/^[^(]*\(/, "", name); sub(/\)[^)]*$/, "", name)
+    thread = $1; sub(/.*\) /, "")
+    printf "\n\"%s\" cpu=%.0fms tid=%s\n", name, ($12 + $13) * 10, thread
+}'
