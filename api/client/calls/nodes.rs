@@ -9,7 +9,7 @@ use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    Check, ConnectionTest, Cordon, HostKeys, HostTest, Kind, Mbean, Name, NodeState, Suggestion,
+    Check, ConnectionTest, Cordon, HostKeys, HostTest, JvmTest, Kind, Mbean, Name, NodeState, Suggestion,
 };
 
 /// Which readings are searched for.
@@ -54,6 +54,11 @@ impl Client {
     /// The same as [`Client::test_connection`], with the result for each JVM of the host.
     pub async fn test_host(&self, node: &str) -> Result<HostTest, Error> {
         self.fetch(Call::post(node_path(node, "test-connection"))).await
+    }
+
+    /// Reads a JVM of a node once, with a profile that need not be saved.
+    pub async fn test_jvm(&self, node: &str, profile: &serde_json::Value) -> Result<JvmTest, Error> {
+        self.fetch(Call::post(node_path(node, "test-jvm")).json(profile)?).await
     }
 
     /// Opens a connection to an SSH server that leads to a node. `user` is the name with which the SSH client will log in.

@@ -1,14 +1,20 @@
 # shellcheck shell=sh
 # Prints a line for each JVM: its process, `rmi` or `jolokia` or `-`, the port, the address that it listens at, whether it wants a
-# login or TLS, and its main class or JAR. Other arguments may be secret, and stay on the host.
+# login or TLS, its service or container, and its main class or JAR. Other arguments may be secret, and stay on the host.
 exec 2>/dev/null
 # shellcheck disable=SC2013 # These paths have no spaces.
 for process in $(grep -lxE 'java|jsvc' /proc/[0-9]*/comm); do
     process=${process%/comm}
+    # That is the controller of jsvc.
+    grep -q '^Threads:.1$' "$process/status" && continue
+    unit=$(tr '/' '\n' <"$process/cgroup" | grep -E '^[^ ]*([.]service|[0-9a-f]{64}([.]scope)?)$' | sed -n '$p')
+    # The port of a JVM in a container is not the host's port of that number.
+    is_apart=0
+    [ -e "$process/net/dev" ] && [ "$(stat -c %i "$process/net/dev")" != "$(stat -c %i /proc/net/dev)" ] && is_apart=1
     {
         tr '\0' '\n' <"$process/environ" | sed -n -e 's/^JAVA_TOOL_OPTIONS=//p' -e 's/^JDK_JAVA_OPTIONS=//p' | tr ' ' '\n'
         tr '\0' '\n' <"$process/cmdline" | sed 1d
-    } | awk -v pid="${process#/proc/}" '
+    } | unit=${unit:--} awk -v pid="${process#/proc/}" -v is_apart="$is_apart" '
         function set(list, pair, at) {
             at = index(pair, "=")
             if (at && !(substr(pair, 1, at - 1) in list)) list[substr(pair, 1, at - 1)] = substr(pair, at + 1)
@@ -24,7 +30,7 @@ for process in $(grep -lxE 'java|jsvc' /proc/[0-9]*/comm); do
             set(agent, "port=8778")
             next
         }
-        /^(-cp|-classpath|--class-path|-p|--module-path|--add-[a-z]+)$/ { skips = 1; next }
+        /^(-cp|-classpath|--class-path|-p|--module-path|--add-[a-z]+|-user|-home|-java-home|-(pid|out|err)file|-procname|-umask|-wait|-cwd)$/ { skips = 1; next }
         /^([-@]|$)/ { next }
         { main = $0; exit }
         END {
@@ -33,16 +39,14 @@ for process in $(grep -lxE 'java|jsvc' /proc/[0-9]*/comm); do
                 if (sub(/^com\.sun\.management\.jmxremote\./, "", line)) set(jmx, line)
             }
             sub(/.*\//, "", main)
-            main = substr(main, 1, 80)
-            if ("port" in jmx) {
-                print pid, "rmi", jmx["port"], either(jmx["host"], "*"), (jmx["authenticate"] != "false" || jmx["ssl"] != "false"), main
-            } else if ("port" in agent) {
-                print pid, "jolokia", agent["port"], either(agent["host"], "localhost"), ("user" in agent || agent["protocol"] == "https"), main
-            } else if (main != "") {
-                print pid, "-", 0, "-", 0, main
+            names = ENVIRON["unit"] " " either(substr(main, 1, 255), "-")
+            if ("port" in jmx && !is_apart) {
+                print pid, "rmi", jmx["port"], either(jmx["host"], "*"), (jmx["authenticate"] != "false" || jmx["ssl"] != "false"), names
+            } else if ("port" in agent && !is_apart) {
+                print pid, "jolokia", agent["port"], either(agent["host"], "localhost"), ("user" in agent || agent["protocol"] == "https"), names
+            } else {
+                print pid, "-", 0, "-", 0, names
             }
         }'
 done
-# The ports from 0x2300 to 0x23FF at which something listens. A JVM without a port is advised to take another of them.
-cat /proc/net/tcp /proc/net/tcp6 | awk '$4 == "0A" && sub(/.*:23/, "23", $2) && !seen[$2]++ { print "listens", $2 }'
 exit 0

@@ -1,8 +1,6 @@
-//! Finds the JVMs of hosts, and offers to watch those that have a port for JMX.
+//! Finds the JVMs of hosts, and offers to watch them. Each gets the first of its possible profiles that reads it.
 
-use std::collections::BTreeSet;
 use std::io::IsTerminal as _;
-use std::ops::RangeInclusive;
 
 use futures::{StreamExt as _, stream};
 use rscaler_client::Client;
@@ -15,98 +13,138 @@ use crate::failure::Failure;
 use crate::output::cell;
 
 const PROFILES_MAX: usize = 10_000;
-/// The ports that are advised. `find_jvms.sh` says which of them are taken.
-const ADVISED_PORTS: RangeInclusive<u16> = 9010..=0x23FF;
-
-/// The flags that let a JVM be read through the SSH connection of its host.
-fn flags(port: u16) -> String {
-    format!(
-        "-Dcom.sun.management.jmxremote.port={port} -Dcom.sun.management.jmxremote.rmi.port={port} \
-         -Dcom.sun.management.jmxremote.host=127.0.0.1 -Djava.rmi.server.hostname=127.0.0.1 \
-         -Dcom.sun.management.jmxremote.authenticate=false -Dcom.sun.management.jmxremote.ssl=false"
-    )
-}
 
 /// A JVM that runs on a host.
 #[derive(PartialEq, Debug)]
 struct Jvm {
     pid: u32,
-    /// What its profile is called, unless that name is taken.
-    name: String,
-    access: Access,
-    /// If it has no port: one that nothing else on its host has, or is advised to take.
-    free_port: Option<u16>,
+    /// Its main class, or the name of its JAR.
+    main: Option<String>,
+    /// Its service or its container.
+    unit: Option<String>,
+    agent: Option<Agent>,
+    /// The `process` of a profile that chooses it alone, also after a restart.
+    process: Option<String>,
 }
 
+/// What listens for JMX.
 #[derive(PartialEq, Debug)]
-enum Access {
-    /// A profile with this transport and port reads it.
-    Open(&'static str, u16),
-    /// The same, but it wants a password or has a certificate.
-    Guarded(&'static str, u16),
-    /// Its Jolokia can't be reached from a peer.
-    Local(u16),
-    None,
+struct Agent {
+    is_jolokia: bool,
+    host: String,
+    port: u16,
+    /// Whether it wants a password or has a certificate.
+    is_guarded: bool,
+}
+
+impl Agent {
+    /// The fields of the profiles that may reach it, the best one first.
+    fn profiles(&self) -> Vec<Value> {
+        let Agent { host, port, .. } = self;
+        let (protocol, url) = match self.is_jolokia {
+            true => ("jolokia", format!("http://{host}:{port}/jolokia/")),
+            false => ("rmi", format!("service:jmx:rmi:///jndi/rmi://{host}:{port}/jmxrmi")),
+        };
+        let over_ssh = format!("{protocol}-over-ssh");
+        let direct = json!({"transport": protocol, "port": port});
+        match host.as_str() {
+            "localhost" | "127.0.0.1" => vec![json!({"transport": over_ssh, "port": port})],
+            // The host may forbid forwarding.
+            "*" | "0.0.0.0" => vec![json!({"transport": over_ssh, "port": port}), direct],
+            // A profile with its address is of no use for other hosts, but it also works behind a jump host.
+            _ => vec![direct, json!({"transport": over_ssh, "url": url})],
+        }
+    }
 }
 
 impl Jvm {
     /// Reads a line of `find_jvms.sh`.
     fn parse(line: &str) -> Option<Jvm> {
-        let [pid, protocol, port, host, is_guarded, main] = line.splitn(6, ' ').collect::<Vec<_>>()[..]
+        let [pid, protocol, port, host, is_guarded, unit, main] = line.splitn(7, ' ').collect::<Vec<_>>()[..]
         else {
             return None;
         };
-        let is_local = matches!(host, "localhost" | "127.0.0.1");
-        let transport = match protocol {
-            "rmi" if is_local || matches!(host, "*" | "0.0.0.0") => "rmi-over-ssh",
-            "rmi" => "rmi",
-            _ => "jolokia",
-        };
-        let access = match port.parse().unwrap_or(0) {
-            0 => Access::None,
-            port if transport == "jolokia" && is_local => Access::Local(port),
-            port if is_guarded == "1" => Access::Guarded(transport, port),
-            port => Access::Open(transport, port),
-        };
-        Some(Jvm { pid: pid.parse().ok()?, name: name_of(main), access, free_port: None })
+        let agent = port.parse().ok().filter(|port| *port != 0).map(|port| Agent {
+            is_jolokia: protocol == "jolokia",
+            host: host.to_string(),
+            port,
+            is_guarded: is_guarded == "1",
+        });
+        let known = |text: &str| (text != "-").then(|| text.to_string());
+        Some(Jvm { pid: pid.parse().ok()?, main: known(main), unit: known(unit), agent, process: None })
     }
 
-    fn port(&self) -> Option<u16> {
-        match self.access {
-            Access::Open(_, port) | Access::Guarded(_, port) | Access::Local(port) => Some(port),
-            Access::None => None,
-        }
+    /// What its profile is called, unless that name is taken.
+    fn name(&self) -> String {
+        name_of(self.main.as_deref().unwrap_or_default())
+    }
+
+    fn matches(&self, process: &str) -> bool {
+        self.main.iter().chain(&self.unit).any(|text| is_like(text, process))
+    }
+
+    fn is_read_by(&self, profile: &Value) -> bool {
+        let has_port = |Agent { port, .. }: &Agent| {
+            profile["port"] == *port
+                || profile["url"].as_str().is_some_and(|url| url.contains(&format!(":{port}/")))
+        };
+        self.agent.as_ref().is_some_and(has_port)
+            || profile["process"].as_str().is_some_and(|it| self.matches(it))
+    }
+
+    /// The fields of the profiles that may read it, the best one first.
+    fn profiles(&self) -> Vec<Value> {
+        let with_jmx = self.agent.iter().filter(|agent| !agent.is_guarded).flat_map(Agent::profiles);
+        let without =
+            self.process.iter().map(|process| json!({"transport": "hsperfdata", "process": process}));
+        with_jmx.chain(without).collect()
     }
 
     fn status(&self) -> String {
-        match self.access {
-            Access::Open(_, port) => format!("port {port}"),
-            Access::Guarded(transport, port) => format!(
-                "port {port} wants a login or TLS: make a jvm-profile with `port: {port}`, `transport: {transport}` and its \
-                 `user`, `password` or `tls`, and name it in the host's `jvms`"
+        match (&self.agent, &self.process) {
+            (Some(agent @ Agent { port, is_guarded: true, .. }), _) => format!(
+                "port {port} wants a login or TLS. For its MBeans, give its jvm-profile `port: {port}`, `transport: {}` and its \
+                 `user`, `password` or `tls`",
+                agent.profiles()[0]["transport"].as_str().unwrap_or_default()
             ),
-            Access::Local(port) => {
-                format!("Jolokia listens only on localhost:{port}: give it `host=0.0.0.0`")
-            }
-            Access::None => match self.free_port {
-                Some(port) => format!("no port for JMX; {port} is free"),
-                None => "no port for JMX".to_string(),
-            },
+            (Some(agent), _) => format!("port {}", agent.port),
+            (None, Some(_)) => "no port for JMX, so its hsperfdata file is to be read".to_string(),
+            (None, None) => "no port for JMX, and neither its class nor its unit tells it from the others: make a jvm-profile with \
+                             `transport: hsperfdata` and one of its arguments as `process`, and name it in the host's `jvms`"
+                .to_string(),
         }
     }
 }
 
-/// The JVMs in the output of `find_jvms.sh`, without those that are watched. A watched port is not free while its JVM is down.
-fn unwatched(output: &str, is_watched: impl Fn(u16) -> bool) -> Vec<Jvm> {
+/// Whether `text` is `pattern`, in which `*` stands for any text.
+fn is_like(text: &str, pattern: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else { return text == pattern };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
+    let after = |inner| middle.split('*').try_fold(inner, |left: &str, part| Some(left.split_once(part)?.1));
+    inner.and_then(after).is_some()
+}
+
+/// `shop-*.jar` for `shop-1.2.jar`, so that the profile outlasts an upgrade.
+fn any_version(main: &str) -> Option<String> {
+    let (stem, ending) = main.rsplit_once('.').filter(|(_, ending)| ["jar", "war"].contains(ending))?;
+    let mut marks = stem.match_indices(['-', '_']).map(|(at, _)| at + 1);
+    let version = marks.find(|at| stem[*at..].starts_with(|c: char| c.is_ascii_digit()))?;
+    Some(format!("{}*.{ending}", &stem[..version]))
+}
+
+/// The JVMs in the output of `find_jvms.sh`.
+fn parse_all(output: &str) -> Vec<Jvm> {
     let mut jvms: Vec<_> = output.lines().filter_map(Jvm::parse).collect();
-    let listening =
-        output.lines().filter_map(|line| u16::from_str_radix(line.strip_prefix("listens ")?, 16).ok());
-    let taken: BTreeSet<_> = listening.chain(jvms.iter().filter_map(Jvm::port)).collect();
-    let mut free = ADVISED_PORTS.filter(|port| !taken.contains(port) && !is_watched(*port));
-    for jvm in jvms.iter_mut().filter(|jvm| jvm.access == Access::None) {
-        jvm.free_port = free.next();
-    }
-    jvms.retain(|jvm| !jvm.port().is_some_and(&is_watched));
+    // The unit comes late, because it may be that of cron or sshd, in which any other JVM can start.
+    let process = |jvm: &Jvm| {
+        let mut choices = [jvm.main.as_deref().and_then(any_version), jvm.main.clone(), jvm.unit.clone()]
+            .into_iter()
+            .flatten();
+        choices.find(|process| jvms.iter().filter(|it| it.matches(process)).count() == 1)
+    };
+    let processes: Vec<_> = jvms.iter().map(process).collect();
+    jvms.iter_mut().zip(processes).for_each(|(jvm, process)| jvm.process = process);
     jvms
 }
 
@@ -115,6 +153,7 @@ fn name_of(main: &str) -> String {
     let archive = main.strip_suffix(".jar").or(main.strip_suffix(".war"));
     let name = match archive {
         _ if main.starts_with("org.apache.catalina.") => "tomcat".to_string(),
+        _ if main.starts_with("org.apache.zookeeper.server.") => "zookeeper".to_string(),
         Some(stem) => {
             let words =
                 stem.split(['-', '_']).take_while(|word| !word.starts_with(|c: char| c.is_ascii_digit()));
@@ -137,16 +176,13 @@ async fn find(client: &Client, host: &Host, profiles: &[Value]) -> Result<Vec<Jv
     let Some(output) = trial.output.filter(|output| output.exit_code == Some(0)) else {
         return Err(Failure::Failed(trial.failure.unwrap_or_default()));
     };
-    if output.stdout.lines().all(|line| Jvm::parse(line).is_none()) {
-        return Ok(Vec::new());
+    let mut jvms = parse_all(&output.stdout);
+    if !jvms.is_empty() {
+        let named = jvms_of(client, host).await?;
+        let own: Vec<_> = profiles.iter().filter(|profile| named.contains(&profile["name"])).collect();
+        jvms.retain(|jvm| !own.iter().any(|profile| jvm.is_read_by(profile)));
     }
-    let named = jvms_of(client, host).await?;
-    let has_port = |profile: &Value, port: u16| {
-        profile["port"] == port
-            || profile["url"].as_str().is_some_and(|url| url.contains(&format!(":{port}/")))
-    };
-    let own: Vec<_> = profiles.iter().filter(|profile| named.contains(&profile["name"])).collect();
-    Ok(unwatched(&output.stdout, |port| own.iter().any(|profile| has_port(profile, port))))
+    Ok(jvms)
 }
 
 async fn jvms_of(client: &Client, host: &Host) -> Result<Vec<Value>, Failure> {
@@ -154,7 +190,7 @@ async fn jvms_of(client: &Client, host: &Host) -> Result<Vec<Value>, Failure> {
     Ok(node["jvms"].as_array().cloned().unwrap_or_default())
 }
 
-/// Lists the JVMs of the hosts, and gives the open ones to their hosts if the user wants that. Returns whether it has.
+/// Lists the JVMs of the hosts, and gives them to their hosts if the user wants that. Returns whether it has.
 pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) -> Result<bool, Failure> {
     let mut profiles: Vec<Value> = client.list(Kind::JvmProfile, None, PROFILES_MAX).await?;
     let searches: Vec<_> = hosts.iter().map(|host| find(client, host, &profiles)).collect();
@@ -174,50 +210,93 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
     }
     eprintln!("JVMs that are not watched:");
     found.iter().for_each(|(host, jvm)| {
-        eprintln!("  {}  {} (process {}): {}", host.name, jvm.name, jvm.pid, jvm.status())
+        eprintln!("  {}  {} (process {}): {}", host.name, jvm.name(), jvm.pid, jvm.status())
     });
-    let advised: BTreeSet<_> = found.iter().filter_map(|(_, jvm)| jvm.free_port).collect();
-    if !advised.is_empty() {
-        eprintln!("These flags give a JVM its free port. Every user of its host can then control it:");
-        advised.into_iter().for_each(|port| eprintln!("  {}", flags(port)));
-    }
-    found.retain(|(_, jvm)| matches!(jvm.access, Access::Open(..)));
+    found.retain(|(_, jvm)| !jvm.profiles().is_empty());
     if found.is_empty() {
         return Ok(false);
     }
     let may_ask = !args.yes && std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
-    if !(args.jvms || may_ask && is_confirmed(false, "Watch those with a port").await) {
-        eprintln!("Repeat this with --jvms to watch those with a port.");
+    if !(args.jvms || may_ask && is_confirmed(false, "Watch them").await) {
+        eprintln!("Repeat this with --jvms to watch them.");
         return Ok(false);
     }
-    for (host, jvm) in found {
-        let Access::Open(transport, port) = jvm.access else { continue };
-        let mut jvms = jvms_of(client, host).await?;
-        let profile = profile(client, &mut profiles, &jvm.name, (transport, port)).await?;
-        jvms.extend((!jvms.contains(&profile)).then_some(profile));
-        client.patch(Kind::Node, &host.name, &json!({"jvms": jvms})).await?;
-        eprintln!("JVM `{}` of `{}` is now watched", jvm.name, host.name);
+    let tests: Vec<_> = found.iter().map(|(host, jvm)| test(client, host, jvm)).collect();
+    let mut has_added = false;
+    for ((host, jvm), tested) in
+        found.iter().zip(stream::iter(tests).buffered(AT_ONCE).collect::<Vec<_>>().await)
+    {
+        let title = format!("JVM `{}` of `{}`", jvm.name(), host.name);
+        match &tested.fields {
+            Some(fields) => {
+                let mut jvms = jvms_of(client, host).await?;
+                let profile = profile(client, &mut profiles, &jvm.name(), fields).await?;
+                jvms.extend((!jvms.contains(&profile)).then_some(profile));
+                client.patch(Kind::Node, &host.name, &json!({"jvms": jvms})).await?;
+                eprintln!("{title} is now watched over {}", transport(fields));
+                has_added = true;
+            }
+            None => eprintln!("{title} can't be read. Mend this, and repeat the command:"),
+        }
+        tested.notes.iter().for_each(|note| eprintln!("  {note}"));
     }
-    Ok(true)
+    Ok(has_added)
 }
 
-/// The name of a profile for a JVM. Equal JVMs of several hosts share one, and none that exists is changed.
+/// The result of trying the profiles of a JVM.
+#[derive(Default)]
+struct Tested {
+    /// Those of the first profile that has read it.
+    fields: Option<Value>,
+    /// Why the earlier ones have failed, and what this one lacks.
+    notes: Vec<String>,
+}
+
+async fn test(client: &Client, host: &Host, jvm: &Jvm) -> Tested {
+    let mut tested = Tested::default();
+    for fields in jvm.profiles() {
+        let note = |text: &str| format!("{}: {}", transport(&fields), cell(text));
+        match client.test_jvm(&host.name, &document(&jvm.name(), &fields)).await {
+            Ok(test) if test.ok => {
+                tested.notes.extend(test.warning.as_deref().map(note));
+                tested.fields = Some(fields);
+                break;
+            }
+            Ok(test) => tested.notes.push(note(&test.detail)),
+            Err(error) => tested.notes.push(note(&Failure::from(error).message().unwrap_or_default())),
+        }
+    }
+    tested
+}
+
+fn transport(fields: &Value) -> &str {
+    fields["transport"].as_str().unwrap_or_default()
+}
+
+fn document(name: &str, fields: &Value) -> Value {
+    let mut document = fields.clone();
+    document["name"] = name.into();
+    document
+}
+
+/// The name of a profile with these fields. Equal JVMs of several hosts share one, and none that exists is changed.
 async fn profile(
     client: &Client,
     all: &mut Vec<Value>,
     name: &str,
-    (transport, port): (&str, u16),
+    fields: &Value,
 ) -> Result<Value, Failure> {
     let fits = |it: &Value| {
-        it["port"] == port && it["transport"] == transport && it["user"].is_null() && it["tls"] != true
+        ["transport", "port", "url", "process", "user"].iter().all(|field| it[field] == fields[field])
+            && it["tls"] != true
     };
-    let numbered = (2..).map(|number| format!("{name}-{port}-{number}"));
-    let mut names = [name.to_string(), format!("{name}-{port}")].into_iter().chain(numbered);
+    let longer = fields["port"].as_u64().map_or_else(|| name.to_string(), |port| format!("{name}-{port}"));
+    let numbered = (2..).map(|number| format!("{longer}-{number}"));
+    let mut names = [name.to_string(), longer.clone()].into_iter().chain(numbered);
     let name =
         names.find(|name| all.iter().find(|it| it["name"] == *name).is_none_or(fits)).unwrap_or_default();
     if all.iter().all(|it| it["name"] != name) {
-        let document = json!({"name": name, "port": port, "transport": transport});
-        all.push(client.create(Kind::JvmProfile, &document).await?);
+        all.push(client.create(Kind::JvmProfile, &document(&name, fields)).await?);
         eprintln!("jvm-profile `{name}` created");
     }
     Ok(name.into())
@@ -228,65 +307,77 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
 
-    /// What `find_jvms.sh` prints if this folder is `/proc`.
-    fn search(root: &std::path::Path) -> String {
-        let script = include_str!("find_jvms.sh").replace("/proc/", &format!("{}/", root.display()));
+    /// The JVMs of a host whose Java processes have these units and arguments. `%` stands for the prefix of JMX's options.
+    fn search(processes: &[(&str, &str)]) -> Vec<Jvm> {
+        let root = tempfile::tempdir().unwrap();
+        for (pid, (unit, arguments)) in processes.iter().enumerate() {
+            let folder = root.path().join(pid.to_string());
+            let arguments = format!("java {arguments} ").replace('%', "-Dcom.sun.management.jmxremote.");
+            std::fs::create_dir(&folder).unwrap();
+            std::fs::write(folder.join("comm"), "java\n").unwrap();
+            std::fs::write(folder.join("cgroup"), format!("0::/system.slice/{unit}\n")).unwrap();
+            std::fs::write(folder.join("cmdline"), arguments.replace(' ', "\0")).unwrap();
+        }
+        let script = include_str!("find_jvms.sh").replace("/proc/", &format!("{}/", root.path().display()));
         let printed = std::process::Command::new("sh").args(["-c", &script]).output().unwrap().stdout;
-        String::from_utf8(printed).unwrap()
+        parse_all(&String::from_utf8(printed).unwrap())
     }
 
     #[test]
-    fn each_jvm_without_a_port_is_advised_one_that_is_free() {
-        let root = tempfile::tempdir().unwrap();
-        std::fs::create_dir(root.path().join("net")).unwrap();
-        // Something listens at 9010 and 9011. The host is only a client of port 9014.
-        let tcp = "0: 0100007F:2332 00000000:0000 0A\n1: 0100007F:9000 0100007F:2336 01\n";
-        std::fs::write(root.path().join("net/tcp"), tcp).unwrap();
-        std::fs::write(root.path().join("net/tcp6"), "0: 0000:2333 0000:0000 0A\n").unwrap();
-        let output = search(root.path()) + "1 - 0 - 0 A\n2 rmi 9012 * 0 Starting\n3 - 0 - 0 B\n";
-        let advised: Vec<_> =
-            unwatched(&output, |port| port == 9013).iter().map(|jvm| jvm.free_port).collect();
-        assert_eq!(advised, [Some(9014), None, Some(9015)]);
+    fn a_jvm_without_a_port_is_chosen_by_what_no_other_has() {
+        let jvms = search(&[
+            ("cron.service", "-jar /opt/shop-1.2.jar"),
+            ("blue.service", "-cp a.jar a.Main"),
+            ("green.service", "-cp a.jar a.Main"),
+            ("session-1.scope", "a.Twin one"),
+            ("session-1.scope", "a.Twin two"),
+        ]);
+        let processes: Vec<_> = jvms.iter().map(|jvm| jvm.process.as_deref()).collect();
+        assert_eq!(processes, [Some("shop-*.jar"), Some("blue.service"), Some("green.service"), None, None]);
+        let watched: Vec<_> =
+            jvms.iter().map(|jvm| jvm.is_read_by(&json!({"process": "*e*n*ice"}))).collect();
+        assert_eq!(watched, [false, false, true, false, false]);
     }
 
     #[test]
     fn the_flags_of_a_jvm_say_how_it_is_read() {
-        let jmx = |flags: &str| flags.replace('%', "-Dcom.sun.management.jmxremote.");
-        let open = Access::Open("rmi-over-ssh", 9010);
-        for (arguments, name, access) in [
+        let open = "%ssl=false %authenticate=false";
+        for (arguments, name, port, transports) in [
             (
-                format!("-cp /a.jar {} org.apache.catalina.startup.Bootstrap start", flags(9010)),
+                format!(
+                    "-cp /a.jar %port=9010 %host=127.0.0.1 {open} org.apache.catalina.startup.Bootstrap start"
+                ),
                 "tomcat",
-                open,
+                Some(9010),
+                "rmi-over-ssh hsperfdata",
             ),
             (
-                jmx("%port=1 %ssl=false -jar /opt/Shop-Web-1.2.jar %authenticate=false"),
+                "%port=1 %ssl=false -jar /opt/Shop-Web-1.2.jar %authenticate=false".to_string(),
                 "shop-web",
-                Access::Guarded("rmi-over-ssh", 1),
+                Some(1),
+                "hsperfdata",
             ),
             (
-                jmx("%port=1 %port=2 %host=10.0.0.1 %ssl=false %authenticate=false kafka.Kafka"),
+                format!("%port=1 %port=2 %host=10.0.0.1 {open} kafka.Kafka"),
                 "kafka",
-                Access::Open("rmi", 2),
+                Some(2),
+                "rmi rmi-over-ssh hsperfdata",
             ),
             (
                 "-javaagent:/jolokia-jvm.jar=host=*,port=7 a.Main".to_string(),
                 "main",
-                Access::Open("jolokia", 7),
+                Some(7),
+                "jolokia-over-ssh jolokia hsperfdata",
             ),
-            ("-javaagent:/jolokia.jar a.$".to_string(), "java", Access::Local(8778)),
-            ("-Dpassword=secret -jar app.jar".to_string(), "app", Access::None),
+            ("-javaagent:/jolokia.jar a.$".to_string(), "java", Some(8778), "jolokia-over-ssh hsperfdata"),
+            ("-Dpassword=secret -jar app.jar".to_string(), "app", None, "hsperfdata"),
         ] {
-            let root = tempfile::tempdir().unwrap();
-            std::fs::create_dir(root.path().join("7")).unwrap();
-            std::fs::write(root.path().join("7/comm"), "java\n").unwrap();
-            std::fs::write(root.path().join("7/cmdline"), format!("java {arguments} ").replace(' ', "\0"))
-                .unwrap();
-            let printed = search(root.path());
+            let jvm = search(&[("a.service", &arguments)]).remove(0);
+            let profiles = jvm.profiles();
+            let found = Vec::from_iter(profiles.iter().map(transport)).join(" ");
             assert_eq!(
-                Jvm::parse(printed.trim_end()),
-                Some(Jvm { pid: 7, name: name.to_string(), access, free_port: None }),
-                "{printed}"
+                (jvm.name().as_str(), jvm.agent.map(|it| it.port), found.as_str()),
+                (name, port, transports)
             );
         }
     }
