@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
-use rscaler_linux::{CpuTimes, ProcessTimes};
+use rscaler_linux::{CpuTimes, History, ProcessTimes};
 use rscaler_model::{FailureKind, Name, Timestamp};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
@@ -34,6 +34,8 @@ pub(super) struct Earlier {
     pub(super) rates: Rates,
     pub(super) cpu_times: Mutex<CpuTimes>,
     pub(super) process_times: Mutex<ProcessTimes>,
+    /// `None` until it is restored from the stored series, and while a reading has it.
+    pub(super) history: Mutex<Option<Box<History>>>,
     pub(super) runtimes: Runtimes,
 }
 

@@ -37,6 +37,10 @@ const NOT_COMPARED: &[&str] = &[
     "node_timex_tai_",
     "node_timex_tick_",
     "node_time_zone_",
+    // The exporter doesn't have these.
+    "node_cgroup_",
+    "node_filesystem_duplicate",
+    "node_program_",
     // These depend on the machine, and have tests of their own.
     "node_systemd_",
     "node_textfile_",
@@ -131,7 +135,7 @@ fn assert_same_series(shell: &Shell, ours: &Series, theirs: &Series) {
 }
 
 fn groups_but(others: &[&str]) -> Vec<&'static str> {
-    let is_compared = |group: &&str| !others.contains(group) && !["systemd", "textfile"].contains(group);
+    let is_compared = |group: &&str| !others.contains(group) && !["cgroups", "programs", "systemd", "textfile"].contains(group);
     DEFAULT_GROUPS.iter().chain(EXTRA_GROUPS).copied().filter(is_compared).collect()
 }
 

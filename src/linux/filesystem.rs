@@ -25,23 +25,30 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     let mounts = output.text("mounts");
     let mut measured = BTreeSet::new();
     let mut unmeasured = Vec::new();
+    let mut first_places = HashMap::new();
     for line in mounts.lines() {
         let [device, point, kind, mode] = line.splitn(4, ' ').collect::<Vec<_>>()[..] else { continue };
+        let is_named_uniquely = device.contains(['/', ':']) || kind == "zfs";
+        let name = device;
         let device = unescape(device);
         let point = unescape(point);
         if samples.exclusions.has_mount(&point) {
             continue;
         }
         let labels = [("device", device.as_str()), ("fstype", kind), ("mountpoint", point.as_str())];
-        let size = sizes.get(point.as_str());
+        let size = sizes.get_key_value(point.as_str());
         samples.add("filesystem_device_error", &labels, f64::from(size.is_none()));
         samples.add("filesystem_readonly", &labels, f64::from(mode == "ro"));
-        if let Some(&[block, blocks, free, available, files, files_free]) = size {
+        if let Some((&place, &[block, blocks, free, available, files, files_free])) = size {
             samples.add("filesystem_size_bytes", &labels, blocks * block);
             samples.add("filesystem_free_bytes", &labels, free * block);
             samples.add("filesystem_avail_bytes", &labels, available * block);
             samples.add("filesystem_files", &labels, files);
             samples.add("filesystem_files_free", &labels, files_free);
+            // Different file systems are called `tmpfs`. Directories with quotas are of one device, and have their own sizes.
+            let filling = (!is_named_uniquely).then_some([free, files_free].map(f64::to_bits));
+            let first = *first_places.entry((name, blocks.to_bits(), filling)).or_insert(place);
+            samples.add("filesystem_duplicate", &labels, (first != place && free < blocks).then_some(1.0));
             measured.insert(device);
         } else if mode == "rw" && device.starts_with("/dev/") && !hanging.contains(&point) {
             unmeasured.push((device, point));

@@ -2,10 +2,9 @@
 
 use crate::output::Output;
 use crate::samples::Samples;
-use crate::{
-    DEFAULT_GROUPS, clock, filesystem, hardware, hwmon, network, storage, system, systemd, text_files,
-};
+use crate::{DEFAULT_GROUPS, clock, filesystem, hardware, hwmon, network, storage, system, text_files};
 
+#[derive(Debug)]
 pub(crate) struct Group {
     pub(crate) name: &'static str,
     /// Shell patterns. One process prints the files of all groups, unless they may block.
@@ -19,6 +18,11 @@ pub(crate) struct Group {
 
 const fn group(name: &'static str, parse: fn(&Output<'_>, &mut Samples<'_>), files: &'static str) -> Group {
     Group { name, files, may_block: false, commands: "", parse }
+}
+
+/// A group whose commands and samples depend on earlier readings. The plan leaves it to the [`crate::History`].
+const fn remembered(name: &'static str) -> Group {
+    group(name, |_, _| (), "")
 }
 
 impl Group {
@@ -43,7 +47,7 @@ static GROUPS: &[Group] = &[
         .and("[ -r proc/sys/kernel/arch ] || { section proc/sys/kernel/arch; uname -m; }"),
     group("time", system::time, "").and("section time; date +%s.%N"),
     group("timex", clock::parse, "").and(include_str!("clock.sh")),
-    group("systemd", systemd::parse, "").and(include_str!("systemd.sh")),
+    remembered("systemd"),
     group("stat", system::stat, "proc/stat"),
     group("loadavg", system::loadavg, "proc/loadavg"),
     group("memory", system::memory, "proc/meminfo").and(ZFS_CACHE),
@@ -53,6 +57,8 @@ static GROUPS: &[Group] = &[
     group("filesystem", filesystem::parse, ""),
     group("diskstats", storage::diskstats, "proc/diskstats"),
     group("netdev", network::netdev, "proc/net/dev"),
+    remembered("programs"),
+    remembered("cgroups"),
     group("meminfo", system::meminfo, "proc/meminfo"),
     group("vmstat", system::vmstat, "proc/vmstat"),
     group("entropy", system::entropy, "proc/sys/kernel/random/entropy_avail proc/sys/kernel/random/poolsize"),

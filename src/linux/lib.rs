@@ -7,7 +7,9 @@ mod exclusions;
 mod filesystem;
 mod groups;
 mod hardware;
+mod history;
 mod hwmon;
+mod logs;
 mod metadata;
 mod network;
 mod output;
@@ -16,8 +18,9 @@ mod processes;
 mod samples;
 mod storage;
 mod system;
-mod systemd;
 mod text_files;
+mod units;
+mod usage;
 
 #[cfg(test)]
 mod exporter_test;
@@ -33,12 +36,16 @@ mod testing;
 use rscaler_labels::{Labels, Metadata};
 
 pub use cpu_times::CpuTimes;
+pub use history::{History, Needed, StoredSeries};
+pub use logs::Log;
 pub use metadata::metadata;
 pub use plan::{Options, Plan};
 pub use processes::ProcessTimes;
 
-/// The groups of metrics that every reading has. The names are those of node_exporter's collectors.
+/// The groups of metrics that every reading has. The names are those of node_exporter's collectors, which lacks `cgroups` and
+/// `programs`.
 pub const DEFAULT_GROUPS: &[&str] = &[
+    "cgroups",
     "cpu",
     "diskstats",
     "filefd",
@@ -47,6 +54,7 @@ pub const DEFAULT_GROUPS: &[&str] = &[
     "memory",
     "netdev",
     "pressure",
+    "programs",
     "stat",
     "systemd",
     "textfile",
@@ -91,6 +99,8 @@ pub struct Reading {
     pub trouble: Option<String>,
     /// What text files say about their metrics.
     pub metadata: Vec<Metadata>,
+    /// The positions in logs. They must be stored with the samples, whichever metrics a counter keeps.
+    pub positions: Vec<(Labels, f64)>,
     processes: Vec<processes::Process>,
 }
 
@@ -114,7 +124,7 @@ pub enum Error {
     TooLarge,
 }
 
-/// The script of a [`Plan`] for the default groups and those in `collect`.
+/// The first script of a [`Plan`] for the default groups and those in `collect`.
 pub fn script(collect: &[&str]) -> String {
     Plan::of_groups(collect).script()
 }

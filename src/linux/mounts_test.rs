@@ -55,7 +55,9 @@ fn mount_points_may_have_any_bytes_and_repeat() {
         assert_eq!(value(&reading, "readonly", &base), Some(1.0));
         assert_eq!(value(&reading, "device_error", &format!("{base}/gone")), Some(1.0));
         let values = by_selector(&reading);
-        assert_eq!(values.keys().filter(|key| key.starts_with("node_filesystem_")).count(), 7 * 7 + 2);
+        assert_eq!(values.keys().filter(|key| key.starts_with("node_filesystem_")).count(), 7 * 7 + 2 + 5);
+        let duplicate = |name: &str| value(&reading, "duplicate", &format!("{base}/{name}"));
+        assert_eq!(["a 1 ", "cr\r"].map(duplicate), [None, Some(1.0)], "the first place stands for all");
         assert!(values["node_time_seconds"] > 1e9);
         assert_eq!(reading.trouble, None);
     }

@@ -4,7 +4,7 @@ use crate::exclusions::Exclusions;
 use crate::groups::{self, Group};
 use crate::output::Output;
 use crate::samples::Samples;
-use crate::{Error, OUTPUT_BYTES_MAX, Reading, processes, systemd, text_files};
+use crate::{Error, History, Log, OUTPUT_BYTES_MAX, Reading, processes, text_files};
 
 /// What is read besides the default groups, and what is left out.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +25,8 @@ pub struct Options {
     pub exclude_mounts: Vec<String>,
     /// Whether the devices and mounts of containers are left out.
     pub excludes_containers: bool,
+    /// The logs whose matching lines are counted.
+    pub logs: Vec<Log>,
 }
 
 /// [`Options`], ready for many readings.
@@ -32,12 +34,22 @@ pub struct Options {
 pub struct Plan {
     pub(crate) options: Options,
     pub(crate) exclusions: Exclusions,
+    groups: Vec<&'static Group>,
+    /// What each script begins and ends with.
+    beginning: String,
+    end: String,
 }
 
 impl Plan {
     /// Compiles the patterns. A list with a wrong one excludes nothing.
     pub fn new(options: Options) -> Plan {
-        Plan { exclusions: Exclusions::new(&options), options }
+        let exclusions = Exclusions::new(&options);
+        let groups: Vec<_> =
+            groups::chosen(&options.collect).filter(|group| !options.without.contains(&group.name)).collect();
+        let beginning = beginning(&groups, &options);
+        let end =
+            format!("excluded={}\n{}", quoted(&exclusions.on_host), code(include_str!("filesystem.sh")));
+        Plan { options, exclusions, groups, beginning, end }
     }
 
     pub(crate) fn of_groups(collect: &[&str]) -> Plan {
@@ -47,41 +59,42 @@ impl Plan {
         })
     }
 
-    pub(crate) fn groups(&self) -> impl Iterator<Item = &'static Group> {
-        groups::chosen(&self.options.collect).filter(|group| !self.options.without.contains(&group.name))
+    fn has(&self, group: &str) -> bool {
+        self.groups.iter().any(|it| it.name == group)
     }
 
-    /// The POSIX shell script. It exits with 0 also on other systems, and leaves the message to [`Plan::parse`].
+    /// The script for a host of which nothing is known.
     pub fn script(&self) -> String {
-        let (slow, quick): (Vec<_>, Vec<_>) = self.groups().partition(|group| group.may_block);
-        let mut files: Vec<&str> = quick.iter().flat_map(|group| group.files.split_whitespace()).collect();
-        files.sort_unstable();
-        files.dedup();
-        let mut script = code(include_str!("begin.sh"));
-        script += &format!("head -n 50000 {}\n", files.join(" "));
-        script.extend(slow.first().map(|_| code(include_str!("apart.sh"))));
-        for group in slow {
-            let files: Vec<_> = group.files.split_whitespace().collect();
-            script += &format!("apart {} {}\n", group.name, files.join(" "));
-        }
-        for group in self.groups() {
-            script += &code(group.commands);
-            script += &match group.name {
-                "systemd" => format!("systemd {}\n", words(self.options.units.iter())),
-                "textfile" => format!("text_files {}\n", text_files::patterns(&self.options)),
-                _ => String::new(),
-            };
-        }
-        script += &processes::commands(&self.options.processes);
-        script += &format!("excluded={}\n", quoted(&self.exclusions.on_host));
-        script + &code(include_str!("filesystem.sh"))
+        self.next_script(&History::default(), 0)
     }
 
-    /// Parses what the script printed. What the host lacks is left out.
+    /// The POSIX shell script. It exits with 0 also on other systems, and leaves the message to [`Plan::read`].
+    pub fn next_script(&self, history: &History, now_ms: i64) -> String {
+        let mut script = String::with_capacity(16 << 10);
+        script += &self.beginning;
+        if self.has("systemd") {
+            history.units.commands(&self.options.units, now_ms, &mut script);
+        }
+        if self.has("programs") || self.has("cgroups") {
+            history.usage.commands(self.has("cgroups"), now_ms, &mut script);
+        }
+        history.logs.commands(&self.options.logs, &mut script);
+        script + &self.end
+    }
+
+    /// Parses what [`Plan::script`] printed.
     ///
     /// # Errors
-    /// If the host is not Linux, or the output is too long or incomplete.
+    /// Those of [`Plan::read`].
     pub fn parse(&self, output: &[u8]) -> Result<Reading, Error> {
+        self.read(output, &mut History::default(), 0)
+    }
+
+    /// Parses what the [`Plan::next_script`] for the same history and time printed. What the host lacks is left out.
+    ///
+    /// # Errors
+    /// If the host is not Linux, or the output is too long or incomplete. The history is then unchanged.
+    pub fn read(&self, output: &[u8], history: &mut History, now_ms: i64) -> Result<Reading, Error> {
         if output.len() > OUTPUT_BYTES_MAX {
             return Err(Error::TooLarge);
         }
@@ -89,10 +102,25 @@ impl Plan {
         let text = str::from_utf8(output).map_or_else(|_| String::from_utf8_lossy(output), Into::into);
         let output = Output::split(&text)?;
         let mut samples = Samples::new(&self.exclusions);
-        for group in self.groups() {
-            samples.group(group.name, |samples| (group.parse)(&output, samples));
+        let elapsed = history.usage.read(&output, self.has("cgroups"), now_ms);
+        for group in &self.groups {
+            samples.group(group.name, |samples| match group.name {
+                "systemd" => history.units.read(&output, &self.options.units, now_ms, samples),
+                "programs" => history.usage.report_programs(samples),
+                "cgroups" => history.usage.report_cgroups(elapsed, samples),
+                _ => (group.parse)(&output, samples),
+            });
         }
-        systemd::check_patterns(&output, &self.options.units, &mut samples);
+        if output.section("systemd").is_none() && !self.options.units.is_empty() {
+            let why =
+                "`units` are not watched: the host runs no systemd, or the counter drops `node_systemd_*`";
+            samples.trouble(why.into());
+        }
+        let mut positions = Vec::new();
+        if !self.options.logs.is_empty() {
+            samples
+                .group("logs", |samples| positions = history.logs.read(&output, &self.options.logs, samples));
+        }
         if !self.options.processes.is_empty() {
             samples
                 .group("namedprocess", |samples| processes::parse(&output, &self.options.processes, samples));
@@ -100,12 +128,34 @@ impl Plan {
         for (group, _) in output.under("silent/").filter(|(name, _)| crate::EXTRA_GROUPS.contains(name)) {
             samples.trouble(format!("the files of the group `{group}` did not answer within 2 s"));
         }
-        Ok(samples.finish())
+        Ok(Reading { positions, ..samples.finish() })
     }
 }
 
+/// The part of the script that is the same for each reading, apart from the file systems.
+fn beginning(groups: &[&Group], options: &Options) -> String {
+    let (slow, quick): (Vec<&Group>, Vec<&Group>) = groups.iter().partition(|group| group.may_block);
+    let mut files: Vec<&str> = quick.iter().flat_map(|group| group.files.split_whitespace()).collect();
+    files.sort_unstable();
+    files.dedup();
+    let mut script = code(include_str!("begin.sh"));
+    script += &format!("head -n 50000 {}\n", files.join(" "));
+    script.extend(slow.first().map(|_| code(include_str!("apart.sh"))));
+    for group in slow {
+        let files: Vec<_> = group.files.split_whitespace().collect();
+        script += &format!("apart {} {}\n", group.name, files.join(" "));
+    }
+    for group in groups {
+        script += &code(group.commands);
+        if group.name == "textfile" {
+            script += &format!("text_files {}\n", text_files::patterns(options));
+        }
+    }
+    script + &processes::commands(&options.processes)
+}
+
 /// Shell code without its comments and indentation, because it is sent for each reading.
-fn code(source: &str) -> String {
+pub(crate) fn code(source: &str) -> String {
     let lines = source.lines().map(str::trim_start).filter(|line| !line.is_empty() && !line.starts_with('#'));
     lines.flat_map(|line| [line, "\n"]).collect()
 }

@@ -151,6 +151,6 @@ impl<'a> Samples<'a> {
             ));
         }
         let trouble = (!self.troubles.is_empty()).then(|| self.troubles.join("; "));
-        Reading { samples: self.list, trouble, metadata: self.metadata, processes: self.processes }
+        Reading { samples: self.list, trouble, metadata: self.metadata, positions: Vec::new(), processes: self.processes }
     }
 }

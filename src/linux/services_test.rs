@@ -1,8 +1,6 @@
 //! Units, processes, the clock, text files, and what is left out.
 
 use std::collections::BTreeMap;
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use crate::testing::{Shell, by_selector, server, write};
@@ -15,13 +13,6 @@ fn texts(words: &[&str]) -> Vec<String> {
 fn read(shell: &Shell, root: &Path, options: &Options) -> Reading {
     let plan = Plan::new(options.clone());
     plan.parse(&shell.run(root, &plan)).unwrap()
-}
-
-fn install(shell: &Shell, name: &str, script: &str) {
-    let path = shell.bin.path().join(name);
-    let _ = fs::remove_file(&path);
-    fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
-    fs::set_permissions(path, Permissions::from_mode(0o755)).unwrap();
 }
 
 fn with_prefix(reading: &Reading, prefix: &str) -> BTreeMap<String, f64> {
@@ -49,28 +40,25 @@ fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
     write(root.path(), "run/systemd/system/x", "");
     for shell in Shell::all() {
         // A busy machine must not run into the script's own limit.
-        install(&shell, "timeout", r#"shift; exec "$@""#);
-        install(&shell, "systemctl", SYSTEMCTL);
+        shell.install("timeout", r#"shift; exec "$@""#);
+        shell.install("systemctl", SYSTEMCTL);
         let reading = read(&shell, root.path(), &options);
         let mut values = with_prefix(&reading, "node_systemd");
-        assert_eq!(values.len(), 3 * 5 + 2 + 1, "{}: {values:?}", shell.name);
+        assert_eq!(values.len(), 2 * 5 + 1 + 1 + 1, "{}: {values:?}", shell.name);
         values.retain(|_, value| *value > 0.0);
         assert_eq!(
             values.keys().collect::<Vec<_>>(),
             [
                 r#"node_systemd_service_restart_total{name="nginx.service"}"#,
+                r#"node_systemd_unit_excused{name="ngnix.service", reason="not-found"}"#,
                 r#"node_systemd_unit_state{name="mnt-a\\x2db.mount", state="failed", type="ext4"}"#,
                 r#"node_systemd_unit_state{name="nginx.service", state="active", type="forking"}"#,
-                r#"node_systemd_unit_state{name="ngnix.service", state="inactive"}"#,
                 r#"node_systemd_units{state="failed"}"#,
             ]
         );
-        assert_eq!(
-            reading.trouble.as_deref(),
-            Some("there is no unit ngnix.service; no loaded unit matches none@*")
-        );
+        assert_eq!(reading.trouble, None, "a unit that the host lacks is no alarm");
 
-        install(&shell, "systemctl", "exit 124");
+        shell.install("systemctl", "exit 124");
         let reading = read(&shell, root.path(), &options);
         assert!(
             with_prefix(&reading, "node_systemd").is_empty()
@@ -94,8 +82,8 @@ fn a_systemd_that_fails_for_an_unknown_property_is_read() {
     let plan = Plan::new(Options { units: texts(&["sshd"]), ..Options::default() });
     write(root.path(), "run/systemd/system/x", "");
     for shell in Shell::all() {
-        install(&shell, "timeout", r#"shift; exec "$@""#);
-        install(&shell, "systemctl", OLD_SYSTEMCTL);
+        shell.install("timeout", r#"shift; exec "$@""#);
+        shell.install("systemctl", OLD_SYSTEMCTL);
         let output = shell.run(root.path(), &plan);
         assert!(!String::from_utf8_lossy(&output).contains("KEY=hidden"), "{}", shell.name);
         let mut values = with_prefix(&plan.parse(&output).unwrap(), "node_systemd");
@@ -115,12 +103,12 @@ fn a_systemd_that_fails_for_an_unknown_property_is_read() {
 #[ignore = "needs dash"]
 fn the_clock_is_read_by_whatever_the_host_has() {
     let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
-    install(&shell, "timeout", r#"shift; exec "$@""#);
-    ["perl", "busybox"].into_iter().for_each(|program| install(&shell, program, "exit 127"));
-    install(&shell, "timedatectl", "echo 'System clock synchronized: no'");
+    shell.install("timeout", r#"shift; exec "$@""#);
+    ["perl", "busybox"].into_iter().for_each(|program| shell.install(program, "exit 127"));
+    shell.install("timedatectl", "echo 'System clock synchronized: no'");
     let values = with_prefix(&read(&shell, root.path(), &Options::default()), "node_timex");
     assert_eq!(values.into_values().collect::<Vec<_>>(), [16.0, 0.0]);
-    install(&shell, "timedatectl", "exit 1");
+    shell.install("timedatectl", "exit 1");
     assert!(
         read(&shell, root.path(), &Options::default()).trouble.unwrap().contains("the clock is not watched")
     );

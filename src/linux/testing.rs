@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::{Plan, Reading, parse};
+use crate::{History, Options, Plan, Reading, StoredSeries, parse};
 
 /// The path of a program, or a note that the test is skipped.
 pub(crate) fn program(name: &str) -> Option<PathBuf> {
@@ -36,11 +36,30 @@ impl Shell {
         let bin = TempDir::new().unwrap();
         symlink(&program, bin.path().join("sh")).unwrap();
         if name == "busybox" {
-            for applet in "awk busybox cat date env grep head sleep stat timeout tr uname".split(' ') {
+            for applet in
+                "awk busybox cat date env grep gzip head sleep sort stat tail timeout tr uname".split(' ')
+            {
                 symlink(&program, bin.path().join(applet)).unwrap();
             }
         }
-        Some(Shell { name, command: vec![bin.path().join("sh").display().to_string()], bin })
+        let shell = Shell { name, command: vec![bin.path().join("sh").display().to_string()], bin };
+        // No test talks to the Docker of this machine.
+        shell.install("docker", "exit 1");
+        Some(shell)
+    }
+
+    /// Puts a script first on the path.
+    pub(crate) fn install(&self, name: &str, script: &str) {
+        let path = self.bin.path().join(name);
+        let _ = fs::remove_file(&path);
+        fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    /// The same shell, in which a busy machine can't run into the script's own time limits.
+    pub(crate) fn patient(self) -> Shell {
+        self.install("timeout", r#"shift; exec "$@""#);
+        self
     }
 
     pub(crate) fn all() -> impl Iterator<Item = Shell> {
@@ -53,7 +72,11 @@ impl Shell {
     }
 
     pub(crate) fn run(&self, root: &Path, plan: &Plan) -> Vec<u8> {
-        let script = plan.script().replacen("cd /", &format!("cd {}", root.display()), 1);
+        self.run_script(root, &plan.script())
+    }
+
+    fn run_script(&self, root: &Path, script: &str) -> Vec<u8> {
+        let script = script.replacen("cd /", &format!("cd {}", root.display()), 1);
         let others = if self.name == "busybox" { "" } else { ":/usr/bin:/bin" };
         let output = Command::new(&self.command[0])
             .args(&self.command[1..])
@@ -68,6 +91,53 @@ impl Shell {
 
     pub(crate) fn read(&self, root: &Path, collect: &[&str]) -> Reading {
         parse(&self.print(root, collect), collect).unwrap()
+    }
+}
+
+/// Reads one host again and again, as a peer does every 15 seconds.
+pub(crate) struct Peer<'a> {
+    shell: &'a Shell,
+    root: &'a Path,
+    plan: Plan,
+    history: History,
+    pub(crate) now_ms: i64,
+    pub(crate) last: Option<Reading>,
+}
+
+impl<'a> Peer<'a> {
+    pub(crate) fn new(shell: &'a Shell, root: &'a Path, options: Options) -> Peer<'a> {
+        // These start programs, and are of no interest here.
+        let without = [options.without.as_slice(), &["timex", "time", "uname", "textfile"]].concat();
+        let plan = Plan::new(Options { without, ..options });
+        Peer { shell, root, plan, history: History::default(), now_ms: 0, last: None }
+    }
+
+    /// The values of the metrics whose names begin with `node_PREFIX`, by the rest of their selectors.
+    pub(crate) fn read(&mut self, prefix: &str) -> BTreeMap<String, f64> {
+        self.now_ms += 15_000;
+        let output = self.shell.run_script(self.root, &self.plan.next_script(&self.history, self.now_ms));
+        let reading = self.last.insert(self.plan.read(&output, &mut self.history, self.now_ms).unwrap());
+        let prefix = format!("node_{prefix}");
+        let values = by_selector(reading).into_iter();
+        values
+            .filter_map(|(selector, value)| Some((selector.strip_prefix(&prefix)?.to_string(), value)))
+            .collect()
+    }
+
+    pub(crate) fn trouble(&self) -> &str {
+        self.last.as_ref().and_then(|it| it.trouble.as_deref()).unwrap_or_default()
+    }
+
+    /// Forgets all but the samples of the last reading.
+    pub(crate) fn fail_over(&mut self) {
+        let stored = self.last.iter().flat_map(|it| it.samples.iter().chain(&it.positions));
+        let stored = stored.filter(|(labels, _)| History::needs(labels.name()).is_some());
+        let series = |(labels, value): &(rscaler_labels::Labels, f64)| StoredSeries {
+            labels: labels.clone(),
+            is_live: true,
+            samples: vec![(self.now_ms, *value)],
+        };
+        self.history = History::restored(&stored.map(series).collect::<Vec<_>>(), self.now_ms);
     }
 }
 

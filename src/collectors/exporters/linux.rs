@@ -1,11 +1,14 @@
 //! Counters of type `linux`.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use rscaler_labels::Labels;
-use rscaler_linux::{Options, Plan};
-use rscaler_model::{FailureKind, LinuxCounter, MetricFilter};
+use rscaler_handle::{Handle, wall_clock};
+use rscaler_labels::{Labels, Matcher, is_stale};
+use rscaler_linux::{History, Log, Needed, Options, Plan, StoredSeries};
+use rscaler_model::{FailureKind, LinuxCounter, MetricFilter, WatchedLog};
+use rscaler_promql::{Samples, Storage};
+use rscaler_querier::Querier;
 use rscaler_ssh::CheckEnd;
 
 use super::labelling::Keys;
@@ -16,15 +19,27 @@ use crate::round::Earlier;
 use crate::ssh::{LARGE_BYTES, Visit, quote};
 
 /// The groups that start a program on the host, with their metrics. They are not read if a counter drops them all.
-const COSTLY: [(&str, [&str; 3]); 2] = [
-    ("systemd", ["node_systemd_unit_state", "node_systemd_units", "node_systemd_service_restart_total"]),
-    ("timex", ["node_timex_sync_status", "node_timex_offset_seconds", "node_timex_maxerror_seconds"]),
+const COSTLY: [(&str, &[&str]); 4] = [
+    ("cgroups", &["node_cgroup_cpu_seconds_total", "node_cgroup_memory_bytes"]),
+    ("programs", &["node_program_cpu_cores", "node_program_memory_bytes"]),
+    (
+        "systemd",
+        &[
+            "node_systemd_unit_state",
+            "node_systemd_unit_problem",
+            "node_systemd_units",
+            "node_systemd_service_restart_total",
+        ],
+    ),
+    ("timex", &["node_timex_sync_status", "node_timex_offset_seconds", "node_timex_maxerror_seconds"]),
 ];
+/// How far before the end of a series its last samples are looked for: nearby, and after a long pause of the control plane.
+const LOOKBACKS_MS: [i64; 2] = [600_000, 30 * 86_400_000];
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A counter, ready to be read.
 #[derive(Debug)]
 pub(crate) struct Linux {
-    script: String,
     plan: Arc<Plan>,
     filter: MetricFilter,
 }
@@ -44,15 +59,29 @@ impl Linux {
             exclude_devices: given.exclude_devices,
             exclude_mounts: given.exclude_mounts,
             excludes_containers: !given.containers.unwrap_or(is_early),
+            logs: given
+                .logs
+                .into_iter()
+                .filter(|_| filter.accepts("node_log_matches_total"))
+                .map(log)
+                .collect(),
         });
-        Linux { script: plan.script(), plan: Arc::new(plan), filter }
+        Linux { plan: Arc::new(plan), filter }
     }
 
     /// `None` if the peer is shutting down.
     pub(crate) async fn read(&self, visit: &Visit<'_>, job: &Job, earlier: &Earlier) -> Option<ReadResult> {
         let began = Instant::now();
         let mut secrets = visit.secrets();
-        let read = match visit.run_script(job, &self.script, rscaler_linux::OUTPUT_BYTES_MAX + 1).await {
+        let now_ms = wall_clock().0;
+        let remembered = earlier.history.lock().take();
+        let history = match remembered {
+            Some(history) => history,
+            None => restore(visit, job, now_ms).await?,
+        };
+        let script = self.plan.next_script(&history, now_ms);
+        *earlier.history.lock() = Some(history);
+        let read = match visit.run_script(job, &script, rscaler_linux::OUTPUT_BYTES_MAX + 1).await {
             Ok(output) if output.end == CheckEnd::TimedOut => Err(Failure::new(
                 FailureKind::TimedOut,
                 format!("reading the node took longer than {:?}", job.timeout),
@@ -60,13 +89,22 @@ impl Linux {
             Ok(output) => {
                 let plan = Arc::clone(&self.plan);
                 let is_large = output.stdout.len() > LARGE_BYTES;
-                let parse = move || plan.parse(&output.stdout);
-                match if is_large { tokio::task::spawn_blocking(parse).await.ok()? } else { parse() } {
+                let mut history = earlier.history.lock().take().unwrap_or_default();
+                let parse = move || (plan.read(&output.stdout, &mut history, now_ms), history);
+                let (parsed, history) =
+                    if is_large { tokio::task::spawn_blocking(parse).await.ok()? } else { parse() };
+                *earlier.history.lock() = Some(history);
+                match parsed {
                     Ok(mut reading) => {
                         let stored = |labels: &Labels| last_stored(visit, job, labels);
                         earlier.cpu_times.lock().hide_steps_back(&mut reading.samples, stored);
                         earlier.process_times.lock().accumulate(&mut reading, stored);
                         let mut exposed = Exposed::filtered(reading.samples, reading.trouble, &self.filter);
+                        let positions = reading.positions.into_iter();
+                        exposed
+                            .scraped
+                            .samples
+                            .extend(positions.map(|(labels, value)| (labels, value, None)));
                         reading.metadata.retain(|it| self.filter.accepts(&it.metric));
                         exposed.scraped.metadata = reading.metadata;
                         Ok(exposed)
@@ -81,6 +119,64 @@ impl Linux {
         };
         Some(result_of_host(visit, job, began, read, &mut secrets))
     }
+}
+
+fn log(WatchedLog { name, file, unit, pattern }: WatchedLog) -> Log {
+    Log { name, file: file.unwrap_or_default(), unit: unit.unwrap_or_default(), pattern }
+}
+
+/// What the stored series tell of the readings that any peer has made before. `None` if this one is shutting down.
+async fn restore(visit: &Visit<'_>, job: &Job, now_ms: i64) -> Option<Box<History>> {
+    let handle = visit.reader.handle.clone();
+    let newest: Vec<_> = handle.read(|state| {
+        let store = state.series();
+        let newest = |id| {
+            let key = store.key(id)?;
+            let needed = History::needs(key.parts().metric())?;
+            Some((Labels::new(key.parts().labels()), needed, store.latest(id)?))
+        };
+        store
+            .of_counter_on(job.counter.as_str(), visit.node.as_str())
+            .into_iter()
+            .filter_map(newest)
+            .collect()
+    });
+    if newest.is_empty() {
+        return Some(Box::default());
+    }
+    let node = visit.node.clone();
+    let restore = move || {
+        let stored = newest.into_iter().map(|(labels, needed, (at_ms, value))| {
+            let is_live = !is_stale(value);
+            let is_enough = needed == Needed::Time || needed == Needed::Sample && is_live;
+            let earlier =
+                (!is_enough).then(|| last_samples(&handle, node.as_str(), &labels, at_ms)).flatten();
+            let newest = || Vec::from_iter((is_live || is_enough).then_some((at_ms, value)));
+            StoredSeries { labels, is_live, samples: earlier.unwrap_or_else(newest) }
+        });
+        Box::new(History::restored(&stored.collect::<Vec<_>>(), now_ms))
+    };
+    tokio::task::spawn_blocking(restore).await.ok()
+}
+
+/// The last few samples of a series up to `end_ms`, which may be on disk by now.
+fn last_samples(handle: &Handle, node: &str, labels: &Labels, end_ms: i64) -> Option<Vec<(i64, f64)>> {
+    let querier = Querier::new(handle.clone(), Instant::now() + RESTORE_TIMEOUT, Arc::default(), |_, _| true);
+    let matchers: Vec<_> =
+        labels.iter().chain([("node", node)]).map(|(name, value)| Matcher::equal(name, value)).collect();
+    LOOKBACKS_MS.into_iter().find_map(|lookback_ms| {
+        let mut found = querier.select(&matchers, end_ms - lookback_ms, end_ms, 8).ok()?;
+        // A host that has moved has series in each of its clusters.
+        let mut all = Vec::new();
+        let mut samples = Samples::default();
+        for index in 0..found.labels().len() {
+            found.read(index, &mut samples).ok()?;
+            let pairs = samples.times.iter().copied().zip(samples.values.iter().copied());
+            all.extend(pairs.rev().filter(|(_, value)| !is_stale(*value)).take(3));
+        }
+        all.sort_by_key(|(at_ms, _)| *at_ms);
+        (!all.is_empty()).then_some(all)
+    })
 }
 
 /// The newest value that the counter has stored with these labels.
@@ -112,7 +208,7 @@ mod tests {
         let reads_pods = |containers, is_early| {
             let counter = LinuxCounter { collect: Vec::new(), filter: MetricFilter::default() };
             let counter = counter.with_options(LinuxOptions { containers, ..LinuxOptions::default() });
-            !Linux::new(&counter, is_early).script.contains("kubelet")
+            !Linux::new(&counter, is_early).plan.script().contains("kubelet/pods")
         };
         assert!(reads_pods(None, true) && reads_pods(Some(true), false));
         assert!(!reads_pods(None, false) && !reads_pods(Some(false), true));

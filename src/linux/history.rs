@@ -1,0 +1,67 @@
+//! What the readings of one host remember of each other. A peer that takes the host over restores it from the stored series.
+
+use rscaler_labels::Labels;
+
+use crate::logs::{self, Logs};
+use crate::units::{self, Units};
+use crate::usage::{self, Usage};
+
+/// What a counter remembers of its earlier readings of one host. It decides what the next script asks for.
+#[derive(Default, Debug)]
+pub struct History {
+    pub(crate) units: Units,
+    pub(crate) usage: Usage,
+    pub(crate) logs: Logs,
+}
+
+/// A series that the counter has stored for the host.
+#[derive(Clone, Debug)]
+pub struct StoredSeries {
+    /// They may include those of the target.
+    pub labels: Labels,
+    /// Whether the last reading has had it.
+    pub is_live: bool,
+    /// The times in ms and the values of its last samples, the newest last. It has no stale markers.
+    pub samples: Vec<(i64, f64)>,
+}
+
+/// What [`History::restored`] needs of the series of a metric.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Needed {
+    /// When it was last there, with any value.
+    Time,
+    /// Its last sample, also if the series has ended.
+    Sample,
+    /// Its last few samples, because a reading may be stored only in part.
+    Samples,
+}
+
+impl History {
+    /// `None` for a metric that is not needed.
+    pub fn needs(metric: &str) -> Option<Needed> {
+        match metric.strip_prefix("node_")? {
+            usage::PROGRAM_CPU | usage::PROGRAM_MEMORY => Some(Needed::Time),
+            usage::CGROUP_CPU | units::PROBLEM => Some(Needed::Sample),
+            logs::MATCHES | logs::POSITION => Some(Needed::Samples),
+            _ => None,
+        }
+    }
+
+    /// Goes on where the stored readings have ended.
+    pub fn restored(stored: &[StoredSeries], now_ms: i64) -> History {
+        History {
+            units: Units::restored(stored, now_ms),
+            usage: Usage::restored(stored, now_ms),
+            logs: Logs::restored(stored),
+        }
+    }
+}
+
+impl StoredSeries {
+    /// Whether it is of the metric `node_NAME`.
+    pub(crate) fn is(&self, name: &str) -> bool {
+        self.labels.name().strip_prefix("node_") == Some(name)
+    }
+}
+
+pub(crate) const MINUTE_MS: i64 = 60_000;

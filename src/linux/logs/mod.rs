@@ -1,0 +1,207 @@
+//! Counts the new lines of logs that match a pattern.
+//!
+//! Nothing is written on the host. Each reading stores the position in a log as series beside the count, so the two are replicated
+//! together, and a peer that takes over goes on from a pair that belongs together.
+
+#[cfg(test)]
+mod logs_test;
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::sync::LazyLock;
+
+use rscaler_labels::{Labels, NAME};
+
+use crate::history::StoredSeries;
+use crate::output::{Output, number, quote};
+use crate::plan::{code, quoted};
+use crate::samples::Samples;
+
+pub(crate) const MATCHES: &str = "log_matches_total";
+pub(crate) const POSITION: &str = "log_position";
+
+/// How much of a file one reading takes.
+const BYTES_AT_ONCE: u64 = 4 << 20;
+/// What `file.sh` takes as a position.
+const FILE_PARTS: &[&str] = &["inode", "offset", "checksum", "rotated"];
+/// The fields of a cursor. Its two ids are cut into three numbers each, because a sample has only 53 bits.
+const CURSOR_PARTS: &[&str] = &["s1", "s2", "s3", "i", "b1", "b2", "b3", "m", "t"];
+
+static COMMON: LazyLock<String> = LazyLock::new(|| code(include_str!("common.sh")));
+static FILE: LazyLock<String> = LazyLock::new(|| code(include_str!("file.sh")));
+static JOURNAL: LazyLock<String> = LazyLock::new(|| code(include_str!("journal.sh")));
+
+/// A log, and which of its lines are counted.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct Log {
+    /// The label `log`.
+    pub name: String,
+    /// The path of a file. It is empty for the journal.
+    pub file: String,
+    /// The unit whose journal is read. It is empty for the whole journal.
+    pub unit: String,
+    /// For `grep -E`. It may begin with `(?i)`.
+    pub pattern: String,
+}
+
+impl Log {
+    fn labels(&self) -> [(&str, &str); 4] {
+        [("log", &self.name), ("file", &self.file), ("unit", &self.unit), ("match", &self.pattern)]
+    }
+
+    fn of(labels: &Labels) -> Log {
+        let [name, file, unit, pattern] =
+            ["log", "file", "unit", "match"].map(|it| labels.get(it).to_string());
+        Log { name, file, unit, pattern }
+    }
+
+    fn parts(&self) -> &'static [&'static str] {
+        if self.file.is_empty() { CURSOR_PARTS } else { FILE_PARTS }
+    }
+
+    fn trouble(&self, status: &str) -> String {
+        let file = quote(&self.file);
+        let why = match (status, file.is_empty()) {
+            ("denied", true) => {
+                "the login may not read the journal: add it to the group `systemd-journal`".into()
+            }
+            ("denied", false) => format!(
+                "the login may not read {file} as a file: add it to the file's group, which is often `adm`, or use \
+                 `setfacl -m u:USER:r`"
+            ),
+            ("slow", _) => "`journalctl` did not answer within 2 s".into(),
+            (_, true) => "`journalctl` fails, or the host lacks `awk`".into(),
+            (_, false) => "the host needs `awk`, `tail`, `sort`, `tr`, and a `stat` that knows -c".into(),
+        };
+        format!("the log `{}` is not watched: {why}", self.name)
+    }
+}
+
+#[derive(Default, Debug)]
+pub(crate) struct Logs {
+    progress: BTreeMap<Log, Progress>,
+    readings: usize,
+}
+
+#[derive(Default, Debug)]
+struct Progress {
+    matches: f64,
+    /// One number for each of [`Log::parts`]. It is empty before the first reading.
+    position: Vec<u64>,
+    unread_bytes: Option<f64>,
+    /// Stands for the sizes and times of the files, if they were read to their end.
+    stamp: Option<u64>,
+}
+
+impl Logs {
+    pub(crate) fn restored(stored: &[StoredSeries]) -> Logs {
+        let restore = |count: &StoredSeries| {
+            let log = Log::of(&count.labels);
+            let is_own =
+                |it: &&StoredSeries| log.labels().iter().all(|(name, value)| it.labels.get(name) == *value);
+            let parts: Vec<_> = stored.iter().filter(|it| it.is(POSITION)).filter(is_own).collect();
+            let part_at = |part: &str, at_ms: i64| {
+                let series = parts.iter().find(|it| it.labels.get("part") == part)?;
+                series.samples.iter().find(|(at, _)| *at == at_ms).map(|(_, value)| *value as u64)
+            };
+            let whole = count.samples.iter().rev().find_map(|&(at_ms, matches)| {
+                Some((matches, log.parts().iter().map(|part| part_at(part, at_ms)).collect::<Option<_>>()?))
+            });
+            let (matches, position) = whole.or(count.samples.last().map(|(_, it)| (*it, Vec::new())))?;
+            Some((log, Progress { matches, position, ..Progress::default() }))
+        };
+        Logs {
+            progress: stored.iter().filter(|it| it.is(MATCHES)).filter_map(restore).collect(),
+            readings: 0,
+        }
+    }
+
+    pub(crate) fn commands(&self, logs: &[Log], script: &mut String) {
+        if logs.is_empty() {
+            return;
+        }
+        script.push_str(&COMMON);
+        script.extend(logs.iter().any(|log| !log.file.is_empty()).then_some(FILE.as_str()));
+        script.extend(logs.iter().any(|log| log.file.is_empty()).then_some(JOURNAL.as_str()));
+        // The time may not be enough for all, so they take turns at being the first.
+        for log in logs.iter().cycle().skip(self.readings % logs.len()).take(logs.len()) {
+            let (options, pattern) =
+                log.pattern.strip_prefix("(?i)").map_or(("-cE", &*log.pattern), |it| ("-ciE", it));
+            let progress = self.progress.get(log);
+            let position = progress.map_or(&[][..], |it| &it.position);
+            let _ = write!(script, "log {} {options} {} && ", quoted(&log.name), quoted(pattern));
+            if log.file.is_empty() {
+                let _ = writeln!(script, "log_journal {} '{}'", quoted(&log.unit), cursor(position));
+            } else {
+                let stamp = progress.and_then(|it| it.stamp).map_or("-".to_string(), |it| it.to_string());
+                let position: String = position.iter().map(|part| format!(" {part}")).collect();
+                let _ = writeln!(script, "log_file {} {BYTES_AT_ONCE} {stamp}{position}", quoted(&log.file));
+            }
+        }
+    }
+
+    /// Returns the series of the positions.
+    pub(crate) fn read(
+        &mut self,
+        output: &Output<'_>,
+        logs: &[Log],
+        samples: &mut Samples<'_>,
+    ) -> Vec<(Labels, f64)> {
+        self.readings = self.readings.wrapping_add(1);
+        let mut positions = Vec::new();
+        for log in logs {
+            if let Some((_, line)) = output.under("log/").find(|(name, _)| *name == log.name) {
+                let progress = self.progress.entry(log.clone()).or_default();
+                if line != "same" && progress.advance(log, line).is_none() {
+                    samples.trouble(log.trouble(line));
+                    continue;
+                }
+            }
+            let Some(progress) = self.progress.get(log) else { continue };
+            let labels = log.labels();
+            samples.add(MATCHES, &labels, progress.matches);
+            samples.add("log_unread_bytes", &labels, progress.unread_bytes);
+            positions.extend(log.parts().iter().zip(&progress.position).map(|(part, value)| {
+                let own = [(NAME, "node_log_position"), ("part", *part)];
+                (Labels::new(own.into_iter().chain(labels)), *value as f64)
+            }));
+        }
+        positions
+    }
+}
+
+impl Progress {
+    /// Takes a line `read`. `None` for any other.
+    fn advance(&mut self, log: &Log, line: &str) -> Option<()> {
+        let mut words = line.strip_prefix("read ")?.split(' ');
+        let matches = words.next()?.parse::<u32>().ok()?;
+        let unread_bytes = number(words.next()?);
+        let stamp = words.next()?.parse().ok();
+        let position = if log.file.is_empty() {
+            parts_of_cursor(words.next()?)?
+        } else {
+            words.map(|word| word.parse().ok()).collect::<Option<Vec<u64>>>()?
+        };
+        (position.len() == log.parts().len()).then(|| {
+            *self = Progress { matches: self.matches + f64::from(matches), position, unread_bytes, stamp };
+        })
+    }
+}
+
+/// A cursor is `s=ID;i=NUMBER;b=ID;m=NUMBER;t=NUMBER;x=HASH`, all hexadecimal. The journal finds an entry without the hash.
+fn parts_of_cursor(cursor: &str) -> Option<Vec<u64>> {
+    let field = |key: &str| cursor.split(';').find_map(|it| it.strip_prefix(key));
+    let mut digits = Vec::new();
+    for key in ["s=", "i=", "b=", "m=", "t="] {
+        match field(key)? {
+            id if id.len() == 32 => digits.extend([id.get(..11)?, id.get(11..22)?, id.get(22..)?]),
+            number => digits.push(number),
+        }
+    }
+    digits.into_iter().map(|it| u64::from_str_radix(it, 16).ok()).collect()
+}
+
+fn cursor(parts: &[u64]) -> String {
+    let [s1, s2, s3, i, b1, b2, b3, m, t] = parts else { return String::new() };
+    format!("s={s1:011x}{s2:011x}{s3:010x};i={i:x};b={b1:011x}{b2:011x}{b3:010x};m={m:x};t={t:x}")
+}

@@ -1,0 +1,264 @@
+//! The units of systemd, as `systemd.sh` prints them.
+//!
+//! To show one unit costs systemd 2 ms. So a script asks only about those that are listed, that have a problem, or that have
+//! just restarted or become inactive. Unlisted units have no `node_systemd_unit_state` unless they have failed, because people's
+//! triggers take each inactive one there for a fault.
+
+mod restarts;
+mod unit;
+
+#[cfg(test)]
+mod booted_test;
+#[cfg(test)]
+mod units_test;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::LazyLock;
+
+use self::restarts::{Restarts, Sign};
+use self::unit::{Expected, Unit, property};
+use crate::history::{MINUTE_MS, StoredSeries};
+use crate::output::Output;
+use crate::plan::{code, quoted};
+use crate::samples::Samples;
+
+pub(crate) const PROBLEM: &str = "systemd_unit_problem";
+
+const STATES: [&str; 5] = ["active", "activating", "deactivating", "inactive", "failed"];
+/// The status of `timeout` for a command that it has ended.
+const TIMED_OUT: &str = "124";
+/// Units are listed this often even if none has started or stopped.
+const LIST_EVERY_MS: i64 = 2 * MINUTE_MS;
+/// How many units without a problem one reading asks about.
+const ASKED_MAX: usize = 16;
+const PROBLEMS_MAX: usize = 50;
+/// For how long a problem has the value 0 after its end. The mere lack of a series ends no alert while another group has trouble.
+const LINGER_MS: i64 = 5 * MINUTE_MS;
+/// A timer may also start a service that is meant to go on running.
+const JOB_MS_MAX: i64 = 15 * MINUTE_MS;
+
+static SCRIPT: LazyLock<String> = LazyLock::new(|| code(include_str!("systemd.sh")));
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Problem {
+    Restarting,
+    JobFailed,
+    Stopped,
+}
+
+impl Problem {
+    const ALL: [Problem; 3] = [Problem::Restarting, Problem::JobFailed, Problem::Stopped];
+
+    fn label(self) -> &'static str {
+        match self {
+            Problem::Restarting => "restarting",
+            Problem::JobFailed => "job-failed",
+            Problem::Stopped => "stopped",
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Finding {
+    holds: bool,
+    /// Its last sign, or its end.
+    at_ms: i64,
+}
+
+#[derive(Default, Debug)]
+pub(crate) struct Units {
+    /// What `systemd.sh` has said at the last list, and when. `None` if the next reading must list the units.
+    listed: Option<(String, i64)>,
+    failed: BTreeSet<String>,
+    /// Each with the time from which on it is asked about.
+    inactive: BTreeMap<String, i64>,
+    /// Hashes of the cgroup of each service, and of its first process.
+    processes: BTreeMap<u64, u64>,
+    /// The services that have another first process, and were not asked about yet.
+    changed: BTreeSet<String>,
+    restarts: BTreeMap<String, Restarts>,
+    problems: BTreeMap<(String, Problem), Finding>,
+}
+
+impl Units {
+    pub(crate) fn restored(stored: &[StoredSeries], now_ms: i64) -> Units {
+        let problem = |series: &StoredSeries| {
+            let problem = Problem::ALL.into_iter().find(|it| it.label() == series.labels.get("problem"))?;
+            let holds = series.samples.last()?.1 == 1.0;
+            let key = (series.labels.get("name").to_string(), problem);
+            (holds || series.is_live).then_some((key, Finding { holds, at_ms: now_ms }))
+        };
+        let problems = stored.iter().filter(|it| it.is(PROBLEM)).filter_map(problem).take(PROBLEMS_MAX);
+        Units { problems: problems.collect(), ..Units::default() }
+    }
+
+    /// The units without a problem that are asked about next.
+    fn due(&self, now_ms: i64) -> impl Iterator<Item = &String> {
+        let inactive = self.inactive.iter().filter(move |(_, due_ms)| **due_ms <= now_ms);
+        self.changed.iter().chain(inactive.map(|(name, _)| name)).take(ASKED_MAX)
+    }
+
+    pub(crate) fn commands(&self, units: &[String], now_ms: i64, script: &mut String) {
+        let listed = self.listed.as_ref().filter(|(_, at_ms)| (0..LIST_EVERY_MS).contains(&(now_ms - at_ms)));
+        let stamp = listed.map_or("", |(stamp, _)| stamp);
+        let is_open = |((name, problem), finding): &(&(String, Problem), &Finding)| {
+            finding.holds && (*problem != Problem::Stopped || !self.inactive.contains_key(name))
+        };
+        let mut asked: BTreeSet<&String> = self.due(now_ms).collect();
+        asked.extend(self.problems.iter().filter(is_open).map(|((name, _), _)| name));
+        asked.extend(self.restarts.iter().filter(|(_, it)| it.is_waiting).map(|(name, _)| name));
+        // With a list, the script finds them itself.
+        asked.extend(self.failed.iter().filter(|_| !stamp.is_empty()));
+        script.extend([SCRIPT.as_str(), "systemd ", &quoted(stamp)]);
+        for name in units.iter().chain(asked) {
+            script.extend([" ", &quoted(name)]);
+        }
+        script.push('\n');
+    }
+
+    pub(crate) fn read(
+        &mut self,
+        output: &Output<'_>,
+        units: &[String],
+        now_ms: i64,
+        samples: &mut Samples<'_>,
+    ) {
+        let text = output.text("systemd");
+        if let Some(status) = property(text, "Error") {
+            self.listed = None;
+            let why = if status == TIMED_OUT {
+                "did not answer within 2 s"
+            } else {
+                "fails for this login, and may need D-Bus"
+            };
+            let remedy = "to do without, add `drop: [node_systemd_.*]` to the counter";
+            return samples.trouble(format!("units are not watched: `systemctl` {why}; {remedy}"));
+        }
+        if property(text, "Done").is_none() {
+            return;
+        }
+        let shown: BTreeMap<_, _> =
+            text.split("\n\n").filter_map(Unit::parse).map(|it| (it.name, it)).collect();
+        self.failed =
+            shown.values().filter(|it| it.state == "failed").map(|it| it.name.to_string()).collect();
+        for name in self.due(now_ms).cloned().collect::<Vec<_>>() {
+            self.changed.remove(&name);
+            self.inactive.entry(name).and_modify(|due_ms| *due_ms = now_ms + 60 * MINUTE_MS);
+        }
+        if output.section("systemd/inactive").is_some() {
+            self.listed = property(text, "Stamp").map(|stamp| (stamp.chars().take(64).collect(), now_ms));
+            self.take_list(output);
+        }
+        // The names would make the script long.
+        self.listed.take_if(|_| self.failed.len() > ASKED_MAX);
+        self.restarts.retain(|_, it| it.is_current(now_ms));
+        self.problems.retain(|_, it| it.holds || now_ms - it.at_ms < LINGER_MS);
+        for unit in shown.into_values() {
+            let is_listed = units.iter().any(|entry| unit.is_named_by(entry));
+            if is_listed || unit.state == "failed" {
+                add_state(unit, samples);
+            }
+            self.judge(unit, now_ms);
+        }
+        samples.add("systemd_units", &[("state", "failed")], self.failed.len() as f64);
+        self.report(samples);
+    }
+
+    fn take_list(&mut self, output: &Output<'_>) {
+        let inactive: BTreeSet<_> = output.text("systemd/inactive").lines().collect();
+        self.inactive.retain(|name, _| inactive.contains(name.as_str()));
+        for name in inactive {
+            if !self.inactive.contains_key(name) {
+                // Of the others, it only matters that they want nothing to run.
+                let is_watched = name.ends_with(".service") || name.ends_with(".timer");
+                self.inactive.insert(name.to_string(), if is_watched { i64::MIN } else { i64::MAX });
+            }
+        }
+        let hash = |text: &str| BuildHasherDefault::<DefaultHasher>::default().hash_one(text);
+        let before = std::mem::take(&mut self.processes);
+        for (path, pid) in
+            output.text("systemd/processes").lines().filter_map(|it| it.split_once("/cgroup.procs:"))
+        {
+            self.processes.insert(hash(path), hash(pid));
+            // One that was not there may have been between two runs.
+            if !before.is_empty()
+                && before.get(&hash(path)) != Some(&hash(pid))
+                && self.changed.len() < 4 * ASKED_MAX
+            {
+                self.changed.extend(path.rsplit('/').next().map(str::to_string));
+            }
+        }
+    }
+
+    fn judge(&mut self, unit: Unit<'_>, now_ms: i64) {
+        let name = unit.name;
+        let restarts = self.restarts.entry(name.to_string()).or_default();
+        let sign = restarts.observe(unit, now_ms);
+        let quiet_ms = restarts.quiet_ms();
+        self.update(name, Problem::Restarting, now_ms, |age_ms| match sign {
+            Sign::Loop => Some(true),
+            Sign::Restart => age_ms.map(|_| true),
+            Sign::Reset => Some(false),
+            Sign::Nothing => (age_ms? >= quiet_ms).then_some(false),
+        });
+        // systemd forgets a failure when the next run begins.
+        self.update(name, Problem::JobFailed, now_ms, |age_ms| match unit.state {
+            "failed" => Some(unit.is_job_of_timer()),
+            "inactive" => Some(false),
+            "active" => (unit.get("SubState") == "exited" || age_ms? >= JOB_MS_MAX).then_some(false),
+            _ => None,
+        });
+        let expected = match unit.state {
+            "inactive" => unit.expected(|it| self.inactive.contains_key(it), |it| self.failed.contains(it)),
+            _ => Expected::No,
+        };
+        if let Some(due_ms) = self.inactive.get_mut(name).filter(|_| expected != Expected::No) {
+            *due_ms = now_ms + if expected == Expected::Yes { MINUTE_MS } else { 5 * MINUTE_MS };
+        }
+        self.update(name, Problem::Stopped, now_ms, |_| Some(expected == Expected::Yes));
+    }
+
+    /// `verdict` gets the time since the last sign of the problem, if that holds. It says whether it holds now, if it can tell.
+    fn update(
+        &mut self,
+        name: &str,
+        problem: Problem,
+        now_ms: i64,
+        verdict: impl Fn(Option<i64>) -> Option<bool>,
+    ) {
+        let key = (name.to_string(), problem);
+        let known = self.problems.get(&key);
+        let age_ms = known.filter(|it| it.holds).map(|it| now_ms - it.at_ms);
+        let has_room = known.is_some() || self.problems.len() < PROBLEMS_MAX;
+        if let Some(holds) = verdict(age_ms).filter(|holds| has_room && (*holds || age_ms.is_some())) {
+            self.problems.insert(key, Finding { holds, at_ms: now_ms });
+        }
+    }
+
+    fn report(&self, samples: &mut Samples<'_>) {
+        for ((name, problem), finding) in &self.problems {
+            samples.add(PROBLEM, &[("name", name), ("problem", problem.label())], f64::from(finding.holds));
+            let count = self.restarts.get(name).filter(|_| *problem == Problem::Restarting);
+            samples.add("systemd_service_restart_total", &[("name", name)], count.and_then(|it| it.count));
+        }
+        if self.problems.len() >= PROBLEMS_MAX {
+            samples.trouble(format!("{PROBLEMS_MAX} units have problems, and further ones are not told"));
+        }
+    }
+}
+
+fn add_state(unit: Unit<'_>, samples: &mut Samples<'_>) {
+    let name = ("name", unit.name);
+    if let Some(reason) = unit.excuse() {
+        samples.add("systemd_unit_excused", &[name, ("reason", reason)], 1.0);
+        if reason == "not-found" {
+            return;
+        }
+    }
+    for state in STATES {
+        let labels = [name, ("state", state), ("type", unit.get("Type"))];
+        samples.add("systemd_unit_state", &labels, f64::from(state == unit.state));
+    }
+    samples.add("systemd_service_restart_total", &[name], unit.number("NRestarts"));
+}

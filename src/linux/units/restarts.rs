@@ -1,0 +1,78 @@
+//! Tells a crash loop from a crash.
+
+use super::unit::Unit;
+use crate::history::MINUTE_MS;
+
+/// A service is in a loop if it is restarted this often within [`WINDOW_MS`].
+const LOOP_RESTARTS: usize = 3;
+const WINDOW_MS: i64 = 15 * MINUTE_MS;
+/// A loop is over after twice its last pause, but no sooner than this.
+const QUIET_MS_MIN: i64 = 2 * MINUTE_MS;
+
+/// The restarts of one service.
+#[derive(Default, Debug)]
+pub(super) struct Restarts {
+    /// What systemd has said last. Before version 235, it does not count.
+    pub(super) count: Option<f64>,
+    started: Option<f64>,
+    /// When the last restarts were noticed, the oldest first.
+    noticed_ms: Vec<i64>,
+    pub(super) is_waiting: bool,
+    seen_ms: i64,
+}
+
+/// What a look at a service has shown.
+#[derive(PartialEq, Debug)]
+pub(super) enum Sign {
+    Nothing,
+    Restart,
+    Loop,
+    /// A person has stopped or restarted it.
+    Reset,
+}
+
+impl Restarts {
+    pub(super) fn observe(&mut self, unit: Unit<'_>, now_ms: i64) -> Sign {
+        let count = unit.number("NRestarts");
+        let started = unit.number("ExecMainStartTimestampMonotonic");
+        let gained = match (self.count, count) {
+            (Some(before), Some(now)) => now - before,
+            (_, None) => {
+                f64::from(self.started.is_some() && started != self.started && unit.get("Restart") != "no")
+            }
+            (None, Some(_)) => 0.0,
+        };
+        let was_waiting = std::mem::replace(&mut self.is_waiting, unit.waits_after_crash());
+        self.count = count;
+        self.started = started;
+        self.seen_ms = now_ms;
+        // A terminal's service is restarted after each logout.
+        if gained < 0.0 || unit.state == "inactive" || unit.name.contains("getty") {
+            self.noticed_ms.clear();
+            return Sign::Reset;
+        }
+        self.noticed_ms.retain(|at_ms| now_ms - at_ms < WINDOW_MS);
+        self.noticed_ms.extend(std::iter::repeat_n(now_ms, (gained as usize).min(LOOP_RESTARTS)));
+        self.noticed_ms.drain(..self.noticed_ms.len().saturating_sub(LOOP_RESTARTS));
+        let crashes = self.noticed_ms.len() + usize::from(self.is_waiting);
+        match (gained > 0.0, self.is_waiting) {
+            (false, false) => Sign::Nothing,
+            // A service that systemd has given up is told as failed.
+            _ if unit.state == "failed" => Sign::Nothing,
+            (true, true) if was_waiting => Sign::Loop,
+            _ if crashes >= LOOP_RESTARTS => Sign::Loop,
+            _ => Sign::Restart,
+        }
+    }
+
+    /// For how long a service in a loop must run until that is over.
+    pub(super) fn quiet_ms(&self) -> i64 {
+        let pause_ms = self.noticed_ms.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(QUIET_MS_MIN);
+        (2 * pause_ms).clamp(QUIET_MS_MIN, WINDOW_MS)
+    }
+
+    /// Restarts are noticed as a difference, which must not span more than the window.
+    pub(super) fn is_current(&self, now_ms: i64) -> bool {
+        now_ms - self.seen_ms < WINDOW_MS
+    }
+}

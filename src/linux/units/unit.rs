@@ -1,0 +1,125 @@
+//! One unit, as `systemctl show` prints it, and whether it is meant to run.
+
+use wildmatch::WildMatch;
+
+use crate::output::number;
+
+/// A service of the distribution that ends by itself within this time has done a job at the boot.
+const BOOT_JOB_MICROSECONDS: f64 = 60e6;
+
+/// Lines of the form `NAME=VALUE`.
+#[derive(Clone, Copy)]
+pub(super) struct Unit<'a> {
+    text: &'a str,
+    pub(super) name: &'a str,
+    pub(super) state: &'a str,
+}
+
+/// Whether an inactive unit should be running.
+#[derive(PartialEq, Debug)]
+pub(super) enum Expected {
+    Yes,
+    /// That may change without the unit itself changing, as at the end of the boot.
+    NotYet,
+    No,
+}
+
+impl<'a> Unit<'a> {
+    pub(super) fn parse(text: &'a str) -> Option<Unit<'a>> {
+        let state = property(text, "ActiveState")?;
+        // A unit that reloads its configuration goes on working.
+        let state = if matches!(state, "reloading" | "refreshing") { "active" } else { state };
+        Some(Unit { text, name: property(text, "Id")?, state })
+    }
+
+    /// It is empty if this systemd does not know it.
+    pub(super) fn get(self, name: &str) -> &'a str {
+        property(self.text, name).unwrap_or_default()
+    }
+
+    pub(super) fn number(self, name: &str) -> Option<f64> {
+        number(self.get(name))
+    }
+
+    fn has(self, list: &str, suffix: &str) -> bool {
+        self.get(list).split(' ').any(|name| name.ends_with(suffix))
+    }
+
+    /// Whether an entry of the counter's `units` means it.
+    pub(super) fn is_named_by(self, entry: &str) -> bool {
+        let mut names = [self.name].into_iter().chain(self.get("Names").split(' '));
+        if entry.contains('*') {
+            let pattern = WildMatch::new(entry);
+            return names.any(|name| pattern.matches(name));
+        }
+        names.any(|name| name == entry || name.strip_suffix(".service") == Some(entry))
+    }
+
+    pub(super) fn is_job_of_timer(self) -> bool {
+        self.has("TriggeredBy", ".timer")
+    }
+
+    pub(super) fn waits_after_crash(self) -> bool {
+        self.get("SubState") == "auto-restart" && self.get("Result") != "success"
+    }
+
+    /// Why it is no fault that it is not active.
+    pub(super) fn excuse(self) -> Option<&'static str> {
+        let is_job = self.get("Type") == "oneshot" && self.get("RemainAfterExit") == "no";
+        match self.state {
+            "inactive" if self.get("LoadState") == "not-found" => Some("not-found"),
+            "inactive" if self.is_skipped() => Some("condition"),
+            "inactive" | "activating" if is_job => Some("job"),
+            _ => None,
+        }
+    }
+
+    /// `ConditionResult` is also `no` before the first attempt to start.
+    fn is_skipped(self) -> bool {
+        self.get("ConditionResult") == "no" && self.number("ConditionTimestampMonotonic") > Some(0.0)
+            || self.get("Result") == "exec-condition"
+    }
+
+    /// Such as Debian's `e2scrub_reap` and Ubuntu's `dmesg`, which don't say `Type=oneshot`.
+    fn has_done_boot_job(self) -> bool {
+        let time = |name| self.number(name).unwrap_or_default();
+        ["/lib/", "/usr/lib/"].iter().any(|folder| self.get("FragmentPath").starts_with(folder))
+            && matches!(self.get("Type"), "simple" | "exec" | "idle")
+            && ["Restart", "ExecMainCode", "ExecMainStatus"].map(|name| self.get(name)) == ["no", "1", "0"]
+            && time("ExecMainExitTimestampMonotonic") - time("ExecMainStartTimestampMonotonic")
+                < BOOT_JOB_MICROSECONDS
+    }
+
+    pub(super) fn expected(
+        self,
+        is_inactive: impl Fn(&str) -> bool,
+        has_failed: impl Fn(&str) -> bool,
+    ) -> Expected {
+        let is_oneshot = self.get("Type") == "oneshot";
+        let starts_on_demand = !self.get("TriggeredBy").is_empty()
+            || self.get("Type") == "dbus"
+            || !self.get("BusName").is_empty();
+        if self.get("LoadState") != "loaded"
+            || !matches!(self.get("UnitFileState"), "enabled" | "enabled-runtime")
+            || starts_on_demand
+            || self.is_skipped()
+            || self.has_done_boot_job()
+            || is_oneshot && self.number("ExecMainStartTimestampMonotonic") > Some(0.0)
+            // Another service has taken its place.
+            || self.has("ConflictedBy", ".service")
+        {
+            return Expected::No;
+        }
+        let mut wanting =
+            ["WantedBy", "RequiredBy"].into_iter().flat_map(|it| self.get(it).split_whitespace());
+        let is_wanted = property(self.text, "WantedBy").is_none() || wanting.any(|name| !is_inactive(name));
+        let is_queued = !matches!(self.get("Job"), "" | "0");
+        // A job that was enabled after the boot has not run either.
+        let is_missed = !is_oneshot || self.get("Requires").split(' ').any(has_failed);
+        if is_wanted && is_missed && !is_queued { Expected::Yes } else { Expected::NotYet }
+    }
+}
+
+pub(super) fn property<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
+}

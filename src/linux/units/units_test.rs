@@ -1,0 +1,177 @@
+//! The problems of units, with the answers of systemd 252 and 219.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use tempfile::TempDir;
+
+use crate::Options;
+use crate::testing::{Peer, Shell, write};
+
+/// Answers for the units whose properties are in the folder `units`, and notes its calls. With the file `old`, it refuses to select
+/// properties, as systemd 219 does.
+const SYSTEMCTL: &str = r#"
+echo "$1" >>calls
+[ ! -e hangs ] || exit 124
+if [ "$1" = list-units ]; then
+    for unit in units/*; do
+        while IFS== read -r key value; do
+            case $key in ActiveState) state=$value ;; SubState) sub=$value ;; esac
+        done <"$unit"
+        echo "${unit#*/}  loaded $state  $sub A failed description"
+    done
+    exit
+fi
+[ "$2" != -p ] || [ ! -e old ] || exit 1
+while [ "$1" != -- ]; do shift; done
+shift
+for unit; do cat "units/$unit" && echo; done"#;
+
+struct Host {
+    shell: Shell,
+    root: TempDir,
+}
+
+impl Host {
+    fn new() -> Host {
+        let shell = Shell::new("dash").unwrap().patient();
+        shell.install("systemctl", SYSTEMCTL);
+        let root = TempDir::new().unwrap();
+        write(root.path(), "proc/stat", "cpu 1\n");
+        write(root.path(), "run/systemd/system/x", "");
+        Host { shell, root }
+    }
+
+    fn path(&self) -> &Path {
+        self.root.path()
+    }
+
+    fn peer(&self) -> Peer<'_> {
+        Peer::new(
+            &self.shell,
+            self.path(),
+            Options { without: vec!["cgroups", "programs"], ..Options::default() },
+        )
+    }
+
+    /// An enabled service in a state such as `inactive/dead`. The words of `more` replace its usual properties.
+    fn unit(&self, name: &str, state: &str, more: &str) {
+        let (state, sub) = state.split_once('/').unwrap();
+        let usual = "LoadState=loaded Type=simple Restart=no Result=success UnitFileState=enabled \
+                     WantedBy=multi-user.target ConditionResult=yes ExecMainStartTimestampMonotonic=1";
+        let all = format!("Id={name} ActiveState={state} SubState={sub} {usual} {more}");
+        let properties: BTreeMap<_, _> = all.split(' ').filter_map(|it| it.split_once('=')).collect();
+        let text: String = properties.iter().map(|(key, value)| format!("{key}={value}\n")).collect();
+        write(self.path(), &format!("units/{name}"), text);
+    }
+}
+
+/// The names of the units that have a problem after this many readings.
+fn troubled(peer: &mut Peer<'_>, readings: usize) -> Vec<String> {
+    let last = (0..readings).map(|_| peer.read("systemd_unit_problem")).fold(BTreeMap::new(), |_, it| it);
+    let holding = last.into_iter().filter(|(_, value)| *value == 1.0);
+    holding.map(|(labels, _)| labels.split('"').nth(1).unwrap().to_string()).collect()
+}
+
+#[test]
+#[ignore = "needs dash"]
+fn only_an_inactive_unit_that_is_meant_to_run_has_a_problem() {
+    let host = Host::new();
+    let never_started = "ConditionResult=no ConditionTimestampMonotonic=0 ExecMainStartTimestampMonotonic=0";
+    let ended = "ExecMainCode=1 ExecMainStatus=0 ExecMainExitTimestampMonotonic=9";
+    let units = [
+        ("exited.service", format!("{ended} FragmentPath=/etc/systemd/system/exited.service")),
+        ("orphan.service", never_started.to_string()),
+        ("orphan-job.service", format!("{never_started} Type=oneshot Requires=db.service")),
+        ("stopped.timer", "Type=".to_string()),
+        ("boot-job.service", format!("{ended} FragmentPath=/lib/systemd/system/boot-job.service")),
+        ("bus.service", "Type=dbus".to_string()),
+        ("disabled.service", "UnitFileState=disabled".to_string()),
+        ("done.service", "Type=oneshot".to_string()),
+        ("new-job.service", format!("{never_started} Type=oneshot")),
+        ("queued.service", "Job=17".to_string()),
+        ("skipped.service", "ConditionResult=no ConditionTimestampMonotonic=5".to_string()),
+        ("sleep.target", String::new()),
+        ("socket.service", "TriggeredBy=socket.socket".to_string()),
+        ("unwanted.service", "WantedBy=sleep.target".to_string()),
+    ];
+    units.iter().for_each(|(name, more)| host.unit(name, "inactive/dead", more));
+    host.unit("db.service", "failed/failed", "");
+    let mut peer = host.peer();
+    assert_eq!(
+        troubled(&mut peer, 2),
+        ["exited.service", "orphan-job.service", "orphan.service", "stopped.timer"]
+    );
+    let states = peer.read("systemd_unit_state");
+    assert!(states.len() == 5 && states.keys().all(|it| it.contains("db.service")), "{states:?}");
+
+    write(host.path(), "hangs", "");
+    assert!(peer.read("systemd").is_empty() && peer.trouble().contains("did not answer"));
+    std::fs::remove_file(host.path().join("hangs")).unwrap();
+    assert_eq!(troubled(&mut peer, 1).len(), 4);
+    peer.fail_over();
+    host.unit("exited.service", "active/running", "");
+    assert_eq!(troubled(&mut peer, 1), ["orphan-job.service", "orphan.service", "stopped.timer"]);
+    assert_eq!(peer.read("systemd_unit_problem")[r#"{name="exited.service", problem="stopped"}"#], 0.0);
+}
+
+#[test]
+#[ignore = "needs dash"]
+fn a_job_has_failed_until_it_succeeds() {
+    let host = Host::new();
+    let mut peer = host.peer();
+    for (state, has_failed) in [
+        ("activating/start", false),
+        ("failed/failed", true),
+        ("activating/start", true),
+        ("inactive/dead", false),
+    ] {
+        host.unit("backup.service", state, "Type=oneshot TriggeredBy=backup.timer");
+        assert_eq!(troubled(&mut peer, 1).len(), usize::from(has_failed), "{state}");
+        peer.fail_over();
+    }
+}
+
+#[test]
+#[ignore = "needs dash"]
+fn a_service_that_always_seems_to_run_is_found_in_its_loop_also_by_systemd_219() {
+    for is_old in [false, true] {
+        let host = Host::new();
+        is_old.then(|| write(host.path(), "old", ""));
+        let mut peer = host.peer();
+        let restart = |count: u32| {
+            let counted = if is_old { String::new() } else { format!("NRestarts={}", 400 + count) };
+            let more = format!("Restart=always ExecMainStartTimestampMonotonic={count} {counted}");
+            host.unit("shop.service", "active/running", &more);
+            let list = "sys/fs/cgroup/systemd/system.slice/shop.service/cgroup.procs";
+            write(host.path(), list, format!("{count}\n"));
+        };
+        for count in 1..=5 {
+            restart(count);
+            assert_eq!(troubled(&mut peer, 2).len(), usize::from(count == 5), "{is_old}, {count}");
+        }
+        assert_eq!(troubled(&mut peer, 7), ["shop.service"]);
+        assert!(troubled(&mut peer, 1).is_empty(), "it has run for two minutes");
+    }
+}
+
+#[test]
+#[ignore = "needs dash"]
+fn systemd_is_left_alone_while_no_unit_starts_or_stops() {
+    let host = Host::new();
+    host.unit("done.service", "inactive/dead", "Type=oneshot");
+    write(host.path(), "run/systemd/units/x", "");
+    let changed_at = |seconds| {
+        let folder = std::fs::File::open(host.path().join("run/systemd/units")).unwrap();
+        folder.set_modified(std::time::UNIX_EPOCH + std::time::Duration::from_secs(seconds)).unwrap();
+    };
+    changed_at(1);
+    let mut peer = host.peer();
+    assert!(troubled(&mut peer, 6).is_empty());
+    assert_eq!(std::fs::read_to_string(host.path().join("calls")).unwrap(), "list-units\nshow\n");
+    host.unit("done.service", "failed/failed", "");
+    changed_at(2);
+    for _ in 0..2 {
+        assert_eq!(peer.read("systemd_units")[r#"{state="failed"}"#], 1.0);
+    }
+}

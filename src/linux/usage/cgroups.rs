@@ -1,0 +1,255 @@
+//! CPU and memory of the units and containers that use the most.
+//!
+//! A cgroup that has series keeps them until its place is needed, so that `rate` has unbroken series to work with.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+
+use super::budget::{NameBudget, uses_much};
+use super::containers::{ContainerNames, Owner};
+use super::{CGROUP_CPU, CGROUP_MEMORY, columns};
+use crate::history::{MINUTE_MS, StoredSeries};
+use crate::output::number;
+use crate::plan::quoted;
+use crate::samples::Samples;
+
+/// How many cgroups have series.
+pub(super) const SHOWN_MAX: usize = 36;
+/// This many of the largest by CPU, and by memory, take the place of others.
+const LEADERS: usize = 5;
+/// How many places they take at one look, at most.
+const REPLACED_MAX: usize = 2;
+/// Below these, the order is noise.
+const LEADER_CORES_MIN: f64 = 0.01;
+const LEADER_BYTES_MIN: f64 = 16.0 * 1024.0 * 1024.0;
+/// For how long the series of a cgroup go on after it is gone. A unit that restarts has none in between.
+const LINGER_MS: i64 = 5 * MINUTE_MS;
+const CONTAINER: &str = "container/";
+const UNIT: &str = "unit/";
+
+#[derive(Default, Debug)]
+pub(super) struct Cgroups {
+    /// By `KIND/NAME`.
+    all: BTreeMap<String, Cgroup>,
+    pub(super) containers: ContainerNames,
+    names: NameBudget<60>,
+}
+
+#[derive(Default, Debug)]
+struct Cgroup {
+    is_shown: bool,
+    /// The last look that has found it, and the last at which it was among the leaders.
+    seen_ms: i64,
+    led_ms: i64,
+    looks: u32,
+    cores: f64,
+    bytes: Option<f64>,
+    /// The value of its counter.
+    seconds: f64,
+    /// What the host has said at the last two looks, the newer first.
+    measured: [f64; 2],
+    source: Source,
+}
+
+#[derive(Default, Debug)]
+enum Source {
+    #[default]
+    Unknown,
+    /// The kernel counts in this file, which each reading prints.
+    File(String),
+    /// The times of its processes are added up at each look. The counter moves towards this sum in between.
+    Processes(f64),
+}
+
+/// A line `G` of `look.sh`.
+struct Line<'a> {
+    hierarchy: &'a str,
+    seconds: f64,
+    bytes: Option<f64>,
+    path: &'a str,
+}
+
+impl Line<'_> {
+    fn parse(line: &str) -> Option<Line<'_>> {
+        let [hierarchy, time, bytes, path] = columns(line.strip_prefix("G ")?)?;
+        let bytes = number(bytes).filter(|bytes| *bytes >= 0.0);
+        Some(Line { hierarchy, seconds: as_seconds(number(time)?), bytes, path })
+    }
+}
+
+/// Whole hundredths take less room in the store.
+fn as_seconds(microseconds: f64) -> f64 {
+    (microseconds / 1e4).floor() / 100.0
+}
+
+impl Cgroup {
+    fn look(&mut self, line: &Line<'_>, elapsed: Option<f64>, is_first: bool, now_ms: i64) {
+        let mut gained = match line.seconds - self.measured[0] {
+            _ if self.looks == 0 && is_first => 0.0,
+            gained if gained < 0.0 => line.seconds,
+            gained => gained,
+        };
+        match (line.hierarchy, &mut self.source) {
+            ("-", Source::Processes(sum)) => {
+                // The sum drops when a process leaves, and for one look while its parent has not yet got its time.
+                gained = (line.seconds - self.measured[0].max(self.measured[1])).max(0.0);
+                self.seconds = *sum;
+                *sum += gained;
+            }
+            ("-", source) => {
+                self.seconds = self.seconds.max(line.seconds);
+                *source = Source::Processes(self.seconds);
+            }
+            (hierarchy, source) => {
+                let name = if hierarchy == "cpuacct" { "cpuacct.usage" } else { "cpu.stat" };
+                let parts = [hierarchy, "/", line.path, "/", name];
+                if !matches!(source, Source::File(file) if is_made_of(file, &parts)) {
+                    *source = Source::File(parts.concat());
+                }
+                self.seconds = line.seconds;
+            }
+        }
+        self.cores = elapsed.map_or(0.0, |elapsed| gained / elapsed);
+        self.measured = [line.seconds, self.measured[0]];
+        self.bytes = line.bytes;
+        self.seen_ms = now_ms;
+        self.looks = self.looks.saturating_add(1);
+    }
+
+    fn uses_much(&self) -> bool {
+        uses_much(self.cores, self.bytes.unwrap_or_default())
+    }
+}
+
+fn is_made_of(text: &str, parts: &[&str]) -> bool {
+    parts.iter().try_fold(text, |rest, part| rest.strip_prefix(part)) == Some("")
+}
+
+impl Cgroups {
+    pub(super) fn restore(&mut self, series: &StoredSeries, (at_ms, seconds): (i64, f64)) {
+        let key = format!("{}/{}", series.labels.get("kind"), series.labels.get("name"));
+        self.names.admits(&key, true, at_ms);
+        let is_shown = series.is_live && self.shown().count() < SHOWN_MAX;
+        self.all.insert(key, Cgroup { is_shown, seen_ms: at_ms, seconds, ..Cgroup::default() });
+    }
+
+    fn shown(&self) -> impl Iterator<Item = (&String, &Cgroup)> {
+        self.all.iter().filter(|(_, it)| it.is_shown)
+    }
+
+    /// `names` is the output of `names.sh`, if that has run. `elapsed` is the seconds since the last look.
+    pub(super) fn look(&mut self, text: &str, names: Option<&str>, elapsed: Option<f64>, now_ms: i64) {
+        let lines = text.lines().filter_map(Line::parse);
+        let owned = lines.filter_map(|line| Some((Owner::of(line.path)?, line)));
+        if let Some(names) = names {
+            let ids = owned.clone().filter_map(|it| if let Owner::Id(id) = it.0 { Some(id) } else { None });
+            self.containers.learn(names, ids, now_ms);
+        }
+        let mut key = String::new();
+        for (owner, line) in owned {
+            let (kind, name) = match owner {
+                Owner::Unit(name) => (UNIT, Some(name)),
+                Owner::Named(name) => (CONTAINER, Some(name)),
+                Owner::Id(id) => (CONTAINER, self.containers.of(id)),
+            };
+            let Some(name) = name else { continue };
+            key.clear();
+            key.extend([kind, name]);
+            if !self.all.contains_key(&key) {
+                self.all.insert(key.clone(), Cgroup::default());
+            }
+            // Two users may have containers of the same name.
+            if let Some(cgroup) = self.all.get_mut(&key).filter(|it| it.looks == 0 || it.seen_ms != now_ms) {
+                cgroup.look(&line, elapsed, elapsed.is_none() || kind == CONTAINER, now_ms);
+            }
+        }
+        self.all.retain(|_, it| it.seen_ms == now_ms || it.is_shown && now_ms - it.seen_ms < LINGER_MS);
+        for gone in self.all.values_mut().filter(|it| it.seen_ms != now_ms) {
+            gone.cores = 0.0;
+            gone.bytes = Some(0.0);
+            gone.measured = [0.0; 2];
+        }
+        self.choose(elapsed.is_none(), now_ms);
+    }
+
+    fn choose(&mut self, is_first: bool, now_ms: i64) {
+        let by_bytes =
+            |one: &Cgroup, other: &Cgroup| other.bytes.partial_cmp(&one.bytes).unwrap_or(Ordering::Equal);
+        let mut ranked: Vec<_> = self.all.iter_mut().collect();
+        ranked.sort_by(|(_, one), (_, other)| by_bytes(one, other));
+        for (_, leader) in ranked.iter_mut().take(LEADERS).filter(|it| it.1.bytes >= Some(LEADER_BYTES_MIN)) {
+            leader.led_ms = now_ms;
+        }
+        ranked.sort_by(|(_, one), (_, other)| other.cores.total_cmp(&one.cores));
+        for (_, leader) in ranked.iter_mut().take(LEADERS).filter(|it| it.1.cores >= LEADER_CORES_MIN) {
+            leader.led_ms = now_ms;
+        }
+        // The leaders come first, and those whose places can best be taken come last.
+        ranked.sort_by(|(_, one), (_, other)| {
+            let by_cores =
+                if one.led_ms == now_ms { other.cores.total_cmp(&one.cores) } else { Ordering::Equal };
+            other.led_ms.cmp(&one.led_ms).then(by_cores).then(by_bytes(one, other))
+        });
+        let mut shown = ranked.iter().filter(|(_, it)| it.is_shown).count();
+        let mut replaced = 0;
+        for at in 0..ranked.len() {
+            let (key, cgroup) = &ranked[at];
+            // A container was already there at the look that has asked for its name.
+            let has_lasted = is_first || cgroup.looks > 1 || key.starts_with(CONTAINER) || cgroup.uses_much();
+            let may_replace = cgroup.led_ms == now_ms && replaced < REPLACED_MAX;
+            let is_wanted = cgroup.is_shown || has_lasted && (shown < SHOWN_MAX || may_replace);
+            if !is_wanted || !self.names.admits(key, cgroup.uses_much(), now_ms) || cgroup.is_shown {
+                continue;
+            }
+            if shown < SHOWN_MAX {
+                shown += 1;
+            } else if let Some((_, last)) = ranked.iter_mut().rfind(|(_, it)| it.is_shown) {
+                last.is_shown = false;
+                replaced += 1;
+            }
+            ranked[at].1.is_shown = true;
+        }
+    }
+
+    /// Shell code that prints the CPU times of the cgroups that have series.
+    pub(super) fn commands(&self, script: &mut String) {
+        let mut files = self.shown().filter_map(|(_, it)| match &it.source {
+            Source::File(file) => Some(file),
+            _ => None,
+        });
+        let Some(first) = files.next() else { return };
+        script.push_str("section cgroups\n(cd sys/fs/cgroup && exec grep -H -m 1 . --");
+        for file in [first].into_iter().chain(files) {
+            script.extend([" ", &quoted(file)]);
+        }
+        script.push_str(")\n");
+    }
+
+    /// Takes the output of [`Cgroups::commands`], which has the files in their order.
+    pub(super) fn update(&mut self, text: &str) {
+        let mut lines = text.lines().filter_map(|line| line.rsplit_once(':')).peekable();
+        for cgroup in self.all.values_mut() {
+            let Source::File(file) = &cgroup.source else { continue };
+            if let Some((_, time)) = lines.next_if(|(path, _)| path == file) {
+                let microseconds = match time.strip_prefix("usage_usec ") {
+                    Some(microseconds) => number(microseconds),
+                    None => number(time).map(|nanoseconds| (nanoseconds / 1e3).round()),
+                };
+                cgroup.seconds = microseconds.map_or(cgroup.seconds, as_seconds);
+            }
+        }
+    }
+
+    /// `elapsed` is the seconds since the last reading.
+    pub(super) fn report(&mut self, elapsed: f64, samples: &mut Samples<'_>) {
+        for (key, cgroup) in self.all.iter_mut().filter(|(_, it)| it.is_shown) {
+            if let Source::Processes(sum) = cgroup.source {
+                cgroup.seconds = sum.min(cgroup.seconds + cgroup.cores * elapsed);
+            }
+            let (kind, name) = key.split_once('/').unwrap_or_default();
+            let labels = [("kind", kind), ("name", name)];
+            samples.add(CGROUP_CPU, &labels, (cgroup.seconds * 100.0).round() / 100.0);
+            samples.add(CGROUP_MEMORY, &labels, cgroup.bytes);
+        }
+    }
+}

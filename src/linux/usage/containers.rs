@@ -1,0 +1,93 @@
+//! Tells the cgroup of a container from that of a unit, and knows the names of containers.
+
+use std::collections::BTreeMap;
+
+use crate::history::MINUTE_MS;
+use crate::output::quote;
+
+/// A container without a name is asked about again after this time.
+const ASK_AGAIN_MS: i64 = 10 * MINUTE_MS;
+const SHORT_ID: usize = 12;
+
+/// What a cgroup belongs to.
+#[derive(PartialEq, Debug)]
+pub(super) enum Owner<'a> {
+    Unit(&'a str),
+    /// A container whose cgroup has its name.
+    Named(&'a str),
+    /// A container of which it has the id.
+    Id(&'a str),
+}
+
+impl Owner<'_> {
+    /// `None` for a helper of a container, and for what is not known.
+    pub(super) fn of(path: &str) -> Option<Owner<'_>> {
+        let (parent, folder) = path.rsplit_once('/').unwrap_or(("", path));
+        let stem = folder.strip_suffix(".scope").unwrap_or(folder);
+        let id = stem.rsplit('-').next().filter(|it| is_id(it));
+        let is_unit = [".service", ".scope", ".slice"].iter().any(|suffix| folder.ends_with(suffix));
+        match (id, folder.strip_prefix("lxc.payload.")) {
+            (Some(_), _) if stem.contains("conmon-") => None,
+            // The health checks of Podman are services that are named after their containers.
+            (Some(id), _) if !folder.ends_with(".service") => Some(Owner::Id(id)),
+            (_, Some(name)) => Some(Owner::Named(name)),
+            _ if ["lxc", "lxc.payload", "default"].contains(&parent) => Some(Owner::Named(folder)),
+            _ => is_unit.then_some(Owner::Unit(folder)),
+        }
+    }
+}
+
+fn is_id(text: &str) -> bool {
+    text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+/// The names of the containers that run.
+#[derive(Default, Debug)]
+pub(super) struct ContainerNames {
+    /// By the short id, which is also the name if there is no other.
+    names: BTreeMap<String, String>,
+    asked_ms: Option<i64>,
+    pub(super) has_new: bool,
+}
+
+impl ContainerNames {
+    pub(super) fn are_due(&self, now_ms: i64) -> bool {
+        let lacks_name = || self.names.iter().any(|(id, name)| id == name);
+        self.has_new || self.asked_ms.is_none_or(|at| now_ms - at >= ASK_AGAIN_MS && lacks_name())
+    }
+
+    /// Takes the output of `names.sh`, and the ids of the containers that run.
+    pub(super) fn learn<'a>(&mut self, text: &str, running: impl Iterator<Item = &'a str>, now_ms: i64) {
+        let told: BTreeMap<_, _> = text.lines().filter_map(id_and_name).collect();
+        let mut before = std::mem::take(&mut self.names);
+        for id in running {
+            let short = &id[..SHORT_ID];
+            let name = told.get(id).map(|name| quote(name)).or_else(|| before.remove(short));
+            self.names.insert(short.to_string(), name.unwrap_or_else(|| short.to_string()));
+        }
+        self.asked_ms = Some(now_ms);
+        self.has_new = false;
+    }
+
+    /// `None` until the host was asked about it, so that its series does not begin under the id and go on under the name.
+    pub(super) fn of(&mut self, id: &str) -> Option<&str> {
+        let name = self.names.get(&id[..SHORT_ID]);
+        self.has_new |= name.is_none();
+        name.map(String::as_str)
+    }
+}
+
+fn id_and_name(line: &str) -> Option<(&str, String)> {
+    let (id, name) = if let Some(podman) = line.strip_prefix(r#""id":""#) {
+        podman.split_once(r#"","names":[""#).map(|(id, name)| (id, name.to_string()))?
+    } else if let Some(link) = line.strip_prefix("var/log/containers/") {
+        // The kubelet names them POD_NAMESPACE_CONTAINER-ID.log.
+        let (names, id) = link.strip_suffix(".log")?.rsplit_once('-')?;
+        (id, format!("{}/{}", names.split('_').next()?, names.rsplit('_').next()?))
+    } else {
+        // Old links of Docker are further names, with a `/`.
+        let (id, names) = line.split_once(' ')?;
+        (id, names.split(',').find(|name| !name.contains('/'))?.to_string())
+    };
+    (is_id(id) && !name.is_empty()).then_some((id, name))
+}

@@ -1,0 +1,174 @@
+//! Who uses a host's CPU and memory: the groups `programs` and `cgroups`.
+//!
+//! To look at all processes costs more than the rest of a reading. So `look.sh` runs with every fourth reading, and earlier if the
+//! host has become more or less busy. The readings in between repeat its gauges, and read only the CPU times of cgroups.
+
+mod budget;
+mod cgroups;
+mod containers;
+mod programs;
+
+#[cfg(test)]
+mod usage_test;
+
+use std::sync::LazyLock;
+
+use self::budget::DAY_MS;
+use self::cgroups::Cgroups;
+use self::programs::Programs;
+use crate::history::{MINUTE_MS, StoredSeries};
+use crate::output::{Output, number, rows};
+use crate::plan::code;
+use crate::samples::Samples;
+
+pub(crate) const PROGRAM_CPU: &str = "program_cpu_cores";
+pub(crate) const PROGRAM_MEMORY: &str = "program_memory_bytes";
+pub(crate) const CGROUP_CPU: &str = "cgroup_cpu_seconds_total";
+const CGROUP_MEMORY: &str = "cgroup_memory_bytes";
+
+const TICKS_PER_SECOND: f64 = 100.0;
+const LOOK_EVERY: u32 = 4;
+/// In the long run, no more than one of this many readings looks.
+const LOOK_AT_MOST_EVERY: u32 = 3;
+
+static LOOK: LazyLock<String> = LazyLock::new(|| code(include_str!("look.sh")));
+static NAMES: LazyLock<String> = LazyLock::new(|| code(include_str!("names.sh")));
+
+#[derive(Default, Debug)]
+pub(crate) struct Usage {
+    programs: Programs,
+    cgroups: Cgroups,
+    /// `None` if the last look has failed.
+    look: Option<Look>,
+    last_reading: Option<Moment>,
+    /// Readings since the last look.
+    skipped: u32,
+    /// The readings that would have to pass without a look to make up for the early looks.
+    debt: u32,
+    is_outdated: bool,
+}
+
+#[derive(Debug)]
+struct Look {
+    moment: Moment,
+    uptime: f64,
+    /// How many processors were busy since the look before it.
+    cores: Option<f64>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Moment {
+    at_ms: i64,
+    booted: f64,
+    /// The seconds for which all processors together have been busy.
+    busy: f64,
+}
+
+impl Moment {
+    fn of(output: &Output<'_>, at_ms: i64) -> Moment {
+        let row = |key| rows(output.text("proc/stat")).find(|(it, _)| *it == key).map(|(_, words)| words);
+        let ticks = row("cpu").into_iter().flatten().take(3).filter_map(number).sum::<f64>();
+        let booted = row("btime").and_then(|mut words| number(words.next()?)).unwrap_or_default();
+        Moment { at_ms, booted, busy: ticks / TICKS_PER_SECOND }
+    }
+
+    fn seconds_since(self, before: Moment) -> f64 {
+        (self.at_ms - before.at_ms).max(1) as f64 / 1e3
+    }
+
+    fn cores_since(self, before: Moment) -> f64 {
+        (self.busy - before.busy) / self.seconds_since(before)
+    }
+}
+
+impl Usage {
+    pub(crate) fn restored(stored: &[StoredSeries], now_ms: i64) -> Usage {
+        let mut usage = Usage::default();
+        for series in stored {
+            match series.samples.last().copied().filter(|(at_ms, _)| now_ms - at_ms < DAY_MS) {
+                Some(last) if series.is(CGROUP_CPU) => usage.cgroups.restore(series, last),
+                Some((at_ms, _)) if series.is(PROGRAM_CPU) || series.is(PROGRAM_MEMORY) => {
+                    usage.programs.restore(series, at_ms);
+                }
+                _ => {}
+            }
+        }
+        usage
+    }
+
+    fn is_due(&self, now_ms: i64) -> bool {
+        let is_old = |look: &Look| !(0..MINUTE_MS).contains(&(now_ms - look.moment.at_ms));
+        self.last_reading.is_none()
+            || self.skipped + 1 >= LOOK_EVERY
+            || self.look.as_ref().is_some_and(is_old)
+            || self.is_outdated && self.debt < 2 * LOOK_AT_MOST_EVERY
+    }
+
+    pub(crate) fn commands(&self, has_cgroups: bool, now_ms: i64, script: &mut String) {
+        if !self.is_due(now_ms) {
+            return self.cgroups.commands(script);
+        }
+        script.push_str(&LOOK);
+        if has_cgroups && self.cgroups.containers.are_due(now_ms) {
+            script.push_str(&NAMES);
+        }
+    }
+
+    /// Takes in a reading. Returns the seconds since the last one.
+    pub(crate) fn read(&mut self, output: &Output<'_>, has_cgroups: bool, now_ms: i64) -> f64 {
+        let moment = Moment::of(output, now_ms);
+        let last_reading = self.last_reading.replace(moment);
+        self.debt = self.debt.saturating_sub(1);
+        match output.section("usage") {
+            Some(text) => self.look(text, output.section("containers"), has_cgroups, moment),
+            None => {
+                self.skipped += 1;
+                self.cgroups.update(output.text("cgroups"));
+            }
+        }
+        let cores = last_reading.map(|before| moment.cores_since(before));
+        self.is_outdated = self.look.as_ref().is_some_and(|look| match look.cores.zip(cores) {
+            Some((then, now)) => (now - then).abs() > 0.25 + 0.2 * then.min(now),
+            None => true,
+        });
+        self.is_outdated |= self.cgroups.containers.has_new;
+        last_reading.map_or(0.0, |before| moment.seconds_since(before))
+    }
+
+    fn look(&mut self, text: &str, names: Option<&str>, has_cgroups: bool, moment: Moment) {
+        self.skipped = 0;
+        self.debt = (self.debt + LOOK_AT_MOST_EVERY).min(3 * LOOK_AT_MOST_EVERY);
+        let before = self.look.take();
+        let Some(uptime) = text.strip_prefix("U ").and_then(|it| number(it.split([' ', '\n']).next()?))
+        else {
+            return;
+        };
+        // The time of the boot wavers by a second.
+        let before = before.filter(|it| it.uptime < uptime && (it.moment.booted - moment.booted).abs() < 5.0);
+        let elapsed = before.as_ref().map(|it| uptime - it.uptime);
+        self.programs.look(text, elapsed, moment.at_ms);
+        if has_cgroups {
+            self.cgroups.look(text, names, elapsed, moment.at_ms);
+        }
+        self.look = Some(Look { moment, uptime, cores: before.map(|it| moment.cores_since(it.moment)) });
+    }
+
+    pub(crate) fn report_programs(&self, samples: &mut Samples<'_>) {
+        self.look.iter().for_each(|_| self.programs.report(samples));
+    }
+
+    /// `elapsed` is the result of [`Usage::read`].
+    pub(crate) fn report_cgroups(&mut self, elapsed: f64, samples: &mut Samples<'_>) {
+        self.look.iter().for_each(|_| self.cgroups.report(elapsed, samples));
+    }
+}
+
+/// The first words of a line, and its rest.
+fn columns<const N: usize>(line: &str) -> Option<[&str; N]> {
+    let mut words = line.splitn(N, ' ');
+    let mut columns = [""; N];
+    for column in &mut columns {
+        *column = words.next()?;
+    }
+    Some(columns)
+}
