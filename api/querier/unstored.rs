@@ -2,7 +2,7 @@
 //! now. No pattern finds them, so that they are in no list of stored metrics.
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_model::{Counter, Kind, Name, Node};
+use rscaler_model::{Counter, CounterSource, Kind, Name, Node};
 use rscaler_promql::{Rollup, Samples, SeriesSet, StorageError};
 
 use crate::{Owner, Querier};
@@ -13,6 +13,8 @@ const NODE_LABELS: &str = "rscaler_node_labels";
 const CHECK_FAILURE: &str = "rscaler_check_failure";
 /// Has the `type` of each counter, whose name is the `job`.
 const COUNTER_INFO: &str = "rscaler_counter_info";
+/// Has the source and the pattern of each `log` of a counter. Whoever sends samples can't make it up.
+const LOG_INFO: &str = "rscaler_log_info";
 const FAILURES_MAX: usize = 20_000;
 const SPACING_MS: i64 = 60_000;
 /// Before this many samples, one rollup stands for all.
@@ -25,6 +27,7 @@ impl Querier {
         let mut all = match exact(NAME) {
             Some(NODE_LABELS) => self.node_labels()?,
             Some(COUNTER_INFO) => self.counter_types()?,
+            Some(LOG_INFO) => self.logs()?,
             Some(CHECK_FAILURE) => {
                 self.check_failures(exact("node").and_then(|node| Name::new(node).ok()))?
             }
@@ -48,6 +51,28 @@ impl Querier {
                     ])
                 })
                 .collect()
+        })
+    }
+
+    fn logs(&self) -> Result<Vec<Labels>, StorageError> {
+        self.step(|state| {
+            let mut all = Vec::new();
+            for (name, object) in state.objects_of(Kind::Counter) {
+                let Some(Counter { source: CounterSource::Linux(linux), .. }) = object.spec.get() else {
+                    continue;
+                };
+                all.extend(linux.options().logs.iter().map(|log| {
+                    Labels::new([
+                        (NAME, LOG_INFO),
+                        ("job", name.as_str()),
+                        ("log", &log.name),
+                        ("file", log.file.as_deref().unwrap_or_default()),
+                        ("unit", log.unit.as_deref().unwrap_or_default()),
+                        ("match", &log.pattern),
+                    ])
+                }));
+            }
+            all
         })
     }
 

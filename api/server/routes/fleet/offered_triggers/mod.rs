@@ -1,10 +1,11 @@
 //! The triggers that most fleets want. A summary says what is wrong and how much; the message adds the host and the time.
 
+mod evidence;
 mod hosts;
 mod jvms;
 
 pub(super) use self::hosts::OF_HOSTS;
-pub(super) use self::jvms::OF_JVMS;
+pub(super) use self::jvms::{OF_JVMS, with_thread_dump};
 
 /// The offer on which the others depend, so that a host that is down sends one message.
 pub(super) const HOST_DOWN: &str = "host-down";

@@ -1,0 +1,85 @@
+//! The steps with which the offered triggers of hosts collect evidence. Their scripts only read, and end within 20 seconds.
+
+use serde_json::{Value, json};
+
+const PROGRAMS: &str = include_str!("evidence/programs.sh");
+const JOURNAL: &str = include_str!("evidence/journal.sh");
+
+pub(super) fn busiest_programs() -> Value {
+    step("The busiest programs", &[PROGRAMS, "programs cpu"])
+}
+
+pub(super) fn largest_programs() -> Value {
+    step("The largest programs", &[PROGRAMS, "programs memory"])
+}
+
+pub(super) fn killed_processes() -> Value {
+    step("What was killed, and the largest programs", &[PROGRAMS, JOURNAL, include_str!("evidence/oom.sh")])
+}
+
+pub(super) fn largest_directories() -> Value {
+    step("The largest directories", &[include_str!("evidence/disk.sh")])
+}
+
+pub(super) fn journal_of_unit() -> Value {
+    step("The unit's last journal lines", &[JOURNAL, include_str!("evidence/unit.sh")])
+}
+
+pub(super) fn last_matches() -> Value {
+    step("The last matches, the newest first", &[JOURNAL, include_str!("evidence/log.sh")])
+}
+
+fn step(title: &str, parts: &[&str]) -> Value {
+    let lines = parts.iter().flat_map(|part| part.lines()).filter(|line| !line.contains("# shellcheck "));
+    let script: String = lines.flat_map(|line| [line, "\n"]).collect();
+    json!({"script": format!("# {title}\n{script}")})
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::process::Command;
+
+    use super::*;
+
+    /// Runs a step as a host does. `before` is shell code that comes first.
+    fn run(step: &Value, before: &str, labels: &[(&str, &str)]) -> String {
+        let script = format!("sudo() {{ return 1; }}\n{before}\n{}", step["script"].as_str().unwrap());
+        let labels = labels.iter().map(|(name, value)| (format!("RSCALER_LABEL_{name}"), value));
+        let output = Command::new("sh").args(["-euc", &script]).envs(labels).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    #[test]
+    fn the_directories_that_explain_a_disk_are_named_also_if_the_time_runs_out() {
+        let du = r"nice() { printf '9000\t/d/a/b c\n9004\t/d/a\n3000\t/d/e/f\n1\t/d/e/g\n'; [ $ends ] && printf '3002\t/d/e\n12100\t/d\n' || exit; }";
+        let labels = [("mountpoint", "/d")];
+        let whole = run(&largest_directories(), &format!("ends=1; {du}"), &labels);
+        assert_eq!(whole.lines().next(), Some("     9 MiB  /d/a/b c"));
+        let cut = run(&largest_directories(), &format!("ends=; {du}"), &labels);
+        assert_eq!(
+            cut,
+            "After 8 s, 12 MiB were counted. The sizes are at least:\n     9 MiB  /d/a/b c\n     3 MiB  /d/e/f\n"
+        );
+    }
+
+    #[test]
+    fn the_last_matches_come_first_and_include_those_of_the_rotated_file() {
+        let before = r#"folder=$(mktemp -d)
+            trap 'rm -r "$folder"' EXIT
+            RSCALER_LABEL_file="$folder/a b.log"
+            printf -- '-error 1\nfine\n' >"$RSCALER_LABEL_file.1"
+            printf -- '-Error 2\000\nfine\n' >"$RSCALER_LABEL_file""#;
+        assert_eq!(run(&last_matches(), before, &[("match", "(?i)-error|fatal")]), "-Error 2 \n-error 1\n");
+    }
+
+    #[test]
+    fn programs_are_listed_by_their_size() {
+        let listed = run(&largest_programs(), "sleep() { command sleep 0.05; }", &[]);
+        let rows = listed.lines().skip_while(|line| !line.ends_with("PROGRAM")).skip(1);
+        let sizes: Vec<u64> =
+            rows.map(|row| row.split_whitespace().nth(2).unwrap().parse().unwrap()).collect();
+        assert!(sizes[0] > 0 && sizes.is_sorted_by(|one, next| one >= next), "{listed}");
+    }
+}
