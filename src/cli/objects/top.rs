@@ -1,6 +1,6 @@
-//! `top`: how busy and how full the hosts are now.
+//! `top`: how busy and how full the hosts are now, and who uses a single one.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use clap::Args;
 use rscaler_client::Client;
@@ -12,7 +12,7 @@ use super::selection::{Selection, Subject, SubjectParser};
 use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::list::{List, ListOptions};
-use crate::output::{Column, Format, field};
+use crate::output::{self, Column, Format, field};
 
 /// The fields of a row, each with its expression. They are those of the list of hosts on the web page.
 const USAGES: [(&str, &str); 3] = [
@@ -26,7 +26,9 @@ const USAGES: [(&str, &str); 3] = [
     ),
     (
         "memory",
-        "100 * (1 - sum by (node) (node_memory_MemAvailable_bytes) / sum by (node) (node_memory_MemTotal_bytes))",
+        // The kernel counts the cache of ZFS as used, although it gives way.
+        "100 * (1 - sum by (node) (node_memory_MemAvailable_bytes + clamp_min(node_zfs_arc_size - node_zfs_arc_c_min, 0) \
+         or node_memory_MemAvailable_bytes) / sum by (node) (node_memory_MemTotal_bytes))",
     ),
     (
         "disk",
@@ -44,12 +46,17 @@ const COLUMNS: &[Column<Value>] = &[
     ("disk", |it| percent(&it["disk"])),
 ];
 
+/// The lists of who uses a host: the field, and the title of the first column.
+const USERS: [(&str, &str); 3] = [("programs", "program"), ("units", "unit"), ("containers", "container")];
+/// How many rows of each list a table shows.
+const USERS_SHOWN: usize = 10;
+
 #[derive(Args, Debug)]
 pub struct TopArgs {
     /// `hosts`, or host/NAME
     #[arg(default_value = "hosts", value_parser = SubjectParser::OneKind, add = complete::objects())]
     kind: Subject,
-    /// The names of the hosts. Default: all hosts, the busiest first
+    /// The names of the hosts. Default: all hosts, the busiest first. One host is shown with its programs, units and containers
     #[arg(value_name = "NAME", add = complete::names(Kind::Node))]
     names: Vec<String>,
     #[command(flatten)]
@@ -80,9 +87,15 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         let row = |it: &Value| json!({"name": it["name"], "cluster": it["cluster"], "state": it["state"], "stage": it["status"]["stage"], "out_of_service": it["status"]["out_of_service"]});
         let mut rows: Vec<Value> = hosts.iter().map(row).collect();
         for (usage, expression) in USAGES {
-            let values = by_host(client, expression).await?;
+            let values = by_label(client, expression, "node").await?;
             for row in &mut rows {
                 row[usage] = json!(values.get(&field(row, "name")));
+            }
+        }
+        // These change all the time, and a watch prints each change.
+        if let ([(_, host)], [row], false) = (&named[..], &mut rows[..], args.options.watch) {
+            for (list, kind) in USERS {
+                row[list] = users(client, host.as_str(), kind).await?.into();
             }
         }
         Ok(rows)
@@ -90,18 +103,70 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
     let rows = List::new(COLUMNS, |it| format!("node/{}", field(it, "name")))
         .print(format, &args.options, read)
         .await?;
+    // Scripts that ask for no headers expect one line for each host.
+    if let ([row], Format::Table, false) = (&rows[..], format, args.options.no_headers) {
+        USERS.into_iter().try_for_each(|(list, kind)| print_users(kind, &row[list]))?;
+    }
     if !rows.is_empty() && rows.iter().all(|row| row["memory"].is_null()) {
         eprintln!("these figures need a counter of type `linux`: `rscaler checks` shows what is read");
     }
     Ok(())
 }
 
-async fn by_host(client: &Client, expression: &str) -> Result<HashMap<String, f64>, Failure> {
+/// The programs, units or containers of a host, the busiest first. Their `cpu_cores` are the processors that they keep busy.
+async fn users(client: &Client, host: &str, kind: &str) -> Result<Vec<Value>, Failure> {
+    let (label, cores, bytes) = if kind == "program" {
+        let of_host = format!(r#"{{node="{host}"}}"#);
+        ("program", format!("node_program_cpu_cores{of_host}"), format!("node_program_memory_bytes{of_host}"))
+    } else {
+        let own = format!(r#"{{node="{host}", kind="{kind}"}}"#);
+        let counter = format!("node_cgroup_cpu_seconds_total{own}");
+        ("name", format!("irate({counter}[5m]) and {counter}"), format!("node_cgroup_memory_bytes{own}"))
+    };
+    let mut all = BTreeMap::<String, [Option<f64>; 2]>::new();
+    for (column, expression) in [cores, bytes].iter().enumerate() {
+        for (name, value) in by_label(client, expression, label).await? {
+            all.entry(name).or_default()[column] = Some(value);
+        }
+    }
+    let mut all = Vec::from_iter(all);
+    // Below half a per cent, the order by memory says more.
+    let size = |[cores, bytes]: [Option<f64>; 2]| {
+        ((cores.unwrap_or_default() * 100.0).round() as u64, bytes.unwrap_or_default() as u64)
+    };
+    all.sort_by_key(|(_, values)| std::cmp::Reverse(size(*values)));
+    let row = |(name, [cores, bytes]): (String, [Option<f64>; 2])| json!({"name": name, "cpu_cores": cores, "memory_bytes": bytes});
+    Ok(all.into_iter().map(row).collect())
+}
+
+/// The busiest five, and of the others those with the most memory.
+fn print_users(kind: &str, users: &Value) -> Done {
+    let mut users: Vec<_> = users.as_array().into_iter().flatten().collect();
+    if let Some(others) = users.get_mut(USERS_SHOWN / 2..) {
+        others.sort_by_key(|it| std::cmp::Reverse(it["memory_bytes"].as_f64().unwrap_or_default() as u64));
+    }
+    if users.is_empty() {
+        return Ok(());
+    }
+    let row = |it: &Value| {
+        let cores = it["cpu_cores"].as_f64().map(|cores| format!("{cores:.2}"));
+        let memory =
+            it["memory_bytes"].as_f64().map(|bytes| format!("{:.0} MiB", bytes / f64::from(1 << 20)));
+        vec![field(it, "name"), output::cell(&cores), output::cell(&memory)]
+    };
+    output::say("")?;
+    output::rows(
+        [kind, "cores", "memory"].map(str::to_uppercase).into(),
+        users.into_iter().take(USERS_SHOWN).map(row),
+    )
+}
+
+async fn by_label(client: &Client, expression: &str, label: &str) -> Result<HashMap<String, f64>, Failure> {
     let PromqlResult::Vector(samples) = client.promql(expression, None).await?.data else {
         return Ok(HashMap::new());
     };
     Ok(samples
         .into_iter()
-        .filter_map(|it| Some((it.metric.get("node")?.clone(), it.value.1.parse().ok()?)))
+        .filter_map(|it| Some((it.metric.get(label)?.clone(), it.value.1.parse().ok()?)))
         .collect())
 }

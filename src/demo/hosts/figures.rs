@@ -3,7 +3,7 @@
 use serde_json::json;
 
 /// The total memory of a host, in kB.
-const MEMORY_KB: f64 = 8_165_432.0;
+pub(super) const MEMORY_KB: f64 = 8_165_432.0;
 
 /// The values for one second.
 #[derive(Debug, Clone)]

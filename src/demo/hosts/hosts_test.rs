@@ -215,6 +215,10 @@ async fn the_linux_script_reads_the_simulated_host_and_not_this_machine() {
     {
         assert!(growth(&[growing]) > 0.0, "{growing}: {after:?}");
     }
+    let shop = growth(&["node_cgroup_cpu_seconds_total", "shop.service"]);
+    assert!(shop > growth(&["node_cgroup_cpu_seconds_total"]) / 2.0, "{after:?}");
+    assert!(after[r#"node_program_memory_bytes{program="java"}"#] > 1e9);
+    assert!(after.contains_key(r#"node_cgroup_memory_bytes{kind="container", name="cache"}"#));
     assert!(growth(&["node_filesystem_avail_bytes"]) < 0.0);
     assert_eq!(growth(&["node_boot_time_seconds"]), 0.0);
     let size = r#"node_filesystem_size_bytes{device="/dev/vda1", fstype="ext4", mountpoint="/"}"#;

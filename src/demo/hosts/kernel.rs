@@ -26,7 +26,7 @@ pub(super) fn redirect(input: &[u8]) -> Cow<'_, [u8]> {
 }
 
 /// The files that never change: their paths relative to the host's directory, and their content.
-pub(super) fn fixed_files(host: &str) -> [(&'static str, String); 10] {
+pub(super) fn fixed_files(host: &str) -> [(&'static str, String); 11] {
     let no_pressure = pressure("some", 0.0) + &pressure("full", 0.0);
     [
         ("proc/sys/kernel/ostype", "Linux"),
@@ -37,6 +37,7 @@ pub(super) fn fixed_files(host: &str) -> [(&'static str, String); 10] {
         ("proc/sys/kernel/arch", "x86_64"),
         ("proc/sys/fs/file-nr", "1312\t0\t1048576"),
         ("proc/self/mounts", "/dev/vda1 / ext4 rw,relatime 0 0"),
+        ("sys/fs/cgroup/cgroup.controllers", "cpu memory"),
         ("proc/pressure/io", no_pressure.trim_end()),
         ("proc/pressure/memory", no_pressure.trim_end()),
     ]

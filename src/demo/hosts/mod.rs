@@ -15,7 +15,7 @@
 //! | --- | --- |
 //! | `load.target` | the load per core that the host approaches, 0.0 to 1.0; written by [`Fleet::set_load`] and `shed-load` |
 //! | `proc/loadavg`, `proc/meminfo`, `proc/uptime` | the same format as on Linux; four cores |
-//! | `proc/stat`, `proc/diskstats`, `proc/net/dev` and more | what a counter of type `linux` reads; see `kernel.rs` |
+//! | `proc/stat`, `proc/diskstats`, `proc/net/dev` and more | what a counter of type `linux` reads; see `kernel.rs` and `services.rs` |
 //! | `proc/cpu` | how busy the cores are, in per cent: one number |
 //! | `www/requests` | the host's web service as pairs: `rate` (1/s), `latency_ms`, `errors` (1/s) |
 //! | `www/metrics`, `www/status.json` | the same and more in Prometheus' text format and as JSON |
@@ -38,6 +38,7 @@ mod sandbox;
 mod figures;
 mod kernel;
 mod model;
+mod services;
 
 #[cfg(test)]
 mod hosts_test;

@@ -6,7 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use super::figures::Figures;
-use super::{Error, kernel};
+use super::{Error, kernel, services};
 
 /// The load of a new host.
 const LOAD_DEFAULT: f64 = 0.15;
@@ -47,6 +47,9 @@ impl Sandbox {
             ["bin", "proc/net", "proc/pressure", "proc/self", "proc/sys/fs", "proc/sys/kernel", "www", "tmp"]
         {
             fs::create_dir_all(sandbox.home.join(part)).map_err(fail)?;
+        }
+        for folder in services::folders() {
+            fs::create_dir_all(sandbox.home.join(folder)).map_err(fail)?;
         }
         for (program, text) in PROGRAMS {
             let file = sandbox.replace(&format!("bin/{program}"), text)?;
@@ -95,6 +98,9 @@ impl Sandbox {
 
     /// Writes new values to the files for scripts.
     pub(super) fn write(&self, figures: &Figures) -> Result<(), Error> {
+        for (name, text) in services::files(figures) {
+            self.replace(&name, &text)?;
+        }
         for (name, text) in figures.files().into_iter().chain(kernel::files(figures, self.booted)) {
             self.replace(name, &text)?;
         }

@@ -1,0 +1,55 @@
+//! The processes and cgroups of a simulated host, in the formats of the kernel. Under load, the shop's `java` is the culprit.
+
+use super::CORES;
+use super::figures::{Figures, MEMORY_KB};
+
+/// One process in its own cgroup.
+struct Service {
+    pid: u32,
+    program: &'static str,
+    cgroup: &'static str,
+    /// Its share of the CPU time that the host uses.
+    cpu: f64,
+    /// Its memory. The shop has the rest of what is in use.
+    mib: Option<f64>,
+}
+
+const SERVICES: [Service; 6] = [
+    Service { pid: 1, program: "systemd", cgroup: "init.scope", cpu: 0.002, mib: Some(12.0) },
+    Service { pid: 612, program: "sshd", cgroup: "system.slice/ssh.service", cpu: 0.004, mib: Some(9.0) },
+    Service { pid: 640, program: "nginx", cgroup: "system.slice/nginx.service", cpu: 0.08, mib: Some(64.0) },
+    Service {
+        pid: 702,
+        program: "postgres",
+        cgroup: "system.slice/postgresql.service",
+        cpu: 0.11,
+        mib: Some(620.0),
+    },
+    Service { pid: 815, program: "java", cgroup: "system.slice/shop.service", cpu: 0.74, mib: None },
+    Service { pid: 903, program: "redis-server", cgroup: "lxc.payload.cache", cpu: 0.03, mib: Some(210.0) },
+];
+/// What the kernel and the other services use.
+const OTHERS_MIB: f64 = 1150.0;
+
+/// The folders of the [`files`], relative to the host's directory.
+pub(super) fn folders() -> impl Iterator<Item = String> {
+    SERVICES.iter().flat_map(|it| [format!("proc/{}", it.pid), format!("sys/fs/cgroup/{}", it.cgroup)])
+}
+
+/// Their paths relative to the host's directory, and their content.
+pub(super) fn files(figures: &Figures) -> impl Iterator<Item = (String, String)> {
+    SERVICES.iter().flat_map(|Service { pid, program, cgroup, cpu, mib }| {
+        let seconds = figures.busy_total * f64::from(CORES) * cpu;
+        let bytes = mib.unwrap_or(MEMORY_KB / 1024.0 * figures.memory - OTHERS_MIB) * 1024.0 * 1024.0;
+        let ticks = seconds * 100.0;
+        let pages = bytes / rustix::param::page_size() as f64;
+        let stat = format!(
+            "{pid} ({program}) S 1 {pid} {pid} 0 -1 4194560 0 0 0 0 {ticks:.0} 0 0 0 20 0 1 0 {pid} {bytes:.0} {pages:.0} 0\n"
+        );
+        [
+            (format!("proc/{pid}/stat"), stat),
+            (format!("sys/fs/cgroup/{cgroup}/cpu.stat"), format!("usage_usec {:.0}\n", seconds * 1e6)),
+            (format!("sys/fs/cgroup/{cgroup}/memory.current"), format!("{bytes:.0}\n")),
+        ]
+    })
+}
