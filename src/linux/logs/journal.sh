@@ -15,10 +15,11 @@ split_journal() {
 
 # Ends the reading of the log unless the status is 0 and there is a cursor.
 need_cursor() {
-    case $1/$2/$unit in
+    case $1/$2 in
     0/s=*) return ;;
-    # A pattern may match no unit.
-    0/-/* | 1/-/*'*'*) echo same ;;
+    0/-) echo same ;;
+    # Many versions also fail if they have found no entry, or no unit for a pattern.
+    1/-) if timeout 2 journalctl --quiet --lines=1 >/dev/null 9>&-; then echo same; else echo failed; fi ;;
     124/*) echo slow ;;
     *) echo failed ;;
     esac
