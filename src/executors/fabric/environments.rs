@@ -22,8 +22,8 @@ pub(super) static RUNNER: Environment = Environment {
     requirements: "",
     package: None,
     modules: modules![
-        "__main__" "alias" "choice1" "choice3" "fabric1" "fabric3" "hosts" "job" "listing" "missing" "namespace" "nodes" "profile"
-        "results" "serve" "source" "syntax" "traits" "turns" "typist" "watch1" "watch3"
+        "__main__" "alias" "choice1" "choice3" "fabric1" "fabric3" "hosts" "job" "listing" "logins" "missing" "namespace" "nodes"
+        "profile" "results" "serve" "source" "syntax" "traits" "turns" "typist" "watch1" "watch3"
     ],
     preparing: Mutex::const_new(()),
 };

@@ -8,16 +8,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_command::{Ending, EndingResult};
-use rscaler_model::Name;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 
-use super::dead_hosts::DeadHosts;
+use super::missed_hosts::{Logins, end_failure, end_success};
 use super::pipes::Pipes;
 use super::script::Script;
+use super::step::Step;
 use crate::control::{close_gateway, open_gateway, talk};
 use crate::{Work, ending};
 use rscaler_gateway::Gateway;
@@ -33,8 +33,7 @@ pub(super) struct Job<'a> {
     pub(super) script: &'a Script,
     /// What to run: see `python/rscaler_fabric/job.py`.
     pub(super) request: Value,
-    /// The node that the job is for, unless it is for several.
-    pub(super) node: Option<&'a Name>,
+    pub(super) step: &'a Step,
     pub(super) targets: &'a Arc<Targets>,
     pub(super) pool: &'a Pool,
 }
@@ -91,14 +90,24 @@ impl Job<'_> {
         let mut talk = pin!(async {
             let mut is_handed_over = false;
             let mut is_for_all = false;
+            let mut logins = Logins::to(&self.step.nodes);
             let take = |result: Value| {
+                logins.note(&result);
                 is_handed_over |= result == "handed_over";
                 is_for_all |= result == "for_all";
             };
             let told = talk(gateway, &self.request, work, take).await?;
-            Some(match told.result {
-                EndingResult::Succeeded if is_handed_over => ending(EndingResult::Follows, None, ""),
-                EndingResult::Failed if !is_for_all => self.unreached(gateway).report(work, told).await,
+            let own = if is_for_all || work.task.node.is_none() {
+                &self.step.nodes[..]
+            } else {
+                work.task.node.as_slice()
+            };
+            Some(match (told.result, own) {
+                (EndingResult::Succeeded, _) if is_handed_over => ending(EndingResult::Follows, None, ""),
+                (EndingResult::Succeeded, _) => {
+                    end_success(work, self.step.purpose, logins.missed(own, gateway), told).await
+                }
+                (EndingResult::Failed, [node]) => end_failure(work, node, gateway, told).await,
                 _ => told,
             })
         });
@@ -110,13 +119,6 @@ impl Job<'_> {
             // The result may still be on its way. If the process failed early, there is none.
             () = over.cancelled() => timeout(LAST_WORDS, talk).await.ok().flatten(),
         }
-    }
-
-    /// The job's node, if the script has asked for it in vain.
-    fn unreached(&self, gateway: &Gateway) -> DeadHosts {
-        let unreached =
-            self.node.and_then(|node| Some((node.clone(), gateway.why_unreached(node.as_str())?)));
-        DeadHosts(unreached.into_iter().collect())
     }
 }
 

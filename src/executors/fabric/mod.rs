@@ -11,11 +11,11 @@
 //! A script has no keys and no access to the files of this peer. It reaches nodes only through the gateway of its task, as long
 //! as the task runs. `python/rscaler_fabric` adapts Fabric to that.
 
-mod dead_hosts;
 mod environments;
 mod idle;
 mod job;
 mod listing;
+mod missed_hosts;
 mod package;
 mod pipes;
 mod script;
@@ -33,7 +33,6 @@ use rscaler_state::State;
 use serde_json::json;
 use tokio::sync::OnceCell;
 
-use self::dead_hosts::DeadHosts;
 use self::idle::IdleScripts;
 use self::job::Job;
 use self::script::{Script, Source};
@@ -84,10 +83,8 @@ impl FabricExecutor {
 
     async fn run(&self, action: &FabricAction, work: &Work) -> Result<Ending, Unfinished> {
         let python = self.python.as_ref().ok_or_else(|| "this peer has no Python".to_string())?;
-        let mut step = self.handle.read(|state| Step::of(state, work))?;
-        if work.task.node.is_none() {
-            forget_failed_nodes(work).await;
-        }
+        let step = self.handle.read(|state| Step::of(state, work))?;
+        forget_failed_nodes(work).await;
         let shared = self.script(work);
         let starting = shared.started.get_or_init(|| async {
             let source = Source::of(&self.handle, action, work).await?;
@@ -106,11 +103,9 @@ impl FabricExecutor {
         let script =
             while_wanted(work, reasons, async { starting.await.as_ref().map_err(String::clone) }).await?;
         let targets = self.targets.for_action(&work.action);
-        let dead = self.leave_out_dead_hosts(&mut step, &targets, work).await?;
         let request = self.request(action, work, &step, &targets)?;
-        let only_node = if let [node] = &step.nodes[..] { Some(node) } else { None };
-        let node = work.task.node.as_ref().or(only_node.filter(|_| dead.0.is_empty()));
-        let ended = Job { script, request, node, targets: &targets, pool: &self.pool }.run(work).await?;
+        let ended =
+            Job { script, request, step: &step, targets: &targets, pool: &self.pool }.run(work).await?;
         // A health check is about the node, so it has to run in the node's own task.
         let may_follow = work.action.spread.health.is_none() && self.handle.read(State::lets_tasks_follow);
         if ended.result == EndingResult::Follows && !may_follow {
@@ -118,36 +113,7 @@ impl FabricExecutor {
             let warning = format!("the script runs for all hosts in the task of {first}: see its result");
             return Ok(ending(EndingResult::Succeeded, Some(0), warning));
         }
-        Ok(if ended.result == EndingResult::Succeeded { dead.report(work, ended).await } else { ended })
-    }
-
-    /// Takes the nodes that do not answer out of one `fab` for several, if its release goes on without them.
-    async fn leave_out_dead_hosts(
-        &self,
-        step: &mut Step,
-        targets: &Targets,
-        work: &Work,
-    ) -> Result<DeadHosts, Unfinished> {
-        if work.task.node.is_some() || step.nodes.len() < 2 {
-            return Ok(DeadHosts::default());
-        }
-        let mut nodes = step.nodes.clone();
-        self.handle.read(|state| nodes.retain(|node| state.excuses_if_dead(&work.task, node)));
-        let reasons = Reasons {
-            cancelled: "it was cancelled before its script began",
-            timed_out: "its script did not begin: this peer was still connecting to its hosts",
-        };
-        let dialling = async { Ok::<_, String>(DeadHosts::among(&nodes, targets, &self.pool).await) };
-        let dead = while_wanted(work, reasons, dialling).await?;
-        // A script needs a host. Its own error then says what is wrong.
-        if dead.0.len() == step.nodes.len() {
-            return Ok(DeadHosts::default());
-        }
-        for (node, error) in &dead.0 {
-            work.output.note(&format!("{node} is left out: {error}"));
-            step.leave_out(node);
-        }
-        Ok(dead)
+        Ok(ended)
     }
 
     /// What `python/rscaler_fabric/job.py` describes, but for the paths.

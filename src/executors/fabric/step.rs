@@ -12,6 +12,16 @@ use crate::Work;
 /// How many retries of retries still know the nodes of the first run.
 const RETRIES_FOLLOWED: usize = 32;
 
+/// Decides what follows if a script succeeds without one of its nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Purpose {
+    Release,
+    /// A single node gets a release that its cluster has already.
+    CatchUp,
+    #[default]
+    Other,
+}
+
 #[derive(Serialize, Default)]
 pub(super) struct Step {
     /// What `fab` gets as `--hosts`. A retry on the failed nodes has those of the run that it repeats, because the first node may
@@ -23,8 +33,14 @@ pub(super) struct Step {
     batches: BTreeSet<Name>,
     /// The other nodes of the target, if a batch or the start has narrowed it. The script's tasks leave them out.
     spared: BTreeSet<Name>,
-    /// The nodes that a release goes on without, because they do not answer. The script's tasks leave them out, too.
+    /// The nodes that a release goes on without, because they are dead or cordoned. The script's tasks leave them out, too.
     dead: BTreeSet<Name>,
+    /// The nodes that it also goes on without, if a job for all nodes finds them dead.
+    excusable: Vec<Name>,
+    /// If the job's node catches up with a release that it has missed: the other nodes of its cluster.
+    up_to_date: Vec<Name>,
+    #[serde(skip)]
+    pub(super) purpose: Purpose,
     /// Whether nodes were chosen for the step, and not a whole cluster.
     is_limited: bool,
     /// The field of the action that needs a job for each node, if there is one.
@@ -50,7 +66,16 @@ impl Step {
         let spread = &work.action.spread;
         let Some(mut run) = state.run(task.run).map(|run| &**run) else { return Ok(Step::default()) };
         let Some(mut step) = run.steps.get(task.step as usize) else { return Ok(Step::default()) };
-        let dead = run.left_out.iter().filter(|it| it.reason == Some(LeftOutFor::Unreachable));
+        let purpose = match () {
+            () if state.is_of_release(task) => Purpose::Release,
+            () if state.is_of_catch_up(task) => Purpose::CatchUp,
+            () => Purpose::Other,
+        };
+        let dead = run.left_out.iter().filter(|it| match it.reason {
+            Some(LeftOutFor::Unreachable) => true,
+            Some(LeftOutFor::Cordoned) => purpose == Purpose::Release,
+            _ => false,
+        });
         let mut dead: BTreeSet<Name> = dead.map(|it| it.node.clone()).collect();
         let is_for_all = task.node.is_none() && !state.is_test(task);
         let all = is_for_all.then(|| state.nodes_of_task(task)).transpose()?;
@@ -81,12 +106,21 @@ impl Step {
             spared.remove(node);
             dead.remove(node);
         }
+        // Only the first job can become one for all nodes. And it may be an earlier attempt that has killed a node.
+        let may_excuse = (task.node.is_none() || task.node == first)
+            && nodes.len() > 1
+            && task.history.iter().all(|attempt| attempt.started.is_none());
+        let excusable =
+            nodes.iter().filter(|node| may_excuse && state.excuses_if_dead(task, node)).cloned().collect();
         Ok(Step {
             nodes,
             first,
             batches: batches.unwrap_or_default(),
             spared,
             dead,
+            excusable,
+            up_to_date: state.nodes_ahead_of(task),
+            purpose,
             is_limited: !is_cluster && step.target != Target::Script,
             apart_for: fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field)),
             is_canary,
@@ -96,13 +130,6 @@ impl Step {
             parallelism: spread.parallelism,
             is_together: work.action.is_one_fab() || task.node.is_none(),
         })
-    }
-
-    /// Takes a node that does not answer out of a job for all nodes.
-    pub(super) fn leave_out(&mut self, node: &Name) {
-        self.nodes.retain(|other| other != node);
-        self.first = self.nodes.first().cloned();
-        self.dead.insert(node.clone());
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::first_path::nodes;
 use rscaler_test_support::hosts::Host;
@@ -78,6 +78,29 @@ from fabric import task
 def deploy(c):
     c.run('touch $RSCALER_DIR/deployed')
 ";
+const PLAIN: &str = "
+from fabric.api import run
+def deploy():
+    run('touch $RSCALER_DIR/deployed')
+";
+const SERIAL: &str = "
+from fabric.api import run, serial
+@serial
+def deploy():
+    run('touch $RSCALER_DIR/deployed')
+";
+const SKIPPING: &str = "
+from fabric.api import env, run
+env.skip_bad_hosts = True
+def deploy():
+    run('touch $RSCALER_DIR/deployed')
+";
+const GROUP: &str = "
+from fabric import SerialGroup, task
+@task
+def deploy(c):
+    SerialGroup('dead', 'web00', 'web01', 'web02').run('touch $RSCALER_DIR/deployed')
+";
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, clients, sudo"]
@@ -112,17 +135,28 @@ async fn a_task_runs_once_or_on_some_hosts_as_its_decorators_say() {
     let (succeeded, text) = run_on(SOME_3, &["stranger@web01"]);
     assert!(!succeeded && text.contains("not as `stranger`"), "{text}");
 
-    // A release goes on without a host that does not answer: with a `fab` for each host, and with one for all.
+    // A release goes on without a host that does not answer, and knows that the host lacks it.
     plane.apply("{kind: node, name: dead, cluster: web, hostname: 127.0.0.1, port: 1, ssh_profile: ops}");
-    for fab in ["each", "one"] {
-        let fabfile = "from fabric.api import run\ndef deploy():\n    run('true')";
-        let action = json!({"kind": "action", "name": fab, "type": "fabric", "fabfile": fabfile, "tasks": ["deploy"], "fab": fab});
-        let steps = json!([{"action": fab, "target": "cluster"}, {"script": "touch \"$RSCALER_DIR/released\"", "target": "cluster"}]);
-        let job = json!({"kind": "job", "name": fab, "cluster": "web", "release": true, "steps": steps});
+    for (name, fab, fabfile, succeeds) in [
+        ("each", Some("each"), PLAIN, false),
+        ("one", Some("one"), PLAIN, true),
+        ("serial", None, SERIAL, true),
+        ("skipping", Some("each"), SKIPPING, true),
+        ("group", None, GROUP, true),
+    ] {
+        let action = json!({"kind": "action", "name": name, "type": "fabric", "fabfile": fabfile, "tasks": ["deploy"], "fab": fab});
+        let steps = json!([{"action": name, "target": "cluster"}, {"script": "mv \"$RSCALER_DIR/deployed\" \"$RSCALER_DIR/released\"", "target": "cluster"}]);
+        let job = json!({"kind": "job", "name": name, "cluster": "web", "release": true, "steps": steps});
         plane.apply(&format!("{action}\n---\n{job}"));
-        let output = plane.cli(&["jobs", "run", fab]);
+        let output = plane.cli(&["jobs", "run", name]);
         let released = hosts.each_ref().map(|host| std::fs::remove_file(host.dir().join("released")).is_ok());
-        assert_eq!(released, [true; 3], "{fab}: {output:?}");
+        assert_eq!((released, output.status.success()), ([true; 3], succeeds), "{name}: {output:?}");
+        let states = plane.get("node-states").await.unwrap();
+        let has_it =
+            |state: &&Value| state["releases"].as_array().into_iter().flatten().any(|it| it["job"] == name);
+        let having: Vec<_> =
+            states["items"].as_array().unwrap().iter().filter(has_it).map(|it| &it["node"]).collect();
+        assert_eq!(having, ["web00", "web01", "web02"], "{name}: {states}");
     }
 }
 

@@ -1,13 +1,68 @@
 //! A release goes on without a host that does not answer its first step. The host catches up when it is back.
+//!
+//! A task that finds a host dead usually fails. But a Fabric script may succeed without it. The task's stage then names the hosts that
+//! it has *missed*.
 
-use crate::State;
-use rscaler_model::{LeftOut, LeftOutFor, MachineStage, Name, Run, Task, TaskId};
+use std::collections::BTreeSet;
+
+use crate::{Absence, State};
+use rscaler_model::{LeftOut, LeftOutFor, MachineStage, Name, Run, Task, TaskId, TaskState};
+
+/// In a stage, this comes before the names of the missed hosts.
+const MISSED: &str = "went on without: ";
 
 impl State {
-    /// Leaves the hosts of a failed task out of the later steps, if it has only found them dead. Returns whether it has.
+    /// The stage of a task that succeeds without these nodes. `None` if their names take too much room.
+    pub fn stage_for_missed<'a>(nodes: impl Iterator<Item = &'a Name>) -> Option<String> {
+        let names: Vec<&str> = nodes.map(Name::as_str).collect();
+        Some(format!("{MISSED}{}", names.join(" "))).filter(|stage| stage.len() <= Task::STAGE_BYTES_MAX)
+    }
+
+    /// Whether a task has succeeded without a node. The first task of its step may have done its work.
+    pub fn has_missed(&self, task: &Task, node: &Name) -> bool {
+        let step = self.run(task.run).and_then(|run| run.steps.get(task.step as usize));
+        let first = step.and_then(|step| self.task(step.tasks.first));
+        let names_it = |task: &Task| missed_by(task).any(|name| name == node.as_str());
+        task.state == TaskState::Succeeded && (names_it(task) || first.is_some_and(|first| names_it(first)))
+    }
+
+    /// The nodes without which a task of this run has succeeded.
+    pub fn missed_in(&self, run: &Run) -> BTreeSet<&str> {
+        let steps = run.steps.iter().filter(|step| step.when.is_forward() && self.is_step_for_members(step));
+        let tasks = steps.flat_map(|step| step.all_tasks()).filter_map(|id| self.task(id));
+        tasks.flat_map(|task| missed_by(task)).collect()
+    }
+
+    /// Whether a task belongs to a release for which the cluster notes what each node has got.
+    pub fn is_of_release(&self, task: &Task) -> bool {
+        self.has_rotation() && self.run(task.run).is_some_and(|run| self.cluster_released_by(run).is_some())
+    }
+
+    /// Whether a task gives a single node a release that its cluster has already.
+    pub fn is_of_catch_up(&self, task: &Task) -> bool {
+        self.is_catch_up(task.run) && self.job_of(task.run).is_some()
+    }
+
+    /// The other nodes of the cluster, if a task gives its node a release that has left the node out. Empty for a new node.
+    pub fn nodes_ahead_of(&self, task: &Task) -> Vec<Name> {
+        let others = || {
+            let node = task.node.as_ref().filter(|_| self.is_of_catch_up(task))?;
+            let cluster = &self.node(node)?.cluster;
+            let job = &self.job_of(task.run)?.name;
+            let release = self.releases_of(cluster).iter().find(|release| release.job == *job)?;
+            let is_outdated = self.absences(node).iter().any(|it| matches!(it, Absence::Outdated(_)));
+            let was_left_out = is_outdated && self.joined(node)? <= release.at;
+            was_left_out.then(|| self.nodes_of(cluster).filter(|other| *other != node).cloned().collect())
+        };
+        others().unwrap_or_default()
+    }
+
+    /// Leaves the hosts that a task has found dead out of the later steps, unless it has failed in other ways. Returns whether it has.
     pub(in crate::runs) fn leave_out_dead_hosts(&mut self, id: TaskId) -> bool {
         let Some(task) = self.task(id) else { return false };
-        let Some(nodes) = self.dead_hosts_of(task) else { return false };
+        let Some(nodes) = self.dead_hosts_of(task).or_else(|| self.excusable_missed_by(task)) else {
+            return false;
+        };
         let run = task.run;
         let step = task.step;
         let left_out = |node| LeftOut {
@@ -40,17 +95,24 @@ impl State {
 
     fn dead_hosts_of(&self, task: &Task) -> Option<Vec<Name>> {
         let run = self.run(task.run)?;
-        let step = run.steps.get(task.step as usize)?;
         let failed = task.failed_nodes().filter(|failed| failed.were_unreachable)?;
-        let has_reached_others = || {
-            task.node.is_some()
-                || run.rollout.is_some()
-                || self
-                    .nodes_at(&step.target, run)
-                    .is_ok_and(|all| all.iter().any(|it| !failed.nodes.contains(it)))
-        };
         let are_excused = failed.nodes.iter().all(|node| self.excuses_if_dead(task, node));
+        let has_reached_others = || task.node.is_some() || self.has_others(run, task.step, &failed.nodes);
         (are_excused && has_reached_others()).then_some(failed.nodes)
+    }
+
+    /// The last host stays in the run. Otherwise its later steps would succeed without any.
+    fn excusable_missed_by(&self, task: &Task) -> Option<Vec<Name>> {
+        let run = self.run(task.run)?;
+        let missed = missed_by(task).filter_map(|name| Name::new(name).ok());
+        let nodes: Vec<Name> = missed.filter(|node| self.excuses_if_dead(task, node)).collect();
+        (!nodes.is_empty() && self.has_others(run, task.step, &nodes)).then_some(nodes)
+    }
+
+    /// Whether the step at `index` may have further nodes than these.
+    fn has_others(&self, run: &Run, index: u32, nodes: &[Name]) -> bool {
+        let all = || self.nodes_at(&run.steps[index as usize].target, run);
+        run.rollout.is_some() || all().is_ok_and(|all| all.iter().any(|node| !nodes.contains(node)))
     }
 
     /// Whether a step before `index` may have changed a node.
@@ -63,5 +125,86 @@ impl State {
             self.task_on(step, Some(node)).is_some()
                 || self.is_step_for_members(step) && self.task_on(step, None).is_some()
         })
+    }
+}
+
+fn missed_by(task: &Task) -> impl Iterator<Item = &str> {
+    let stage = task.stage.as_deref().filter(|_| task.state == TaskState::Succeeded);
+    stage.and_then(|stage| stage.strip_prefix(MISSED)).unwrap_or_default().split_whitespace()
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use crate::State;
+    use crate::scaling::application_test::{only, start_release, work};
+    use crate::scaling::scaling_test::open;
+    use crate::scaling::service::service_test::hosts;
+    use crate::testing::*;
+    use rscaler_command::{Ending, EndingResult, Progress};
+    use rscaler_model::*;
+
+    /// The hosts `a` and `b`, and a release of two steps.
+    fn plane(batch: Option<HostCount>) -> Driver {
+        let mut driver = hosts(&["a", "b"]);
+        let mut release = driver.state.job(&name("release")).unwrap().clone();
+        release.steps = vec![step("install", Target::Cluster, |_| ()); 2];
+        release.pace = batch.map(|batch| Pace {
+            batch: Some(batch),
+            canary: 0,
+            max_failures: HostCount::Hosts(0),
+            drains: false,
+            stops_on_alert: false,
+        });
+        driver.put("release", job(|it| *it = release));
+        driver
+    }
+
+    /// Lets the open tasks on these nodes succeed without them.
+    fn miss(driver: &mut Driver, nodes: &[&str]) {
+        for (task, ..) in open(driver) {
+            let Some(node) = driver.task(task).node.clone().filter(|it| nodes.contains(&it.as_str())) else {
+                continue;
+            };
+            let ending = Ending {
+                result: EndingResult::Succeeded,
+                exit_code: Some(0),
+                reason: None,
+                added_node: None,
+            };
+            driver.begin(task);
+            driver.report(task, Progress::Reached(State::stage_for_missed([&node].into_iter()).unwrap()));
+            driver.report(task, Progress::Finished(ending));
+        }
+    }
+
+    #[test]
+    fn a_release_succeeds_without_a_host_that_a_task_has_missed_and_the_host_catches_up() {
+        for batch in [None, Some(HostCount::Hosts(1))] {
+            let mut driver = plane(batch);
+            let run = start_release(&mut driver, "2");
+            work(&mut driver, "b: install");
+            miss(&mut driver, &["b"]);
+            work(&mut driver, "b: install");
+            assert_eq!(driver.run_state(run), RunState::Succeeded);
+            assert_eq!(driver.state.releases_of(&name("web"))[0].run, run);
+            assert!(
+                driver.state.releases_on(&name("b")).is_empty() && !driver.state.is_in_service(&name("b"))
+            );
+            assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["b: install 2"; 2]);
+        }
+    }
+
+    #[test]
+    fn a_release_that_has_missed_every_host_takes_none_out_of_service() {
+        let mut driver = plane(None);
+        let run = start_release(&mut driver, "2");
+        for _ in 0..2 {
+            work(&mut driver, "install");
+            miss(&mut driver, &["a", "b"]);
+        }
+        assert_eq!(driver.run_state(run), RunState::Succeeded);
+        assert!(driver.state.releases_of(&name("web")).is_empty());
+        assert_eq!(driver.state.members_of(&name("web")).len(), 2);
     }
 }

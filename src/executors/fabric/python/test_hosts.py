@@ -2,10 +2,10 @@
 
 import io
 import unittest
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import redirect_stderr, redirect_stdout
 
-from rscaler_fabric.hosts import Choice, Host, Reason, Step
+from rscaler_fabric.hosts import ALIVE_FOR, Choice, Host, Reason, Step
 from rscaler_fabric.turns import Turn
 
 DATABASE = Host("db01", "db01", {"name": "db01"})
@@ -16,12 +16,20 @@ class Refused(Exception):
     pass
 
 
+class Network:
+    def __init__(self) -> None:
+        self.dead: set[str] = set()
+
+    def dead_among(self, nodes: Sequence[str]) -> dict[str, str]:
+        return {node: "no route" for node in nodes if node in self.dead}
+
+
 def first_job(**fields: object) -> Step:
     """The job for `web01` in a step on three hosts."""
     flags = ("is_limited", "is_stated", "is_together", "is_canary", "is_project", "is_strict")
     step = {"nodes": ["web01", "web02", "web03"], "first": "web01", "apart_for": None, "parallelism": 1}
-    step |= {"batches": [], "spared": [], "dead": []}
-    return Step({"host": "web01", "step": step | dict.fromkeys(flags, False) | fields}, Refused)
+    step |= {"batches": [], "spared": [], "dead": [], "excusable": [], "up_to_date": []}
+    return Step({"host": "web01", "step": step | dict.fromkeys(flags, False) | fields}, Refused, Network())
 
 
 def warnings_of(act: Callable[[Step], object], step: Step) -> str:
@@ -105,12 +113,6 @@ class Batches(unittest.TestCase):
             with self.subTest(choice), redirect_stdout(io.StringIO()):
                 self.assertEqual(first_batch().select("deploy", named("web01", "web02"), choice), named("web01"))
 
-    def test_a_task_leaves_out_a_dead_host_that_the_script_names(self) -> None:
-        step = first_job(nodes=["web01", "web03"], dead=["web02"], is_together=True, is_strict=True)
-        with redirect_stdout(io.StringIO()) as told:
-            self.assertEqual(step.select("deploy", named("web01", "web02", "web03"), Choice.FILE), named("web01", "web03"))
-        self.assertIn("leaves out web02: this release is only for hosts that answer", told.getvalue())
-
     def test_a_batch_may_be_idle_only_if_another_one_has_work(self) -> None:
         def deploy_elsewhere(step: Step) -> None:
             step.select("deploy", named("web03"), Choice.DECORATOR)
@@ -132,3 +134,52 @@ class Batches(unittest.TestCase):
             step.visit("web02")
         step.turn.use()
         self.assertIn("connects to web02", warnings_of(lambda it: it.visit("web02"), step))
+
+
+def release(*dead: str, **fields: object) -> Step:
+    step = first_job(is_strict=True, excusable=["web01", "web02", "web03"], **fields)
+    step.logins.dead.update(dead)
+    return step
+
+
+def turns(step: Step, *names: str) -> list[str]:
+    return [host.given for host in step.in_turns("deploy", step.select("deploy", named(*names), Choice.FILE))]
+
+
+class Releases(unittest.TestCase):
+    def setUp(self) -> None:
+        silence = redirect_stdout(io.StringIO())
+        self.told = silence.__enter__()
+        self.addCleanup(silence.__exit__, None, None, None)
+
+    def test_a_task_leaves_out_a_dead_host_but_the_script_may_connect_to_it(self) -> None:
+        step = first_job(nodes=["web01", "web03"], dead=["web02"], is_together=True, is_strict=True)
+        self.assertEqual(turns(step, "web01", "web02", "web03"), ["web01", "web03"])
+        self.assertIn("leaves out web02: this release goes on without dead", self.told.getvalue())
+        step.visit("web02")
+
+    def test_only_a_job_for_all_hosts_looks_for_dead_ones(self) -> None:
+        step = release("web01")
+        self.assertEqual(turns(step, "web01", "web02", "web03"), ["web01"])
+        step.gather([ONCE])
+        self.assertEqual(turns(step, "web01", "web02", "web03"), ["web02", "web03"])
+
+    def test_a_task_keeps_its_hosts_if_all_are_dead(self) -> None:
+        self.assertEqual(turns(release("web02", is_together=True), "web02"), ["web02"])
+        everyone = ["web01", "web02", "web03"]
+        self.assertEqual(turns(release(*everyone, is_together=True, batches=everyone), *everyone), everyone)
+
+    def test_a_host_that_dies_is_left_out_unless_the_script_has_worked_on_it(self) -> None:
+        step = release(is_together=True)
+        step.find_dead()
+        step.visit("web02")
+        step.logins.dead = {"web02", "web03"}
+        step.tried_at -= 2 * ALIVE_FOR
+        self.assertEqual(turns(step, "web01", "web02", "web03"), ["web01", "web02"])
+
+    def test_a_host_catches_up_alone_and_may_have_nothing_to_do(self) -> None:
+        for choice in Choice.FILE, Choice.TASK, Choice.DECORATOR:
+            for hosts, expected in (named("web01", "web02"), named("web01")), (named("web02"), []):
+                step = first_job(nodes=["web01"], up_to_date=["web02", "web03"], is_limited=True, is_strict=True)
+                self.assertEqual(step.select("deploy", hosts, choice), expected)
+                step.require_work()

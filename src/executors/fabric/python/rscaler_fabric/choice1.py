@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import IO, Any, NamedTuple
 
 from fabric import network, state, tasks  # type: ignore[import-not-found]
+from fabric.exceptions import NetworkError  # type: ignore[import-not-found]
 from fabric.task_utils import crawl, merge  # type: ignore[import-not-found]
 from rscaler_fabric.hosts import LOCAL, Choice, Host, Reason, Step  # type: ignore[import-not-found]
 from rscaler_fabric.traits import Traits  # type: ignore[import-not-found]
@@ -26,15 +27,44 @@ class OfStep(str):
 class Share(list[str]):
     """The hosts on which this job runs a task, out of `all` on which the step does."""
 
-    def __init__(self, own: Sequence[str], whole: Sequence[str], choice: Choice) -> None:
-        super().__init__(own)
+    def __init__(self, step: Step, task: str, own: Sequence[Host], whole: Sequence[str], choice: Choice) -> None:
+        super().__init__(host.given for host in own)
+        self.step, self.task, self.own = step, task, own
         self.all, self.choice = list(whole), choice
         # For the processes of a parallel task.
         self.shared: IO[bytes] | None = None
+        # How many hosts have had their turn, and whether the others get none.
+        self.turns = 0
+        self.is_over = False
+
+    def __iter__(self) -> Iterator[str]:
+        """Fabric runs the task in a loop over this."""
+        for host in self.step.in_turns(self.task, self.own):
+            self.turns += 1
+            yield host.given
+            if self.is_over:
+                return
 
     def __bool__(self) -> bool:
         """Fabric would run a task locally if all its hosts are left out."""
         return bool(self.all)
+
+
+class Skippable:
+    """Stands for a task on one node. With `skip_bad_hosts`, Fabric goes on after a `NetworkError` in any process."""
+
+    def __init__(self, task: Any, node: str | None, logins: Any) -> None:
+        self.wrapped_task, self.node, self.logins = task, node, logins
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.wrapped_task, name)
+
+    def run(self, *arguments: Any, **options: Any) -> Any:
+        try:
+            return self.wrapped_task.run(*arguments, **options)
+        except NetworkError:
+            self.logins.give_up(self.node)
+            raise
 
 
 class Call(NamedTuple):
@@ -105,7 +135,18 @@ class Chooser:
         self.step.gather(why_together(self.calls, self.has_one_choice))
         self.step.gather(self.pools())
         self.step.tell_choice()
+        self.drop_dead()
         self.names_hosts = any(call.traits.names_hosts or call.traits.chooses_hosts for call in self.calls)
+
+    def drop_dead(self) -> None:
+        """A task may go through `env.hosts` by itself, or do some work only on the first of them."""
+        self.step.find_dead()
+        if self.step.dead & self.step.nodes:
+            is_of_step = self.settings == self.of_step
+            env.hosts = [host for host in as_list(env.hosts) if not (isinstance(host, OfStep) and host in self.step.dead)]
+            self.settings = self.read_settings()
+            if is_of_step:
+                self.of_step = self.settings
 
     def pools(self) -> Iterator[Reason]:
         """Jobs that run side by side know nothing of each other, so only one `fab` can keep to a `pool_size`."""
@@ -157,11 +198,12 @@ class Chooser:
                 # As without `--hosts`, it stays on the host that the script has chosen.
                 return [], roles
             named = self.resolve(given)
-            kept = self.step.within_limits(getattr(task, "name", "execute"), named, choice)
-            whole = [host.given for host in named if host in kept or host.node in self.step.spared]
+            name = getattr(task, "name", "execute")
+            kept = self.step.within_limits(name, named, choice)
+            whole = [host.given for host in named if host in kept or host.node in self.step.target]
             if given and not whole:
                 raise self.step.failure(f"`execute` is only for {', '.join(given)}, by {choice.value}, and this step is not")
-            return Share([host.given for host in kept if self.step.is_own(host)], whole, choice), roles
+            return Share(self.step, name, [host for host in kept if self.step.is_own(host)], whole, choice), roles
         if call.sets_stage:
             return [], roles
         if not given and choice is Choice.FILE and not (env.roles or env.exclude_hosts or call.traits.executes):
@@ -184,7 +226,7 @@ class Chooser:
         if not own:
             raise Skipped
         self.step.begin_task(not hasattr(task, "once_as") and any(host.node in self.step.nodes for host in own))
-        return Share([host.given for host in own], given, choice), roles
+        return Share(self.step, call.name, own, given, choice), roles
 
     def choose_inner(self, name: str, given: Sequence[str], choice: Choice) -> Share:
         """A task executes another one on hosts that it has chosen."""
@@ -193,7 +235,7 @@ class Chooser:
         if not self.step.serves_node or len({host.node for host in hosts} & self.step.target) > 1:
             hosts = self.step.without_spared(name, hosts)
         self.check_inner(name, hosts, choice)
-        return Share([host.given for host in hosts], given, choice)
+        return Share(self.step, name, hosts, given, choice)
 
     def check_inner(self, name: str, hosts: Sequence[Host], choice: Choice) -> None:
         self.step.require_agreement(name, hosts, choice, False)
@@ -212,11 +254,18 @@ class Chooser:
     def execute_on(self, task: Any, host: str, settings: dict[str, Any], *arguments: Any) -> object:
         """Replaces the function with which Fabric runs a task on one host. `env.all_hosts` has those of other jobs, too."""
         share = settings["all_hosts"]
-        settings = {**settings, "all_hosts": getattr(share, "all", share)}
-        if not isinstance(share, Share) or share.choice is not Choice.STEP:
-            self.step.reached.update(it.node for it in self.resolve([host] if isinstance(host, str) and share else []))
+        if not isinstance(share, Share):
             return FABRIC_EXECUTE(task, host, settings, *arguments)
+        settings = {**settings, "all_hosts": self.living(share.all)}
+        node = self.resolve([host])[0].node if isinstance(host, str) else None
+        task = Skippable(task, node, self.step.logins)
         *_, queue, _ = arguments
+        if queue is not None:
+            # The step does not see the connections of another process.
+            self.step.excusable.discard(node)
+        if share.choice is not Choice.STEP:
+            self.step.reached.add(node)
+            return FABRIC_EXECUTE(task, host, settings, *arguments)
         if queue is not None and not share.shared:
             share.shared = tempfile.TemporaryFile()  # noqa: SIM115
         turn, doubt, name = Turn(share.shared), self.doubt, settings["command"]
@@ -228,13 +277,17 @@ class Chooser:
         settings.update(host_string=Given.of(host, turn), host=Given.of(host, turn))
         result = FABRIC_EXECUTE(InTurn(task, turn), host, settings, *arguments)
         names_hosts = self.names_hosts or Watched.own_uses or self.read_settings() != self.of_step
-        if names_hosts and queue is None and host == share[0] and not turn.is_used and not hasattr(task, "once_as"):
-            # Fabric is in a loop over this list.
-            del share[1:]
+        if names_hosts and queue is None and share.turns == 1 and not turn.is_used and not hasattr(task, "once_as"):
+            share.is_over = True
             self.step.end_unused(name, Watched.own_uses > own_uses)
         else:
             self.step.reached.add(host)
         return result
+
+    def living(self, hosts: list[str]) -> list[str]:
+        if not self.step.dead:
+            return hosts
+        return [host.given for host in self.resolve(hosts) if host.node not in self.step.dead] or hosts
 
     def from_env(self) -> list[str]:
         """The hosts that `env` names. Those of the step count only as long as the script has named none."""

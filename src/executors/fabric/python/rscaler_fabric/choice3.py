@@ -39,6 +39,7 @@ class Chooser:
         self.step.gather([Reason("the tasks have no hosts, so they run once")] if self.is_local else why_together(traits))
         if not self.step.apart_for:
             self.step.gather(Reason(f"`{call.name}` has a group of its own") for call, it in traits if it.has_group)
+        self.step.find_dead()
         choices = [self.hosts_of(call) for call in calls]
         # Whether the script has chosen for all tasks, and never a node of the step.
         is_whole_choice = not any(host.node in self.step.target for hosts, _ in choices for host in hosts)
@@ -70,8 +71,9 @@ class Chooser:
                 yield from self.on_step(call, it)
             else:
                 self.step.begin_task(any(host.node in self.step.nodes for host in hosts))
-                self.step.reached.update(host.node for host in hosts)
-                yield from (self.executor.parameterize(call, dict(host.given)) for host in hosts)
+                for host in self.step.in_turns(name_of(call), hosts):
+                    self.step.reached.add(host.node)
+                    yield self.executor.parameterize(call, dict(host.given))
             yield from self.executor.expand_calls(call.post, apply_hosts=False)
         self.step.tell_left_out()
 
@@ -98,7 +100,7 @@ class Chooser:
         if self.doubt:
             self.step.doubt(f"{self.doubt}, so it is not clear where `{name_of(call)}` is to run. {WITHOUT_HOSTS}")
         hosts = [host for host in self.step.hosts() if self.step.is_own(host)]
-        for host in hosts:
+        for at, host in enumerate(self.step.in_turns(name_of(call), hosts)):
             on_host = self.executor.parameterize(call, {"host": host.given})
             given = Given(on_host, self.check_setting)
             self.step.turn = given.turn
@@ -106,7 +108,7 @@ class Chooser:
                 given.turn.before_use = partial(self.step.object_to, explain_local(call, "it opens connections of its own", EACH))
             own_uses = Given.own_uses
             yield on_host
-            if given.turn.is_used or host is not hosts[0]:
+            if given.turn.is_used or at > 0:
                 self.step.reached.add(host.node)
                 continue
             if given.is_redirected:

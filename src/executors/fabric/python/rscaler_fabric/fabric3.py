@@ -3,6 +3,7 @@
 import os
 import shlex
 import sys
+from collections.abc import Iterable
 from difflib import get_close_matches
 from functools import cache, partial, partialmethod
 from itertools import chain
@@ -29,6 +30,7 @@ from rscaler_gateway import Failure
 
 from . import alias, watch3
 from .choice3 import Chooser
+from .hosts import Host
 from .nodes import look_up, sudo_password_of
 from .profile import HostPassword, ProfileUser
 from .typist import Keyboard, Typist
@@ -53,7 +55,7 @@ def run(job, control, step):
         "user": job["user"],
     }
     alias.install()
-    watch3.install(partial(visit_group, step))
+    watch3.install(partial(visit_group, step), partial(members_in_turns, step))
     Config.global_defaults = staticmethod(lambda: merge_dicts(FABRIC_DEFAULTS(), settings))
     Connection.open_gateway = lambda _: None
     Connection.__init__ = make_connection
@@ -129,6 +131,17 @@ def visit_group(step: Any, connection: Any, members: list[Any]) -> None:
         step.visit_group(node_of(connection).get("name"), [node_of(member).get("name") for member in members])
 
 
+def members_in_turns(step: Any, group: Any) -> Iterable[Any]:
+    """A release leaves out members of a group as it does hosts of a task. A group of only other hosts may be the balancers."""
+    members = group.copy()
+    if not (step.dead or step.excusable or step.up_to_date) or not all(isinstance(it, Connection) for it in members):
+        return members
+    hosts = [Host(member, member.host, node_of(member)) for member in members]
+    if any(host.node in step.nodes for host in hosts):
+        hosts = step.without_up_to_date(type(group).__name__, hosts)
+    return (host.given for host in step.in_turns(type(group).__name__, hosts))
+
+
 def expand_calls(executor, step, calls, apply_hosts=True):
     """Replaces the method with which Fabric makes a call for each task and host."""
     if not apply_hosts:
@@ -139,7 +152,7 @@ def expand_calls(executor, step, calls, apply_hosts=True):
             raise value
     # The command after `--`.
     own = [call for call in FABRIC_EXPAND(executor, []) if step.is_together or call.init_kwargs["host"] == step.own]
-    return chain(Chooser(executor, step, node_of).expand(calls), own)
+    return chain(Chooser(executor, step, node_of).expand(calls), (call for call in own if call.init_kwargs["host"] not in step.dead))
 
 
 def start_command(runner, control, command):

@@ -9,12 +9,16 @@ they get a warning.
 
 In a job with `batch`, the step has only the nodes of the present batch. The tasks leave out the rest of the target, as they do
 if the start has narrowed it. A task that works for a node of the step may still connect to these.
+
+`fab` stops at the first host that does not answer. So in a release, a job for all nodes tries each node before its turn, and
+leaves out the dead ones. When such a node catches up, the tasks leave out the others. The script may still connect to any.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+import time
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
 from typing import Any, NamedTuple
 
@@ -24,6 +28,8 @@ from rscaler_fabric.turns import Turn  # type: ignore[import-not-found]
 LOCAL = {"localhost", "127.0.0.1", "::1"}
 # How many hosts a message names.
 NAMED_MAX = 10
+# For how many seconds a node counts as alive after it has answered.
+ALIVE_FOR = 1
 
 
 class Choice(Enum):
@@ -72,7 +78,7 @@ class HandedOver(SystemExit):
 class Step:
     """The nodes of a step, as one of its jobs sees them."""
 
-    def __init__(self, job: Mapping[str, Any], failure: Callable[[str], BaseException]) -> None:
+    def __init__(self, job: Mapping[str, Any], failure: Callable[[str], BaseException], logins: Any) -> None:
         step = job["step"]
         self.own: str | None = job["host"]
         # Empty if the step has no target.
@@ -80,10 +86,18 @@ class Step:
         self.nodes = set(self.names)
         # The nodes of all batches. Empty if the job has none.
         self.batches: set[str] = set(step["batches"])
-        # The nodes of the target that are in other batches, that the start has left out, or that do not answer a release.
-        self.spared: set[str] = {*step["spared"], *step["dead"]}
-        self.has_dead = bool(step["dead"])
-        self.target = self.nodes | self.spared
+        # The nodes of the target that are in other batches, or that the start has left out.
+        self.spared: set[str] = set(step["spared"])
+        # The nodes that a release goes on without: dead and cordoned ones. Those that this job has found are also in `nodes`.
+        self.dead: set[str] = set(step["dead"])
+        # The nodes that it would go on without. One that the script has worked on is none: the release may have killed it.
+        self.excusable: set[str] = set(step["excusable"])
+        # When all of these were tried, by the monotonic clock.
+        self.tried_at: float | None = None
+        self.logins = logins
+        # If this job's node catches up with a release that it has missed: the other nodes of its cluster.
+        self.up_to_date: set[str] = set(step["up_to_date"])
+        self.target = self.nodes | self.spared | self.dead | self.up_to_date
         self.first: str | None = step["first"]
         self.is_stated: bool = step["is_stated"]
         self.is_strict: bool = step["is_strict"]
@@ -124,9 +138,7 @@ class Step:
 
     @property
     def narrowing(self) -> str:
-        if self.batches:
-            return "this step is only for the hosts of its batch"
-        return "this release is only for hosts that answer" if self.has_dead else "the start has narrowed the hosts"
+        return "this step is only for the hosts of its batch" if self.batches else "the start has narrowed the hosts"
 
     def begin_task(self, is_on_nodes: bool = False) -> None:
         self.turn, self.is_on_nodes = None, is_on_nodes
@@ -228,6 +240,7 @@ class Step:
             if node != self.own:
                 self.object_to(self.explain_conflict(why))
         self.reached.add(node)
+        self.excusable.discard(node or "")
 
     def visit_group(self, node: str | None, members: Collection[str | None]) -> None:
         """The script is about to work on a member of a group. `visit` would refuse it only after the work on the first one."""
@@ -266,11 +279,51 @@ class Step:
             self.tell(f"`{task}` leaves out {listed([host for host in hosts if host not in kept])}: {why}")
         return self.without_spared(task, kept)
 
+    def without(self, nodes: Collection[str], why: str, task: str, hosts: Sequence[Host]) -> list[Host]:
+        left_out = [host for host in hosts if host.node in nodes]
+        if left_out:
+            self.tell(f"`{task}` leaves out {listed(left_out)}: {why}")
+        return [host for host in hosts if host.node not in nodes]
+
     def without_spared(self, task: str, hosts: Sequence[Host]) -> list[Host]:
-        spared = [host for host in hosts if host.node in self.spared]
-        if spared:
-            self.tell(f"`{task}` leaves out {listed(spared)}: {self.narrowing}")
-        return [host for host in hosts if host.node not in self.spared]
+        hosts = self.without(self.spared, self.narrowing, task, hosts)
+        return self.without_dead(task, self.without_up_to_date(task, hosts))
+
+    def without_up_to_date(self, task: str, hosts: Sequence[Host]) -> list[Host]:
+        return self.without(self.up_to_date, f"only {self.own} has missed this release", task, hosts)
+
+    def without_dead(self, task: str, hosts: Sequence[Host]) -> list[Host]:
+        """Later tasks may need one like a migration. So it keeps its hosts if all are dead, unless other batches may run it."""
+        if not self.batches and all(host.node in self.dead for host in hosts):
+            return list(hosts)
+        return self.without(self.dead, "this release goes on without dead and cordoned hosts", task, hosts)
+
+    def find_dead(self) -> None:
+        """Tries all excusable nodes, once this job is for all of them."""
+        if not self.is_together or self.tried_at is not None:
+            return
+        self.try_nodes([name for name in self.names if name in self.excusable])
+        self.tried_at = time.monotonic()
+        if self.nodes <= self.dead:
+            # It is probably the peer that is cut off. The script fails or goes on as it does with plain `fab`.
+            self.dead -= self.nodes
+
+    def try_nodes(self, nodes: Sequence[str]) -> None:
+        for node, error in self.logins.dead_among(nodes).items():
+            self.tell(f"{node} does not answer: {error}")
+            self.dead.add(node)
+            self.excusable.discard(node)
+
+    def in_turns(self, task: str, hosts: Sequence[Host]) -> Iterator[Host]:
+        """The hosts of a task without the dead ones. Ask for each when its turn comes: it may have died meanwhile."""
+        self.find_dead()
+        for host in self.without_dead(task, hosts):
+            is_overdue = self.tried_at is not None and time.monotonic() > self.tried_at + ALIVE_FOR
+            if is_overdue and len(hosts) > 1 and host.node and host.node in self.excusable:
+                self.try_nodes([host.node])
+                if host.node in self.dead:
+                    continue
+            yield host
 
     def select(
         self, task: str, hosts: Sequence[Host], choice: Choice, needs_nodes: bool = True, is_whole_choice: bool = False
@@ -280,7 +333,7 @@ class Step:
         `is_whole_choice` says that no task of the run has other hosts.
         """
         kept = self.within_limits(task, hosts, choice)
-        others = [host for host in kept if host.node not in self.nodes]
+        others = [host for host in kept if host.node not in self.nodes and host.node not in self.dead]
         remote = [host for host in others if not host.is_local]
         if self.batches and any(host.node for host in remote):
             advice = "Give this task a step of its own, with that target"
@@ -297,11 +350,11 @@ class Step:
         own = [host for host in kept if self.is_own(host)]
         self.is_idle_canary &= not own
         only_for = f"`{task}` is only for {listed(hosts)}" + ("" if choice is Choice.DECORATOR else f", by {choice.value}")
-        if kept or any(host.node in self.batches for host in hosts):
+        if kept or self.up_to_date or any(host.node in self.batches for host in hosts):
             self.has_work = True
         else:
             self.idle.append(only_for)
-        expected = self.nodes if self.is_together else {self.own}
+        expected = self.nodes - self.dead if self.is_together else {self.own}
         if not expected <= {host.node for host in own} and not (own and choice is Choice.DECORATOR):
             self.tell(only_for)
         return own
@@ -311,7 +364,7 @@ class Step:
 
     def tell_left_out(self) -> None:
         """Call it after the last task."""
-        left_out = [host for host in self.hosts() if host.node not in self.reached]
+        left_out = [host for host in self.hosts() if host.node not in self.reached and host.node not in self.dead]
         if self.is_together and self.reached and left_out:
             self.tell(f"left out, because the script has no task for them: {listed(left_out)}")
 

@@ -4,7 +4,7 @@ The peer sends it as
     {"fabfile": "/dir/deploy.py", "root": "/dir", "tasks": ["deploy:version=2.5"], "host": "web01", "user": "deploy",
      "step": {"nodes": ["web01", "web02"], "first": "web01", "is_limited": false, "apart_for": "batch", "is_stated": false,
               "parallelism": 1, "is_together": false, "is_canary": false, "is_project": false, "is_strict": false,
-              "batches": ["web01", "web02", "web03"], "spared": ["web03"], "dead": []},
+              "batches": ["web01", "web02", "web03"], "spared": ["web03"], "dead": [], "excusable": [], "up_to_date": []},
      "results": {"values": {"release": "r42"}, "missing": {"backup": "why"}}, "sudo_password": "...", "is_check": false}
 
 The tasks are written as on the command line of `fab`. Each node of a step has its own job: see `hosts`. `user` is the login user of
@@ -28,6 +28,7 @@ import traceback
 from rscaler_gateway import Control, Failure
 
 from .hosts import HandedOver, Step
+from .logins import Logins
 from .missing import guard_environment
 from .nodes import use_gateway
 from .profile import HostPassword, ProfileUser
@@ -42,8 +43,8 @@ def run(adapter):
     os.environ.update({**job["results"]["values"], **job["environment"]})
     job["parameters"] = {**job["results"]["values"], **job["parameters"]}
     guard_environment(job["results"]["missing"])
-    step = Step(job, Failure)
-    use_gateway(step.visit)
+    step = Step(job, Failure, Logins(control.send))
+    use_gateway(step.visit, step.logins)
     builtins.input = lambda text="": control.ask(str(text).strip())
     getpass.getpass = lambda prompt="Password: ", *_, **__: control.ask(prompt.strip(), secret=True)
     # It is no file. So local commands of Fabric 3 run without a terminal, even with `pty=True`: a confined process can't open one.
@@ -57,9 +58,9 @@ def run(adapter):
     except BaseException as error:
         if isinstance(error, HandedOver):
             control.send({"result": "handed_over"})
-        elif step.is_together and len(step.names) > 1:
-            control.send({"result": "for_all"})
         exit_code, reason = explain(error, job["root"])
+    if step.is_together and len(step.names) > 1:
+        control.send({"result": "for_all"})
     if job["is_check"] and exit_code == 0:
         print("The script loads, and has all tasks of the action.")
     for thread in threading.enumerate():

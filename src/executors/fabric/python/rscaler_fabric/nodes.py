@@ -13,12 +13,14 @@ TIMEOUT = 120
 PARAMIKO_OPEN = paramiko.Transport.open_channel
 
 
-def use_gateway(visit):
+def use_gateway(visit, logins):
     """`visit` gets the name of each node to which the script connects, and may refuse it."""
 
     def visit_and_log_in(client, hostname, port=22, username=None, **_):
-        visit(look_up(hostname, port, username or None).get("name"))
-        log_in(client, hostname, port, username)
+        node = look_up(hostname, port, username or None).get("name")
+        visit(node)
+        with logins.to(node):
+            log_in(client, hostname, port, username)
 
     paramiko.SSHClient.connect = visit_and_log_in
     paramiko.Transport.open_channel = open_channel

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partialmethod
 from typing import Any
 
@@ -59,9 +59,9 @@ class HostAttribute:
         vars(connection)[self.name] = value
 
 
-def members_of(group: Any) -> Iterator[Any]:
+def members_of(group: Any, in_turns: Callable[[Any], Iterable[Any]]) -> Iterator[Any]:
     """Both the methods of a group and a loop over it get its connections here."""
-    for connection in list.__iter__(group):
+    for connection in in_turns(group):
         if isinstance(connection, Connection):
             vars(connection)[GROUP] = group
         yield connection
@@ -81,8 +81,11 @@ def open_connection(connection: Any, visit_group: Callable[[Any, list[Any]], Non
     return FABRIC_OPEN(connection)
 
 
-def install(visit_group: Callable[[Any, list[Any]], None]) -> None:
-    """`visit_group` gets a connection that is about to be used, and all members of its group. It may refuse that."""
+def install(visit_group: Callable[[Any, list[Any]], None], in_turns: Callable[[Any], Iterable[Any]]) -> None:
+    """`visit_group` gets a connection that is about to be used, and all members of its group. It may refuse that.
+
+    `in_turns` gets a group, and returns the members that the script goes through.
+    """
     Connection.open = partialmethod(open_connection, visit_group)
-    Group.__iter__ = members_of
+    Group.__iter__ = partialmethod(members_of, in_turns)
     Connection.host, Connection.original_host = HostAttribute("host"), HostAttribute("original_host")

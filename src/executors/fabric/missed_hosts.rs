@@ -1,0 +1,101 @@
+//! Tells the control plane which hosts a script has not reached, so that a release goes on without them and they catch up.
+//!
+//! A script may succeed without a host: with `skip_bad_hosts`, by catching the error, or because `python/rscaler_fabric/hosts.py` has
+//! left the host out.
+
+use std::collections::BTreeMap;
+
+use rscaler_command::{Ending, EndingResult};
+use rscaler_gateway::Gateway;
+use rscaler_model::{FailedNodes, Name};
+use rscaler_state::State;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::step::Purpose;
+use crate::control::report_failed_nodes;
+use crate::{Work, ending};
+
+/// What `python/rscaler_fabric/logins.py` sends.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Report {
+    Login { node: Name, error: Option<String> },
+    GivenUp { node: Name },
+}
+
+/// The logins of a script to the nodes of its step.
+pub(super) struct Logins<'a> {
+    nodes: &'a [Name],
+    /// The nodes whose last login has failed. A script that waits for a reboot gets through in the end.
+    failed: BTreeMap<Name, String>,
+    /// The nodes that a task has gone on without.
+    given_up: BTreeMap<Name, String>,
+}
+
+impl<'a> Logins<'a> {
+    pub(super) fn to(nodes: &'a [Name]) -> Self {
+        Logins { nodes, failed: BTreeMap::new(), given_up: BTreeMap::new() }
+    }
+
+    /// Takes a result of the script, if it is about a login.
+    pub(super) fn note(&mut self, result: &Value) {
+        match Report::deserialize(result) {
+            Ok(Report::Login { node, error: Some(error) }) if self.nodes.contains(&node) => {
+                self.failed.insert(node, error);
+            }
+            Ok(Report::Login { node, .. }) => _ = self.failed.remove(&node),
+            Ok(Report::GivenUp { node }) => self.given_up.extend(self.failed.remove_entry(&node)),
+            Err(_) => {}
+        }
+    }
+
+    /// Those of `nodes` that the script has missed, with the errors. Only the gateway knows of programs like `rsync`.
+    pub(super) fn missed(&self, nodes: &[Name], gateway: &Gateway) -> Vec<(Name, String)> {
+        let why = |node: &Name| {
+            let told = self.given_up.get(node).or(self.failed.get(node));
+            told.cloned().or_else(|| gateway.why_unreached(node.as_str()))
+        };
+        nodes.iter().filter_map(|node| Some((node.clone(), why(node)?))).collect()
+    }
+}
+
+/// How a task ends whose script has succeeded, as `ended` says, without the `missed` nodes.
+pub(super) async fn end_success(
+    work: &Work,
+    purpose: Purpose,
+    missed: Vec<(Name, String)>,
+    ended: Ending,
+) -> Ending {
+    let Some((_, first_error)) = missed.first() else { return ended };
+    match purpose {
+        Purpose::Other => ended,
+        // Otherwise the node would serve without the release.
+        Purpose::CatchUp => ending(EndingResult::Failed, None, first_error.clone()),
+        Purpose::Release => {
+            for (node, error) in &missed {
+                work.output.note(&format!("warning: {node} has not got this release: {error}"));
+            }
+            let Some(stage) = State::stage_for_missed(missed.iter().map(|(node, _)| node)) else {
+                let reason =
+                    format!("the script has missed {} hosts, too many to keep track of", missed.len());
+                return ending(EndingResult::Failed, None, reason);
+            };
+            work.reports.reached(stage).await;
+            ended
+        }
+    }
+}
+
+/// How a task ends whose script for a single node has failed, as `ended` says. If the node has never answered, that is the reason.
+pub(super) async fn end_failure(work: &Work, node: &Name, gateway: &Gateway, ended: Ending) -> Ending {
+    let Some(error) = gateway.why_unreached(node.as_str()) else { return ended };
+    if work.task.node.is_none() {
+        report_failed_nodes(work, FailedNodes { nodes: vec![node.clone()], were_unreachable: true }).await;
+        return ending(EndingResult::Failed, None, error);
+    }
+    // An earlier attempt may have changed the node, unless it has ended in the same way.
+    let mut begun = work.task.history.iter().filter(|attempt| attempt.started.is_some());
+    let is_untouched = begun.all(|attempt| attempt.reason.as_ref() == Some(&error));
+    if is_untouched { ending(EndingResult::Failed, None, error) } else { ended }
+}
