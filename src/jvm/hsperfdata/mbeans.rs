@@ -46,9 +46,9 @@ struct Mbeans<'a> {
     answer: Answer,
 }
 
-/// Answers the selections of the built-in metrics.
-pub(super) fn answer(counters: &Counters<'_>, process: Process, request: &Request) -> Answer {
-    let version = counters.text("java.property.java.version").unwrap_or_default();
+/// Answers the selections of the built-in metrics. `None` until the JVM has written its properties, which it does after its agents have started.
+pub(super) fn answer(counters: &Counters<'_>, process: Process, request: &Request) -> Option<Answer> {
+    let version = counters.text("java.property.java.version")?;
     let major = version.trim_start_matches("1.").split(|c: char| !c.is_ascii_digit()).next();
     let java = major.and_then(|major| major.parse().ok()).unwrap_or_default();
     let mut mbeans = Mbeans { counters, request, java, answer: Answer::default() };
@@ -58,7 +58,7 @@ pub(super) fn answer(counters: &Counters<'_>, process: Process, request: &Reques
         mbeans.collections(collector);
         mbeans.heap(collector);
     }
-    mbeans.answer
+    Some(mbeans.answer)
 }
 
 impl Collector {
@@ -296,7 +296,8 @@ mod tests {
 
     /// Each space is its generation, its number, and its used, committed and largest size in KiB.
     fn metrics(entries: &str, spaces: &[[u32; 5]]) -> impl Fn(&str) -> Option<f64> + use<> {
-        let mut entries = format!("sun.os.hrt.frequency=1000000000 | {entries}");
+        let mut entries =
+            format!("sun.os.hrt.frequency=1000000000 | java.property.java.version=17.0.1 | {entries}");
         for [generation, space, sizes @ ..] in spaces {
             for (what, size) in ["used", "capacity", "maxCapacity"].iter().zip(sizes) {
                 entries += &format!("| sun.gc.generation.{generation}.space.{space}.{what}={}", size * 1024);
@@ -305,7 +306,7 @@ mod tests {
         let file = written(&entries, false);
         let builtin = Builtin::new(|_| true);
         let answer = answer(&Counters::parse(&file).unwrap(), Process::default(), builtin.request());
-        let samples = builtin.metrics(&answer).samples;
+        let samples = builtin.metrics(&answer.unwrap()).samples;
         move |series| samples.iter().find(|(labels, _)| labels.to_string() == series).map(|(_, value)| *value)
     }
 

@@ -52,7 +52,8 @@ impl Hsperfdata {
         let bytes = BASE64_STANDARD
             .decode(encoded.replace('\n', ""))
             .map_err(|_| unreadable(file::Error::Damaged))?;
-        Ok(mbeans::answer(&Counters::parse(&bytes).map_err(unreadable)?, process, request))
+        let counters = Counters::parse(&bytes).map_err(unreadable)?;
+        mbeans::answer(&counters, process, request).ok_or_else(|| unreadable(file::Error::Starting))
     }
 
     /// The threads, as `jcmd` prints them.
