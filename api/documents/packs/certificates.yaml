@@ -12,7 +12,7 @@ script: SCRIPT
 kind: trigger
 name: certificates-ending
 description: A certificate ends within 14 days. Those that renew themselves do so earlier.
-labels: {pack: certificates, severity: warning}
+labels: {pack: certificates, suggestion: certificates-ending, severity: warning}
 clusters: ["*"]
 expr: |-
   ssl_cert_not_after - time() < 14 * 86400
@@ -25,7 +25,7 @@ annotations:
 kind: trigger
 name: certificates-ended
 description: A port shows a certificate that has ended.
-labels: {pack: certificates, severity: critical}
+labels: {pack: certificates, suggestion: certificates-ended, severity: critical}
 clusters: ["*"]
 expr: time() - ssl_cert_not_after > 0
 interval: 1m

@@ -12,7 +12,7 @@ script: SCRIPT
 kind: trigger
 name: haproxy-down
 description: A server of HAProxy has stopped, or has not answered for a minute.
-labels: {pack: haproxy, severity: critical}
+labels: {pack: haproxy, suggestion: haproxy-down, severity: critical}
 clusters: ["*"]
 expr: max by (node, cluster, job, config, name) (service_info and on (node, job, config) haproxy_up == 0)
 interval: 30s
@@ -32,7 +32,7 @@ steps:
 kind: trigger
 name: haproxy-backend-down
 description: A backend has had no server for a minute.
-labels: {pack: haproxy, severity: critical}
+labels: {pack: haproxy, suggestion: haproxy-backend-down, severity: critical}
 clusters: ["*"]
 expr: haproxy_backend_status{state="DOWN"} == 1
 interval: 30s
@@ -43,7 +43,7 @@ annotations:
 kind: trigger
 name: haproxy-server-down
 description: A server has failed its health checks for 2 minutes, while its backend has others.
-labels: {pack: haproxy, severity: warning}
+labels: {pack: haproxy, suggestion: haproxy-server-down, severity: warning}
 clusters: ["*"]
 expr: |-
   haproxy_server_status{state="DOWN"} == 1
@@ -58,7 +58,7 @@ annotations:
 kind: trigger
 name: haproxy-errors
 description: More than 5 % of a backend's answers have had the status 5xx for 5 minutes.
-labels: {pack: haproxy, severity: warning}
+labels: {pack: haproxy, suggestion: haproxy-errors, severity: warning}
 clusters: ["*"]
 expr: |-
   100 * sum without (code) (rate(haproxy_backend_http_responses_total{code="5xx"}[5m]))
@@ -72,7 +72,7 @@ annotations:
 kind: trigger
 name: haproxy-connections
 description: More than 90 % of maxconn has been in use for 5 minutes.
-labels: {pack: haproxy, severity: warning}
+labels: {pack: haproxy, suggestion: haproxy-connections, severity: warning}
 clusters: ["*"]
 expr: 100 * haproxy_process_current_connections / haproxy_process_max_connections > 90
 interval: 30s

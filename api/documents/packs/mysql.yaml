@@ -12,7 +12,7 @@ script: SCRIPT
 kind: trigger
 name: mysql-down
 description: A server of MySQL has stopped, or has not answered for a minute.
-labels: {pack: mysql, severity: critical}
+labels: {pack: mysql, suggestion: mysql-down, severity: critical}
 clusters: ["*"]
 expr: max by (node, cluster, job, server, name) (service_info and on (node, job, server) mysql_up == 0)
 interval: 30s
@@ -32,7 +32,7 @@ steps:
 kind: trigger
 name: mysql-connections
 description: More than 90 % of the connections have been in use for 5 minutes.
-labels: {pack: mysql, severity: warning}
+labels: {pack: mysql, suggestion: mysql-connections, severity: warning}
 clusters: ["*"]
 expr: 100 * mysql_global_status_threads_connected / mysql_global_variables_max_connections > 90
 interval: 30s
@@ -43,7 +43,7 @@ annotations:
 kind: trigger
 name: mysql-replica-stopped
 description: A replica has not received or applied changes for 2 minutes.
-labels: {pack: mysql, severity: critical}
+labels: {pack: mysql, suggestion: mysql-replica-stopped, severity: critical}
 clusters: ["*"]
 expr: mysql_replica_stopped_channels > 0
 interval: 30s
@@ -54,7 +54,7 @@ annotations:
 kind: trigger
 name: mysql-replica-lag
 description: A replica has been more than 5 minutes behind for 5 minutes, beyond its configured delay.
-labels: {pack: mysql, severity: warning}
+labels: {pack: mysql, suggestion: mysql-replica-lag, severity: warning}
 clusters: ["*"]
 expr: mysql_replica_lag_seconds > 300
 interval: 30s

@@ -12,7 +12,7 @@ script: SCRIPT
 kind: trigger
 name: nginx-down
 description: A server of nginx has stopped, or has not answered for a minute.
-labels: {pack: nginx, severity: critical}
+labels: {pack: nginx, suggestion: nginx-down, severity: critical}
 clusters: ["*"]
 expr: max by (node, cluster, job, server, name) (service_info and on (node, job, server) nginx_up == 0)
 interval: 30s
@@ -32,7 +32,7 @@ steps:
 kind: trigger
 name: nginx-drops
 description: nginx has dropped connections in the last 5 minutes, usually for want of worker_connections.
-labels: {pack: nginx, severity: warning}
+labels: {pack: nginx, suggestion: nginx-drops, severity: warning}
 clusters: ["*"]
 expr: |-
   (nginx_connections_accepted - nginx_connections_handled)

@@ -12,7 +12,7 @@ script: SCRIPT
 kind: trigger
 name: postgresql-down
 description: A server of PostgreSQL has stopped, or has not answered for a minute.
-labels: {pack: postgresql, severity: critical}
+labels: {pack: postgresql, suggestion: postgresql-down, severity: critical}
 clusters: ["*"]
 expr: max by (node, cluster, job, server, name) (service_info and on (node, job, server) pg_up == 0)
 interval: 30s
@@ -32,7 +32,7 @@ steps:
 kind: trigger
 name: postgresql-connections
 description: More than 90 % of the connections have been in use for 5 minutes.
-labels: {pack: postgresql, severity: warning}
+labels: {pack: postgresql, suggestion: postgresql-connections, severity: warning}
 clusters: ["*"]
 expr: |-
   100 * sum without (datname, state) (pg_stat_activity_count)
@@ -45,7 +45,7 @@ annotations:
 kind: trigger
 name: postgresql-replica-lag
 description: A replica has been more than 5 minutes behind, or cut off, for 5 minutes.
-labels: {pack: postgresql, severity: warning}
+labels: {pack: postgresql, suggestion: postgresql-replica-lag, severity: warning}
 clusters: ["*"]
 expr: pg_replication_lag_seconds > 300
 interval: 30s
@@ -56,7 +56,7 @@ annotations:
 kind: trigger
 name: postgresql-unused-slot
 description: A replication slot that nobody reads keeps more than 1 GiB of WAL, and will fill the disk.
-labels: {pack: postgresql, severity: warning}
+labels: {pack: postgresql, suggestion: postgresql-unused-slot, severity: warning}
 clusters: ["*"]
 expr: pg_replication_slots_unused_bytes > 1073741824
 interval: 30s
@@ -67,7 +67,7 @@ annotations:
 kind: trigger
 name: postgresql-long-transaction
 description: A transaction has been open for an hour. Meanwhile, vacuum can't remove old rows.
-labels: {pack: postgresql, severity: warning}
+labels: {pack: postgresql, suggestion: postgresql-long-transaction, severity: warning}
 clusters: ["*"]
 expr: max without (state) (pg_stat_activity_max_tx_duration) > 3600
 interval: 30s
@@ -78,7 +78,7 @@ annotations:
 kind: trigger
 name: postgresql-wraparound
 description: A database has used half of its transaction IDs since it was last frozen. At the end, PostgreSQL refuses writes.
-labels: {pack: postgresql, severity: critical}
+labels: {pack: postgresql, suggestion: postgresql-wraparound, severity: critical}
 clusters: ["*"]
 expr: 100 * max without (datname) (pg_database_wraparound_age_datfrozenxid_seconds) / 2^31 > 50
 interval: 30s

@@ -12,7 +12,7 @@ script: SCRIPT
 kind: trigger
 name: redis-down
 description: A server of Redis has stopped, or has not answered for a minute.
-labels: {pack: redis, severity: critical}
+labels: {pack: redis, suggestion: redis-down, severity: critical}
 clusters: ["*"]
 expr: max by (node, cluster, job, server, name) (service_info and on (node, job, server) redis_up == 0)
 interval: 30s
@@ -32,7 +32,7 @@ steps:
 kind: trigger
 name: redis-memory
 description: A server that evicts no keys has used more than 90 % of maxmemory for 5 minutes. At the end, it refuses writes.
-labels: {pack: redis, severity: warning}
+labels: {pack: redis, suggestion: redis-memory, severity: warning}
 clusters: ["*"]
 expr: |-
   100 * redis_memory_used_bytes / (redis_memory_max_bytes > 0) > 90
@@ -45,7 +45,7 @@ annotations:
 kind: trigger
 name: redis-connections
 description: More than 90 % of the connections have been in use for 5 minutes.
-labels: {pack: redis, severity: warning}
+labels: {pack: redis, suggestion: redis-connections, severity: warning}
 clusters: ["*"]
 expr: 100 * redis_connected_clients / redis_config_maxclients > 90
 interval: 30s
@@ -56,7 +56,7 @@ annotations:
 kind: trigger
 name: redis-save-fails
 description: The last snapshot or the last write to the AOF has failed. By default, Redis then refuses writes.
-labels: {pack: redis, severity: critical}
+labels: {pack: redis, suggestion: redis-save-fails, severity: critical}
 clusters: ["*"]
 expr: redis_rdb_last_bgsave_status * redis_aof_last_write_status == 0
 interval: 30s
@@ -67,7 +67,7 @@ annotations:
 kind: trigger
 name: redis-replica-cut-off
 description: A replica has had no link to its primary for 5 minutes.
-labels: {pack: redis, severity: warning}
+labels: {pack: redis, suggestion: redis-replica-cut-off, severity: warning}
 clusters: ["*"]
 expr: redis_replica_cut_off == 1
 interval: 30s

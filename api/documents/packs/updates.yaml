@@ -12,7 +12,7 @@ script: SCRIPT
 kind: trigger
 name: updates-security
 description: Security updates have been pending for two days.
-labels: {pack: updates, severity: warning}
+labels: {pack: updates, suggestion: updates-security, severity: warning}
 clusters: ["*"]
 expr: node_security_updates_pending > 0
 interval: 5m
@@ -33,7 +33,7 @@ steps:
 kind: trigger
 name: updates-reboot
 description: A host has needed a reboot for a day.
-labels: {pack: updates, severity: info}
+labels: {pack: updates, suggestion: updates-reboot, severity: info}
 clusters: ["*"]
 expr: node_reboot_required == 1
 interval: 5m
@@ -51,7 +51,7 @@ steps:
 kind: trigger
 name: updates-unknown
 description: The lists of packages have not changed for 14 days, so newer updates are not known.
-labels: {pack: updates, severity: warning}
+labels: {pack: updates, suggestion: updates-unknown, severity: warning}
 clusters: ["*"]
 expr: time() - node_package_lists_timestamp_seconds > 14 * 86400
 interval: 5m
