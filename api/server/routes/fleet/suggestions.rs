@@ -9,7 +9,7 @@ use rscaler_state::State;
 use rscaler_types::{List, ResourceRef, Suggestion};
 use serde_json::{Value, json};
 
-use super::offered_triggers::{HOST_DOWN, OF_HOSTS, OF_JVMS, Offer, fill};
+use super::offered_triggers::{HOST_DOWN, OF_HOSTS, OF_JVMS, Offer, fill, with_thread_dump};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -163,7 +163,7 @@ impl Suggester<'_> {
         let reads_all = |source: &CounterSource| matches!(source, CounterSource::Jvm(it) if it.jvms.is_empty() && it.filter.accepts("jvm_memory_used_bytes"));
         let (_, document) = self.counter("jvm", reads_all, json!({"type": "jvm", "interval": "15s"}));
         let about = "Memory, garbage collection, threads and Tomcat, read over JMX.";
-        let triggers = OF_JVMS.iter().map(|it| self.trigger(it));
+        let triggers = OF_JVMS.iter().map(|it| with_thread_dump(self.state, self.trigger(it)));
         [suggestion("jvm", "JVM metrics", about, document)].into_iter().chain(triggers).collect()
     }
 
