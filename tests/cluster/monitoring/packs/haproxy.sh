@@ -1,0 +1,34 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # machine.sh comes first.
+expect '' '^# ABSENT$'
+mkdir /run/haproxy
+cat >>/etc/haproxy/haproxy.cfg <<'END'
+listen shop
+    bind 127.0.0.1:8000
+    option httpclose
+    server one 127.0.0.1:8001
+    server two 127.0.0.1:8001
+frontend app
+    bind 127.0.0.1:8001
+    http-request return status 500 if { path /error }
+    http-request return status 200
+END
+admin() { perl -MIO::Socket::UNIX -e '$s = IO::Socket::UNIX->new("/run/haproxy/admin.sock"); print $s "$ARGV[0]\n"; print <$s>' "$1"; }
+sed -i 's/:8001$/& check inter 1h/; /bind/s/ check.*//; s/^global/&\n    maxconn 11\n    nbthread 1/' /etc/haproxy/haproxy.cfg
+/usr/sbin/haproxy -W -D -f /etc/haproxy/haproxy.cfg -p /run/haproxy.pid
+expect '' 'INCOMPLETE HAProxy /etc/haproxy/haproxy.cfg has no socket for this login' '^haproxy_up.* NaN$'
+sed -i "s|^global|&\n    $(sed -n 's/.*and reload: //p' <<<"$reading")|" /etc/haproxy/haproxy.cfg
+kill -USR2 "$(cat /run/haproxy.pid)"
+expect '' '^haproxy_up.* 1$' 'backend_active_servers.*"shop"} 2$' '!INCOMPLETE'
+curl -s -o /dev/null 'http://127.0.0.1:8000/error?[1-50]'
+expect haproxy-errors 'backend_http_responses_total.*5xx"} 50$' 'current_connections.* 0$'
+
+for _ in {1..10}; do exec {held}<>/dev/tcp/127.0.0.1/8000 && all+=("$held"); done
+expect haproxy-connections 'current_connections.* 10$'
+for held in "${all[@]}"; do exec {held}>&-; done
+
+admin 'set server shop/one health down'
+expect haproxy-server-down 'server_status.*"one",state="DOWN"} 1$' 'current_connections.* 0$'
+admin 'set server shop/two health down'
+expect haproxy-backend-down 'backend_active_servers.* 0$'
+kill "$(cat /run/haproxy.pid)"
+expect haproxy-down '^haproxy_up.* 0$' 'is not running'

@@ -1,0 +1,198 @@
+//! The packs, with Debian's own servers. The shell file of each pack causes its alerts on a machine of its own, which
+//! `machine.sh` makes.
+
+use std::collections::BTreeSet;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::process::{Command, Stdio};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use rscaler_documents::packs;
+use rscaler_labels::Labels;
+use rscaler_promql::{Memory, Options, Query};
+use rscaler_scrape::Format;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::prometheus::Api;
+use rscaler_test_support::sshd::Setup;
+use rscaler_test_support::wait::until;
+use serde_json::{Value, json};
+
+/// The thresholds that would take minutes or gigabytes to reach.
+const LOWERED: [&str; 3] = ["> 300", "> 3600", "> 1073741824"];
+const PATIENCE: Duration = Duration::from_secs(90);
+
+fn is_root() -> bool {
+    let is_root = rustix::process::geteuid().is_root();
+    if !is_root {
+        println!("skipped: it takes root");
+    }
+    is_root
+}
+
+fn machine(story: &str, folder: &tempfile::TempDir) -> Command {
+    let mut command = Command::new("unshare");
+    command.args(["--mount", "--net", "--pid", "--kill-child", "--mount-proc", "bash", "-c"]);
+    command.arg([include_str!("machine.sh"), story].concat()).arg("bash").arg(folder.path());
+    command
+}
+
+/// The series of a reading, with the labels that a peer gives them.
+fn series(pack: &str, reading: &str) -> Vec<(Labels, f64)> {
+    let scraped = rscaler_scrape::parse(reading.as_bytes(), Format::Text, &|_| true, 5000).unwrap();
+    let target = [("node", "box"), ("cluster", "web"), ("instance", "box"), ("job", pack)];
+    let all =
+        scraped.samples.iter().map(|(labels, value, _)| (Labels::new(labels.iter().chain(target)), *value));
+    let all: Vec<_> = all.collect();
+    let different: BTreeSet<_> = all.iter().map(|(labels, _)| labels.to_string()).collect();
+    assert_eq!(different.len(), all.len(), "a series is there twice: {reading}");
+    all
+}
+
+fn has_result(expr: &str, memory: &Memory, now: i64) -> bool {
+    let answer = Query::parse(expr).and_then(|it| it.instant(memory, now, &Options::default()));
+    let answer = answer.unwrap_or_else(|error| panic!("{expr}: {error}"));
+    matches!(answer.value, rscaler_promql::Value::Vector(_, found) if !found.is_empty())
+}
+
+/// Checks the alerts of each reading of a story. Each trigger must have one at some time, and each query of the dashboard a result.
+fn tell(name: &str, story: &str) {
+    if !is_root() {
+        return;
+    }
+    let documents = packs::named(name).unwrap().documents();
+    let [counter, triggers @ .., dashboard] = &documents[..] else { panic!("{documents:?}") };
+    let folder = tempfile::tempdir().unwrap();
+    let ran = machine(story, &folder).env("SCRIPT", counter["script"].as_str().unwrap()).output().unwrap();
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+
+    let name_of = |trigger: &Value| trigger["name"].as_str().unwrap().to_string();
+    let mut silent: BTreeSet<_> = triggers.iter().map(name_of).collect();
+    let panels = dashboard["rows"][0]["panels"].as_array().unwrap();
+    let queries = panels.iter().flat_map(|it| it["queries"].as_array().unwrap());
+    let filled = |expr: &str| expr.replace("$node", "box").replace("$__rate_interval", "5m");
+    let mut empty: Vec<_> = queries.map(|it| filled(it["expr"].as_str().unwrap())).collect();
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as i64;
+    let mut before = Vec::new();
+    for told in String::from_utf8(ran.stdout).unwrap().split('\x1e').skip(1) {
+        let (expected, reading) = told.split_once('\n').unwrap();
+        let present = series(name, reading);
+        let mut memory = Memory::default();
+        for (labels, value) in &present {
+            let earlier = before.iter().find(|(of, _)| of == labels).map(|(_, value)| *value);
+            let earlier =
+                earlier.into_iter().flat_map(|value| [(now - 300_000, value), (now - 290_000, value)]);
+            memory.add(labels.clone(), earlier.chain([(now, *value)]));
+        }
+        let has_alert = |trigger: &&Value| {
+            let expr = trigger["expr"].as_str().unwrap();
+            let lowered = LOWERED.iter().find_map(|end| expr.strip_suffix(end)).map(|it| format!("{it} > 0"));
+            has_result(lowered.as_deref().unwrap_or(expr), &memory, now)
+        };
+        let alerts: BTreeSet<_> = triggers.iter().filter(has_alert).map(name_of).collect();
+        assert_eq!(alerts, expected.split_whitespace().map(String::from).collect(), "{reading}");
+        silent.retain(|it| !alerts.contains(it));
+        empty.retain(|expr| !has_result(expr, &memory, now));
+        before = present;
+    }
+    assert!(silent.is_empty() && empty.is_empty(), "{silent:?} {empty:?}");
+}
+
+macro_rules! stories {
+    ($($test:ident: $pack:literal,)*) => {$(
+        #[test]
+        #[ignore = "needs services, root"]
+        fn $test() {
+            tell($pack, include_str!(concat!($pack, ".sh")));
+        }
+    )*};
+}
+
+stories! {
+    postgresql_causes_each_alert: "postgresql",
+    mariadb_causes_each_alert: "mysql",
+    redis_causes_each_alert: "redis",
+    nginx_causes_each_alert: "nginx",
+    haproxy_causes_each_alert: "haproxy",
+    certificates_cause_each_alert: "certificates",
+    apt_and_dnf_cause_each_alert: "updates",
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs services, root"]
+async fn a_service_is_found_and_is_missed_until_it_is_uninstalled() {
+    if !is_root() {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let obey = r#"while read -r command; do eval "$command"; echo >&3; done"#;
+    let mut machine = machine(obey, &folder).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut commands = machine.stdin.take().unwrap();
+    let mut answers = BufReader::new(machine.stdout.take().unwrap()).lines();
+    let mut on_machine = move |command: &str| {
+        writeln!(commands, "{command}").unwrap();
+        answers.next().unwrap().unwrap();
+    };
+    on_machine("for program in apt-get dnf; do mount --bind /dev/null /usr/bin/$program; done");
+    on_machine(
+        "cp /usr/bin/redis-server .; /srv/redis-server --port 0 --unixsocket /run/cache.sock >/dev/null &",
+    );
+    on_machine("soon redis-cli -s /run/cache.sock PING");
+    let spaces = format!("/proc/{}/ns", machine.id());
+    let enter = format!("nsenter --mount={spaces}/mnt --net={spaces}/net --pid={spaces}/pid_for_children");
+    let config = vec![format!("ForceCommand exec {enter} sh -c \"$SSH_ORIGINAL_COMMAND\"")];
+    let mut host = Host::start_as(Setup { config, ..Setup::default() });
+
+    let plane = Plane::start(1).await;
+    let api = Api::of_peer(&plane, 0);
+    let said = |arguments: &[&str]| {
+        let ran = plane.cli(arguments);
+        let said = String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap();
+        assert!(ran.status.success(), "{said}");
+        said
+    };
+    let key = plane.path("key");
+    std::fs::write(&key, host.private_key()).unwrap();
+    let address = format!("{}@{}:{}", host.user(), host.address(), host.port());
+    let key = key.to_str().unwrap();
+    let added =
+        said(&["hosts", "add", &address, "--name=box", "-i", key, "--yes", "--services", "--triggers"]);
+    assert!(added.contains("box found: redis\n") && !added.contains("nginx-down"), "{added}");
+    assert_eq!(plane.get("triggers/redis-down").await.unwrap()["depends_on"], json!(["host-down"]));
+
+    // A second look keeps what people have changed.
+    said(&["patch", "counter/redis", "interval=1s"]);
+    said(&["patch", "trigger/redis-down", "interval=1s", "for=0s"]);
+    said(&["delete", "dashboard/redis", "--yes"]);
+    let again = said(&["packs", "add"]);
+    assert!(again.contains("box found: redis\n") && again.contains("needs nothing new"), "{again}");
+    api.until_found("redis_up{server='/run/cache.sock'} == 1").await;
+
+    let until_absent = async |counter: &str| {
+        until("the service is absent", PATIENCE, || async {
+            let shown = said(&["checks", "--counter", counter]);
+            if shown.contains(" absent ") { Ok(()) } else { Err(shown) }
+        })
+        .await;
+    };
+    said(&["packs", "add", "nginx"]);
+    until_absent("nginx").await;
+
+    // The service stops while its host can't be reached.
+    host.stop();
+    api.until_found("up{job='redis'} == 0").await;
+    on_machine("kill $!; wait $!");
+    host.listen();
+    until("the service is missed", PATIENCE, || async {
+        let shown = said(&["alerts", "-l", "alertname=redis-down", "-o", "json"]);
+        if shown.contains("Redis /run/cache.sock is not running") { Ok(()) } else { Err(shown) }
+    })
+    .await;
+    let troubles = plane.get("troubles").await.unwrap().to_string();
+    assert!(troubles.contains(r#""told_by":"redis-down""#), "{troubles}");
+
+    on_machine("rm redis-server");
+    until_absent("redis").await;
+    api.until_found("absent(up{job=~'redis|nginx'}) and on () absent(ALERTS{pack='redis'})").await;
+    drop(on_machine);
+    machine.wait().unwrap();
+}

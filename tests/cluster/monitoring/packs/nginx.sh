@@ -1,0 +1,40 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # machine.sh comes first.
+expect '' '^# ABSENT$'
+sed -i 's/^worker_processes.*/worker_processes 1;/; s/worker_connections.*/worker_connections 16;/' /etc/nginx/nginx.conf
+/usr/sbin/nginx
+expect '' 'INCOMPLETE nginx /etc/nginx/nginx.conf has no status page' '^nginx_up.* NaN$'
+sed -n 's/.*and reload: //p' <<<"$reading" >/etc/nginx/conf.d/status.conf
+expect '' 'INCOMPLETE .* shows no status at http://127.0.0.1:8089/stub_status. Reload it' '^nginx_up.* NaN$'
+nginx -s reload
+expect '' '^nginx_up.* 1$' 'connections_writing.* 1$' 'http_requests_total' '!INCOMPLETE'
+mount --bind /dev/null /usr/bin/curl
+expect '' '^nginx_up.* 1$' '!INCOMPLETE'
+umount /usr/bin/curl
+
+# Requests that never end take all connections.
+(
+    trap '' PIPE
+    for _ in {1..40}; do exec {held}<>/dev/tcp/127.0.0.1/80 && printf 'GET /' >&$held && sleep 0.02; done
+) 2>/dev/null || true
+expect nginx-drops '^nginx_up.* 1$'
+
+# A second server, whose page is in one of its sites.
+cat >other.conf <<'END'
+pid /run/other.pid;
+events {}
+http {
+    server { listen 8090; return 404; }
+    server {
+        # location /old { stub_status; }
+        location /basic_status {
+            stub_status on;
+        }
+        listen 8090;
+        server_name shop.test;
+    }
+}
+END
+/usr/sbin/nginx -c /srv/other.conf
+expect '' '^nginx_up.*other.conf.* 1$' '^nginx_up.*/etc/nginx.* 1$'
+nginx -s stop
+expect nginx-down '^nginx_up.*other.conf.* 1$' '^nginx_up.*/etc/nginx.* 0$' 'is not running'

@@ -1,0 +1,63 @@
+# shellcheck shell=bash disable=SC2034 # machine.sh comes first.
+for folder in /etc/postgresql /var/lib/postgresql; do mount -t tmpfs -o "mode=755,uid=$(id -u postgres)" none $folder; done
+for version in /usr/lib/postgresql/*; do bin=$version/bin version=${version##*/}; done
+data=/var/lib/postgresql/$version
+as_postgres() { setpriv --reuid postgres --regid postgres --init-groups "$@"; }
+sql() { as_postgres "$bin/psql" -Xq -p "${port:-5433}" -c "$1" >/dev/null; }
+
+expect '' '^# ABSENT$'
+pg_createcluster "$version" main -p 5433 -o max_connections=13 -o fsync=off --start -- --no-sync >/dev/null
+expect '' 'INCOMPLETE PostgreSQL 5433 has no role' '^pg_up.* NaN$'
+user=root expect '' '^pg_up.*5433.* 1$' '!INCOMPLETE'
+look
+follow_advice
+expect '' '^pg_up.*5433.* 1$' '^pg_stat_database_xact_commit.*datname="postgres"' '!INCOMPLETE'
+sql 'REVOKE pg_monitor FROM "packs-ops"'
+expect '' 'INCOMPLETE .*GRANT pg_monitor'
+follow_advice
+sql 'CREATE DATABASE "a""b\c"'
+expect '' 'datname="a\\"b\\\\c"' '!INCOMPLETE'
+
+for _ in {1..9}; do as_postgres "$bin/psql" -p 5433 -c 'SELECT pg_sleep(600)' &>/dev/null & done
+expect 'postgresql-connections postgresql-long-transaction' 'activity_count.*"active"} 10$' 'max_tx_duration.* [1-9][0-9]*$'
+sql "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'"
+
+# A replica that has no configuration in /etc, and whose port the login can't read.
+as_postgres "$bin/pg_basebackup" -p 5433 -D "$data/copy" -R -C -S copy -c fast --no-sync
+printf 'port = 5444\nmax_connections = 13\n' >"$data/copy/postgresql.conf"
+echo 'local all all peer' >"$data/copy/pg_hba.conf"
+as_postgres "$bin/pg_ctl" -s -D "$data/copy" -l "$data/copy/log" start
+expect '' 'is_replica.*5444.* 1$' 'lag_seconds.*5444.* 0$' 'slots_active.* 1$' '!max_tx_duration.* [1-9][0-9]*$'
+port=5444 sql 'SELECT pg_wal_replay_pause()'
+sql 'CREATE TABLE later AS SELECT 1'
+expect postgresql-replica-lag 'lag_seconds.*5444.* [1-9][0-9]*$' '!max_tx_duration.* [1-9][0-9]*$'
+as_postgres "$bin/pg_ctl" -s -D "$data/copy" stop
+sql 'DROP TABLE later'
+expect 'postgresql-down postgresql-unused-slot' '^pg_up.*5444.* 0$' '^pg_up.*5433.* 1$' 'unused_bytes.* [1-9]' '!max_tx_duration.* [1-9][0-9]*$'
+sql "SELECT pg_drop_replication_slot('copy')"
+
+# A server that hangs is down.
+pid=$(head -n 1 "$data/main/postmaster.pid")
+kill -STOP "$pid"
+reading=
+expect postgresql-down '^pg_up.*5433.* 0$' 'does not answer'
+kill -CONT "$pid"
+
+pg_ctlcluster "$version" main stop
+expect postgresql-down '^pg_up.*5433.* 0$' 'is not running'
+as_postgres "$bin/pg_resetwal" -x $((1100 << 20)) "$data/main" >/dev/null
+as_postgres truncate -s 256K "$data/main/pg_xact/044C"
+pg_ctlcluster "$version" main start -o '-c autovacuum_naptime=1d -c autovacuum_freeze_max_age=2000000000'
+expect postgresql-wraparound 'wraparound.* 11[0-9]{8}$' '!max_tx_duration.* [1-9][0-9]*$'
+
+# Debian enables the unit of a cluster through postgresql.service.
+unit=postgresql@$version-main.service
+mkdir -p /etc/systemd/system/multi-user.target.wants /run/systemd/generator/postgresql.service.wants
+touch /etc/systemd/system/multi-user.target.wants/postgresql.service "/run/systemd/generator/postgresql.service.wants/$unit"
+echo "0::/system.slice/system-postgresql.slice/$unit" >cgroup
+mount --bind cgroup "/proc/$(head -n 1 "$data/main/postmaster.pid")/cgroup"
+look
+pg_ctlcluster "$version" main stop
+expect postgresql-down "^service_info.*name=\"$unit\""
+rm /etc/systemd/system/multi-user.target.wants/postgresql.service
+expect '' '^# ABSENT$'

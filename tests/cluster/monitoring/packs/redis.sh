@@ -1,0 +1,69 @@
+# shellcheck shell=bash disable=SC2034 # machine.sh comes first.
+mkdir bin data
+cp /usr/bin/redis-server bin/
+start() { /srv/bin/redis-server --dir /srv/data --save '' --repl-diskless-sync-delay 0 "$@" >/dev/null & }
+# As if systemd had started the last server with this unit, which is enabled.
+as_unit() {
+    mkdir -p /etc/systemd/system/multi-user.target.wants
+    touch "/etc/systemd/system/multi-user.target.wants/$1"
+    echo "0::/system.slice/$1" >"$1"
+    mount --bind "$1" "/proc/$!/cgroup"
+}
+
+expect '' '^# ABSENT$'
+start --port 7001 --maxclients 11
+first=$!
+expect '' '^redis_up.*127.0.0.1:7001.* 1$' 'instance_info.*role="master"' '!INCOMPLETE'
+for shell in bash ash; do
+    [ $shell = bash ] || { mkdir /srv/busybox && busybox --install -s /srv/busybox && path=/srv/busybox:/usr/bin; }
+    expect '' '^redis_up.*7001.* 1$' 'memory_used_bytes' '!INCOMPLETE'
+done
+unset shell path
+
+redis-cli -p 7001 SET a 1
+redis-cli -p 7001 CONFIG SET maxmemory 1
+expect redis-memory 'memory_max_bytes.* 1$' 'db_keys.*"db0"} 1$'
+redis-cli -p 7001 CONFIG SET maxmemory-policy allkeys-lru
+expect '' 'allkeys-lru'
+redis-cli -p 7001 CONFIG SET maxmemory 0
+for _ in {1..9}; do redis-cli -p 7001 BLPOP queue 0 >/dev/null & done
+expect redis-connections 'blocked_clients.* 9$'
+redis-cli -p 7001 CLIENT KILL TYPE normal
+mkdir data/dump.rdb
+redis-cli -p 7001 BGSAVE
+expect redis-save-fails 'bgsave_status.* 0$' 'connected_clients.* 1$'
+rmdir data/dump.rdb
+redis-cli -p 7001 SAVE
+
+start --port 0 --unixsocket /run/copy.sock --unixsocketperm 777 --requirepass secret --replicaof 127.0.0.1 7001
+copy=$!
+as_unit copy.service
+expect '' 'INCOMPLETE Redis /run/copy.sock wants its password: write it into ~/.redis/copy.sock' '^redis_up.*copy.* NaN$'
+mkdir /srv/ops/.redis
+echo secret >/srv/ops/.redis/copy.sock
+expect '' 'master_link_up.* 1$' '!INCOMPLETE'
+kill -KILL $first
+expect 'redis-down redis-replica-cut-off' '^redis_up.*7001.* 0$' 'cut_off.*copy.* 1$'
+
+# A unit that comes back on another port has moved. The server without a unit is still missed.
+kill -KILL $copy
+expect redis-down '^redis_up.*copy.* 0$'
+start --port 7002
+as_unit copy.service
+moved=$!
+soon redis-cli -p 7002 PING
+expect redis-down '^redis_up.*7002.* 1$' '^redis_up.*7001.* 0$' '!copy.sock'
+
+# A server that can't be seen is not taken for one that has stopped.
+before=$reading
+mount -o remount,hidepid=2 /proc
+expect '' '^# exit: /proc hides'
+mount -o remount,hidepid=0 /proc
+reading=$before
+
+kill -KILL $moved
+expect redis-down '^redis_up.*7002.* 0$'
+rm /etc/systemd/system/multi-user.target.wants/copy.service
+expect redis-down '!7002' '^redis_up.*7001.* 0$'
+rm bin/redis-server
+expect '' '^# ABSENT$'
