@@ -54,7 +54,7 @@ rows:
       - type: graph
         title: Up
         draw: states
-        mappings: [{from: 0, text: down, color: red}, {from: 1, text: up, color: green}]
+        mappings: [{to: 0, text: down, color: red}, {from: 1, text: up, color: green}]
         queries:
           - expr: nginx_up{node=~"$node"}
             legend: "{{node}} {{server}}"
