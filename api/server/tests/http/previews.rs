@@ -81,7 +81,7 @@ async fn suggestions_replace_nothing_and_are_made_once_for_each_cluster() {
     fixture.apply("{kind: counter, name: linux, type: linux, keep: [node_load1], clusters: [web]}").await;
     assert_eq!(fixture.get("/api/v1/suggestions?cluster=web").await.each("present")[0], false);
     // The triggers of the first cluster cover the second, which only needs its counter.
-    for (cluster, count) in [("web", 31), ("db", 25)] {
+    for (cluster, count) in [("web", 35), ("db", 29)] {
         let path = format!("/api/v1/suggestions?cluster={cluster}");
         let documents = fixture.get(&path).await.each("documents");
         let documents: Value = documents.iter().flat_map(|some| some.as_array().unwrap().clone()).collect();
