@@ -41,7 +41,7 @@ async fn the_hsperfdata_file_agrees_with_jmx_until_the_jvm_dies() {
     let process = format!("*.rmi.port={}", jvm.port);
     let mut yaml = fleet(&host, "file, rmi, jolokia");
     yaml += &format!("---\n{{kind: jvm-profile, name: file, transport: hsperfdata, process: '{process}'}}\n");
-    yaml += &profile("rmi", jvm.port, "");
+    yaml += &profile("rmi", jvm.port, "transport: rmi-over-ssh\n");
     yaml += &profile("jolokia", jolokia.port, "transport: jolokia-over-ssh\n");
     yaml += &counter("heap", "java.lang:type=Memory", "HeapMemoryUsage", "key: used\n");
     plane.apply(&(yaml + &dump("file") + &dump("rmi") + &dump("jolokia")));
