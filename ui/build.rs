@@ -20,6 +20,8 @@ fn main() {
         "generate-kinds.js",
         "tsconfig.json",
         "vite.config.ts",
+        // The page looks for JVMs with the script of the command line.
+        "../../src/cli/fleet/add_nodes/find_jvms.sh",
     ] {
         println!("cargo::rerun-if-changed=web/{watched}");
     }

@@ -35,7 +35,11 @@ export default defineConfig({
   build: { emptyOutDir: true, target: "es2023", chunkSizeWarningLimit: 800, assetsInlineLimit: 0 },
   // Files find each other under the sub-path of a proxy. Only the start page has absolute paths, which a peer rewrites.
   experimental: { renderBuiltUrl: (_, { hostType }) => (hostType === "html" ? undefined : { relative: true }) },
-  server: { proxy: { "/api": { target: peer }, "/prometheus": { target: peer }, "/readyz": { target: peer } } },
+  server: {
+    // The page imports one script of the command line.
+    fs: { allow: [".", "../../src/cli/fleet/add_nodes"] },
+    proxy: { "/api": { target: peer }, "/prometheus": { target: peer }, "/readyz": { target: peer } },
+  },
   // The first test of a file waits until all that it uses is read.
   test: { include: ["src/**/*.test.{ts,tsx}"], testTimeout: 30_000, isolate: false, setupFiles: ["src/testSetup.ts"] },
 });

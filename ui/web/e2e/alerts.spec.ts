@@ -149,7 +149,9 @@ test("the link of a message tells on a phone why somebody was paged, and what wa
   await expect(timeline.locator("pre")).toHaveText(["java 99 %", "freed 42 MB"]);
   const largest = page.getByRole("region", { name: "Largest by memory" });
   await expect(largest).toContainText("when it fired");
-  await expect(largest.getByRole("list", { name: "Programs" }).getByRole("listitem")).toHaveCount(5);
+  await expect(largest.getByRole("list", { name: "Programs" }).getByRole("listitem").first()).toContainText(
+    /\d [KMG]iB$/,
+  );
   await timeline
     .getByRole("button", { name: /al-hook/ })
     .first()
@@ -174,7 +176,7 @@ test("the form of a trigger keeps its evidence, and puts more before the repair"
   await expect(step(1).getByRole("checkbox", { name: "Evidence" })).toBeChecked();
   await page.getByRole("button", { name: "Add evidence" }).click();
   await step(2).getByRole("textbox", { name: "Script" }).fill("uptime");
-  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByRole("button", { name: "Save", exact: true }).click();
   await expect(page).toHaveURL(`${peer(0)}/triggers/al-one`);
   await expect(page.locator("dl.facts")).toContainText(/Evidence1\. Who it was.*2\. uptime.*Thenal-mend/);
   expect((await read("triggers/al-one")).steps).toMatchObject([

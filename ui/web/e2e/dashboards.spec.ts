@@ -118,7 +118,9 @@ test("a panel of the host's dashboard is shown large, and added to another", asy
 test("the page of a host names its largest programs, at the time that is chosen in a graph", async ({ page }) => {
   await logIn(page, "vera", 0, "/hosts/web00?from=-10s&refresh=2s");
   const largest = panel(page, "Largest by memory");
-  await expect(largest.getByRole("list", { name: "Programs" }).getByRole("listitem")).toHaveCount(5);
+  await expect(largest.getByRole("list", { name: "Programs" }).getByRole("listitem").first()).toContainText(
+    /\d [KMG]iB$/,
+  );
   await expect(page.getByText(/processors? · .* · up /)).toBeVisible();
   await accessible(page);
   // The host was not read yet at the start of this range.

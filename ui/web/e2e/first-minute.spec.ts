@@ -55,9 +55,9 @@ test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async (
   expect(effort).toEqual({ click: 4, input: 4 });
   await shot(page, "first-graphs");
 
-  await page.getByRole("button", { name: "Create 16 triggers" }).click();
+  await page.getByRole("button", { name: "Create 20 triggers" }).click();
   await expect(page.getByText("created. Messages go to")).toContainText("nobody");
-  expect(await names("triggers")).toHaveLength(16);
+  expect(await names("triggers")).toHaveLength(20);
 
   const services = page.getByRole("region", { name: "Found services" });
   await expect(services).toContainText("found: postgresql, redis");

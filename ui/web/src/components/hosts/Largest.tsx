@@ -6,7 +6,7 @@ import { type Consumer, largestOf, largestQuery, type Resource } from "../../lib
 import { isReadOn } from "../../lib/fleet/fleet";
 import { absolute, refreshOf, resolve } from "../../lib/graphs/range";
 import { valueText } from "../../lib/graphs/value";
-import { intervalOf, rateWindow, timingOf, withTimes } from "../../lib/promql/timing";
+import { intervalOf, rateWindow, timingOf, USUAL_INTERVAL_MS, withTimes } from "../../lib/promql/timing";
 import { spanText } from "../../lib/time";
 import type { View } from "../dashboard/useBoard";
 import { MomentContext } from "../graph/boardContext";
@@ -26,15 +26,17 @@ export function Largest({ resource, node, cluster, view, fired }: Props) {
   const at = moment?.pointed ?? moment?.pinned ?? null;
   const counters = useQuery(objects("counter")).data;
   const readers = counters?.filter((one) => one.type === "linux" && (!cluster || isReadOn(one, cluster)));
+  const isCpu = resource === "CPU";
   const expr = largestQuery(node, resource);
   const { from, to } = resolve(view.range, Date.now());
   // In a long range, a point of the CPU graph is the mean of minutes or hours, and its list must explain that point.
-  const isOfPoint = resource === "CPU" && at !== null && at !== fired;
-  const timing = timingOf(isOfPoint ? to - from : 0, intervalOf([expr], readers ?? []));
+  const isOfPoint = isCpu && at !== null && at !== fired;
+  // For memory the window only says how old a reading may be, and a few late ones must not empty the list.
+  const interval = Math.max(intervalOf([expr], readers ?? []), isCpu ? 0 : USUAL_INTERVAL_MS);
+  const timing = timingOf(isOfPoint ? to - from : 0, interval);
   const wanted = at === null ? { range: view.range, refresh: refreshOf(view) } : { range: absolute(at - 1000, at) };
   const { data, error } = useQuery({ ...instantQuery(withTimes(expr, timing), wanted), enabled: Boolean(counters) });
   const found = data && largestOf(data.series);
-  const isCpu = resource === "CPU";
   return (
     <section className="card largest" aria-label={`Largest by ${resource}`}>
       <header className="row quiet small">

@@ -12,7 +12,7 @@ export interface Timing {
   isInstant?: boolean;
 }
 
-const USUAL_INTERVAL_MS = 15_000;
+export const USUAL_INTERVAL_MS = 15_000;
 const QUICK_INTERVAL_MS = 60_000;
 const POINTS = 360;
 

@@ -1,15 +1,6 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../api/client";
-import {
-  candidates,
-  chosenHosts,
-  type JvmForm,
-  jvmErrors,
-  knownAs,
-  nameOfProcess,
-  type Profile,
-  planJvms,
-} from "./jvm";
+import { candidates, chosenHosts, type JvmForm, jvmErrors, knownAs, type Profile, planJvms } from "./jvm";
 
 const FORM: JvmForm = {
   profile: null,
@@ -44,11 +35,6 @@ it("names a JVM without a port by its process, and sends no password that was ty
   const other: Profile = { ...profile, name: "tomcat", process: "tomcat10.service" };
   expect([knownAs(web, profile, [other]), knownAs(web, other, [other])]).toEqual([undefined, "tomcat"]);
   expect(planJvms([{ node: web, profile }], "tomcat", [other]).created).toEqual([{ ...profile, name: "tomcat-2" }]);
-});
-
-it("makes a valid name of a process", () => {
-  const processes = ["tomcat10.service", "Shop_1.4.jar", "kafka.Kafka", "solr@main.service", "*"];
-  expect(processes.map(nameOfProcess)).toEqual(["tomcat10", "shop-1-4", "kafka", "solr-main", "java"]);
 });
 
 it("refuses what would reach other JVMs than were meant", () => {

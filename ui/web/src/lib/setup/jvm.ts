@@ -65,25 +65,8 @@ export function jvmErrors(form: JvmForm, hosts: readonly Node[], profiles: reado
 }
 
 /** A stored profile of the same name would be checked against its hosts. */
-function nameForTest(profiles: readonly Profile[]): string {
+export function nameForTest(profiles: readonly Profile[]): string {
   return freeName("new", (name) => profiles.some((one) => one.name === name));
-}
-
-/** The profile to try for a JVM without a port. */
-export function processProfile(process: string, profiles: readonly Profile[]): Profile {
-  return { name: nameForTest(profiles), transport: "hsperfdata", process };
-}
-
-/** A name for the profile of a unit, a JAR or a main class: `tomcat10` for `tomcat10.service`. */
-export function nameOfProcess(process: string): string {
-  const stem = /\.(service|[jw]ar)$/.test(process) ? process.replace(/\.\w+$/, "") : process.replace(/.*\./, "");
-  return (
-    stem
-      .toLowerCase()
-      .match(/[a-z0-9]+/g)
-      ?.join("-")
-      .slice(0, 50) ?? "java"
-  );
 }
 
 /** The profiles to try on a host, in order. SSH comes first, because it needs no open port and is encrypted. */
@@ -92,7 +75,7 @@ export function candidates(form: JvmForm, node: Node, profiles: readonly Profile
     return profiles.filter(({ name }) => name === form.profile);
   }
   if (form.process !== null) {
-    return [processProfile(form.process.trim(), profiles)];
+    return [{ name: nameForTest(profiles), transport: "hsperfdata", process: form.process.trim() }];
   }
   const address = form.address.trim();
   const tls = form.tls || address.startsWith("https:");

@@ -14,7 +14,7 @@ const HOSTS_MAX = 12;
 /** Browsers open six connections to a peer, and the graphs need some. */
 const inTurn = takingTurns(2);
 
-const textOf = ({ name, profile }: Service) => (profile ? `a JVM (${name})` : name);
+const textOf = ({ name, isJvm }: Service) => (isJvm ? `a JVM (${name})` : name);
 
 /** Looks for services on some hosts of a cluster as soon as it appears, and offers to watch them. */
 export function FindServices({ cluster, nodes }: { cluster: string; nodes: readonly Schemas["Node"][] }) {
@@ -40,8 +40,8 @@ export function FindServices({ cluster, nodes }: { cluster: string; nodes: reado
   const isLooking = searches.some(({ isFetching }) => isFetching);
   const found = searches.flatMap(({ data, isError }) => (isError ? [] : (data ?? [])));
   // A pack keeps trying until it has its rights. A JVM is added only where it answers.
-  const fresh = found.filter(({ name, profile, trouble }) =>
-    profile ? !trouble : offers?.some((one) => one.id === name && !one.present),
+  const fresh = found.filter(({ name, isJvm, profile }) =>
+    isJvm ? profile : offers?.some((one) => one.id === name && !one.present),
   );
   const namesOf = (services: Service[]) => listText([...new Set(services.map(textOf))], 8);
   const again = () => {
@@ -110,9 +110,10 @@ function Found({ services }: { services: Service[] }) {
         ? `found: ${services.map(textOf).join(", ")}`
         : "has none of the services that the packs know"}
       {services.map(
-        (one) =>
+        (one, at) =>
           one.trouble && (
-            <p key={textOf(one)} className="notice small" style={{ margin: "4px 0" }}>
+            // biome-ignore lint/suspicious/noArrayIndexKey: two JVMs may have the same name
+            <p key={at} className="notice small" style={{ margin: "4px 0" }}>
               <Words text={`${one.name} can't be read yet: ${one.trouble}`} />
             </p>
           ),

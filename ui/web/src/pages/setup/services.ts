@@ -1,20 +1,22 @@
 /** Looks for the services of packs and for JVMs on a host, and sets up what was found. */
 
+import FIND_JVMS from "../../../../../src/cli/fleet/add_nodes/find_jvms.sh?raw";
 import { api, must, type Once, type Schemas } from "../../api/client";
 import { client, objects } from "../../api/queries";
 import { acceptSuggestions, suggestions } from "../../api/suggestions";
 import { testJvm } from "../../components/hosts/connection";
-import FIND_JVMS from "../../lib/setup/findJvms.sh?raw";
-import { knownAs, nameOfProcess, type Profile, planJvms, processProfile } from "../../lib/setup/jvm";
+import { type FoundJvm, foundJvms } from "../../lib/setup/foundJvms";
+import { knownAs, nameForTest, type Profile, planJvms } from "../../lib/setup/jvm";
 import { carryOut } from "./jvm/Save";
 
 type Node = Schemas["Node"];
 
-/** A pack by its id, or a JVM by its process. */
+/** A pack or a JVM that a host has. */
 export interface Service {
   node: Node;
   name: string;
-  /** Only a JVM has it. */
+  isJvm?: boolean;
+  /** What has read a JVM that is not watched yet. */
   profile?: Profile;
   /** Why it can't be read, and what to grant. */
   trouble?: string | null | undefined;
@@ -32,39 +34,52 @@ export async function findServices(node: Node, withJvms: boolean, signal: AbortS
     return result;
   };
   const found: Service[] = [];
-  for (const { id, pack, counter: name, documents } of await client.ensureQueryData(suggestions(node.cluster))) {
+  for (const { id, pack, counter: name, documents } of await client.fetchQuery(suggestions(node.cluster))) {
     const counter = documents.find((one) => one["kind"] === "counter");
     const result = pack && (await trial(name ? { name } : { counter }));
     if (result && !result.absent) {
       found.push({ node, name: id, trouble: result.failure });
     }
   }
-  const profiles = withJvms ? await freshProfiles() : [];
-  // A JVM that is read at its port could be added a second time.
-  if (withJvms && profiles.every(({ name, process }) => process || !node.jvms?.includes(name))) {
-    const counter = { name: "find-jvms", type: "ssh", parse: "metrics", script: FIND_JVMS, clusters: [node.cluster] };
+  if (withJvms) {
+    const counter = { name: "find-jvms", type: "ssh", script: FIND_JVMS, timeout: "10s", clusters: [node.cluster] };
     const { output } = await trial({ counter });
-    for (const [, name = ""] of output?.stdout.matchAll(/^# JVM (.+)$/gm) ?? []) {
-      const profile = processProfile(name, profiles);
-      if (knownAs(node, profile, profiles)) {
-        continue;
-      }
-      const { ok, detail } = await testJvm(node.name, profile, signal);
-      found.push({ node, name, profile, trouble: ok ? null : detail });
+    for (const jvm of foundJvms(output?.stdout ?? "")) {
+      found.push({ node, name: jvm.name, isJvm: true, ...(await tryJvm(node, jvm, signal)) });
     }
   }
   return found;
 }
 
+async function tryJvm(node: Node, { port, ways }: FoundJvm, signal: AbortSignal): Promise<Partial<Service>> {
+  const profiles = await freshProfiles();
+  const name = nameForTest(profiles);
+  const known = [...ways, ...(port ? [{ port }] : [])]
+    .map((way) => knownAs(node, { ...way, name }, profiles))
+    .find(Boolean);
+  if (known) {
+    return { name: known };
+  }
+  let trouble = "nothing tells it from the other JVMs. Choose Add a JVM, and name one of its arguments";
+  for (const way of ways) {
+    const profile = { ...way, name };
+    const { ok, detail } = await testJvm(node.name, profile, signal);
+    if (ok) {
+      return { profile };
+    }
+    trouble = detail;
+  }
+  return { trouble };
+}
+
 /** Sets up packs and JVMs, with their triggers. */
 export async function watchServices(cluster: string, services: readonly Service[], once: Once): Promise<void> {
-  const jvms = services.flatMap(({ node, name, profile }) => (profile ? { node, name, profile } : []));
-  for (const process of new Set(jvms.map(({ name }) => name))) {
-    const same = jvms.filter(({ name }) => name === process);
-    await carryOut(planJvms(same, nameOfProcess(process), await freshProfiles()), once);
+  for (const { node, name, profile } of services) {
+    if (profile) {
+      await carryOut(planJvms([{ node, profile }], name, await freshProfiles()), once);
+    }
   }
   const offers = await client.fetchQuery(suggestions(cluster));
-  const isWanted = (id: string) =>
-    id.startsWith("jvm-") ? jvms.length > 0 : services.some(({ name, profile }) => !profile && name === id);
+  const isWanted = (id: string) => services.some(({ name, isJvm }) => (isJvm ? id.startsWith("jvm-") : id === name));
   await acceptSuggestions(cluster, offers.map(({ id }) => id).filter(isWanted));
 }
