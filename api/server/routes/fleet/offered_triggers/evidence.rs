@@ -4,6 +4,8 @@ use serde_json::{Value, json};
 
 const PROGRAMS: &str = include_str!("evidence/programs.sh");
 const JOURNAL: &str = include_str!("evidence/journal.sh");
+/// To find nothing, or to be cut off, is no failure here.
+const NO_PIPEFAIL: &str = "if (set +o pipefail) 2>/dev/null; then set +o pipefail; fi";
 
 pub(super) fn busiest_programs() -> Value {
     step("The busiest programs", &[PROGRAMS, "programs cpu"])
@@ -32,7 +34,7 @@ pub(super) fn last_matches() -> Value {
 fn step(title: &str, parts: &[&str]) -> Value {
     let lines = parts.iter().flat_map(|part| part.lines()).filter(|line| !line.contains("# shellcheck "));
     let script: String = lines.flat_map(|line| [line, "\n"]).collect();
-    json!({"script": format!("# {title}\n{script}")})
+    json!({"script": format!("# {title}\n{NO_PIPEFAIL}\n{script}")})
 }
 
 #[cfg(all(test, target_os = "linux"))]
@@ -46,7 +48,8 @@ mod tests {
     fn run(step: &Value, before: &str, labels: &[(&str, &str)]) -> String {
         let script = format!("sudo() {{ return 1; }}\n{before}\n{}", step["script"].as_str().unwrap());
         let labels = labels.iter().map(|(name, value)| (format!("RSCALER_LABEL_{name}"), value));
-        let output = Command::new("sh").args(["-euc", &script]).envs(labels).output().unwrap();
+        let output =
+            Command::new("bash").args(["-euo", "pipefail", "-c", &script]).envs(labels).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
@@ -72,6 +75,7 @@ mod tests {
             printf -- '-error 1\nfine\n' >"$RSCALER_LABEL_file.1"
             printf -- '-Error 2\000\nfine\n' >"$RSCALER_LABEL_file""#;
         assert_eq!(run(&last_matches(), before, &[("match", "(?i)-error|fatal")]), "-Error 2 \n-error 1\n");
+        assert_eq!(run(&last_matches(), before, &[("match", "fatal")]), "");
     }
 
     #[test]

@@ -191,7 +191,7 @@ pub(crate) const OF_HOSTS: &[Offer] = &[
         title: "Service keeps crashing",
         description: "systemd restarts a service again and again, so that it never counts as failed.",
         expr: r#"node_systemd_unit_problem{problem="restarting"} == 1 and on (node) (up $linux)"#,
-        summary: r#"{{ $labels.name }} keeps restarting{{ with printf "node_systemd_service_restart_total{node=%q,name=%q}" $labels.node $labels.name | query }}, {{ . | first | value }} times so far{{ end }}"#,
+        summary: r#"{{ $labels.name }} keeps restarting{{ with printf "node_systemd_service_restart_total{node=%q,name=%q}" $labels.node $labels.name | query }} (restarts so far: {{ . | first | value }}){{ end }}"#,
         hold: "1m",
         evidence: Some(evidence::journal_of_unit),
         ..USUAL
