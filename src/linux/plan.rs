@@ -102,12 +102,12 @@ impl Plan {
         let text = str::from_utf8(output).map_or_else(|_| String::from_utf8_lossy(output), Into::into);
         let output = Output::split(&text)?;
         let mut samples = Samples::new(&self.exclusions);
-        let elapsed = history.usage.read(&output, self.has("cgroups"), now_ms);
+        history.usage.read(&output, self.has("cgroups"), now_ms);
         for group in &self.groups {
             samples.group(group.name, |samples| match group.name {
                 "systemd" => history.units.read(&output, &self.options.units, now_ms, samples),
                 "programs" => history.usage.report_programs(samples),
-                "cgroups" => history.usage.report_cgroups(elapsed, samples),
+                "cgroups" => history.usage.report_cgroups(now_ms, samples),
                 _ => (group.parse)(&output, samples),
             });
         }

@@ -7,19 +7,22 @@ journal() {
     echo "$?"
 }
 
-# Passes the messages on, and prints the status and the cursor to descriptor 3.
+# Passes the messages on, and prints the status and the cursor to descriptor 3. In place of a cursor, `-` says that there was no
+# entry, or no unit for a pattern.
 split_journal() {
     awk 'NR > 2 { print before } { before = last; last = $0 }
-        END { print last, (sub(/^-- cursor: /, "", before) ? before : "-") > "/dev/stderr" }' 2>&3
+        END {
+            if (!sub(/^-- cursor: /, "", before)) before = before ~ /^Failed/ && before !~ /add filter|get cursor/ ? "?" : "-"
+            print last, before > "/dev/stderr"
+        }' 2>&3
 }
 
 # Ends the reading of the log unless the status is 0 and there is a cursor.
 need_cursor() {
     case $1/$2 in
     0/s=*) return ;;
-    0/-) echo same ;;
-    # Many versions also fail if they have found no entry, or no unit for a pattern.
-    1/-) if timeout 2 journalctl --quiet --lines=1 >/dev/null 9>&-; then echo same; else echo failed; fi ;;
+    # Many versions have the status 1 if they have found no entry.
+    [01]/-) echo same ;;
     124/*) echo slow ;;
     *) echo failed ;;
     esac
@@ -36,7 +39,7 @@ log_journal() (
     [ -n "$file" ] || { echo denied && exit; }
     set -f
     [ -n "$cursor" ] || unit=
-    set -- $({ journal --lines=1 ${cursor:+"--cursor=$cursor"} | split_journal >/dev/null; } 3>&1)
+    set -- $({ journal --lines=1 ${cursor:+"--cursor=$cursor"} 2>&1 | split_journal >/dev/null; } 3>&1)
     need_cursor "$1" "$2"
     [ -n "$cursor" ] || { echo "read 0 - - $2" && exit; }
     # `--after-cursor` skips an entry also if the one at the cursor is gone.

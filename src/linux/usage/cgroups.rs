@@ -57,8 +57,8 @@ enum Source {
     Unknown,
     /// The kernel counts in this file, which each reading prints.
     File(String),
-    /// The times of its processes are added up at each look. The counter moves towards this sum in between.
-    Processes(f64),
+    /// The times of its processes are added up at each look. The counter grows at that pace, and has done so until this time.
+    Processes { counted_ms: i64 },
 }
 
 /// A line `G` of `look.sh`.
@@ -90,15 +90,19 @@ impl Cgroup {
             gained => gained,
         };
         match (line.hierarchy, &mut self.source) {
-            ("-", Source::Processes(sum)) => {
+            ("-", Source::Processes { .. }) => {
                 // The sum drops when a process leaves, and for one look while its parent has not yet got its time.
-                gained = (line.seconds - self.measured[0].max(self.measured[1])).max(0.0);
-                self.seconds = *sum;
-                *sum += gained;
+                let [last, earlier] = self.measured;
+                gained =
+                    (line.seconds - if line.seconds >= earlier { last.max(earlier) } else { last }).max(0.0);
+            }
+            ("-", source) if self.seconds > 0.0 => {
+                gained = 0.0;
+                *source = Source::Processes { counted_ms: self.seen_ms.max(now_ms - LINGER_MS) };
             }
             ("-", source) => {
-                self.seconds = self.seconds.max(line.seconds);
-                *source = Source::Processes(self.seconds);
+                self.seconds = line.seconds;
+                *source = Source::Processes { counted_ms: now_ms };
             }
             (hierarchy, source) => {
                 let name = if hierarchy == "cpuacct" { "cpuacct.usage" } else { "cpu.stat" };
@@ -114,6 +118,18 @@ impl Cgroup {
         self.bytes = line.bytes;
         self.seen_ms = now_ms;
         self.looks = self.looks.saturating_add(1);
+    }
+
+    /// `None` after a failover, until a second look has shown at what pace the stored value goes on.
+    fn seconds_at(&mut self, now_ms: i64) -> Option<f64> {
+        if let Source::Processes { counted_ms } = &mut self.source {
+            if self.looks == 1 && *counted_ms < self.seen_ms {
+                return None;
+            }
+            self.seconds += self.cores * (now_ms - *counted_ms).clamp(0, 2 * LINGER_MS) as f64 / 1e3;
+            *counted_ms = now_ms;
+        }
+        Some((self.seconds * 100.0).round() / 100.0)
     }
 
     fn uses_much(&self) -> bool {
@@ -240,15 +256,11 @@ impl Cgroups {
         }
     }
 
-    /// `elapsed` is the seconds since the last reading.
-    pub(super) fn report(&mut self, elapsed: f64, samples: &mut Samples<'_>) {
+    pub(super) fn report(&mut self, now_ms: i64, samples: &mut Samples<'_>) {
         for (key, cgroup) in self.all.iter_mut().filter(|(_, it)| it.is_shown) {
-            if let Source::Processes(sum) = cgroup.source {
-                cgroup.seconds = sum.min(cgroup.seconds + cgroup.cores * elapsed);
-            }
             let (kind, name) = key.split_once('/').unwrap_or_default();
             let labels = [("kind", kind), ("name", name)];
-            samples.add(CGROUP_CPU, &labels, (cgroup.seconds * 100.0).round() / 100.0);
+            samples.add(CGROUP_CPU, &labels, cgroup.seconds_at(now_ms));
             samples.add(CGROUP_MEMORY, &labels, cgroup.bytes);
         }
     }

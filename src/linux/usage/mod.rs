@@ -72,12 +72,8 @@ impl Moment {
         Moment { at_ms, booted, busy: ticks / TICKS_PER_SECOND }
     }
 
-    fn seconds_since(self, before: Moment) -> f64 {
-        (self.at_ms - before.at_ms).max(1) as f64 / 1e3
-    }
-
     fn cores_since(self, before: Moment) -> f64 {
-        (self.busy - before.busy) / self.seconds_since(before)
+        (self.busy - before.busy) * 1e3 / (self.at_ms - before.at_ms).max(1) as f64
     }
 }
 
@@ -114,8 +110,7 @@ impl Usage {
         }
     }
 
-    /// Takes in a reading. Returns the seconds since the last one.
-    pub(crate) fn read(&mut self, output: &Output<'_>, has_cgroups: bool, now_ms: i64) -> f64 {
+    pub(crate) fn read(&mut self, output: &Output<'_>, has_cgroups: bool, now_ms: i64) {
         let moment = Moment::of(output, now_ms);
         let last_reading = self.last_reading.replace(moment);
         self.debt = self.debt.saturating_sub(1);
@@ -132,7 +127,6 @@ impl Usage {
             None => true,
         });
         self.is_outdated |= self.cgroups.containers.has_new;
-        last_reading.map_or(0.0, |before| moment.seconds_since(before))
     }
 
     fn look(&mut self, text: &str, names: Option<&str>, has_cgroups: bool, moment: Moment) {
@@ -157,9 +151,8 @@ impl Usage {
         self.look.iter().for_each(|_| self.programs.report(samples));
     }
 
-    /// `elapsed` is the result of [`Usage::read`].
-    pub(crate) fn report_cgroups(&mut self, elapsed: f64, samples: &mut Samples<'_>) {
-        self.look.iter().for_each(|_| self.cgroups.report(elapsed, samples));
+    pub(crate) fn report_cgroups(&mut self, now_ms: i64, samples: &mut Samples<'_>) {
+        self.look.iter().for_each(|_| self.cgroups.report(now_ms, samples));
     }
 }
 

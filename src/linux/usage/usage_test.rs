@@ -155,11 +155,11 @@ fn without_accounting_a_unit_has_the_times_of_its_processes_which_never_step_bac
             20 => peer.fail_over(),
             _ => {}
         }
-        seconds.extend(peer.read("cgroup_cpu").into_values());
+        seconds.extend(peer.read("cgroup_cpu").into_values().map(|value| (f64::from(reading * 15), value)));
     }
-    let gains: Vec<_> = seconds.windows(2).map(|pair| pair[1] - pair[0]).collect();
-    assert!(gains.len() == 23 && gains.iter().all(|gain| (0.0..=15.0).contains(gain)), "{gains:?}");
-    assert_eq!(gains[..7], [15.0; 7]);
+    let cores = Vec::from_iter(seconds.windows(2).map(|it| (it[1].1 - it[0].1) / (it[1].0 - it[0].0)));
+    // The look after the worker has left can't tell what the others have used.
+    assert_eq!(cores, [&[1.0; 8][..], &[0.0; 4], &[1.0; 10]].concat());
 }
 
 #[test]
