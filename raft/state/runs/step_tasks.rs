@@ -83,7 +83,7 @@ impl State {
         let is_unbegun = fails
             && state == TaskState::Cancelled
             && self.tasks.by_id().get(&task).is_some_and(|task| !task.has_begun());
-        let is_dead = fails && self.leave_out_dead_hosts(task);
+        let is_dead = self.leave_out_dead_hosts(task) && fails;
         let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         let step = &mut run.steps[index as usize];
         if step.tasks.place(task).is_some_and(|at| at < step.released) {

@@ -83,11 +83,12 @@ impl State {
         let effect = |node: Name| {
             let is_spared = failed.as_ref().is_some_and(|failed| !failed.nodes.contains(&node));
             let is_unreached = !is_spared && failed.as_ref().is_some_and(|failed| failed.were_unreachable);
+            let is_missed = self.has_missed(task, &node);
             let began = task.history.iter().find_map(|attempt| attempt.started);
             Effect {
                 has_succeeded: task.state == TaskState::Succeeded || is_spared,
-                changed: began.filter(|_| !is_unreached && !self.has_run_nothing(task)),
-                is_left_out: task.state != TaskState::Succeeded
+                changed: began.filter(|_| !is_unreached && !is_missed && !self.has_run_nothing(task)),
+                is_left_out: (task.state != TaskState::Succeeded || is_missed)
                     && !is_spared
                     && self.has_left_out(run, task.step, &node),
                 is_void: task.state == TaskState::Cancelled && !task.has_begun(),

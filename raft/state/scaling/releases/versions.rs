@@ -162,7 +162,10 @@ impl State {
         if !is_for_all {
             return self.change_candidate(cluster, |it| *it = None);
         }
-        if run.state == RunState::Succeeded {
+        // A script may have skipped every host. To count that would take them all out of service.
+        let has_missed_all =
+            !outcomes.values().any(|got| *got == Got::All) && !self.missed_in(run).is_empty();
+        if run.state == RunState::Succeeded && !has_missed_all {
             return self.count_release(cluster, candidate);
         }
         self.change_candidate(cluster, |it| {
@@ -209,8 +212,9 @@ impl State {
         let step =
             run.steps.iter().find(|step| step.part != StepPart::Once && self.is_step_for_members(step));
         let Some(is_chosen) = step.map(|step| self.chooser(&step.target)) else { return BTreeMap::new() };
+        let missed = self.missed_in(run);
         let got = |node: &Name| match rollout.hosts.get(node) {
-            Some(host) if host.state == HostState::Done => Got::All,
+            Some(host) if host.state == HostState::Done && !missed.contains(node.as_str()) => Got::All,
             Some(host) if host.changed.is_some() => Got::Part,
             _ if run.left_out.iter().any(|it| it.node == *node) || self.cordon(node).is_some() => {
                 Got::Excused
@@ -250,6 +254,7 @@ impl State {
                 });
                 let task = tasks.get(&Some(node)).or(joint).map(|(_, task)| (task, task.failed_nodes()));
                 let got = match task {
+                    Some((task, _)) if self.has_missed(task, node) => Got::Excused,
                     Some((task, _)) if task.state == TaskState::Succeeded => Got::All,
                     Some((_, Some(failed))) if !failed.nodes.contains(node) => Got::All,
                     Some((_, Some(failed))) if failed.were_unreachable => Got::Excused,
