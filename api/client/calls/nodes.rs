@@ -46,6 +46,12 @@ impl Client {
         self.read_list(Call::get("/api/v1/suggestions").query("cluster", cluster), ITEMS_MAX).await
     }
 
+    /// The same with the packs. Earlier releases refuse this.
+    pub async fn suggestions_with_packs(&self, cluster: &Name) -> Result<Vec<Suggestion>, Error> {
+        let call = Call::get("/api/v1/suggestions").query("cluster", cluster).query("packs", true);
+        self.read_list(call, ITEMS_MAX).await
+    }
+
     /// Lets a peer connect to a node, step by step.
     pub async fn test_connection(&self, node: &str) -> Result<ConnectionTest, Error> {
         self.fetch(Call::post(node_path(node, "test-connection"))).await

@@ -8,6 +8,9 @@ use serde_json::Value;
 /// The label of a pack's objects. Its value is the name of the pack.
 pub const LABEL: &str = "pack";
 
+/// How the script of each pack begins.
+pub const FIRST_LINE: &str = "# Finds a service on this host, and measures it.";
+
 /// The documents for one service.
 pub struct Pack {
     /// Also the name of its counter and its dashboard.
@@ -50,7 +53,7 @@ pub fn named(name: &str) -> Option<&'static Pack> {
 impl Pack {
     /// Its documents for all clusters, as a file for `rscaler apply`.
     pub fn text(&self) -> String {
-        let lines = self.script.join("\n");
+        let lines = format!("{FIRST_LINE}\n{}", self.script.join("\n"));
         let lines = lines.lines().filter(|line| !line.trim_start().starts_with("# shellcheck"));
         let block: String = lines.map(|line| format!("\n{}", format!("  {line}").trim_end())).collect();
         self.yaml.replacen("SCRIPT", &format!("|{block}"), 1)

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use rscaler_documents::packs;
+
 use super::CORES;
 use super::figures::Figures;
 
@@ -12,6 +14,9 @@ const AT_ROOT: &str = "cd / || exit\nexec 2>/dev/null\nexport LC_ALL=C\nsection(
 const AT_HOME: &str = "cd || exit\nexec 2>/dev/null\nexport LC_ALL=C\n\
     stat() { cat proc/statfs; }\nperl() { echo value: 0; }\nunset BB_ASH_VERSION\nsection()";
 
+/// A pack would find the services of this machine.
+const NO_SERVICE: &str = "echo \"# ABSENT\"; exit";
+
 /// The number of blocks of 4 KiB that the file system has.
 const BLOCKS: f64 = 10_485_760.0;
 
@@ -19,10 +24,14 @@ const BLOCKS: f64 = 10_485_760.0;
 ///
 /// A peer sends the script at once to a waiting shell, so the beginning is never split between two pieces of input.
 pub(super) fn redirect(input: &[u8]) -> Cow<'_, [u8]> {
-    match str::from_utf8(input).ok().and_then(|text| text.split_once(AT_ROOT)) {
-        Some((before, after)) => [before, AT_HOME, after].concat().into_bytes().into(),
-        None => input.into(),
-    }
+    let replace = |(beginning, instead): (&str, &str)| {
+        let (before, after) = str::from_utf8(input).ok()?.split_once(beginning)?;
+        Some([before, instead, after].concat().into_bytes().into())
+    };
+    [(AT_ROOT, AT_HOME), (packs::FIRST_LINE, NO_SERVICE)]
+        .into_iter()
+        .find_map(replace)
+        .unwrap_or(input.into())
 }
 
 /// The files that never change: their paths relative to the host's directory, and their content.

@@ -28,6 +28,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                  everything they watch all clusters. If you apply `host-down` with others, put its name into their `depends_on`. \
                  Apply a pack only if a trial of its counter finds its service on a host.")
             .query("cluster", "The cluster to watch, which need not exist yet. Without it, only `peers` is suggested.")
+            .query("packs", "With `true`, the packs are listed too.")
             .pages()
             .answers::<List<Suggestion>>(200, "One page of the list."),
     ]
@@ -36,8 +37,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let cluster = query.value::<Name>("cluster")?;
+    let packs = if query.flag("packs")? { PACKS.as_slice() } else { &[] };
     let caller = request.caller()?;
-    LazyLock::force(&PACKS);
     let items = request.ctx.handle().read(|state| {
         let mut items = Vec::new();
         if let Some(cluster) = &cluster {
@@ -50,7 +51,7 @@ async fn list(request: Request) -> Answer {
                 covers_all: is_alone && caller.has(ADMINISTER),
                 is_admin: caller.has(ADMINISTER),
             }
-            .all();
+            .all(packs);
         }
         items.push(peers(state));
         Ok::<_, rscaler_types::Problem>(items)
@@ -82,7 +83,7 @@ struct Suggester<'a> {
 }
 
 impl Suggester<'_> {
-    fn all(&self) -> Vec<Suggestion> {
+    fn all(&self, packs: &[(&Pack, Vec<Value>)]) -> Vec<Suggestion> {
         // With a counter that drops one of these, the most needed triggers would never fire.
         let read = [
             "node_filesystem_size_bytes",
@@ -105,7 +106,7 @@ impl Suggester<'_> {
         let linux =
             suggestion("linux", "Linux metrics", "CPU, memory, disks and network, read over SSH.", document);
         let offers = OF_HOSTS.iter().filter(|it| it.group.is_none_or(is_collected));
-        let packs = PACKS.iter().map(|(pack, documents)| self.pack(pack, documents));
+        let packs = packs.iter().map(|(pack, documents)| self.pack(pack, documents));
         [linux].into_iter().chain(offers.map(|it| self.trigger(it))).chain(self.jvm()).chain(packs).collect()
     }
 

@@ -82,7 +82,10 @@ async fn suggestions_replace_nothing_and_are_made_once_for_each_cluster() {
     assert_eq!(fixture.get("/api/v1/suggestions?cluster=web").await.each("present")[0], false);
     // The triggers of the first cluster cover the second, which only needs its counter.
     for (cluster, count) in [("web", 35), ("db", 29)] {
-        let path = format!("/api/v1/suggestions?cluster={cluster}");
+        let without_packs = format!("/api/v1/suggestions?cluster={cluster}");
+        // Programs apply all that is suggested.
+        assert_eq!(fixture.get(&without_packs).await.each("id").len(), count - 7);
+        let path = format!("{without_packs}&packs=true");
         let documents = fixture.get(&path).await.each("documents");
         let documents: Value = documents.iter().flat_map(|some| some.as_array().unwrap().clone()).collect();
         let applied = fixture.post("/api/v1/apply", documents).await.json();

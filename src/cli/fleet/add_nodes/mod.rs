@@ -57,7 +57,7 @@ pub struct AddArgs {
     #[arg(long, requires = "alerts", value_name = "ACTIONS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
     notify: Vec<Name>,
-    /// Watch the JVMs of the hosts that have a port for JMX, without asking
+    /// Watch the JVMs of the hosts, without asking
     #[arg(long)]
     jvms: bool,
     /// Trust the keys of new hosts without asking. A key that has changed is never trusted
@@ -205,7 +205,11 @@ async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]
     let is_trigger = |document: &serde_json::Value| document["kind"] == Kind::Trigger.as_str();
     let mut documents = Vec::new();
     let mut offered = Vec::new();
-    for suggestion in client.suggestions(cluster).await? {
+    let suggestions = match wanted.packs.is_empty() {
+        true => client.suggestions(cluster).await?,
+        false => client.suggestions_with_packs(cluster).await?,
+    };
+    for suggestion in suggestions {
         let is_alert = suggestion.documents.iter().any(is_trigger);
         let is_wanted = match suggestion.id.as_str() {
             id if suggestion.pack => wanted.packs.contains(id),

@@ -174,11 +174,8 @@ struct Services {
 
 /// Tries the counter of each pack on the hosts of a cluster, and tells what it finds.
 pub(super) async fn find(client: &Client, cluster: &Name, hosts: &[&Host]) -> Result<Found, Failure> {
-    let mut offered = client.suggestions(cluster).await?;
+    let mut offered = client.suggestions_with_packs(cluster).await?;
     offered.retain(|it| it.pack);
-    if offered.is_empty() {
-        return Err(Failure::Failed("the peer is too old to have packs: upgrade it".into()));
-    }
     let mut found = Found::default();
     for (number, some) in hosts.chunks(HOSTS_SHOWN_MAX).enumerate() {
         offered.retain(|it| !found.packs.contains(&it.id));

@@ -12,7 +12,7 @@ export function suggestions(cluster: string) {
 }
 
 async function read(cluster: string) {
-  const path = `/api/v1/suggestions?${new URLSearchParams(cluster ? { cluster } : {})}`;
+  const path = `/api/v1/suggestions?${new URLSearchParams(cluster ? { cluster, packs: "true" } : {})}`;
   return (await send<{ items: Schemas["Suggestion"][] }>("GET", path)).items;
 }
 
