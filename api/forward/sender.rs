@@ -145,7 +145,10 @@ impl Sender {
         }
         let tls =
             rscaler_trust::named(ca.as_ref().map(String::as_bytes)).map_err(|why| format!("`ca`: {why}"))?;
+        // A store that has taken the samples must not get them again because of a sloppy header.
         let builder = Client::builder()
+            .http1_allow_spaces_after_header_name_in_responses(true)
+            .http1_ignore_invalid_headers_in_responses(true)
             .tls_backend_preconfigured(tls)
             // After most redirects the body is gone, and a page to log in would count as success.
             .redirect(redirect::Policy::none())
