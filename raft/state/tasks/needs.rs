@@ -32,8 +32,10 @@ impl State {
             Need::Label(label) => Needs::from([label.clone()]),
             Need::Jvm(Some(jvm)) => self.needs_of_jvm(jvm),
             Need::Jvm(None) => {
-                let jvm = node.and_then(|node| node.jvms.first());
-                jvm.map_or_else(Needs::new, |jvm| self.needs_of_jvm(jvm))
+                // An alert may name any of them.
+                let candidates = if self.has_evidence() { usize::MAX } else { 1 };
+                let jvms = node.into_iter().flat_map(|node| &node.jvms).take(candidates);
+                jvms.flat_map(|jvm| self.needs_of_jvm(jvm)).collect()
             }
         };
         let joint = line.joint.and_then(|task| self.tasks.by_id.get(&task));
