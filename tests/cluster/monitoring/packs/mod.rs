@@ -97,24 +97,46 @@ fn tell(name: &str, story: &str) {
     assert!(silent.is_empty() && empty.is_empty(), "{silent:?} {empty:?}");
 }
 
-macro_rules! stories {
-    ($($test:ident: $pack:literal,)*) => {$(
-        #[test]
-        #[ignore = "needs services, root"]
-        fn $test() {
-            tell($pack, include_str!(concat!($pack, ".sh")));
-        }
-    )*};
+#[test]
+#[ignore = "needs services, root"]
+fn postgresql_causes_each_alert() {
+    tell("postgresql", include_str!("postgresql.sh"));
 }
 
-stories! {
-    postgresql_causes_each_alert: "postgresql",
-    mariadb_causes_each_alert: "mysql",
-    redis_causes_each_alert: "redis",
-    nginx_causes_each_alert: "nginx",
-    haproxy_causes_each_alert: "haproxy",
-    certificates_cause_each_alert: "certificates",
-    apt_and_dnf_cause_each_alert: "updates",
+#[test]
+#[ignore = "needs services, root"]
+fn mariadb_causes_each_alert() {
+    tell("mysql", include_str!("mysql.sh"));
+}
+
+#[test]
+#[ignore = "needs services, root"]
+fn redis_causes_each_alert() {
+    tell("redis", include_str!("redis.sh"));
+}
+
+#[test]
+#[ignore = "needs services, root"]
+fn nginx_causes_each_alert() {
+    tell("nginx", include_str!("nginx.sh"));
+}
+
+#[test]
+#[ignore = "needs services, root"]
+fn haproxy_causes_each_alert() {
+    tell("haproxy", include_str!("haproxy.sh"));
+}
+
+#[test]
+#[ignore = "needs services, root"]
+fn certificates_cause_each_alert() {
+    tell("certificates", include_str!("certificates.sh"));
+}
+
+#[test]
+#[ignore = "needs services, root"]
+fn apt_and_dnf_cause_each_alert() {
+    tell("updates", include_str!("updates.sh"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
