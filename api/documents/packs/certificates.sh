@@ -35,6 +35,9 @@ shake_all() {
     wait
 }
 
+for tool in awk cat grep head sed sort timeout tr wc; do
+    command -v $tool >/dev/null || { echo "certificates are looked for with $tool: install it" >&2 && exit 1; }
+done
 ports=$(listening)
 [ "$ports" ] || { echo '# ABSENT' && exit; }
 command -v openssl >/dev/null || { echo 'certificates are read with openssl: install it' >&2 && exit 1; }

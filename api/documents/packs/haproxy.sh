@@ -4,17 +4,19 @@ title=HAProxy programs=haproxy client=haproxy prefix=haproxy label=config
 # The server is its first configuration file. The label `server` is for the servers of its backends.
 locate() {
     case $args in *' -c '* | *' -v'*) return ;; esac
-    after ' -f ' "$args" && server=$value || server=/etc/haproxy/haproxy.cfg
+    option ' -f ' && server=$value || server=/etc/haproxy/haproxy.cfg
+    resolve
 }
 
 measure() {
     set --
-    for file in "$server" "$server"/*.cfg; do [ -f "$file" ] && [ -r "$file" ] && set -- "$@" "$file"; done
+    for file in "$server" "$server"/*.cfg; do is_file "$file" && set -- "$@" "$file"; done
     [ $# != 0 ] || { unread "can't be read: let $(id -un) read that file" && return; }
     socket=
     # shellcheck disable=SC2013 # These paths have no spaces.
-    for path in $(awk '$1 == "stats" && $2 == "socket" { gsub(/"|^unix@/, "", $3); print $3 }' "$@"); do
-        [ -S "$path" ] && [ -w "$path" ] && socket=$path && break
+    for path in $(text_of "$@" | awk '$1 == "stats" && $2 == "socket" { gsub(/"|^unix@/, "", $3); print $3 }'); do
+        # socat would take other characters for further addresses and options.
+        is_path "$path" && [ -S "$path" ] && [ -w "$path" ] && socket=$path && break
     done
     if [ -z "$socket" ]; then
         unread "has no socket for this login. Add this to its section global, and reload: stats socket /run/haproxy-monitor.sock user $(id -un) mode 600 level user"

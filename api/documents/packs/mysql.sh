@@ -2,30 +2,36 @@
 title=MySQL programs='mariadbd|mysqld' client=mysql prefix=mysql label=server
 
 socket_in() {
-    awk -F '[ \t="]+' '/^\[/ { is_own = /^\[(mysqld|mariadbd?|server|client-server)\]/ } is_own && $1 == "socket" { path = $2 } END { print path }'
+    awk '/^\[/ { is_own = /^\[(mysqld|mariadbd?|server|client-server)\]/ }
+        is_own && sub(/^[ \t]*socket[ \t]*=[ \t]*/, "") { sub(/#.*/, ""); sub(/[ \t\r]+$/, ""); gsub(/["\047]/, ""); path = $0 }
+        END { print path }'
 }
 
 # The server is its socket.
 locate() {
     case $args in *--bootstrap* | *--initialize* | *--help* | *--version* | *" -V "*) return ;; esac
-    if after --socket= "$args"; then
+    if option --socket=; then
         server=$value
-    elif after --defaults-file= "$args" && [ -f "$value" ] && [ -r "$value" ]; then
-        server=$(socket_in <"$value")
+    elif option --defaults-file= && is_file "$value"; then
+        server=$(text_of "$value" | socket_in)
     fi
     if [ -z "$server" ] && [ "$1" = others ]; then
-        server=$(awk -v taken="$running" '$4 == "00010000" && $8 ~ /^\/.*(mysql|maria)/ && $8 !~ /mysqlx/ && !index(taken, " " $8 " ") { print $8; exit }' /proc/net/unix)
+        server=$(awk -v taken="$running" '$4 == "00010000" && $8 ~ /^\/.*(mysql|maria)/ && $8 !~ /mysqlx/ && !index(taken, " " $8 " ") { print $8 (NF > 8 ? "?" : ""); exit }' /proc/net/unix)
         [ "$server" ] || server=$(cat /etc/my.cnf /etc/my.cnf.d/* /etc/mysql/my.cnf /etc/mysql/*/*.cnf 2>/dev/null | socket_in)
-        [ "$server" ] || { count=$((count + 1)) && echo "# INCOMPLETE the socket of MySQL's process $pid is not known: start it with --socket=PATH"; }
+        [ "$server" ] || unknown "its socket is not known. Start it with --socket=PATH"
     fi
-    [ "$server" ]
+    [ "$server" ] && resolve
 }
 
 measure() {
     set -- mysql
     command -v mariadb >/dev/null && set -- mariadb
+    # The login's password is not for a server that any user has started.
+    socket=$(readlink -f "$server") || socket=$server
+    logins=${MYSQL_TEST_LOGIN_FILE:-~/.mylogin.cnf}
+    is_trusted "$socket" mysql || { logins=/nonexistent && set -- "$1" --no-defaults; }
     # Each version knows some of the last three statements.
-    answer=$(timeout 5 "$1" --protocol=socket --socket="$server" --batch --force --local-infile=0 2>&1 <<'END'
+    answer=$(MYSQL_TEST_LOGIN_FILE=$logins timeout 5 "$@" --protocol=socket --socket="$socket" --batch --force --local-infile=0 2>&1 <<'END'
 SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^(Uptime|Threads_(connected|running)|Max_used_connections|Connections|Aborted_(clients|connects)|Questions|Queries|Slow_queries|Bytes_(sent|received)|Prepared_stmt_count|Open_files|Table_locks_waited|Created_tmp_disk_tables|Com_(select|insert|update|delete)|Innodb_(log_waits|num_open_files|row_lock_waits|buffer_pool_(reads|read_requests|bytes_data))|wsrep_(ready|cluster_size))$';
 SELECT @@max_connections, @@max_prepared_stmt_count, @@open_files_limit, @@innodb_buffer_pool_size, @@innodb_force_recovery;
 SHOW ALL SLAVES STATUS;
@@ -75,7 +81,10 @@ END
     127:*) unread "can't be read: install the client mariadb or mysql" ;;
     *'ERROR 1227'*) incomplete "hides its replication. Run: $(advice "$1" grant)" ;;
     *Uptime*) ;;
-    *'ERROR 1045'* | *'ERROR 1698'*) unread "refuses the login. Put a user and a password into ~/.my.cnf, or run: $(advice "$1" create)" ;;
+    *'ERROR 1045'* | *'ERROR 1698'*)
+        if [ $# = 1 ]; then unread "refuses the login. Put a user and a password into ~/.my.cnf, or run: $(advice "$1" create)"; else
+            unread "refuses the login, and gets no password because another user owns its socket. Run: $(advice "$1" create)"
+        fi ;;
     *'ERROR 1040'* | *'ERROR 2013'* | *'ERROR 2002'*'(111)'* | *'ERROR 2002'*'(2)'*) down "refuses connections: $answer" ;;
     *) unread "can't be read: $answer" ;;
     esac

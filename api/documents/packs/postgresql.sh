@@ -4,33 +4,39 @@ title=PostgreSQL programs='postgres|postmaster' client=psql prefix=pg label=serv
 # The server is its port. Only root and its owner can read the file with the port in the data directory.
 locate() {
     case $args in postgres:* | *" -C "* | *" -V "* | *--version* | *--boot* | *--single* | *--check*) return ;; esac
-    if [ -r "/proc/$pid/cwd/postmaster.pid" ]; then
-        { read -r _ && read -r _ && read -r _ && read -r server; } <"/proc/$pid/cwd/postmaster.pid"
+    if is_file "/proc/$pid/cwd/postmaster.pid"; then
+        server=$(text_of "/proc/$pid/cwd/postmaster.pid" | awk 'NR == 4')
     elif after ' -p ' "$args" || after 'port=' "$args"; then
         server=$value
-    elif after config_file= "$args" && [ -f "$value" ] && [ -r "$value" ]; then
-        server=$(awk -F "[ \t='#]+" '$1 == "port" { port = $2 } END { print port }' "$value")
+    elif option config_file= && is_file "$value"; then
+        server=$(text_of "$value" | awk -F "[ \t='#]+" '$1 == "port" { port = $2 } END { print port }')
     fi
     if [ -z "$server" ] && [ "$1" = others ]; then
         server=$(awk -v taken="$running" '$4 == "00010000" && sub(/.*\.s\.PGSQL\./, "") && !index(taken, " " $0 " ") {
             if (!port || $0 + 0 < port) port = $0 + 0 } END { print port ? port : 5432 }' /proc/net/unix)
     fi
-    case $server in '' | *[!0-9]*) return 1 ;; esac
+    case $server in '') return 1 ;; *[!0-9]*) unknown "its port is not a number" ;; esac
 }
 
 measure() {
     host=/var/run/postgresql
     [ -S "$host/.s.PGSQL.$server" ] ||
         host=$(awk -v name="/.s.PGSQL.$server" '(at = index($8, name)) && substr($8, at) == name { print substr($8, 1, at - 1); exit }' /proc/net/unix)
-    case $host in /*) [ -S "$host/.s.PGSQL.$server" ] || host=localhost ;; *) host=localhost ;; esac
+    # psql would take a comma for the start of another host.
+    owned=$host/.s.PGSQL.$server
+    is_path "$host" && [ -S "$owned" ] || host=localhost owned=/proc/$pid
+    # The login's password is not for a server that any user has started.
+    passwords=${PGPASSFILE:-~/.pgpass} remedy=', or the password into ~/.pgpass'
+    is_trusted "$owned" postgres || passwords=/nonexistent remedy=
     # Debian's /usr/bin/psql is a Perl program that costs more than the rest of the reading.
     for psql in /usr/lib/postgresql/*/bin/psql /usr/pgsql-*/bin/psql /usr/local/pgsql/bin/psql psql; do [ -x "$psql" ] && break; done
     set -- "$psql" -XAtqw -h "$host" -p "$server" -d postgres -v ON_ERROR_STOP=1
-    if [ "${USER-}" = root ] && [ ! -e ~/.pgpass ] && command -v setpriv >/dev/null; then
+    if [ "${USER-}" = root ] && [ ! -e "$passwords" ] && command -v setpriv >/dev/null; then
         owner=$(stat -c %u:%g "/proc/$pid")
-        set -- setpriv --reuid="${owner%:*}" --regid="${owner#*:}" --clear-groups "$@"
+        passwords=/nonexistent
+        set -- setpriv --no-new-privs --reuid="${owner%:*}" --regid="${owner#*:}" --clear-groups "$@"
     fi
-    answer=$(cd / && PGAPPNAME=rscaler timeout 5 "$@" -v labels="server=\"$server\"" 2>&1 <<'END'
+    answer=$(cd / && PGAPPNAME=rscaler PGPASSFILE=$passwords timeout 5 "$@" -v labels="server=\"$server\"" 2>&1 <<'END'
 SET search_path = pg_catalog;
 WITH db AS (
   SELECT d.oid, age(datfrozenxid) AS xids, ',datname="' || regexp_replace(regexp_replace(datname, '(["\\])', '\\\1', 'g'), '\n', '\\n', 'g') || '"' AS l
@@ -74,7 +80,7 @@ END
     *'role "'*'" does not exist'*)
         unread "has no role for this login. Run: sudo -u postgres psql -p $server -c 'CREATE ROLE \"$(id -un)\" LOGIN IN ROLE pg_monitor'" ;;
     *password* | *authentication* | *pg_hba.conf*)
-        unread "refuses the login. Put 'local postgres $(id -un) peer' first in pg_hba.conf, or the password into ~/.pgpass: ${answer##*failed: }" ;;
+        unread "refuses the login. Put 'local postgres $(id -un) peer' first in pg_hba.conf$remedy: ${answer##*failed: }" ;;
     *'not accepting connections'*'ot standby mode is disabled'*) unread "can't be read: set hot_standby = on" ;;
     *'too many clients'* | *'connection slots'* | *'the database system is'* | *'closed the connection'*)
         down "refuses connections: ${answer##*FATAL:  }" ;;

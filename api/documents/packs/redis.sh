@@ -4,22 +4,42 @@ title=Redis programs='redis-server|valkey-server' client=redis-cli prefix=redis 
 # The server is the address in its process title.
 locate() {
     case $args in *'[sentinel]'* | *--sentinel* | *--version* | *" -v "* | redis-rdb-* | redis-aof-*) return ;; esac
-    server=${args#* } server=${server%% *}
+    server=${args#* } is_guess=
     case $server in
-    unixsocket:*) server=${server#*:} ;;
+    unixsocket:*) server=${server#*:} server=${server%"${server##*[! ]}"} server=${server% \[cluster\]} && resolve && return ;;
+    esac
+    server=${server%% *}
+    case $server in
     '*':* | 0.0.0.0:* | :::*) server=127.0.0.1:${server##*:} ;;
     *:[0-9]*) ;;
-    *) after '--port ' "$args" && server=127.0.0.1:$value || server=127.0.0.1:6379 ;;
+    *) guess "$1" ;;
     esac
 }
 
+# With `set-proc-title no`, only its arguments and its file tell where it may listen.
+guess() {
+    [ "$1" = others ] || return 1
+    is_guess=1 settings=
+    is_file "$server" && settings=$(text_of "$server" | awk '{ gsub(/["\r]/, "") } $1 ~ /^(port|unixsocket)$/ { of[$1] = NF > 2 ? "?" : $2 }
+        END { for (name in of) printf " --%s %s ", name, of[name] }')
+    option ' --port ' || after ' --port ' "$settings" || value=6379
+    server=127.0.0.1:$value
+    if [ "$value" = 0 ]; then
+        server=
+        if option ' --unixsocket ' || after ' --unixsocket ' "$settings"; then server=$value; fi
+    fi
+    case $server in /* | 127.0.0.1:*) case $running in *" $server "*) ;; *) return 0 ;; esac ;; esac
+    unknown "its address is not known. Start it with set-proc-title yes"
+}
+
 measure() {
+    case $server in /*) ;; *) is_own "$server" || { unread "is not read: that is no IP address of this host" && return; } ;; esac
     set -- redis-cli
     command -v redis-cli >/dev/null || set -- valkey-cli
     case $server in /*) set -- "$@" -s "$server" ;; *) set -- "$@" -h "${server%:*}" -p "${server##*:}" ;; esac
     # Each server has its own file, so that none gets the password of another. Its second line has further options of the client.
-    file=.redis/${server##*/} password='' options=''
-    [ -r ~/"$file" ] && { read -r password && read -r options; } <~/"$file"
+    file=.redis/$(printf %s "$server" | tr / %) password='' options=''
+    is_file ~/"$file" && { read -r password && read -r options; } <~/"$file"
     answer=$(
         [ "$password" ] && export REDISCLI_AUTH="$password"
         # shellcheck disable=SC2086 # There are several options.
@@ -49,7 +69,9 @@ measure() {
     127:*) unread "can't be read: install redis-cli" ;;
     *NOAUTH* | *WRONGPASS*) unread "wants its password: write it into ~/$file of $(id -un), with mode 600" ;;
     *NOPERM*) unread "refuses INFO: give the user +info with ACL SETUSER" ;;
-    *'max number of clients'* | *'Connection refused'* | *BUSY*) down "refuses connections: $answer" ;;
+    *'max number of clients'* | *BUSY*) down "refuses connections: $answer" ;;
+    *'Connection refused'*)
+        if [ "$is_guess" ]; then unread "is a guess, and refuses connections. Start it with set-proc-title yes"; else down "refuses connections: $answer"; fi ;;
     *) unread "can't be read. If it needs options such as --tls, write them into the second line of ~/$file: $answer" ;;
     esac
 }

@@ -11,11 +11,43 @@ down() { echo "${prefix}_up{$label=\"$server\"} 0" && incomplete "$1"; }
 # It runs, so it is not down, but nothing says that it works.
 unread() { echo "${prefix}_up{$label=\"$server\"} NaN" && incomplete "$1"; }
 is_plain() { case $1 in '' | *[!]A-Za-z0-9_./:@+[-]*) return 1 ;; esac }
+# Any user can start a server, so its arguments and files are checked before they reach a client.
+is_path() { case $1 in *[!A-Za-z0-9_./-]*) return 1 ;; /*) ;; *) return 1 ;; esac }
+is_file() { [ -f "$1" ] && [ -s "$1" ] && [ -r "$1" ]; }
+# The time limit is for a file that has just been replaced with a pipe.
+text_of() { timeout 2 head -c 4194304 -- "$@" 2>/dev/null; }
+# Whether root, the login or the user $2 owns the file $1.
+is_trusted() { case $(stat -c %u:%U -- "$1" 2>/dev/null) in 0:* | "$(id -u)":* | *:"$2") ;; *) return 1 ;; esac }
+# Whether ADDRESS or ADDRESS:PORT is on this host.
+is_own() {
+    case ${1##*:} in *[!0-9]*) address=$1 ;; *) address=${1%:*} ;; esac
+    address=${address#\[} address=${address%\]}
+    case $address in localhost | ::1) return 0 ;; '' | *[!0-9a-fA-F:.]* | 127.*[!0-9.]*) return 1 ;; 127.*) return 0 ;; esac
+    cat /proc/net/if_inet6 /proc/net/fib_trie 2>/dev/null | awk -v address="$address" '
+        BEGIN {
+            n = split(tolower(address), group, ":")
+            for (i = 1; i <= n; i++) written += group[i] != ""
+            for (i = 1; i <= n; i++) if (group[i] != "") hex = hex substr("000" group[i], length(group[i])); else while (written++ < 8) hex = hex "0000"
+        }
+        NF == 6 && $1 == hex || /32 host LOCAL/ && last == address { is_found = 1; exit }
+        { last = $2 }
+        END { exit !is_found }'
+}
+# For a process whose server can't be named.
+unknown() { count=$((count + 1)) server= && echo "# INCOMPLETE $title's process $pid is not read: $1"; }
+# Makes the path $server absolute.
+resolve() {
+    case $server in /*) return 0 ;; esac
+    if folder=$(readlink "/proc/$pid/cwd"); then server=${folder%/}/${server#./}; else unknown "start it with absolute paths"; fi
+}
+need() { for tool; do command -v "$tool" >/dev/null || { echo "$title is looked for with $tool: install it" >&2 && exit 1; }; done; }
 # Sets $value to the word that follows $1 in the text $2.
 after() {
     case $2 in *"$1"*) value=${2#*"$1"} value=${value%%[ \"]*} ;; *) value= ;; esac
     is_plain "$value"
 }
+# The same for the arguments of the process. It also succeeds if $value is not plain, and does not cut one that has a space.
+option() { after "$1" "$(tr '\0 "\n' ' ???' 2>/dev/null <"/proc/$pid/cmdline")" || [ "$value" ]; }
 # Sets $link to the file by which systemd starts the unit $1.
 find_link() {
     for link in /etc/systemd/system/*.wants/"$1" /run/systemd/generator*/*.wants/"$1"; do
@@ -52,9 +84,11 @@ is_gone() {
     [ -c "/etc/systemd/system/$value" ]
 }
 
+need grep
 files=
 # shellcheck disable=SC2013 # These paths have no spaces.
 for file in $(grep -lsxE "$programs" /proc/[0-9]*/comm); do files="$files ${file%comm}status"; done
+[ -z "$files" ] || need awk cat head id readlink stat timeout tr
 # Leaves out the children of a server, and what runs in a container.
 # shellcheck disable=SC2086 # There are several.
 [ "$files" ] && pids=$(grep -HsE '^(State|PPid|NSpid):' $files | awk '
@@ -68,7 +102,8 @@ for round in named others; do
     for pid in $pids; do
         args=$(tr '\0' ' ' 2>/dev/null <"/proc/$pid/cmdline") server=
         if [ "$args" ] && ! locate "$round"; then left="$left $pid" && continue; fi
-        is_plain "$server" || continue
+        [ "$server" ] || continue
+        is_plain "$server" || { unknown "its path or address may only have the characters A-Z a-z 0-9 _ . / : @ + -" && continue; }
         case $running in *" $server "*) continue ;; esac
         running="$running$server " count=$((count + 1))
         # If it is not certain which process has the socket, its unit is not known.

@@ -3,6 +3,7 @@
 export LC_ALL=C
 fail() { printf '%s\n' "$1" >&2 && exit 1; }
 newest() { stat -c "$@" 2>/dev/null | sort -n | tail -n 1; }
+for tool in awk sort stat tail timeout; do command -v $tool >/dev/null || fail "updates are looked for with $tool: install it"; done
 boot=$(awk '$1 == "btime" { print $2 }' /proc/stat)
 
 if command -v apt-get >/dev/null; then

@@ -11,6 +11,18 @@ as_unit() {
 }
 
 expect '' '^# ABSENT$'
+# What can't be read is neither absent nor down.
+shell=/usr/bin/dash path=/nowhere expect '' '^# exit: .*with grep: install it'
+mkdir 'a b'
+start --port 0 --unixsocket '/srv/a b/redis.sock'
+expect '' 'INCOMPLETE .* may only have the characters' '!ABSENT' '!^redis_up'
+kill -KILL $!
+start --port 7003 --bind 127.0.0.2 --set-proc-title no
+expect '' 'INCOMPLETE Redis 127.0.0.1:7003 is a guess' '^redis_up.* NaN$'
+kill -KILL $!
+wait $! || true
+reading=
+
 start --port 7001 --maxclients 11
 first=$!
 expect '' '^redis_up.*127.0.0.1:7001.* 1$' 'instance_info.*role="master"' '!INCOMPLETE'
@@ -38,9 +50,9 @@ redis-cli -p 7001 SAVE
 start --port 0 --unixsocket /run/copy.sock --unixsocketperm 777 --requirepass secret --replicaof 127.0.0.1 7001
 copy=$!
 as_unit copy.service
-expect '' 'INCOMPLETE Redis /run/copy.sock wants its password: write it into ~/.redis/copy.sock' '^redis_up.*copy.* NaN$'
+expect '' 'INCOMPLETE Redis /run/copy.sock wants its password: write it into ~/.redis/%run%copy.sock' '^redis_up.*copy.* NaN$'
 mkdir /srv/ops/.redis
-echo secret >/srv/ops/.redis/copy.sock
+echo secret >/srv/ops/.redis/%run%copy.sock
 expect '' 'master_link_up.* 1$' '!INCOMPLETE'
 kill -KILL $first
 expect 'redis-down redis-replica-cut-off' '^redis_up.*7001.* 0$' 'cut_off.*copy.* 1$'
