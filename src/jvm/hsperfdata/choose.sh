@@ -12,6 +12,8 @@ down() { printf '%s\n' "$1" && exit 3; }
 denied() { printf '%s\n' "$1" && exit 4; }
 unusable() { printf '%s\n' "$1" && exit 5; }
 
+for tool in awk grep tr; do command -v $tool >/dev/null || unusable "JVMs are looked for with $tool: install it"; done
+
 # Runs all again as root, and ends with its result. Returns if sudo refuses. The script is not an argument, because sudo logs those.
 again_as_root() {
     [ "$uid" != 0 ] || return 0
@@ -20,7 +22,8 @@ again_as_root() {
     case $code in 1 | 127) ;; *) exit "$code" ;; esac
 }
 
-# Prints a line with the id of each JVM, and then a line for each word that may choose it.
+# Prints a line with the id of each JVM, and then a line for each word that may choose it. Control characters mark the id, the name
+# and the cgroups, and the program.
 words() {
     # shellcheck disable=SC2013 # These paths have no spaces.
     for process in $(grep -lxF -e java -e jsvc -e "$wanted" /proc/[0-9]*/comm); do
@@ -31,22 +34,26 @@ words() {
         set -- ${stat##*) }
         # A JVM has several threads. The controller of jsvc has one, and so has a zombie.
         [ "${18:-0}" -gt 1 ] || continue
-        printf '\n\001%s\n%s\n' "${process#/proc/}" "$name"
+        printf '\n\001%s\n\002/%s\n' "${process#/proc/}" "$name"
         while IFS= read -r group; do printf '\002%s\n' "$group"; done <"$process/cgroup"
-        tr '\000\001\002' '\n??' <"$process/cmdline"
+        printf '\003'
+        tr '\000\001\002\003\n' '\n????' <"$process/cmdline"
     done
 }
 
 pids=$(words | awk '
     function try(word) { if (word ~ wanted && !(pid in found)) { found[pid] = 1; printf " %d", pid } }
     BEGIN { wanted = "^" ENVIRON["pattern"] "$" }
-    /^\001[0-9]+$/ { pid = substr($0, 2); is_path = is_main = is_main_seen = 0; next }
+    /^\001[0-9]+$/ { pid = substr($0, 2); is_path = is_value = is_main = is_main_seen = 0; next }
     /^\002/ { for (at = split($0, groups, "/"); at > 1; at--) try(groups[at]); next }
+    sub(/^\003/, "") { try($0); next }
     is_path { is_path = 0; next }
     /^(-cp|-classpath|--class-path|-p|--module-path)$/ && !is_main_seen { is_path = 1; next }
     /^$|^-Djava\.class\.path=/ { next }
     { try($0) }
-    is_main { is_main_seen = 1; sub(/.*\//, ""); try($0) }
+    is_value { is_value = 0; next }
+    !is_main_seen && /^(--(add-[a-z]+|upgrade-module-path|limit-modules|patch-module|enable-native-access|source)|-(user|home|java-home|jvm|(pid|out|err)file|procname|umask|wait|cwd))$/ { is_value = 1; next }
+    is_main || sub(/^--module=/, "") || !is_main_seen && !/^[-@]/ { is_main_seen = 1; sub(/.*\//, ""); try($0) }
     { is_main = /^(-jar|-m|--module)$/ }')
 
 # shellcheck disable=SC2086 # Each process becomes an argument.

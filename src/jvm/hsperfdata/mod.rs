@@ -157,6 +157,7 @@ mod tests {
             ("S", 20, "ssh.service", "-cp tool.jar a.Tool$Main"),
             ("S", 1, "ssh.service", "a.Tool$Main"),
             ("T", 20, "frozen.service", "a.Frozen"),
+            ("S", 20, "ssh.service", "--source 17 /opt/Src.java /opt/shop"),
         ];
         for (process, code, says) in [
             ("shop.service", 0, "1"),
@@ -164,6 +165,7 @@ mod tests {
             ("it's", 0, "2"),
             ("a.Tool$Main", 0, "3"),
             ("*Tool*", 0, "3"),
+            ("Src.java", 0, "6"),
             ("shop-*.jar", 5, "2 Java processes match `shop-*.jar`: 1 2."),
             ("tool.jar", 3, "no Java process matches"),
             ("shop", 3, "no Java process matches"),

@@ -2,16 +2,23 @@
 # Prints a thread dump with jcmd. If that is impossible, it says why, and prints the CPU time of each thread in the form of a dump.
 #
 # jcmd wakes a JVM with a signal. If the two don't meet, it repeats that, and the JVM writes its threads to its own log each time. So
-# jcmd only runs as the JVM's user and in the JVM's namespaces. This also makes it safe to run a program that the JVM's user has chosen.
+# jcmd only runs as the JVM's user and in the JVM's namespaces. That user may have chosen the program, so it can't gain
+# rights. For root, a change of user takes none away: its jcmd only runs if the JVM already has all that this shell has.
 owner=$(status Uid 3)
 group=$(status Gid 3)
 own_pid=$(status NSpid NF)
 own_pid=${own_pid:-$pid}
 
 dump() {
-    printed=$("$@" "$own_pid" Thread.print)
+    printed=$("$@" "$own_pid" Thread.print </dev/null)
     code=$?
     case $printed in *'Full thread dump'*) printf '%s\n' "$printed" && exit 0 ;; esac
+}
+
+confinement() {
+    for link in ns/mnt ns/pid ns/net ns/ipc ns/uts ns/user root; do readlink "$1/$link"; done
+    grep -E '^(Uid|CapEff|CapBnd|NoNewPrivs|Seccomp):' "$1/status"
+    cat "$1/attr/current"
 }
 
 program=$(readlink "$process/exe" || tr '\0' '\n' <"$process/cmdline" | sed 1q)
@@ -26,25 +33,39 @@ why="the JVM has not answered jcmd"
 rule=
 if [ $((0x${caught#"${caught%?}"} & 4)) = 0 ] || tr '\0' '\n' <"$process/cmdline" | grep -qx -e '-XX:+DisableAttachMechanism'; then
     why="the JVM does not let jcmd in, because of -Xrs or -XX:+DisableAttachMechanism"
+elif [ "${owner:-0}" = 0 ]; then
+    again_as_root
+    if [ "$uid" != 0 ] || [ "$(confinement "$process")" != "$(confinement "/proc/$$")" ]; then
+        why="the JVM runs as root, so jcmd would have more rights than the JVM or the login. Give the JVM a JMX port, or another user"
+    elif [ -n "$jcmd" ]; then
+        dump "$jcmd"
+    else
+        code=127
+    fi
+elif [ "$uid" = 0 ] && ! { command -v setpriv && command -v nsenter; } >/dev/null; then
+    why="jcmd is run with setpriv and nsenter: install util-linux"
 elif [ -n "$jcmd" ] && [ "$own_pid" = "$pid" ] && has_our_mounts; then
     case $uid in
     "$owner") dump "$jcmd" ;;
-    0) dump nsenter -S "$owner" -G "$group" "$jcmd" ;;
+    0) dump setpriv --no-new-privs nsenter -S "$owner" -G "$group" "$jcmd" ;;
     *)
         dump sudo -n -u "#$owner" "$jcmd"
         sudo -n -l -u "#$owner" "$jcmd" "$pid" Thread.print >/dev/null || rule="($(id -un "$owner" || echo "#$owner")) NOPASSWD: $jcmd ^[0-9]+ Thread.print\$"
         ;;
     esac
 elif [ -n "$jcmd" ] && [ "$uid" = 0 ]; then
-    dump nsenter -t "$pid" -m -p -S "$owner" -G "$group" "$jcmd"
+    dump setpriv --no-new-privs nsenter -t "$pid" -m -p -n -i -u -S "$owner" -G "$group" "$jcmd"
+elif [ -n "$jcmd" ] && [ "$group" = 0 ]; then
+    again_as_root
+    why="the JVM has the group of root, which a rule for sudo would give to the login. Give the JVM a JMX port"
 else
     # Only root can find the jcmd of a container.
     again_as_root
     code=127
-    set -- /usr/bin/nsenter -t "$pid" -m -p -S "$owner" -G "$group" "$jcmd"
+    set -- /usr/bin/setpriv --no-new-privs /usr/bin/nsenter -t "$pid" -m -p -n -i -u -S "$owner" -G "$group" "$jcmd"
     [ -z "$jcmd" ] || dump sudo -n "$@"
     [ -z "$jcmd" ] || sudo -n -l "$@" "$own_pid" Thread.print >/dev/null ||
-        rule="(root) NOPASSWD: $1 ^-t [0-9]+ -m -p -S $owner -G $group $jcmd [0-9]+ Thread.print\$"
+        rule="(root) NOPASSWD: $1 ^$2 $3 -t [0-9]+ -m -p -n -i -u -S $owner -G $group $jcmd [0-9]+ Thread.print\$"
 fi
 [ "${code-}" != 127 ] || why="there is no jcmd beside the JVM. Install a JDK (Debian: default-jdk-headless), or give the JVM a JMX port"
 [ -z "$rule" ] || why="\`$(me)\` may not run jcmd for it. Add this line with \`visudo -f /etc/sudoers.d/rscaler-jvm\`: $(me) ALL=$rule"

@@ -1,6 +1,9 @@
 # shellcheck shell=sh
 # Prints a line for each JVM: its process, `rmi` or `jolokia` or `-`, the port, the address that it listens at, whether it wants a
 # login or TLS, its service or container, and its main class or JAR. Other arguments may be secret, and stay on the host.
+for tool in awk grep head sed stat timeout tr; do
+    command -v $tool >/dev/null || { echo "JVMs are looked for with $tool: install it" >&2 && exit 1; }
+done
 exec 2>/dev/null
 # shellcheck disable=SC2013 # These paths have no spaces.
 for process in $(grep -lxE 'java|jsvc' /proc/[0-9]*/comm); do
@@ -12,10 +15,12 @@ for process in $(grep -lxE 'java|jsvc' /proc/[0-9]*/comm); do
     is_apart=0
     [ -e "$process/net/dev" ] && [ "$(stat -c %i "$process/net/dev")" != "$(stat -c %i /proc/net/dev)" ] && is_apart=1
     {
-        tr '\0' '\n' <"$process/environ" | sed -n -e 's/^JAVA_TOOL_OPTIONS=//p' -e 's/^JDK_JAVA_OPTIONS=//p' | tr ' ' '\n'
-        tr '\0' '\n' <"$process/cmdline" | sed 1d
-    } | unit=${unit:--} awk -v pid="${process#/proc/}" -v is_apart="$is_apart" '
+        tr '\0\n' '\n ' <"$process/environ" | sed -n -e 's/^JAVA_TOOL_OPTIONS=//p' -e 's/^JDK_JAVA_OPTIONS=//p' | tr ' ' '\n' |
+            grep -E '^(-D|-javaagent:|@)'
+        tr '\0\n' '\n?' <"$process/cmdline" | sed 1d
+    } | unit=${unit:--} awk -v cwd="$process/cwd/" -v pid="${process#/proc/}" -v is_apart="$is_apart" '
         function set(list, pair, at) {
+            gsub(/ /, "", pair)
             at = index(pair, "=")
             if (at && !(substr(pair, 1, at - 1) in list)) list[substr(pair, 1, at - 1)] = substr(pair, at + 1)
         }
@@ -30,11 +35,17 @@ for process in $(grep -lxE 'java|jsvc' /proc/[0-9]*/comm); do
             set(agent, "port=8778")
             next
         }
-        /^(-cp|-classpath|--class-path|-p|--module-path|--add-[a-z]+|-user|-home|-java-home|-(pid|out|err)file|-procname|-umask|-wait|-cwd)$/ { skips = 1; next }
-        /^([-@]|$)/ { next }
-        { main = $0; exit }
+        /^(-cp|-classpath|--class-path|-p|--module-path)$/ { skips = 1; next }
+        /^(--(add-[a-z]+|upgrade-module-path|limit-modules|patch-module|enable-native-access|source)|-(user|home|java-home|jvm|(pid|out|err)file|procname|umask|wait|cwd))$/ { skips = 1; next }
+        /^@/ { has_file = 1; next }
+        /^-jar$/ { is_jar = 1; next }
+        !sub(/^--module=/, "") && /^(-|$)/ { next }
+        # A file of arguments may have named the main class, and then this word is for the program.
+        { if (!has_file || is_jar && /\.[jw]ar$/) main = $0; exit }
         END {
-            while (file != "" && (getline line <file) > 0) {
+            # The file may be a pipe, or have no end.
+            reader = "f=\047" (file ~ /^\// ? "" : cwd) file "\047; [ -f \"$f\" ] && [ -s \"$f\" ] && timeout 2 head -c 65536 \"$f\""
+            while (file != "" && !index(file, "\047") && (reader | getline line) > 0) {
                 gsub(/[ \t\r]/, "", line)
                 if (sub(/^com\.sun\.management\.jmxremote\./, "", line)) set(jmx, line)
             }

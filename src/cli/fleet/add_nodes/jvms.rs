@@ -370,6 +370,10 @@ mod tests {
                 "jolokia-over-ssh jolokia hsperfdata",
             ),
             ("-javaagent:/jolokia.jar a.$".to_string(), "java", Some(8778), "jolokia-over-ssh hsperfdata"),
+            ("@arguments secret".to_string(), "java", None, "hsperfdata"),
+            ("@arguments -jar app.jar".to_string(), "app", None, "hsperfdata"),
+            ("--module=shop/a.Main secret".to_string(), "main", None, "hsperfdata"),
+            ("--limit-modules java.base a.Main".to_string(), "main", None, "hsperfdata"),
             ("-Dpassword=secret -jar app.jar".to_string(), "app", None, "hsperfdata"),
         ] {
             let jvm = search(&[("a.service", &arguments)]).remove(0);
