@@ -56,7 +56,7 @@ mod tests {
 
     #[test]
     fn the_directories_that_explain_a_disk_are_named_also_if_the_time_runs_out() {
-        let du = r"nice() { printf '9000\t/d/a/b c\n9004\t/d/a\n3000\t/d/e/f\n1\t/d/e/g\n'; [ $ends ] && printf '3002\t/d/e\n12100\t/d\n' || exit; }";
+        let du = r"nice() { printf '%s\t%s\0' 9000 '/d/a/b c' 9004 /d/a 3000 /d/e/f 1 $'/d/e/g\n99999\t/d/x'; [ $ends ] && printf '%s\t%s\0' 3002 /d/e 12100 /d || exit; }";
         let labels = [("mountpoint", "/d")];
         let whole = run(&largest_directories(), &format!("ends=1; {du}"), &labels);
         assert_eq!(whole.lines().next(), Some("     9 MiB  /d/a/b c"));

@@ -6,9 +6,12 @@ as=
 [ "$(id -u)" = 0 ] || ! sudo -n du /dev/null >/dev/null 2>&1 || as='sudo -n'
 idle=
 ! ionice -c 3 true 2>/dev/null || idle='ionice -c 3'
+# A name may have line breaks, so rows end with a zero byte. BusyBox can't do that.
+zero=-0 row_end='\0' breaks='\n'
+du -0 /dev/null >/dev/null 2>&1 || zero='' row_end='\n' breaks='\r'
 # `du` ends at its next line once nothing reads it. A signal would not reach it through sudo.
 # shellcheck disable=SC2086 # These are commands with their options.
-{ nice -n 19 $idle $as du -xk "$point" 2>/dev/null && echo whole || echo ended; } | timeout 8 cat |
+{ nice -n 19 $idle $as du -xk $zero "$point" 2>/dev/null && printf whole || printf ended; } | timeout 8 cat | tr "$row_end$breaks" '\n?' |
     POINT=$point awk -F '\t' -v is_root="$as$(id -u)" '
     function parent(path) { sub(/\/[^\/]*$/, "", path); return path == "" ? "/" : path }
     function size(kib) { return kib < 1048576 ? sprintf("%.0f MiB", kib / 1024) : sprintf("%.1f GiB", kib / 1048576) }
@@ -16,6 +19,7 @@ idle=
     NF == 1 { end = $0; next }
     {
         path = substr($0, length($1) + 2)
+        if (index(path, point) != 1) next
         if ($1 >= 1024 || path == point) total[path] = $1
         delete unfinished[path]
         if (path != point) unfinished[parent(path)] += $1
@@ -27,7 +31,7 @@ idle=
         least = total[point] / 50
         for (path in total) if (path != point && total[path] >= least) explained[parent(path)] += total[path]
         for (path in total) if (total[path] >= least && explained[path] < 0.8 * total[path]) shown[path] = total[path]
-        if (end == "ended" && is_root !~ /^(sudo|0)/) print "Some directories are closed to the login: let it run du with sudo, without a password."
+        if (end == "ended" && is_root !~ /^(sudo|0)/) print "Some directories are closed to the login, and are not counted."
         if (end != "ended" && end != "whole") print "After 8 s, " size(total[point]) " were counted. The sizes are at least:"
         for (rank = 0; rank < 20; rank++) {
             top = ""

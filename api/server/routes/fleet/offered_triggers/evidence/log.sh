@@ -20,5 +20,5 @@ else
     *.gz) timeout 5 gzip -dc <"$rotated" | tail -c 8388608 ;;
     *) tail -c 8388608 <"$rotated" || true ;;
     esac
-    tail -c 8388608 <"$file"
+    if [ -f "$file" ]; then tail -c 8388608 <"$file"; else echo "$file is not a regular file." >&2; fi
 fi | tr '\0' ' ' | grep $options -e "$pattern" | newest 20

@@ -12,11 +12,15 @@ programs() {
     fi
     # shellcheck disable=SC2046 # The paths have no spaces.
     look() {
-        cat /proc/uptime
+        # This is longer than the name of a process can be.
+        echo "seconds-since-the-boot $(cat /proc/uptime)"
         if [ -z "$as" ]; then cat /proc/[0-9]*/stat; else $as cat $($as ls /proc | sed -n 's|^[0-9][0-9]*$|/proc/&/stat|p'); fi 2>/dev/null || true
     }
     { look; sleep 1; look; } | awk -v order="$1" -v page="$(getconf PAGESIZE 2>/dev/null || echo 4096)" '
-        /^[0-9]+\.[0-9]+ [0-9.]+$/ { time[++looks] = $1; next }
+        $1 == "seconds-since-the-boot" { time[++looks] = $2; next }
+        # A name may have line breaks.
+        length(text = text $0) < 50 { text = text "?"; next }
+        { $0 = text; text = "" }
         match($0, /\) [^)]*$/) && split(substr($0, RSTART + 2), f, " ") > 21 {
             id = $1 " " f[20]
             if (looks == 1) { before[id] = f[12] + f[13]; next }
