@@ -135,7 +135,9 @@ fn assert_same_series(shell: &Shell, ours: &Series, theirs: &Series) {
 }
 
 fn groups_but(others: &[&str]) -> Vec<&'static str> {
-    let is_compared = |group: &&str| !others.contains(group) && !["cgroups", "programs", "systemd", "textfile"].contains(group);
+    let is_compared = |group: &&str| {
+        !others.contains(group) && !["cgroups", "programs", "systemd", "textfile"].contains(group)
+    };
     DEFAULT_GROUPS.iter().chain(EXTRA_GROUPS).copied().filter(is_compared).collect()
 }
 

@@ -41,7 +41,7 @@ impl History {
     pub fn needs(metric: &str) -> Option<Needed> {
         match metric.strip_prefix("node_")? {
             usage::PROGRAM_CPU | usage::PROGRAM_MEMORY => Some(Needed::Time),
-            usage::CGROUP_CPU | units::PROBLEM => Some(Needed::Sample),
+            usage::CGROUP_CPU | units::PROBLEM | units::STATE => Some(Needed::Sample),
             logs::MATCHES | logs::POSITION => Some(Needed::Samples),
             _ => None,
         }

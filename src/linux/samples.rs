@@ -151,6 +151,12 @@ impl<'a> Samples<'a> {
             ));
         }
         let trouble = (!self.troubles.is_empty()).then(|| self.troubles.join("; "));
-        Reading { samples: self.list, trouble, metadata: self.metadata, positions: Vec::new(), processes: self.processes }
+        Reading {
+            samples: self.list,
+            trouble,
+            metadata: self.metadata,
+            positions: Vec::new(),
+            processes: self.processes,
+        }
     }
 }

@@ -24,6 +24,7 @@ use crate::plan::{code, quoted};
 use crate::samples::Samples;
 
 pub(crate) const PROBLEM: &str = "systemd_unit_problem";
+pub(crate) const STATE: &str = "systemd_unit_state";
 
 const STATES: [&str; 5] = ["active", "activating", "deactivating", "inactive", "failed"];
 /// The status of `timeout` for a command that it has ended.
@@ -33,7 +34,9 @@ const LIST_EVERY_MS: i64 = 2 * MINUTE_MS;
 /// How many units without a problem one reading asks about.
 const ASKED_MAX: usize = 16;
 const PROBLEMS_MAX: usize = 50;
-/// For how long a problem has the value 0 after its end. The mere lack of a series ends no alert while another group has trouble.
+const FAILURES_MAX: usize = 200;
+/// For how long a problem or a failure has the value 0 after its end. The mere lack of a series ends no alert while another group
+/// has trouble.
 const LINGER_MS: i64 = 5 * MINUTE_MS;
 /// A timer may also start a service that is meant to go on running.
 const JOB_MS_MAX: i64 = 15 * MINUTE_MS;
@@ -71,6 +74,8 @@ pub(crate) struct Units {
     /// What `systemd.sh` has said at the last list, and when. `None` if the next reading must list the units.
     listed: Option<(String, i64)>,
     failed: BTreeSet<String>,
+    /// The units that have failed lately, each with its type and the last time at which it was seen so.
+    failures: BTreeMap<String, (String, i64)>,
     /// Each with the time from which on it is asked about.
     inactive: BTreeMap<String, i64>,
     /// Hashes of the cgroup of each service, and of its first process.
@@ -90,7 +95,16 @@ impl Units {
             (holds || series.is_live).then_some((key, Finding { holds, at_ms: now_ms }))
         };
         let problems = stored.iter().filter(|it| it.is(PROBLEM)).filter_map(problem).take(PROBLEMS_MAX);
-        Units { problems: problems.collect(), ..Units::default() }
+        let has_failed = |it: &&StoredSeries| {
+            it.is(STATE)
+                && it.labels.get("state") == "failed"
+                && it.samples.last().is_some_and(|last| last.1 == 1.0)
+        };
+        let failure = |it: &StoredSeries| {
+            (it.labels.get("name").to_string(), (it.labels.get("type").to_string(), now_ms))
+        };
+        let failures = stored.iter().filter(has_failed).map(failure).take(FAILURES_MAX);
+        Units { problems: problems.collect(), failures: failures.collect(), ..Units::default() }
     }
 
     /// The units without a problem that are asked about next.
@@ -154,7 +168,13 @@ impl Units {
         self.listed.take_if(|_| self.failed.len() > ASKED_MAX);
         self.restarts.retain(|_, it| it.is_current(now_ms));
         self.problems.retain(|_, it| it.holds || now_ms - it.at_ms < LINGER_MS);
+        self.failures.retain(|_, (_, at_ms)| now_ms - *at_ms < LINGER_MS);
         for unit in shown.into_values() {
+            if unit.state == "failed"
+                && (self.failures.len() < FAILURES_MAX || self.failures.contains_key(unit.name))
+            {
+                self.failures.insert(unit.name.to_string(), (unit.get("Type").to_string(), now_ms));
+            }
             let is_listed = units.iter().any(|entry| unit.is_named_by(entry));
             if is_listed || unit.state == "failed" {
                 add_state(unit, samples);
@@ -237,6 +257,9 @@ impl Units {
     }
 
     fn report(&self, samples: &mut Samples<'_>) {
+        for (name, (kind, _)) in self.failures.iter().filter(|(name, _)| !self.failed.contains(*name)) {
+            samples.add(STATE, &[("name", name), ("state", "failed"), ("type", kind)], 0.0);
+        }
         for ((name, problem), finding) in &self.problems {
             samples.add(PROBLEM, &[("name", name), ("problem", problem.label())], f64::from(finding.holds));
             let count = self.restarts.get(name).filter(|_| *problem == Problem::Restarting);
@@ -258,7 +281,7 @@ fn add_state(unit: Unit<'_>, samples: &mut Samples<'_>) {
     }
     for state in STATES {
         let labels = [name, ("state", state), ("type", unit.get("Type"))];
-        samples.add("systemd_unit_state", &labels, f64::from(state == unit.state));
+        samples.add(STATE, &labels, f64::from(state == unit.state));
     }
     samples.add("systemd_service_restart_total", &[name], unit.number("NRestarts"));
 }

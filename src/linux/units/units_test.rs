@@ -117,6 +117,21 @@ fn only_an_inactive_unit_that_is_meant_to_run_has_a_problem() {
 
 #[test]
 #[ignore = "needs dash"]
+fn an_unlisted_unit_that_runs_again_says_that_it_has_not_failed() {
+    for fails_over in [false, true] {
+        let host = Host::new();
+        host.unit("shop.service", "failed/failed", "");
+        let mut peer = host.peer();
+        assert_eq!(peer.read("systemd_unit_state").len(), 5);
+        fails_over.then(|| peer.fail_over());
+        host.unit("shop.service", "active/running", "");
+        let ended = (r#"{name="shop.service", state="failed", type="simple"}"#.to_string(), 0.0);
+        assert_eq!(peer.read("systemd_unit_state"), BTreeMap::from([ended]));
+    }
+}
+
+#[test]
+#[ignore = "needs dash"]
 fn a_job_has_failed_until_it_succeeds() {
     let host = Host::new();
     let mut peer = host.peer();
