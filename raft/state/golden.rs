@@ -613,9 +613,10 @@ pub(crate) fn family() -> Vec<Entry> {
     };
     all.push(row("backups", prefix::BACKUPS, name("daily"), progress));
     let times = rscaler_model::Times::Every(rscaler_model::DAY);
-    let earlier = vec![super::EarlierPlan { times, keep: 7, last_backup: Timestamp(7) }];
+    let earlier =
+        vec![super::EarlierPlan { times, keep: 7, last_backup: Timestamp(7), edited: Timestamp(8) }];
     let edited = super::BackupProgress { further_failures: 2, earlier, ..Default::default() };
-    all.push(row("backups of an edited plan", prefix::BACKUPS, name("daily"), edited));
+    all.push(row("backups-of-an-edited-plan", prefix::BACKUPS, name("daily"), edited));
     all.extend(rows_of_alerts());
     all.extend(rows_of_jobs());
     all.extend(rows_of_applications());

@@ -179,7 +179,7 @@ impl Bucket {
         loop {
             tried += 1;
             let answer = text(self.send(&complete).await?).await?;
-            if elements(&answer, "Error").is_empty() {
+            if !answer.contains("<Error>") && elements(&answer, "Error").is_empty() {
                 return Ok(());
             } else if tried == TRIES || !may_pass(StatusCode::OK, &answer) {
                 return Err(refusal(StatusCode::OK, &answer));

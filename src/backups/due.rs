@@ -25,12 +25,19 @@ pub(crate) fn is_due(plan: &BackupPlan, progress: &BackupProgress, now: Timestam
     }
 }
 
-/// Whether the plan as it was before an edit would `now` still keep the backup that was `made` at that time.
-pub(crate) fn is_still_kept(earlier: &EarlierPlan, made: Timestamp, now: Timestamp) -> bool {
-    let Ok(calendar) = Calendar::new(&earlier.times) else { return made <= earlier.last_backup };
-    let later_backups =
-        calendar.after(made).take_while(|time| *time <= now).take(earlier.keep as usize).count();
-    made <= earlier.last_backup && later_backups < earlier.keep as usize
+/// Whether the plan as it was before an edit would `now` still keep the backup that was `made` at that time. `all` are the times of
+/// the backups that exist: a plan that has failed for a while has fewer than it had times.
+pub(crate) fn is_still_kept(
+    earlier: &EarlierPlan,
+    all: &[Timestamp],
+    made: Timestamp,
+    now: Timestamp,
+) -> bool {
+    let keep = earlier.keep as usize;
+    let before_edit = all.iter().filter(|at| made < **at && **at <= earlier.last_backup).count();
+    let since_edit = Calendar::new(&earlier.times)
+        .map_or(0, |calendar| calendar.after(earlier.edited).take_while(|at| *at <= now).take(keep).count());
+    made <= earlier.last_backup && before_edit + since_edit < keep
 }
 
 #[cfg(test)]
@@ -66,8 +73,11 @@ mod tests {
     #[test]
     fn a_backup_from_before_an_edit_stays_until_the_old_plan_would_have_replaced_it() {
         let times = Times::Every(Duration::from_secs(3600));
-        let earlier = EarlierPlan { times, keep: 3, last_backup: minute(120) };
-        assert_eq!([239, 240].map(|now| is_still_kept(&earlier, minute(60), minute(now))), [true, false]);
-        assert!(!is_still_kept(&earlier, minute(121), minute(122)), "the new plan has made it");
+        // The plan has failed for hours.
+        let earlier = EarlierPlan { times, keep: 3, last_backup: minute(120), edited: minute(610) };
+        let all = [60, 120, 611].map(minute);
+        let is_kept = |made, now| is_still_kept(&earlier, &all, minute(made), minute(now));
+        assert_eq!([is_kept(60, 719), is_kept(60, 720), is_kept(120, 720)], [true, false, true]);
+        assert!(!is_kept(611, 612), "the new plan has made it");
     }
 }

@@ -101,7 +101,8 @@ async fn delete_older(
     let mut others = names.among(destination.list(names.start()).await?);
     others.retain(|name| *name != names.at(began));
     let too_many = (others.len() + 1).saturating_sub(keep.newest);
-    let is_kept = |made| keep.earlier.iter().any(|earlier| is_still_kept(earlier, made, began));
+    let times = Vec::from_iter(others.iter().filter_map(|name| names.time_of(name)));
+    let is_kept = |made| keep.earlier.iter().any(|earlier| is_still_kept(earlier, &times, made, began));
     for name in others.iter().take(too_many).filter(|name| !names.time_of(name).is_some_and(is_kept)) {
         destination.delete(name).await?;
     }

@@ -43,7 +43,7 @@ pub struct BackupProgress {
 }
 
 /// A plan before an edit. Its backups stay for as long as it would have kept them, so that a slip deletes none.
-#[stored(fields = 3)]
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct EarlierPlan {
     /// When a backup was due.
@@ -52,6 +52,8 @@ pub struct EarlierPlan {
     pub keep: u32,
     /// When the last backup before the edit began.
     pub last_backup: Timestamp,
+    /// When it was edited.
+    pub edited: Timestamp,
 }
 
 /// A backup that was stored and read back.
@@ -180,6 +182,7 @@ impl State {
             return;
         };
         let keeps_others = self.has_evidence() && (before.times != after.times || before.keep != after.keep);
+        let edited = self.globals.clock.wall;
         let Some(progress) = self.backups.by_plan.get_mut(name) else { return };
         progress.is_untried |= progress.failure.is_some() || before.destination != after.destination;
         if let Some(last_backup) = progress.last.as_ref().map(|last| last.at).filter(|_| keeps_others) {
@@ -188,6 +191,7 @@ impl State {
                 times: before.times.clone(),
                 keep: before.keep,
                 last_backup,
+                edited,
             });
             progress.earlier.drain(..progress.earlier.len().saturating_sub(EARLIER_PLANS_MAX));
         }
@@ -308,7 +312,7 @@ mod tests {
         assert_eq!(progress.further_failures, 1);
         assert_eq!(
             progress.earlier,
-            [EarlierPlan { times: before.times, keep: before.keep, last_backup: began }]
+            [EarlierPlan { times: before.times, keep: before.keep, last_backup: began, edited: began }]
         );
     }
 
