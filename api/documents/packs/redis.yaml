@@ -25,7 +25,7 @@ steps:
     script: |
       # What systemd knows of it
       unit=${RSCALER_LABEL_name-}
-      [ "$unit" ] || { echo "It was not started by systemd." && exit; }
+      [ "$unit" ] || { echo "It was not started by systemd. If it is gone for good: rscaler samples delete --host $RSCALER_NODE --counter $RSCALER_LABEL_job" && exit; }
       systemctl show -p ActiveState -p Result -p ExecMainStatus -- "$unit" | tr '\n' ' ' && echo
       journalctl --no-pager -r -n 30 -o cat --unit="$unit"
 ---

@@ -134,7 +134,8 @@ impl Suggester<'_> {
         match Kind::meant_by(document["kind"].as_str()?)? {
             Kind::Counter => self.place_counter(&id, &mut document),
             Kind::Trigger => {
-                self.place_trigger(&id, &mut document)?;
+                // They cover what the counter covers, so that each team keeps its own edits and receivers.
+                self.place_trigger(&id, &mut document, self.covers_all)?;
                 if let Some(fields) = document.as_object_mut().filter(|_| !self.state.has_evidence()) {
                     fields.remove("steps");
                 }
@@ -187,7 +188,7 @@ impl Suggester<'_> {
             "interval": offer.interval,
             "for": offer.hold,
         });
-        let Some(name) = self.place_trigger(offer.id, &mut trigger) else {
+        let Some(name) = self.place_trigger(offer.id, &mut trigger, self.is_admin) else {
             return suggestion(offer.id, offer.title, offer.description, None);
         };
         trigger["expr"] = json!(fill(offer.expr, &name));
@@ -200,12 +201,12 @@ impl Suggester<'_> {
     }
 
     /// Gives a trigger its name, which it returns, and its clusters. `None` if one of its sort watches the cluster already.
-    fn place_trigger(&self, id: &str, trigger: &mut Value) -> Option<String> {
+    fn place_trigger(&self, id: &str, trigger: &mut Value, may_cover_all: bool) -> Option<String> {
         if self.made_of(id).any(|(_, covers)| covers) {
             return None;
         }
         // Other clusters may have theirs already, and must not get each message twice.
-        let covers_all = self.is_admin && self.made_of(id).next().is_none();
+        let covers_all = may_cover_all && self.made_of(id).next().is_none();
         let wanted = if covers_all { id.to_string() } else { format!("{id}-{}", self.cluster) };
         let name = free_name(self.state, Kind::Trigger, &wanted);
         trigger["name"] = json!(name);

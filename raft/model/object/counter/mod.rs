@@ -71,11 +71,18 @@ impl Counter {
         self.covers(&node.cluster) && (needs_no_reading || self.is_read_on(node))
     }
 
-    /// Whether it would only call a node down that is watched in another way: it reads all hosts of all clusters, and this one has
-    /// no SSH profile.
+    /// Whether it would only call a node down that is watched in another way: this one has no SSH profile, and the counter reads all
+    /// hosts of all clusters, or looks for a service that only some have.
     pub fn passes_over(&self, node: &Node) -> bool {
         let is_named = self.clusters.iter().any(|selector| selector.name() == Some(&node.cluster));
-        matches!(self.source, CounterSource::Linux(_)) && node.ssh_profile.is_none() && !is_named
+        node.ssh_profile.is_none()
+            && match &self.source {
+                CounterSource::Linux(_) => !is_named,
+                CounterSource::Ssh(SshCounter { script: Value::Inline(script), parse: Parse::Metrics }) => {
+                    script.contains("# ABSENT")
+                }
+                _ => false,
+            }
     }
 
     /// Whether one of its selectors covers a cluster.

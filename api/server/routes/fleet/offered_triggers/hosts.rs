@@ -164,7 +164,7 @@ pub(crate) const OF_HOSTS: &[Offer] = &[
         description: "A unit of systemd has failed, and has not been restarted for 2 minutes.",
         expr: concat!(
             r#"node_systemd_unit_state{state="failed"} == 1 and on (node) (up $linux)"#,
-            unless_told_by!("(failed-job|(haproxy|mysql|nginx|postgresql|redis)-down)", "node, name")
+            unless_told_by!("failed-job", "node, name")
         ),
         summary: "{{ $labels.name }} has failed: see `journalctl -u {{ $labels.name }}`",
         hold: "2m",
@@ -178,7 +178,7 @@ pub(crate) const OF_HOSTS: &[Offer] = &[
         severity: "critical",
         expr: concat!(
             r#"(node_systemd_unit_state{state="active"} == 0 unless on (node, name) node_systemd_unit_excused"#,
-            unless_told_by!("(failed-(unit|job)|(haproxy|mysql|nginx|postgresql|redis)-down)", "node, name"),
+            unless_told_by!("failed-(unit|job)", "node, name"),
             "\n  or namedprocess_namegroup_num_procs == 0) and on (node) (up $linux)"
         ),
         summary: "{{ $labels.name }}{{ $labels.groupname }} is not running",
@@ -212,7 +212,7 @@ pub(crate) const OF_HOSTS: &[Offer] = &[
         description: "An enabled service or timer has not been running for 5 minutes: it has exited, was stopped, or needs a unit that has failed.",
         expr: concat!(
             r#"node_systemd_unit_problem{problem="stopped"} == 1 and on (node) (up $linux)"#,
-            unless_told_by!("(not-running|(haproxy|mysql|nginx|postgresql|redis)-down)", "node, name")
+            unless_told_by!("not-running", "node, name")
         ),
         summary: "{{ $labels.name }} is enabled, but not running: start it, or disable it",
         evidence: Some(evidence::journal_of_unit),
