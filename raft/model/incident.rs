@@ -83,8 +83,6 @@ pub enum EntryKind {
     Release,
     /// One of its alerts has fired.
     Fired,
-    /// A step has looked at its host.
-    Evidence,
     /// Its trigger has started a run.
     Repair,
     /// Its trigger has started no run, or nobody was told.
@@ -99,6 +97,8 @@ pub enum EntryKind {
     Removed,
     /// A message was sent.
     Message,
+    /// A step has looked at its host. It is shown before the repair.
+    Evidence,
 }
 
 impl IncidentEntry {

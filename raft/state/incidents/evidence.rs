@@ -5,8 +5,8 @@ use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use rscaler_model::level::EVIDENCE;
 use rscaler_model::{
-    ActionKind, CommandAction, EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState, Stream,
-    Task, Value, misleads,
+    ActionKind, Alert, CommandAction, EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState,
+    Stream, Task, Value, misleads,
 };
 
 /// How much an incident keeps of the output of one step. The run has all of it, for as long as it is in the history.
@@ -25,7 +25,10 @@ impl State {
     }
 
     fn evidence_entry(&self, run: &Run, step: &RunStep, why: Option<&str>) -> IncidentEntry {
-        let title = self.heading_of(step).or_else(|| self.title_of(step)).unwrap_or_default();
+        let title = self.title_of(step).unwrap_or_default();
+        // An incident may have several alerts, each with its own evidence.
+        let labels = self.alert_of_run(run.id).map(Alert::own_labels).filter(|it| !it.is_empty());
+        let title = labels.map_or(title.clone(), |labels| format!("{title} ({labels})"));
         let task = step.all_tasks().next().and_then(|id| self.task(id));
         let outcome = match step.state {
             StepState::Succeeded => Some(RunState::Succeeded),
@@ -45,7 +48,7 @@ impl State {
     }
 
     /// The comment with which the script of a step begins.
-    fn heading_of(&self, step: &RunStep) -> Option<String> {
+    pub(crate) fn heading_of(&self, step: &RunStep) -> Option<String> {
         let ActionKind::Command(CommandAction { script: Value::Inline(script), .. }) =
             &self.plan(&step.plan)?.kind
         else {
@@ -66,7 +69,11 @@ impl State {
             self.change_incident(incident, |incident| {
                 if let Some(entry) = incident.entries.iter_mut().find(is_awaited) {
                     entry.outcome = collected.outcome;
-                    entry.output = if has_room { collected.output.clone() } else { String::new() };
+                    entry.output = if has_room {
+                        collected.output.clone()
+                    } else {
+                        format!("There is no room for it here: see run {id}")
+                    };
                 }
             });
         }
@@ -84,10 +91,13 @@ impl State {
         let chunks = chunks
             .filter(|it| it.attempt == task.attempt && matches!(it.stream, Stream::Stdout | Stream::Stderr));
         let bytes: Vec<u8> = chunks.flat_map(|it| it.bytes.iter()).take(BYTES_KEPT + 1).copied().collect();
-        let text = String::from_utf8_lossy(&bytes[..bytes.len().min(BYTES_KEPT)]);
-        let plain = |line: &str| line.trim_end().replace('\t', "    ").replace(char::is_control, " ");
-        let mut lines: Vec<String> = text.trim_matches(['\n', '\r']).lines().map(plain).collect();
-        lines.extend((bytes.len() > BYTES_KEPT).then(|| format!("… the rest is in run {}", task.run)));
-        lines.join("\n")
+        let plain = |line: &str| line.trim_end().replace('\t', "    ").replace(misleads, " ");
+        let printed = String::from_utf8_lossy(&bytes);
+        let mut text = Vec::from_iter(printed.trim_matches(['\n', '\r']).lines().map(plain)).join("\n");
+        if bytes.len().max(text.len()) > BYTES_KEPT {
+            text.truncate(text.floor_char_boundary(BYTES_KEPT));
+            text.push_str(&format!("\n… the rest is in run {}", task.run));
+        }
+        text
     }
 }

@@ -400,7 +400,8 @@ impl State {
                 .filter(|_| !step.is_inner && self.has_rollouts())
                 .map(|action| action.summary())
         };
-        step.action.as_ref().map(Name::to_string).or_else(own)
+        let heading = || step.is_evidence.then(|| self.heading_of(step)).flatten();
+        step.action.as_ref().map(Name::to_string).or_else(heading).or_else(own)
     }
 
     /// The action with this id, as a run's step carries it out.

@@ -58,13 +58,13 @@ impl<'a> OpenWindows<'a> {
 
     /// A window that holds back the whole firing.
     pub(crate) fn of_firing(&self, about: WindowTarget<'_>) -> Option<&'a Name> {
-        self.find(about, |only| only.is_none()).or_else(|| self.of_service(None, about.node))
+        self.find(about, |only| only.is_none()).or_else(|| self.of_service(None, about.trigger, about.node))
     }
 
     /// A window that holds back `part`, alone or with the whole firing.
     pub(crate) fn of_part(&self, part: WindowPart, about: WindowTarget<'_>) -> Option<&'a Name> {
         self.find(about, |only| only.is_none_or(|only| only == part))
-            .or_else(|| self.of_service(Some(part), about.node))
+            .or_else(|| self.of_service(Some(part), about.trigger, about.node))
     }
 
     /// A window that holds back `part` for a subject of a trigger or, without a part, its whole firing.
@@ -81,14 +81,22 @@ impl<'a> OpenWindows<'a> {
         let alert = self.state.identify(trigger, subject)?;
         let window =
             self.find(WindowTarget::of_alert(trigger, &alert), |only| only.is_none() || only == part);
-        window.or_else(|| self.of_service(part, alert.node.as_ref()))
+        window.or_else(|| self.of_service(part, Some(trigger), alert.node.as_ref()))
     }
 
-    /// A cordon holds back the steps of triggers, and a job that drains a node holds back all.
-    fn of_service(&self, part: Option<WindowPart>, node: Option<&Name>) -> Option<&'a Name> {
+    /// A cordon holds back the steps of triggers, unless they only collect evidence. A job that drains a node holds back all.
+    fn of_service(
+        &self,
+        part: Option<WindowPart>,
+        trigger: Option<&Name>,
+        node: Option<&Name>,
+    ) -> Option<&'a Name> {
         let node = node?;
-        let of_cordon =
-            (part == Some(WindowPart::Steps) && self.state.cordon_holds_steps(node)).then(|| &*CORDON);
+        let only_looks = || {
+            trigger.and_then(|it| self.state.trigger(it)).is_some_and(|it| it.has_steps() && !it.has_repair())
+        };
+        let is_held = part == Some(WindowPart::Steps) && self.state.cordon_holds_steps(node) && !only_looks();
+        let of_cordon = is_held.then(|| &*CORDON);
         of_cordon.or_else(|| self.state.is_quiet(node).then(|| &*TURN))
     }
 

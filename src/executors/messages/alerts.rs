@@ -33,6 +33,8 @@ pub(super) struct Alert {
     pub(super) ended: Option<Time>,
     /// It lasts only because nothing has shown its end since this time.
     pub(super) unmeasured_since: Option<Time>,
+    /// The first lines of what was seen on its host when it fired.
+    pub(super) evidence: String,
     /// The labels that tell it from the other alerts of its host.
     #[serde(skip)]
     own_labels: String,
@@ -53,6 +55,7 @@ impl Alert {
             began: None,
             ended: None,
             unmeasured_since: alert.unmeasured_since.filter(|_| *fires).map(Time::from),
+            evidence: String::new(),
             own_labels: alert.own_labels(),
         }
     }

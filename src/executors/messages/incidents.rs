@@ -1,8 +1,11 @@
 //! What a message says of the incidents of its alerts: true times, what the repair did, and who takes care.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rscaler_model::{EntryKind, Incident as Stored, IncidentEnd, Name, RunState, Timestamp};
+use rscaler_model::{
+    EntryKind, Incident as Stored, IncidentEnd, IncidentEntry, Name, RunId, RunState, Timestamp,
+};
 use rscaler_state::State;
 use rscaler_types::{Span, Time};
 use serde::Serialize;
@@ -26,8 +29,6 @@ pub(super) struct Incident {
     pub(super) ended: Option<Time>,
     /// From `began` to `ended`, or to the time of the message.
     pub(super) duration: Span,
-    /// The first lines of what was seen on the host at its last firing.
-    pub(super) evidence: String,
     /// What has become of its last repair, in words.
     pub(super) repair: Option<String>,
     /// The last lines that this has printed.
@@ -75,7 +76,6 @@ impl Incident {
             ended: end.map(|(ended, _)| ended.into()),
             duration: Duration::from_secs(end.map_or(at, |(ended, _)| ended).since(stored.began).as_secs())
                 .into(),
-            evidence: first_lines_of_evidence(stored),
             repair: repair.map(|it| format!("{} {}", it.text, outcome(it.outcome))),
             output: cut(&lines[lines.len().saturating_sub(LINES_MAX)..].join("\n")),
             remark: remark.map(|it| it.text.split_whitespace().collect::<Vec<_>>().join(" ")),
@@ -94,12 +94,10 @@ impl Incident {
             None => format!("Incident {id} has lasted {duration}"),
         };
         let first = self.remark.as_ref().map_or(first.clone(), |remark| format!("{first}, {}", cut(remark)));
-        let evidence = self.evidence.lines().filter(|_| self.ended.is_none()).map(|line| format!("| {line}"));
         let repair = self.repair.iter().map(|repair| format!("Repair: {repair}"));
         let printed = self.output.lines().map(|line| format!("| {line}"));
         [first]
             .into_iter()
-            .chain(evidence)
             .chain(repair)
             .chain(printed)
             .chain(self.url.clone().filter(|_| has_own_link))
@@ -107,10 +105,66 @@ impl Incident {
     }
 }
 
-fn first_lines_of_evidence(incident: &Stored) -> String {
+/// The first lines of the newest evidence that was collected for the alert with these `labels`.
+pub(super) fn first_lines_of_evidence(
+    state: &State,
+    incident: &Stored,
+    labels: &BTreeMap<String, String>,
+) -> String {
     let all = || incident.entries_of(EntryKind::Evidence);
-    let last_run = all().next_back().and_then(|entry| entry.run);
-    let lines = all().filter(|entry| entry.run == last_run).flat_map(|entry| entry.output.lines());
-    let lines = lines.filter(|line| !line.is_empty()).take(EVIDENCE_LINES_MAX);
-    Vec::from_iter(lines.map(|line| &line[..line.floor_char_boundary(EVIDENCE_LINE_BYTES_MAX)])).join("\n")
+    let is_for_it = |id: &RunId| {
+        let alert = state.run(*id).and_then(|run| state.alerts_of_run(run).0.first());
+        alert.is_some_and(|it| it.alert.labels == *labels)
+    };
+    let Some(run) = all().rev().filter_map(|entry| entry.run).find(is_for_it) else { return String::new() };
+    // A single line of a step that has failed only says why.
+    let has_seen = |it: &&IncidentEntry| it.outcome == Some(RunState::Succeeded) || it.output.contains('\n');
+    let entries = all().filter(|entry| entry.run == Some(run)).filter(has_seen);
+    let lines = entries.flat_map(|entry| entry.output.lines()).filter(|line| !line.is_empty());
+    let cut =
+        lines.take(EVIDENCE_LINES_MAX).map(|line| &line[..line.floor_char_boundary(EVIDENCE_LINE_BYTES_MAX)]);
+    Vec::from_iter(cut).join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_command::{Command, EndingResult, Progress};
+    use rscaler_model::{OutputChunk, Stream, Target, level};
+    use rscaler_state::testing::{Driver, expression, name, step, webhook};
+
+    use super::super::message::Message;
+
+    #[test]
+    fn each_alert_of_a_host_is_told_with_its_own_evidence() {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01"]);
+        driver.apply(Command::UseLevel(level::EVIDENCE)).unwrap();
+        driver.put("tell", webhook());
+        let trigger = expression(|trigger| {
+            trigger.steps = vec![step("tidy", Target::FiringNode, |options| options.is_evidence = true)];
+            trigger.notify.to = Some(vec![name("tell")]);
+            trigger.notify.group_wait = std::time::Duration::from_secs(8);
+        });
+        driver.put("full", trigger);
+        driver.evaluate("full", &[("node=web01 disk=a", 99.0), ("node=web01 disk=b", 99.0)]);
+        for _ in 0..2 {
+            let task = driver.state.open_tasks().next().unwrap().clone();
+            let run = driver.state.run(task.run).unwrap();
+            let printed = format!("on {}\n", driver.state.alerts_of_run(run).0[0].alert.label("disk"));
+            driver.begin(task.id.0);
+            let attempt = driver.task(task.id.0).attempt;
+            let chunk = OutputChunk { attempt, stream: Stream::Stdout, bytes: printed.as_bytes().into() };
+            driver.report(task.id.0, Progress::Output { chunks: vec![chunk], missed_bytes: 0 });
+            driver.finish(task.id.0, EndingResult::Succeeded);
+            driver.pass(1000);
+        }
+        driver.pass(8000);
+        let message = Message::of(&driver.state, driver.state.open_tasks().next().unwrap()).unwrap();
+        assert_eq!(message.alerts.len(), 2);
+        for alert in &message.alerts {
+            assert_eq!(alert.evidence, format!("on {}", alert.labels["disk"]));
+            assert!(message.text.contains(&format!("| {}", alert.evidence)), "{}", message.text);
+        }
+    }
 }

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::alerts::{self, Alert};
 use super::failures;
-use super::incidents::Incident;
+use super::incidents::{Incident, first_lines_of_evidence};
 
 /// For how many alerts or failures the text has more than one line.
 const EXPLAINED_MAX: usize = 3;
@@ -257,6 +257,7 @@ impl Message {
                 ));
             }
             let own = self.incidents.iter().find(|it| it.id == id);
+            alert.evidence = first_lines_of_evidence(state, stored, &alert.labels);
             alert.began = own.map(|it| it.began);
             alert.ended = own.and_then(|it| it.ended);
         }
@@ -440,7 +441,9 @@ impl Message {
         let of_alert =
             alert.filter(|it| it.status == "firing" && self.alert.is_of_expression).map(Alert::further_lines);
         let status = detail.and_then(|it| it.exit_status).map(|status| format!("exit status {status}"));
-        let printed = detail.into_iter().flat_map(|it| it.output.lines()).map(|line| format!("| {line}"));
+        let evidence = alert.filter(|it| it.status == "firing").map(|it| &it.evidence);
+        let printed = detail.map(|it| &it.output).into_iter().chain(evidence);
+        let printed = printed.flat_map(|text| text.lines()).map(|line| format!("| {line}"));
         let further = of_alert
             .into_iter()
             .flatten()

@@ -66,6 +66,7 @@ pub(crate) fn rows() -> Vec<Entry> {
     step.past =
         PastBatches { tasks: vec![step.tasks], failed: 2, unbegun: 1, state: Some(StepState::Failed) };
     step.excused = 1;
+    step.is_evidence = true;
     let others = [
         row("host-in-a-batch", prefix::HOSTS, name("web01"), Host { turn, stranding, ..Host::default() }),
         row("quiet-host", prefix::QUIET_HOSTS, name("web01"), at),

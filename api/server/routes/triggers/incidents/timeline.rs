@@ -67,7 +67,8 @@ pub(super) fn of(
         all.push(line(incident.began, "began", "the condition began to hold".to_string()));
     }
     let mut entries = Vec::from_iter(&incident.entries);
-    entries.sort_by_key(|entry| (entry.at, entry.kind));
+    let place = |kind| if kind == EntryKind::Evidence { (EntryKind::Fired, 1) } else { (kind, 0) };
+    entries.sort_by_key(|entry| (entry.at, place(entry.kind)));
     all.extend(entries.into_iter().map(|entry| shown(state, caller, incident, entry)));
     all.extend(
         unmeasured
