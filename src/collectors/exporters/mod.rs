@@ -7,7 +7,6 @@ pub(super) mod scrape;
 pub(super) mod script;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_command::Command;
@@ -172,20 +171,24 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
     // Older peers can't read that kind of failure.
     read.is_incomplete = (read.is_incomplete || is_labelled) && level >= level::LIVE_SERIES;
     let has_new = read.result.iter().flatten().chain(&read.report).any(|measured| measured.id.is_none());
-    if !is_labelled || !has_new && tick.0 / job.interval_ms() % DESCRIBE_EVERY != 0 {
+    let looks_at_all = tick.0 / job.interval_ms() % DESCRIBE_EVERY == 0;
+    if !is_labelled || !has_new && !looks_at_all {
         return;
     }
     let mut described = std::mem::take(&mut read.metadata);
     if matches!(job.work, Work::Linux(_) | Work::Jvm(_)) {
-        let sets: Vec<Arc<str>> = handle.read(|state| {
-            let stored = |id| state.series().key(id)?.instance.clone();
-            let all = read.result.iter().flatten();
-            all.filter_map(|it| it.own_labels.clone().or_else(|| stored(it.id?))).collect()
+        // Programs come and go on a busy host, so many readings have a new series. Hardly any has a new metric.
+        let metrics: BTreeSet<String> = handle.read(|state| {
+            let stored = |id| state.series().key(id)?.instance.as_deref();
+            let measured = read.result.iter().flatten().filter(|it| looks_at_all || it.id.is_none());
+            let sets = measured.filter_map(|it| it.own_labels.as_deref().or_else(|| stored(it.id?)));
+            let metrics = sets.map(|set| read_set(set).0);
+            metrics.filter(|metric| state.wants_metadata(&job.counter, metric)).map(str::to_string).collect()
         });
-        let metrics: BTreeSet<&str> = sets.iter().map(|set| read_set(set).0).collect();
-        let describe =
-            |metric| rscaler_linux::metadata(metric).or_else(|| rscaler_mbeans::builtin::metadata(metric));
-        described.extend(metrics.into_iter().filter_map(describe).map(MetricMetadata::from));
+        let describe = |metric: &String| {
+            rscaler_linux::metadata(metric).or_else(|| rscaler_mbeans::builtin::metadata(metric))
+        };
+        described.extend(metrics.iter().filter_map(describe).map(MetricMetadata::from));
     }
     handle.read(|state| described.retain(|it| state.wants_metadata(&job.counter, &it.metric)));
     let describe = async {
