@@ -114,7 +114,8 @@ test("a group and a provider are set up in forms, and the groups in an ID token 
   const theirs = await (await browser.newContext()).newPage();
   await theirs.goto(`${peer(0)}/hosts/web00?view=runs`);
   await signIn(theirs, "corp", "olga");
-  await expect(theirs.getByRole("link", { name: "Run on web00" })).toBeVisible();
+  const run = theirs.getByRole("main").getByRole("link", { name: "Run", exact: true });
+  await expect(run).toHaveAttribute("href", "/run?node=web00");
   await expect(theirs).toHaveURL(`${peer(0)}/hosts/web00?view=runs`);
   await expect(theirs.getByRole("link", { name: "Terminal" })).toHaveCount(0);
   await theirs.getByRole("button", { name: "olga@example.org" }).click();
