@@ -71,6 +71,7 @@ measure() {
     *NOPERM*) unread "refuses INFO: give the user +info with ACL SETUSER" ;;
     *'max number of clients'* | *BUSY*) down "refuses connections: $answer" ;;
     *'Connection refused'*)
+        is_refused=1
         if [ "$is_guess" ]; then unread "is a guess, and refuses connections. Start it with set-proc-title yes"; else down "refuses connections: $answer"; fi ;;
     *) unread "can't be read. If it needs options such as --tls, write them into the second line of ~/$file: $answer" ;;
     esac

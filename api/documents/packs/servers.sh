@@ -106,11 +106,17 @@ for round in named others; do
         is_plain "$server" || { unknown "its path or address may only have the characters A-Z a-z 0-9 _ . / : @ + -" && continue; }
         case $running in *" $server "*) continue ;; esac
         running="$running$server " count=$((count + 1))
+        # A server that is starting may not show its address yet. So a guess is remembered only once something answers there.
+        if [ "${is_guess-}" ] && [ $count -le 16 ]; then
+            is_refused=
+            measure
+            case $is_refused:${RSCALER_SERVICES-} in 1:*"$label=\"$server\""*) ;; 1:*) continue ;; esac
+        fi
         # If it is not certain which process has the socket, its unit is not known.
         if [ $round = named ] || [ "$pids" = " $pid" ]; then remember 2>/dev/null; else
             echo "service_info{$label=\"$server\"} 1"
         fi
-        if [ $count -le 16 ]; then measure; else unread "is not read: the limit is 16 servers on a host"; fi
+        if [ $count -gt 16 ]; then unread "is not read: the limit is 16 servers on a host"; elif [ -z "${is_guess-}" ]; then measure; fi
     done
     pids=$left
 done

@@ -18,10 +18,9 @@ start --port 0 --unixsocket '/srv/a b/redis.sock'
 expect '' 'INCOMPLETE .* may only have the characters' '!ABSENT' '!^redis_up'
 kill -KILL $!
 start --port 7003 --bind 127.0.0.2 --set-proc-title no
-expect '' 'INCOMPLETE Redis 127.0.0.1:7003 is a guess' '^redis_up.* NaN$'
+expect '' 'INCOMPLETE Redis 127.0.0.1:7003 is a guess' '^redis_up.* NaN$' '!service_info'
 kill -KILL $!
 wait $! || true
-reading=
 
 start --port 7001 --maxclients 11
 first=$!
