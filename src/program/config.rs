@@ -71,10 +71,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ("java_home", "directory of the Java runtime for JMX, or `none` [default: the first that is found]"),
     ("ssh_connect_timeout", "time limit for a TCP connection to a host [default: 5s]"),
     ("ssh_login_timeout", "time limit for the SSH handshake, and again for the login [default: 15s]"),
-    (
-        "ssh_keepalive",
-        "after this time without data a host is sent a keepalive request; three may go unanswered [default: 16s, and one request]",
-    ),
+    ("ssh_keepalive", "after this time without data a host is sent a keepalive request [default: 6s]"),
     ("ssh_idle_close", "after this time an unused connection is closed [default: 15m]"),
 ];
 

@@ -40,9 +40,8 @@ impl Default for Options {
             login_timeout: Duration::from_secs(15),
             dial_timeout: Duration::from_secs(30),
             // Once between two readings at the usual interval of 10 s, not twice.
-            // A host that is read every 15 s gets no requests. Each would cost about a tenth of a reading.
-            keepalive_interval: Duration::from_secs(16),
-            keepalive_max: 1,
+            keepalive_interval: Duration::from_secs(6),
+            keepalive_max: 3,
             idle_close: Duration::from_secs(15 * 60),
             dials_total: 64,
             dials_per_host: 4,

@@ -206,10 +206,6 @@ impl Layers {
                 *time = given;
             }
         }
-        if ssh.keepalive_interval != rscaler_ssh::Options::default().keepalive_interval {
-            // People have chosen their interval for this many requests.
-            ssh.keepalive_max = 3;
-        }
         let java = self.parse("java_home", java).unwrap_or_default();
         let python = self.parse("python", python_choice).unwrap_or_default();
         let allow_unconfined = self.parse("allow_unconfined", boolean).unwrap_or(false);
