@@ -55,7 +55,7 @@ pub use monitoring::trigger_state::{
 };
 pub use objects::action::*;
 pub use objects::backup_plan::BackupPlan;
-pub use objects::cluster::{Cluster, Follow};
+pub use objects::cluster::Cluster;
 pub use objects::counter::exporters::{
     LINUX_GROUPS, LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter, Via, WatchedLog,
 };
@@ -67,6 +67,7 @@ pub use objects::dashboard::*;
 pub use objects::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile, OneOrMore};
 pub use objects::file::sha256_hex;
 pub use objects::file::{File, FileVersion};
+pub use objects::follow::{AcceptMissing, Follow, FollowState};
 pub use objects::group::Group;
 pub use objects::identity_provider::IdentityProvider;
 pub use objects::identity_provider::is_protected;

@@ -483,6 +483,16 @@ pub enum Command {
         /// How far that has come.
         attachment: Attachment,
     },
+    /// The leader has compared a cluster with the tag or the inventory that it follows.
+    #[since(level::INVENTORIES, fields = 3)]
+    NoteFollow {
+        /// The name of the cluster.
+        cluster: Name,
+        /// Its uid and its version. The note is refused if it has changed since.
+        version: (u64, u64),
+        /// What was found.
+        report: Box<rscaler_model::FollowReport>,
+    },
 }
 
 impl Command {

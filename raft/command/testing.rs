@@ -280,6 +280,7 @@ variants!(pub commands: Command {
     Command::Uncordon(_) => Command::Uncordon(name("web01")),
     Command::HoldDesired { .. } => Command::HoldDesired { cluster: name("web"), nodes: 6, length: std::time::Duration::from_secs(60) },
     Command::NoteAttachment { .. } => Command::NoteAttachment { node: name("web-1"), instance: "i-1".to_string(), attachment: crate::Attachment::Detached },
+    Command::NoteFollow { .. } => Command::NoteFollow { cluster: name("web"), version: (7, 2), report: Box::new(rscaler_model::testing::machines::follow_report()) },
 });
 
 pub fn policy_readings() -> crate::PolicyReadings {

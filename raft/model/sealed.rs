@@ -63,6 +63,7 @@ impl Spec {
         let credentials = match self {
             Spec::Secret(secret) => return vec![&mut secret.sealed],
             Spec::User(user) => return vec![&mut user.password.hash],
+            Spec::Cluster(cluster) => cluster.credentials_mut(),
             Spec::SshProfile(profile) => profile.credentials_mut(),
             Spec::JvmProfile(profile) => profile.credentials_mut(),
             Spec::Ec2Profile(profile) => profile.credentials_mut(),

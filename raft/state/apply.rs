@@ -126,6 +126,7 @@ impl State {
             Command::NoteAttachment { node, instance, attachment } => {
                 self.note_attachment(node, instance, attachment)
             }
+            Command::NoteFollow { cluster, version, report } => self.note_follow(cluster, *version, report),
             Command::ReadPolicy(readings) => self.take_policy_readings(readings),
             Command::ReplaceNode(node) => self.replace_by_hand(origin, node),
             Command::Renew { cluster, change } => self.change_renewal(origin, cluster, *change),

@@ -617,6 +617,8 @@ pub(crate) fn family() -> Vec<Entry> {
         vec![super::EarlierPlan { times, keep: 7, last_backup: Timestamp(7), edited: Timestamp(8) }];
     let edited = super::BackupProgress { further_failures: 2, earlier, ..Default::default() };
     all.push(row("backups-of-an-edited-plan", prefix::BACKUPS, name("daily"), edited));
+    let report = rscaler_model::testing::machines::follow_report();
+    all.push(row("follow-report", prefix::FOLLOW_REPORTS, name("web"), report));
     all.extend(rows_of_alerts());
     all.extend(rows_of_jobs());
     all.extend(rows_of_applications());

@@ -18,6 +18,7 @@
 //! | `runs` | runs, their steps and targets, approvals and schedules |
 //! | `tasks` | the reports of tasks, and which peer gets them |
 //! | `scaling` | which nodes of a cluster serve, with which release, how many it has, and their machines |
+//! | `follow` | how clusters compare with the inventories and tags that they follow |
 //! | `peers` | the members of the control plane, their sessions, keys and feature levels |
 //! | `backups` | how far backup plans have come, and the pause after a restore |
 //! | `history` | what users can look up later |
@@ -31,6 +32,7 @@
 mod apply;
 mod backups;
 mod clock;
+mod follow;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod fuzz;
@@ -132,6 +134,7 @@ pub struct State {
     runs: runs::Tables,
     tasks: tasks::Tables,
     scaling: scaling::Tables,
+    follow: follow::Tables,
     peers: peers::Tables,
     backups: backups::Tables,
     history: history::Tables,
@@ -232,7 +235,7 @@ pub fn is_measurement(key: &[u8]) -> bool {
 macro_rules! all_tables {
     ($state:expr, $rows:ident) => {
         all_tables!($state, $rows;
-            objects projects samples triggers messages incidents runs tasks scaling peers backups history requests old_forms;
+            objects projects samples triggers messages incidents runs tasks scaling follow peers backups history requests old_forms;
             globals globals_changed series notices tasks_made changes_made views memo)
     };
     ($state:expr, $rows:ident; $($topic:ident)*; $($other:ident)*) => {{

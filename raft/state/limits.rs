@@ -125,6 +125,9 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
             What::Named(_) => None,
         }),
         Command::ReadPolicy(readings) => over("", "the readings of a policy", rscaler_codec::size_plain(readings), 2048 * KIB),
+        Command::NoteFollow { report, .. } => {
+            over("", "a report", rscaler_codec::size_plain(report), rscaler_model::FollowReport::BYTES_MAX)
+        }
         Command::StartJob(start) => over("", "the start of a job", rscaler_codec::size_plain(start), 64 * KIB),
         Command::OpenSession { capabilities, api_url, .. } => {
             let bytes = rscaler_codec::size_plain(capabilities) + api_url.len();

@@ -3,9 +3,9 @@
 use rscaler_raft::convert::Released;
 use rscaler_raft::model;
 use rscaler_types::{
-    self as current, Aggregate, Amount, Argument, Arguments, Condition, Escalation, FieldError, Follow,
-    Labels, Match, Missed, Name, NoData, OnFailure, Operator, Overlap, Per, Retry, Role, Span, Target, Time,
-    When, WindowPart,
+    self as current, Aggregate, Amount, Argument, Arguments, Condition, Escalation, FieldError, Labels,
+    Match, Missed, Name, NoData, OnFailure, Operator, Overlap, Per, Retry, Role, Span, Target, Time, When,
+    WindowPart,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -18,6 +18,17 @@ use crate::convert::from_current;
 pub struct Cluster {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
+}
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Follow {
+    #[schema(value_type = String)]
+    pub ec2_profile: Name,
+    pub tag: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub ssh_profile: Option<Name>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]

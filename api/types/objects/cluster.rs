@@ -1,16 +1,16 @@
-use rscaler_model::{Kind, Name, Purpose, Spec};
+use rscaler_model::{Kind, Purpose, Spec};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::scaling_policy::mistake;
 use crate::documents::read::null_as_empty;
-use crate::{Document, FieldError, Fields, Span, Step};
+use crate::{Document, FieldError, Fields, Follow, Span, Step};
 
 /// A named group of hosts that do the same work.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
-    /// Add and remove hosts automatically, following the EC2 instances that have a tag.
+    /// Add and remove hosts automatically, following an inventory or the EC2 instances that have a tag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
     /// Steps that get all hosts in service in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
@@ -27,57 +27,38 @@ pub struct Cluster {
     pub unhealthy_for: Option<Span>,
 }
 
-/// Running instances with a tag become hosts of the cluster within a minute, and their hosts are deleted when they are terminated.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Follow {
-    /// The EC2 profile with the region, the credentials and the kind of address.
-    #[schema(value_type = String)]
-    pub ec2_profile: Name,
-    /// The tag with its value.
-    #[schema(example = "role=web")]
-    pub tag: String,
-    /// The SSH profile of the hosts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub ssh_profile: Option<Name>,
-}
-
 impl Document for Cluster {
     const KIND: Kind = Kind::Cluster;
     type Content = rscaler_model::Cluster;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let follow = match self.follow {
-            None => None,
-            Some(Follow { ec2_profile, tag, ssh_profile }) => {
-                let (key, value) = tag.split_once('=').ok_or_else(|| {
-                    vec![FieldError::new("/follow/tag", "give the tag with its value, such as `role=web`")]
-                })?;
-                let key = key.to_string();
-                let value = value.to_string();
-                Some(rscaler_model::FollowedTag { ec2_profile, key, value, ssh_profile })
-            }
-        };
+        let mut tag = None;
+        if let Some(follow) = &self.follow {
+            tag = follow.check().and_then(|()| follow.tag()).map_err(|error| vec![error])?;
+        }
         let balancers = convert_balancers(self.balancers)?;
         if let Some(error) = self.unhealthy.as_ref().and_then(|text| mistake(Purpose::Unhealthy, text)) {
             return Err(vec![error]);
         }
-        let unhealthy_for = self.unhealthy_for.map(Into::into);
-        Ok(Fields::Ready(Spec::Cluster(rscaler_model::Cluster {
-            follow,
+        let cluster = rscaler_model::Cluster {
+            follow: tag,
             balancers,
             unhealthy: self.unhealthy,
-            unhealthy_for,
+            unhealthy_for: self.unhealthy_for.map(Into::into),
+            inventory: None,
+        };
+        let Some(follow) = self.follow.filter(|_| cluster.follow.is_none()) else {
+            return Ok(Fields::Ready(Spec::Cluster(cluster)));
+        };
+        Ok(Fields::Credentials(Box::new(move |seal| {
+            let inventory = follow.inventory(seal)?.map(Box::new);
+            Ok(Spec::Cluster(rscaler_model::Cluster { inventory, ..cluster }))
         })))
     }
 
     fn show(cluster: &rscaler_model::Cluster) -> Self {
-        let follow = cluster.follow.clone().map(|follow| Follow {
-            tag: format!("{}={}", follow.key, follow.value),
-            ec2_profile: follow.ec2_profile,
-            ssh_profile: follow.ssh_profile,
-        });
+        let of_inventory = cluster.inventory.as_deref().map(Follow::of_inventory);
+        let follow = of_inventory.or_else(|| cluster.follow.as_ref().map(Follow::of_tag));
         Cluster {
             follow,
             balancers: Step::show_all(&cluster.balancers),

@@ -7,6 +7,7 @@ pub(super) mod counter;
 pub(super) mod dashboard;
 pub(super) mod ec2_profile;
 pub(super) mod file;
+pub(super) mod follow;
 pub(super) mod group;
 pub(super) mod identity_provider;
 pub(super) mod job;

@@ -84,3 +84,5 @@ pub const ROTATION: u16 = 11;
 pub const ROLLOUTS: u16 = 11;
 /// Steps that collect evidence, logs whose lines are counted, and further ways to read a JVM.
 pub const EVIDENCE: u16 = 11;
+/// A cluster can follow an inventory, and what was found there is stored.
+pub const INVENTORIES: u16 = 11;

@@ -2,10 +2,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Kind, KindInfo, ObjectContent};
-use crate::level::{FIRST, ROTATION};
+use super::{FollowedInventory, Kind, KindInfo, ObjectContent};
+use crate::level::{FIRST, INVENTORIES, ROTATION};
 use crate::scaling::service::check_expression;
-use crate::{KIB, Name, References, Service, Step, ValidationErrors, stored};
+use crate::{Credential, KIB, Name, References, Service, Step, ValidationErrors, stored};
 
 /// A named group of nodes that do the same work.
 #[stored(fields = 1)]
@@ -22,9 +22,27 @@ pub struct Cluster {
     /// How long a node must be among those results. `None` for the default.
     #[since(ROTATION)]
     pub unhealthy_for: Option<Duration>,
+    /// The inventory whose hosts become its nodes. Documents have it in `follow`, in place of a tag.
+    #[since(INVENTORIES)]
+    pub inventory: Option<Box<FollowedInventory>>,
 }
 
 impl Cluster {
+    /// Whether its nodes come and go with a tag or an inventory.
+    pub fn follows(&self) -> bool {
+        self.follow.is_some() || self.inventory.is_some()
+    }
+
+    /// Whether both follow the same in the same way.
+    pub fn follows_like(&self, other: &Cluster) -> bool {
+        self.follow == other.follow && self.inventory == other.inventory
+    }
+
+    /// The credentials, in the order of [`ObjectContent::credentials`].
+    pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+        self.inventory.as_deref_mut().map(FollowedInventory::credentials_mut).unwrap_or_default()
+    }
+
     /// Its balancers and its test of health.
     pub fn service(&self) -> Service<'_> {
         Service {
@@ -59,8 +77,15 @@ impl ObjectContent for Cluster {
         KindInfo { names: &["cluster", "clusters"], level: FIRST, bytes_max: 32 * KIB, refers: true }
     }
 
+    fn credentials(&self) -> Vec<(&'static str, Option<&Credential>)> {
+        self.inventory.as_deref().map(FollowedInventory::credentials).unwrap_or_default()
+    }
+
     fn refer(&self, references: &mut References) {
         self.service().refer(references);
+        if let Some(inventory) = &self.inventory {
+            inventory.refer(references);
+        }
         let Some(follow) = &self.follow else { return };
         references.add("/follow/ec2_profile", Kind::Ec2Profile, &follow.ec2_profile);
         if let Some(profile) = &follow.ssh_profile {
@@ -72,6 +97,10 @@ impl ObjectContent for Cluster {
         self.unhealthy.iter().for_each(|text| check_expression("/unhealthy", text, errors));
         self.service().check_health_test(errors);
         self.service().check_balancers(errors);
+        if let Some(inventory) = &self.inventory {
+            errors.require(self.follow.is_none(), "/follow/tag", "follow a tag or an inventory, not both");
+            inventory.check(errors);
+        }
         let Some(FollowedTag { key, value, .. }) = &self.follow else { return };
         let fits = (1..=128).contains(&key.chars().count()) && value.chars().count() <= 256;
         errors.require(fits, "/follow/tag", "a key of 1 to 128 characters, and a value of up to 256");

@@ -72,7 +72,48 @@ pub fn release_job() -> Job {
 
 pub(super) fn cluster_with_service() -> Cluster {
     let ScalingPolicy { balancers, unhealthy, unhealthy_for, .. } = policy_with_expressions();
-    Cluster { follow: None, balancers, unhealthy, unhealthy_for }
+    Cluster { balancers, unhealthy, unhealthy_for, ..Cluster::default() }
+}
+
+variants!(pub inventory_sources: InventorySource {
+    InventorySource::Url { .. } => InventorySource::Url {
+        url: "https://cmdb/hosts".to_string(),
+        username: Some("ops".to_string()),
+        password: Some(Credential::Sealed(super::sealed())),
+        token: Some(Credential::Secret(name("cmdb"))),
+        headers: [("X-Site".to_string(), Value::Inline("a".to_string()))].into(),
+        ca: Some(Value::File(name("ca"))),
+    },
+    InventorySource::Script { .. } => InventorySource::Script {
+        script: Value::File(name("inventory")),
+        env: [("KEY".to_string(), Value::Secret(name("cmdb")))].into(),
+        node: Some(name("web01")),
+    },
+});
+
+pub(super) fn cluster_with_inventory(source: InventorySource) -> Cluster {
+    let inventory = FollowedInventory {
+        source,
+        group: Some("web".to_string()),
+        keep_labels: vec!["rack".to_string()],
+        ssh_profile: Some(name("ops")),
+        interval: Duration::from_secs(60),
+        timeout: Duration::from_secs(30),
+    };
+    Cluster { inventory: Some(Box::new(inventory)), ..Cluster::default() }
+}
+
+pub fn follow_report() -> FollowReport {
+    FollowReport {
+        listed: Some(3),
+        failure: Some("failure".to_string()),
+        doubt: Some("doubt".to_string()),
+        missing: vec![name("web01")],
+        refused: vec!["refused".to_string()],
+        remarks: vec!["remark".to_string()],
+        label_keys: ["rack".to_string()].into(),
+        ssh_profile: Some(name("ops")),
+    }
 }
 
 pub(super) fn left_out() -> Vec<LeftOut> {

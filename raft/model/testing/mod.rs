@@ -1109,6 +1109,10 @@ pub fn family() -> Vec<Entry> {
         entries("release-job", vec![machines::release_job()]),
         entries("pinning-job", vec![Job { pins_files: true, ..machines::release_job() }]),
         entries("cluster-with-service", vec![machines::cluster_with_service()]),
+        entries(
+            "cluster-with-inventory",
+            Vec::from_iter(machines::inventory_sources().into_iter().map(machines::cluster_with_inventory)),
+        ),
         entries("scaling-with-hold", vec![Scaling { hold: Some((6, Timestamp(9))), ..scaling() }]),
         entries("left-out", machines::left_out()),
         entries("deploy-check", vec![DeployPart::Check]),

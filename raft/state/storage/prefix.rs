@@ -70,3 +70,4 @@ pub(crate) const PINS: u8 = b'*';
 pub(crate) const POOL_KEYS: u8 = b'+';
 pub(crate) const REMOVED_MACHINES: u8 = b',';
 pub(crate) const QUIET_HOSTS: u8 = b'-';
+pub(crate) const FOLLOW_REPORTS: u8 = b'~';

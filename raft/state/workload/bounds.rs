@@ -93,6 +93,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::Backup(_)
         | Command::PlanWindow { .. }
         | Command::Resent { .. }
+        | Command::NoteFollow { .. }
         | Command::ClusterReading { .. }
         | Command::RotateKeys
         | Command::HoldKey { .. }

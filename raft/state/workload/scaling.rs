@@ -77,6 +77,8 @@ impl Workload<'_> {
         let attachment = rscaler_command::Attachment::Detached;
         let note = Command::NoteAttachment { node, instance: "i-1".to_string(), attachment };
         self.apply("a node of people is not registered", note).unwrap_err();
+        let note = Command::NoteFollow { cluster: name("web"), version, report: Box::default() };
+        self.apply("a cluster that follows nothing has no report", note).unwrap_err();
         self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
     }
 

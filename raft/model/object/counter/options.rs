@@ -138,7 +138,7 @@ impl ScrapeOptions {
     }
 }
 
-fn check_header(errors: &mut ValidationErrors, name: &str, value: &Value) {
+pub(crate) fn check_header(errors: &mut ValidationErrors, name: &str, value: &Value) {
     let is_name = (1..=128).contains(&name.len())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
     if !is_name {

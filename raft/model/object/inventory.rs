@@ -1,0 +1,182 @@
+//! The inventory that a cluster follows, and what its last reading has found.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::Kind;
+use super::action::is_free_variable;
+use super::counter::options::check_header;
+use crate::{Credential, DAY, Name, References, ValidationErrors, Value, stored};
+
+/// The most headers, variables and chosen labels.
+const PARTS_MAX: usize = 64;
+
+/// A list of hosts that is kept elsewhere.
+#[stored(fields = 6)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct FollowedInventory {
+    /// Where the list comes from.
+    pub source: InventorySource,
+    /// Only the hosts of this group become nodes.
+    pub group: Option<String>,
+    /// The variables that become labels. Empty: all.
+    pub keep_labels: Vec<String>,
+    /// The SSH profile of the nodes.
+    pub ssh_profile: Option<Name>,
+    /// The time between two readings.
+    pub interval: Duration,
+    /// How long one reading may take.
+    pub timeout: Duration,
+}
+
+/// How the leader gets the text of an inventory.
+#[stored(variants = 2, fields = 9)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum InventorySource {
+    /// It is the answer to a GET.
+    Url {
+        /// With `http://` or `https://`.
+        url: String,
+        /// The user for basic authentication.
+        username: Option<String>,
+        /// That user's password.
+        password: Option<Credential>,
+        /// A bearer token.
+        token: Option<Credential>,
+        /// Further headers of the request.
+        headers: BTreeMap<String, Value>,
+        /// The certificates to trust instead of the system's, in PEM.
+        ca: Option<Value>,
+    },
+    /// A script prints it.
+    Script {
+        /// It gets the argument `--list`, as from Ansible.
+        script: Value,
+        /// Its environment variables.
+        env: BTreeMap<String, Value>,
+        /// The node on which it runs. `None` runs it confined on the leader.
+        node: Option<Name>,
+    },
+}
+
+impl FollowedInventory {
+    /// The label of a node that belongs to the inventory. Its value is the host's name there.
+    pub const HOST: &str = "inventory-host";
+    /// The field of the password in documents.
+    pub const PASSWORD: &str = "follow/password";
+    /// The field of the token in documents.
+    pub const TOKEN: &str = "follow/token";
+
+    pub(super) fn credentials(&self) -> Vec<(&'static str, Option<&Credential>)> {
+        let InventorySource::Url { password, token, .. } = &self.source else { return Vec::new() };
+        vec![(Self::PASSWORD, password.as_ref()), (Self::TOKEN, token.as_ref())]
+    }
+
+    /// In the order of [`FollowedInventory::credentials`].
+    pub(super) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+        let InventorySource::Url { password, token, .. } = &mut self.source else { return Vec::new() };
+        vec![password, token]
+    }
+
+    pub(super) fn refer(&self, references: &mut References) {
+        if let Some(profile) = &self.ssh_profile {
+            references.add("/follow/ssh_profile", Kind::SshProfile, profile);
+        }
+        match &self.source {
+            InventorySource::Url { headers, ca, .. } => {
+                for (name, value) in headers {
+                    references.value(format!("/follow/headers/{name}"), value);
+                }
+                if let Some(ca) = ca {
+                    references.value("/follow/ca", ca);
+                }
+            }
+            InventorySource::Script { script, env, node } => {
+                references.value("/follow/script", script);
+                for (name, value) in env {
+                    references.value(format!("/follow/env/{name}"), value);
+                }
+                if let Some(node) = node {
+                    references.add("/follow/node", Kind::Node, node);
+                }
+            }
+        }
+    }
+
+    pub(super) fn check(&self, all: &mut ValidationErrors) {
+        let mut errors = ValidationErrors::default();
+        self.source.check(&mut errors);
+        if let Some(group) = &self.group {
+            errors.word("/group", group);
+        }
+        errors.require(self.keep_labels.len() <= PARTS_MAX, "/keep_labels", "at most 64 names");
+        errors.duration("/interval", self.interval, Duration::from_secs(1), DAY);
+        errors.duration("/timeout", self.timeout, Duration::from_secs(1), Duration::from_secs(600));
+        for (pointer, detail) in errors.found {
+            all.fail(&format!("/follow{pointer}"), detail);
+        }
+    }
+}
+
+impl InventorySource {
+    fn check(&self, errors: &mut ValidationErrors) {
+        match self {
+            InventorySource::Url { url, username, password, token, headers, .. } => {
+                errors.http_url(url, "https://cmdb.example.org/hosts.json");
+                if let Some(username) = username {
+                    errors.word("/username", username);
+                }
+                errors.require(
+                    username.is_some() || password.is_none(),
+                    "/username",
+                    "a password needs this",
+                );
+                errors.require(username.is_none() || token.is_none(), "/token", "give this or `username`");
+                errors.require(headers.len() <= PARTS_MAX, "/headers", "at most 64");
+                for (name, value) in headers.iter().take(PARTS_MAX) {
+                    check_header(errors, name, value);
+                    let is_twice =
+                        name.eq_ignore_ascii_case("authorization") && (username.is_some() || token.is_some());
+                    errors.require(!is_twice, "/headers", "`token` and `username` set `Authorization`");
+                }
+            }
+            InventorySource::Script { script, env, .. } => {
+                errors.script("/script", script);
+                errors.require(env.len() <= PARTS_MAX, "/env", "at most 64 variables");
+                for name in env.keys().filter(|name| *name != "PATH" && !is_free_variable(name)) {
+                    let name = name.escape_debug();
+                    errors.fail("/env", format!("`{name}` can't be the name of a variable here"));
+                }
+            }
+        }
+    }
+}
+
+/// What the leader has found when it last compared a cluster with what that follows.
+#[stored(fields = 8)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct FollowReport {
+    /// How many hosts the last answer that could be read has listed. `None` before the first.
+    pub listed: Option<u32>,
+    /// Why the last reading has failed.
+    pub failure: Option<String>,
+    /// Why the answer is not believed, so that it deletes no node.
+    pub doubt: Option<String>,
+    /// The nodes that the doubted answer lacks. A person can delete them.
+    pub missing: Vec<Name>,
+    /// Why some nodes could not be created, changed or deleted.
+    pub refused: Vec<String>,
+    /// The hosts and labels of the answer that were left out, with the reasons.
+    pub remarks: Vec<String>,
+    /// The labels that the inventory has set. It removes only these, and leaves those of people.
+    pub label_keys: BTreeSet<String>,
+    /// The SSH profile that the nodes have got. Nodes with another one keep it if the cluster names a new one.
+    pub ssh_profile: Option<Name>,
+}
+
+impl FollowReport {
+    /// The most bytes of a report. The names of 10,000 missing nodes fit.
+    pub const BYTES_MAX: usize = crate::MIB;
+}

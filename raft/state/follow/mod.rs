@@ -1,0 +1,57 @@
+//! What the leader has found about clusters that follow a tag or an inventory. It changes their nodes as a client would.
+
+mod tables;
+
+use std::sync::Arc;
+
+pub(super) use self::tables::Tables;
+use crate::{Notice, State};
+use rscaler_command::{Outcome, Rejection, Reply};
+use rscaler_model::{Cluster, FollowReport, Kind, Name, Object};
+
+impl State {
+    /// `None` if the cluster follows nothing, or was never compared with it.
+    pub fn follow_report(&self, cluster: &Name) -> Option<&Arc<FollowReport>> {
+        self.follow.reports.get(cluster)
+    }
+
+    pub(crate) fn note_follow(
+        &mut self,
+        cluster: &Name,
+        version: (u64, u64),
+        report: &FollowReport,
+    ) -> Outcome {
+        let is_current = self.object(Kind::Cluster, cluster).is_some_and(|object| {
+            (object.meta.uid, object.meta.version) == version
+                && object.spec.get().is_some_and(Cluster::follows)
+        });
+        if !is_current {
+            return Err(Rejection::stale("the cluster has changed"));
+        }
+        self.follow.reports.insert(cluster.clone(), report.clone());
+        self.notify(Notice::Scaling(cluster.clone()));
+        Ok(Reply::Done)
+    }
+
+    /// What was found in one inventory says nothing about the next. Only what the nodes have got from it is remembered.
+    pub fn follow_changed(
+        &mut self,
+        cluster: &Name,
+        before: Option<&Arc<Object>>,
+        after: Option<&Arc<Object>>,
+    ) {
+        let Some(report) = self.follow_report(cluster).cloned() else { return };
+        let before = before.and_then(|object| object.spec.get::<Cluster>());
+        let Some(after) = after.and_then(|object| object.spec.get::<Cluster>()).filter(|it| it.follows())
+        else {
+            self.follow.reports.remove(cluster);
+            return;
+        };
+        if !before.is_some_and(|before| before.follows_like(after)) {
+            let label_keys = report.label_keys.clone();
+            let ssh_profile = report.ssh_profile.clone();
+            let unread = FollowReport { label_keys, ssh_profile, ..FollowReport::default() };
+            self.follow.reports.insert(cluster.clone(), unread);
+        }
+    }
+}

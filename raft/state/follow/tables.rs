@@ -1,0 +1,13 @@
+//! The table of clusters that follow something. Only this folder can change it.
+
+use rscaler_model::{FollowReport, Name};
+
+use crate::storage::prefix;
+use crate::storage::table::Table;
+use crate::storage::topic::tables;
+
+tables! {
+    stored {
+        reports: Table<Name, FollowReport> = Table::new(prefix::FOLLOW_REPORTS),
+    }
+}
