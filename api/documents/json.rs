@@ -6,7 +6,8 @@ use serde::de::IgnoredAny;
 use super::Error;
 use super::tree::{Event, Position, Style, Token};
 
-pub(super) struct Events<'t> {
+/// The events of a JSON text, in its order.
+pub struct Events<'t> {
     text: &'t str,
     /// The offset of the next byte.
     next: usize,
@@ -17,7 +18,7 @@ pub(super) struct Events<'t> {
 
 impl<'t> Events<'t> {
     /// Fails unless the text is any number of JSON values in a row.
-    pub(super) fn new(text: &'t str) -> Result<Events<'t>, Error> {
+    pub fn new(text: &'t str) -> Result<Events<'t>, Error> {
         for value in serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>() {
             value.map_err(|error| Error::Syntax("JSON", error.to_string()))?;
         }

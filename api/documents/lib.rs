@@ -18,6 +18,7 @@ mod tests;
 mod tree;
 
 pub use encoding::decode;
+pub use json::Events as JsonEvents;
 pub use libyaml::Events;
 pub use shape::{Form, form_of, parse_flag};
 pub use tree::{Event, Node, Position, Style, Token};

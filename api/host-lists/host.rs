@@ -6,7 +6,7 @@ use clap::ValueEnum;
 
 use super::address::Address;
 use super::notes::Notes;
-use super::secrets::Secret;
+use super::secrets::{Secret, is_secret_name, is_secret_value};
 
 /// The most hosts of one import.
 pub(super) const HOSTS_MAX: usize = 15_000;
@@ -16,6 +16,10 @@ pub(super) const JUMPS_MAX: usize = 8;
 pub(super) const TOO_MANY_JUMPS: &str = "its jump hosts form a loop, or there are more than 8 in a row";
 /// How the labels begin that say in which groups a host is.
 pub const GROUP_LABEL: &str = "group.";
+/// The most labels of a host in the control plane.
+pub const LABELS_MAX: usize = 64;
+const LABEL_KEY_BYTES_MAX: usize = 63;
+pub(super) const LABEL_VALUE_BYTES_MAX: usize = 255;
 const SSH_PORT: u16 = 22;
 
 /// What a file says about a host. Nothing is checked yet, and no default is filled in.
@@ -78,6 +82,34 @@ impl Host {
     /// The groups that its labels name.
     pub fn groups(&self) -> BTreeSet<&str> {
         self.labels.iter().filter_map(|(key, _)| key.strip_prefix(GROUP_LABEL)).collect()
+    }
+
+    /// The first `most` of its labels that the control plane takes, and that every viewer may read.
+    pub fn safe_labels(&self, most: usize, notes: &mut Notes) -> BTreeMap<String, String> {
+        let mut labels: BTreeMap<String, String> = BTreeMap::new();
+        for (key, value) in &self.labels {
+            let why = if key.is_empty()
+                || key.len() > LABEL_KEY_BYTES_MAX
+                || key.contains([' ', ',', '=', '!'])
+            {
+                format!(
+                    "the name of a label has 1 to {LABEL_KEY_BYTES_MAX} bytes, and no blank, comma, `=` or `!`"
+                )
+            } else if value.len() > LABEL_VALUE_BYTES_MAX {
+                format!("the value of a label has at most {LABEL_VALUE_BYTES_MAX} bytes")
+            } else if !key.starts_with(GROUP_LABEL) && is_secret_name(key) || is_secret_value(value) {
+                "it may be a secret, and every viewer can read labels".to_string()
+            } else if labels.get(key).is_some_and(|first| first != value) {
+                "a host has two values for it, and the first is kept".to_string()
+            } else if labels.len() == most {
+                format!("a host has at most {LABELS_MAX} labels")
+            } else {
+                labels.insert(key.clone(), value.clone());
+                continue;
+            };
+            notes.leave_out(&format!("label {key}"), &why);
+        }
+        labels
     }
 
     /// Its port, or else 22.

@@ -28,6 +28,18 @@ impl Notes {
         lines(&self.left_out, usize::MAX)
     }
 
+    /// The same, with only the first subjects of each reason.
+    pub fn left_out_briefly(&self) -> Vec<String> {
+        lines(&self.left_out, SUBJECTS_SHOWN_MAX)
+    }
+
+    /// Each subject that was left out, with the reason.
+    pub(crate) fn subjects_left_out(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.left_out
+            .iter()
+            .flat_map(|(why, subjects)| subjects.iter().map(move |subject| (subject.as_str(), why.as_str())))
+    }
+
     /// One line for each remark.
     pub fn remarks(&self) -> Vec<String> {
         lines(&self.remarks, SUBJECTS_SHOWN_MAX)

@@ -16,6 +16,15 @@ const KEY_STARTS: [&str; 4] = ["-----BEGIN ", "PuTTY-User-Key-File", "ssh-rsa ",
 /// Titles of columns that are also common names of hosts.
 const LIKELY_HOSTS: [&str; 4] = ["server", "node", "machine", "computer"];
 
+/// What is taken from a text.
+#[derive(Clone, Copy)]
+pub(super) enum Wanted<'a> {
+    /// Addresses and users, for a person at the page.
+    Addresses,
+    /// Addresses and labels, for a cluster that follows the text. With the variables that become labels; empty for all.
+    Labels(&'a [String]),
+}
+
 /// The hosts of a text that are reached without a jump host. No file and no environment variable is read.
 ///
 /// # Errors
@@ -24,7 +33,7 @@ pub fn read(text: &str, notes: &mut Notes) -> Result<Vec<Host>, String> {
     if text.len() > TEXT_BYTES_MAX {
         return Err("The text is too long for the page".to_string());
     }
-    let listed = read_any_format(&File::pasted(text), notes)?;
+    let listed = read_any_format(&File::pasted(text), Wanted::Addresses, notes)?;
     check_count(listed.len())?;
     let mut hosts = Vec::new();
     for (place, host) in listed {
@@ -37,14 +46,18 @@ pub fn read(text: &str, notes: &mut Notes) -> Result<Vec<Host>, String> {
 }
 
 /// Each host comes after its name or its line, for messages.
-fn read_any_format(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
+pub(super) fn read_any_format(
+    file: &File,
+    wanted: Wanted<'_>,
+    notes: &mut Notes,
+) -> Result<Vec<(String, Host)>, String> {
     let named = |hosts: Vec<Host>| hosts.into_iter().map(|host| (host.name.clone(), host)).collect();
     let has_line = |is_wanted: fn(&str) -> bool| content(file).any(|(_, line)| is_wanted(line));
     if has_line(|line| KEY_STARTS.iter().any(|start| line.starts_with(start))) {
         return Err("This is a key, not a list of hosts".to_string());
     }
     if ansible::begins_like_yaml(file) || has_line(ansible::is_section) {
-        return ansible::read_pasted(file, notes).map(named);
+        return ansible::read_pasted(file, wanted, notes).map(named);
     }
     let hosts = if has_line(begins_ssh_block) {
         named(ssh_config::read_pasted(file, notes)?)
@@ -53,18 +66,18 @@ fn read_any_format(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>
     {
         hosts
     } else if has_line(|line| line.split_whitespace().skip(1).any(|word| word.contains('='))) {
-        return ansible::read_pasted(file, notes).map(named);
+        return ansible::read_pasted(file, wanted, notes).map(named);
     } else {
-        read_list(file, notes)?
+        read_list(file, wanted, notes)?
     };
-    for (_, host) in &hosts {
-        note_unused(host, notes);
+    if matches!(wanted, Wanted::Addresses) {
+        hosts.iter().for_each(|(_, host)| note_unused(host, notes));
     }
     Ok(hosts)
 }
 
 /// The lines of a text without its comments.
-fn content(file: &File) -> impl Iterator<Item = (String, &str)> {
+pub(super) fn content(file: &File) -> impl Iterator<Item = (String, &str)> {
     let lines = file.lines().filter(|(_, line)| !line.starts_with(['#', ';']));
     lines.map(|(place, line)| (place, line.split('#').next().unwrap_or_default().trim_end()))
 }
@@ -76,7 +89,7 @@ fn begins_ssh_block(line: &str) -> bool {
     keyword.eq_ignore_ascii_case("host") && !rest.is_empty() && !rest.contains('=') && !is_header
 }
 
-fn read_list(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
+fn read_list(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
     let mut hosts = Vec::new();
     for (place, line) in content(file) {
         let entries = entries(line).map_err(|why| notes.leave_out(&place, why));
@@ -85,8 +98,19 @@ fn read_list(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, Stri
                 Ok(found) => hosts.extend(found.into_iter().map(|host| (place.clone(), host))),
                 Err(why) => notes.leave_out(&place, &why),
             }
-            check_count(hosts.len())?;
+            match wanted {
+                Wanted::Addresses => check_count(hosts.len())?,
+                Wanted::Labels(_) => crate::host::check_count(hosts.len(), &place)?,
+            }
         }
+    }
+    // Nobody looks at the hosts before they are added, and `Unauthorized` is a valid host name.
+    let is_word =
+        |(_, host): &(String, Host)| host.hostname.chars().all(|c| c.is_alphabetic() || "-_".contains(c));
+    if matches!(wanted, Wanted::Labels(_)) && !hosts.is_empty() && hosts.iter().all(is_word) {
+        return Err(
+            "it has only bare words, like a message: if they are hosts, write `[all]` above them".to_string()
+        );
     }
     Ok(hosts)
 }
@@ -127,15 +151,22 @@ fn check_count(hosts: usize) -> Result<(), String> {
     Ok(())
 }
 
-fn check(host: &Host) -> Result<(), &'static str> {
+pub(super) fn check_hostname(host: &Host) -> Result<(), &'static str> {
     let hostname = host.hostname.strip_suffix('.').unwrap_or(&host.hostname);
     // A name needs a letter, because resolvers read `010.0.0.1` as an address in octal.
     let is_name = hostname.len() <= HOSTNAME_BYTES_MAX
         && hostname.split('.').all(|label| is_word(label, "-"))
         && hostname.contains(char::is_alphabetic);
-    if !is_name && !is_ip(&host.hostname) {
+    if is_name || is_ip(&host.hostname) {
+        Ok(())
+    } else {
         Err("this is neither a host name nor an IP address")
-    } else if host.login.user.as_ref().is_some_and(|user| !is_word(user, ".@\\$-")) {
+    }
+}
+
+fn check(host: &Host) -> Result<(), &'static str> {
+    check_hostname(host)?;
+    if host.login.user.as_ref().is_some_and(|user| !is_word(user, ".@\\$-")) {
         Err("the user's name is not valid")
     } else if host.login.jump.is_some() {
         Err("it needs a jump host")

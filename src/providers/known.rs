@@ -96,6 +96,11 @@ impl Providers {
         no_ec2((profile, ids))
     }
 
+    /// What runs scripts.
+    pub(super) fn runner(&self) -> &Runner {
+        &self.profiles
+    }
+
     /// The provider of a machine.
     ///
     /// # Errors

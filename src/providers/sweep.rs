@@ -11,13 +11,13 @@ use rscaler_command::{Command, MachineSeen, MachineState};
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, Kind, MachineSource, MachineStage, Name, Timestamp};
 use rscaler_state::State;
-use tokio::time::{Interval, MissedTickBehavior, interval, timeout};
+use tokio::time::{Interval, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::Providers;
 use super::attachments::{self, Attachments};
-use super::follow::follow_tags;
+use super::follow;
 use super::judge::{Doubts, Stored};
 use super::spot::{self, Notices};
 use rscaler_cloud::survey::{Sight, Survey, Watched};
@@ -97,6 +97,7 @@ impl Sweeper {
                 () = notices => {}
                 () = registrations => {}
                 () = sweeps => {}
+                () = follow::run(&handle, &providers) => {}
             }
         })
     }
@@ -122,9 +123,6 @@ impl Sweeper {
                 }
                 Err(error) => warn!(?source, error, "its machines can't be looked at"),
             }
-        }
-        if timeout(PERIOD, follow_tags(&self.handle, &self.providers)).await.is_err() {
-            warn!("not all clusters that follow a tag could be compared with their instances in time");
         }
     }
 
@@ -276,7 +274,7 @@ fn orphans<'a, 'b>(
         .collect()
 }
 
-fn every(period: Duration) -> Interval {
+pub(super) fn every(period: Duration) -> Interval {
     let mut ticks = interval(period);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticks

@@ -9,7 +9,7 @@ use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use tokio::sync::oneshot;
 
 use crate::exchange::Purpose;
-use crate::parse::parse_while;
+use crate::parse::{body_too_large, parse_while};
 use crate::target::Trail;
 use crate::{BODY_BYTES_MAX, Dial, Error, Format, Scraped, Target, excerpt, parse};
 
@@ -17,6 +17,24 @@ use crate::{BODY_BYTES_MAX, Dial, Error, Format, Scraped, Target, excerpt, parse
 const INLINE_BYTES_MAX: usize = 64 << 10;
 
 impl Target {
+    /// The body of the answer, whatever its format.
+    ///
+    /// # Errors
+    /// There is no whole answer with the status 200, or it is too large.
+    pub async fn fetch(&self, dial: &impl Dial) -> Result<Vec<u8>, Error> {
+        let (head, body) = self.get(dial, Purpose::Scrape, &mut Trail::default()).await?.into_parts();
+        if head.status != StatusCode::OK {
+            return Err(Error::Status(head.status.as_u16()));
+        }
+        let encoding = head.headers.get(CONTENT_ENCODING).and_then(|value| value.to_str().ok());
+        if !is_gzip(encoding.unwrap_or_default())? {
+            return Ok(body);
+        }
+        let unpacked = tokio::task::spawn_blocking(move || gunzip(&body)).await;
+        let body = unpacked.map_err(|_| Error::Parse("unpacking was interrupted".to_string()))??;
+        if body.len() > BODY_BYTES_MAX { Err(body_too_large()) } else { Ok(body) }
+    }
+
     /// Reads the samples whose metric names `keep` accepts. At most `samples_max` may remain.
     ///
     /// # Errors

@@ -21,6 +21,7 @@ use self::sources::{Found, Sources};
 use super::files::{File, Origin};
 use super::host::{GROUP_LABEL, Host, link_jumps};
 use super::notes::Notes;
+use super::pasted::Wanted;
 
 /// The most variables that are tried as labels by default.
 const LABEL_VARIABLES_MAX: usize = 256;
@@ -46,10 +47,7 @@ pub fn read(
     let existing = |name: &str| directories.iter().map(|it| it.join(name)).filter(|it| it.is_dir()).collect();
     let labels = match labels {
         Some(names) => names.iter().map(|name| name.trim()).filter(|name| !name.is_empty()).collect(),
-        None => {
-            let names = inventory.variable_names().into_iter();
-            names.filter(|name| !is_setting(name)).take(LABEL_VARIABLES_MAX).collect()
-        }
+        None => usual_labels(&inventory),
     };
     let mut importer = Importer {
         sources,
@@ -63,13 +61,21 @@ pub fn read(
     Ok(link_jumps(&hosts, notes))
 }
 
-/// The hosts of a pasted inventory. Only their groups become labels.
-pub(super) fn read_pasted(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> {
+/// The hosts of an inventory that is no file of this machine. Their groups always become labels.
+pub(super) fn read_pasted(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<Host>, String> {
     let mut inventory = Inventory::new();
     if begins_like_yaml(file) {
         yaml::read(file, &mut inventory, notes)?;
     } else {
         ini::read(file, &mut inventory, notes)?;
+    }
+    if let Wanted::Labels(names) = wanted {
+        let labels = if names.is_empty() {
+            usual_labels(&inventory)
+        } else {
+            names.iter().map(String::as_str).collect()
+        };
+        return Importer { labels, ..Importer::new(Origin::Pasted, notes) }.hosts(&inventory);
     }
     let hosts = Importer::new(Origin::Pasted, notes).hosts(&inventory)?;
     // Only their names, because values may be passwords.
@@ -79,6 +85,11 @@ pub(super) fn read_pasted(file: &File, notes: &mut Notes) -> Result<Vec<Host>, S
         notes.leave_out("Variables", &unused.join(", "));
     }
     Ok(hosts)
+}
+
+fn usual_labels(inventory: &Inventory) -> BTreeSet<&str> {
+    let names = inventory.variable_names().into_iter();
+    names.filter(|name| !is_setting(name)).take(LABEL_VARIABLES_MAX).collect()
 }
 
 /// Whether a variable is meant for Ansible itself. One in capitals has no effect there, and should not pass as a label.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use rscaler_documents::{Event, Events, Style, Token};
+use rscaler_documents::{Error, Event, Events, JsonEvents, Style, Token};
 
 use super::inventory::Value;
 use crate::files::File;
@@ -34,7 +34,11 @@ pub(super) struct Entry {
 
 /// The entries of the map that a file consists of. An empty file has none.
 pub(super) fn parse(file: &File, notes: &mut Notes) -> Result<Vec<Entry>, String> {
-    let events = Events::new(&file.text).map_err(|error| format!("{}: {error}", file.name))?;
+    // Not all of JSON is YAML: Python writes an emoji as two escapes, which YAML refuses.
+    let events: AnyEvents<'_> = match JsonEvents::new(&file.text) {
+        Ok(events) => Box::new(events),
+        Err(_) => Box::new(Events::new(&file.text).map_err(|error| format!("{}: {error}", file.name))?),
+    };
     let mut loader = Loader { file, notes, events, line: 1, values: 0, anchors: BTreeMap::new() };
     let mut entries = None;
     while let Some(event) = loader.next_child()? {
@@ -50,10 +54,12 @@ pub(super) fn parse(file: &File, notes: &mut Notes) -> Result<Vec<Entry>, String
     Ok(entries.unwrap_or_default())
 }
 
+type AnyEvents<'a> = Box<dyn Iterator<Item = Result<Event, Error>> + 'a>;
+
 struct Loader<'a> {
     file: &'a File,
     notes: &'a mut Notes,
-    events: Events<'a>,
+    events: AnyEvents<'a>,
     /// The line of the last event.
     line: usize,
     values: usize,
@@ -101,7 +107,7 @@ impl Loader<'_> {
                 }
                 Node::List(items)
             }
-            Token::MapStart => Node::Map(self.entries(depth + 1)?),
+            Token::MapStart => of_map(self.entries(depth + 1)?),
             Token::End => unreachable!("`next_child` returns no end"),
         });
         if let Some(anchor) = event.anchor {
@@ -157,6 +163,20 @@ impl Loader<'_> {
         }
         Ok(last_values(merged.into_iter().chain(own)))
     }
+}
+
+/// JSON has no tags. So Ansible wraps a text in a map if it is encrypted, or comes from a plugin such as `aws_ec2`.
+fn of_map(entries: Vec<Entry>) -> Node {
+    if let [only] = &entries[..]
+        && let Node::Scalar(Value::Text(text)) = &*only.value
+    {
+        match &*only.key {
+            "__ansible_unsafe" => return Node::Scalar(Value::Text(text.clone())),
+            "__ansible_vault" => return Node::Scalar(Value::Encrypted(text.clone())),
+            _ => {}
+        }
+    }
+    Node::Map(entries)
 }
 
 /// Each key at its first position, with its last value.

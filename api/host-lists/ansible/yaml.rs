@@ -1,5 +1,6 @@
-//! Inventories in Ansible's YAML format.
+//! Inventories in Ansible's YAML format, and the JSON of dynamic inventories.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::inventory::{Inventory, Value, Variable, Variables};
@@ -35,8 +36,10 @@ pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) ->
     }
     // `ansible-inventory --list` prints the variables of all hosts in one place.
     let of_hosts = meta.and_then(|meta| child(meta, "hostvars")).unwrap_or_default();
+    let of_hosts: BTreeMap<&str, &Node> = of_hosts.iter().map(|entry| (&*entry.key, &*entry.value)).collect();
     for host in &mut inventory.hosts {
-        host.variables.extend(variables(file, child(of_hosts, &host.name).unwrap_or_default()));
+        let own = of_hosts.get(host.name.as_str()).and_then(|node| entries(node));
+        host.variables.extend(variables(file, own.unwrap_or_default()));
     }
     Ok(())
 }
@@ -70,7 +73,11 @@ impl GroupReader<'_> {
             return Err(format!("{place}: groups are nested more than {DEPTH_MAX} deep"));
         }
         self.inventory.define_group(name, &place);
-        let Some(sections) = entries(&group.value) else {
+        // A dynamic inventory may give a group as the list of its hosts.
+        let only_hosts = [Entry { key: "hosts".into(), ..group.clone() }];
+        let is_list = matches!(*group.value, Node::List(_)) && self.file.origin == Origin::Pasted;
+        let sections = if is_list { Some(&only_hosts[..]) } else { entries(&group.value) };
+        let Some(sections) = sections else {
             self.notes
                 .leave_out(&place, "a group has `hosts`, `children` and `vars`; Ansible skips this too");
             return Ok(());

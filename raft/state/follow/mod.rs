@@ -34,7 +34,7 @@ impl State {
     }
 
     /// What was found in one inventory says nothing about the next. Only what the nodes have got from it is remembered.
-    pub fn follow_changed(
+    pub(crate) fn follow_changed(
         &mut self,
         cluster: &Name,
         before: Option<&Arc<Object>>,

@@ -37,6 +37,7 @@ impl State {
             self.policy_changed(name, before, after);
         }
         if *kind == Kind::Cluster {
+            self.follow_changed(name, before, after);
             let [before, after] = [before, after]
                 .map(|it| it.and_then(|it| it.spec.get()).map(Cluster::service).unwrap_or_default());
             self.service_changed(name, before, after);

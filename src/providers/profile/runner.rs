@@ -1,4 +1,4 @@
-//! Runs a script of a machine profile: over SSH on the profile's node, or else confined on this peer.
+//! Runs a script of a machine profile or an inventory: over SSH on its node, or else confined on this peer.
 
 use std::fmt::Write as _;
 use std::process::Stdio;
@@ -43,10 +43,10 @@ pub(super) struct Call<'a> {
 }
 
 /// Why a script has not succeeded.
-pub(super) struct Failure {
+pub(crate) struct Failure {
     /// `None` if nobody knows how far it has come.
     pub(super) code: Option<i32>,
-    pub(super) why: String,
+    pub(crate) why: String,
 }
 
 /// The exit code of a script with its standard output and error, or why it has none.
@@ -80,14 +80,27 @@ impl Runner {
         }
         let variables = call.variables.into_iter().chain([("RSCALER_OWNER", self.owner(name))]);
         request.env.extend(variables.map(|(variable, value)| (variable.to_string(), value)));
-        (request.timeout, request.output_bytes_max) = (profile.timeout, OUTPUT_BYTES_MAX as u64);
+        request.timeout = profile.timeout;
         request.fence =
             call.once.map(|token| Fence { token: format!("machines/{token}"), epoch: 1, known: None });
-        let ended = match &profile.node {
-            Some(node) => self.on_node(node, profile.sudo, request).await,
+        let printed = self.execute(request, profile.node.as_ref(), profile.sudo, &mut secrets).await;
+        printed.map_err(|failure| Failure { code: failure.code, ..unknown(failure.why) })
+    }
+
+    /// Runs any script, and returns what it has printed. `secrets` are masked in the reason of a failure.
+    pub(crate) async fn execute(
+        &self,
+        mut request: Request,
+        node: Option<&Name>,
+        sudo: bool,
+        secrets: &mut Secrets,
+    ) -> Result<Vec<u8>, Failure> {
+        request.output_bytes_max = OUTPUT_BYTES_MAX as u64;
+        let ended = match node {
+            Some(node) => self.on_node(node, sudo, request).await,
             None => confined(&request).await,
         };
-        let (code, stdout, stderr) = ended.map_err(unknown)?;
+        let (code, stdout, stderr) = ended.map_err(|why| Failure { code: None, why })?;
         if code == 0 {
             return Ok(stdout);
         }
@@ -97,7 +110,7 @@ impl Runner {
         let end: String = said[said.len().saturating_sub(REASON_CHARS_MAX)..].iter().collect();
         let why =
             if end.is_empty() { format!("exit code {code}") } else { format!("exit code {code}: {end}") };
-        Err(Failure { code: Some(code), ..unknown(why) })
+        Err(Failure { code: Some(code), why })
     }
 
     /// Tells the machines of this profile from those of others, and from those of other control planes.
@@ -144,14 +157,14 @@ impl Runner {
 const TOO_MUCH: &str = "it has printed more than 8 MiB";
 
 fn too_slow(timeout: Duration) -> String {
-    format!("it took longer than the profile's `timeout` of {} s", timeout.as_secs())
+    format!("it took longer than its `timeout` of {} s", timeout.as_secs())
 }
 
 /// The script and its variables go through standard input. Arguments would show to other users, and variables would also reach the
 /// supervisor, which is not confined.
 async fn confined(request: &Request) -> Ended {
     if !rscaler_sandbox::is_allowed() {
-        return Err("this peer can't confine scripts: give the profile a `node`".to_string());
+        return Err("this peer can't confine scripts: name a `node` for it".to_string());
     }
     let starter = starter(request);
     let mut script = Script::new(&Confinement::default(), "/bin/sh".as_ref());
@@ -180,10 +193,9 @@ fn starter(request: &Request) -> String {
     let first_line = request.script.lines().next().and_then(|line| line.strip_prefix("#!"));
     let program =
         first_line.unwrap_or("/bin/sh").split_whitespace().map(shell_word).collect::<Vec<_>>().join(" ");
-    code + &format!(
-        "cd && printf %s {} >script && exec {program} ./script </dev/null",
-        shell_word(&request.script)
-    )
+    let script = shell_word(&request.script);
+    let args = request.args.iter().map(|arg| shell_word(arg)).collect::<Vec<_>>().join(" ");
+    code + &format!("cd && printf %s {script} >script && exec {program} ./script {args} </dev/null")
 }
 
 async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, String> {

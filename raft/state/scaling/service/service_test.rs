@@ -18,7 +18,7 @@ pub(crate) fn hosts(names: &[&str]) -> Driver {
     let unhealthy = Some("up == 0".to_string());
     driver.put(
         "web",
-        Spec::Cluster(Cluster { follow: None, balancers, unhealthy, unhealthy_for: Some(secs(0)) }),
+        Spec::Cluster(Cluster { balancers, unhealthy, unhealthy_for: Some(secs(0)), ..Cluster::default() }),
     );
     work(&mut driver, "nothing");
     driver

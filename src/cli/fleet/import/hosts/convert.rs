@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use rscaler_host_lists::{
-    GROUP_LABEL, Host, HostKey, Notes, Route, Secret, is_secret_name, is_secret_value, local,
-};
+use rscaler_host_lists::{Host, HostKey, LABELS_MAX, Notes, Route, Secret, is_secret_value, local};
 use rscaler_types::{Cluster, Kind, Name, Node, SshProfile};
 use serde_json::{Value, json};
 
@@ -16,10 +14,7 @@ use crate::values;
 const DEFAULT_CLUSTER: &str = "imported";
 /// The secret for the key of all hosts for which nobody names one.
 const DEFAULT_KEY: &str = "ssh-key";
-/// These are the limits of the control plane.
-const LABELS_MAX: usize = 64;
-const LABEL_KEY_BYTES_MAX: usize = 63;
-const LABEL_VALUE_BYTES_MAX: usize = 255;
+/// This is the limit of the control plane.
 const DESCRIPTION_BYTES_MAX: usize = 4096;
 
 /// The options of all imports of hosts.
@@ -261,30 +256,7 @@ impl<'a> Converter<'a> {
     }
 
     fn labels(&mut self, host: &Host) -> Option<BTreeMap<String, String>> {
-        let mut labels: BTreeMap<String, String> = BTreeMap::new();
-        for (key, value) in &host.labels {
-            let why = if key.is_empty()
-                || key.len() > LABEL_KEY_BYTES_MAX
-                || key.contains([' ', ',', '=', '!'])
-            {
-                format!(
-                    "the name of a label has 1 to {LABEL_KEY_BYTES_MAX} bytes, and no blank, comma, `=` or `!`"
-                )
-            } else if value.len() > LABEL_VALUE_BYTES_MAX {
-                format!("the value of a label has at most {LABEL_VALUE_BYTES_MAX} bytes")
-            } else if !key.starts_with(GROUP_LABEL) && is_secret_name(key) || is_secret_value(value) {
-                "it may be a secret, and every viewer can read labels".to_string()
-            } else if labels.get(key).is_some_and(|first| first != value) {
-                "a host has two values for it, and the first is kept".to_string()
-            } else if labels.len() == LABELS_MAX {
-                format!("a host has at most {LABELS_MAX} labels")
-            } else {
-                labels.insert(key.clone(), value.clone());
-                continue;
-            };
-            self.notes.leave_out(&format!("label {key}"), &why);
-        }
-        Some(labels).filter(|labels| !labels.is_empty())
+        Some(host.safe_labels(LABELS_MAX, &mut self.notes)).filter(|labels| !labels.is_empty())
     }
 
     fn description(&mut self, host: &'a Host) -> Option<&'a str> {

@@ -4,59 +4,35 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use rscaler_command::{Change, Command, Expect};
-use rscaler_handle::Handle;
-use rscaler_model::{Actor, Cluster, CounterSource, FollowedTag, Kind, Name, Node, Object, Spec};
+use rscaler_command::{Change, Expect};
+use rscaler_model::{FollowReport, FollowedTag, Kind, Name, Node, Object, Spec};
 use rscaler_state::State;
 use rscaler_types::Ec2Instance;
-use tracing::warn;
 
-use super::Providers;
-use super::judge::is_lent;
+use super::{Round, jvms_of};
+use crate::judge::is_lent;
 use rscaler_cloud::InstanceState;
 
-/// Compares all clusters that follow a tag with the instances that have it.
-pub(super) async fn follow_tags(handle: &Handle, providers: &Providers) {
-    let followed: Vec<(Name, FollowedTag)> = handle.read(|state| {
-        let clusters = state.objects_of(Kind::Cluster);
-        let tag = |object: &Object| object.spec.get::<Cluster>()?.follow.clone();
-        clusters.filter_map(|(name, object)| Some((name.clone(), tag(object)?))).collect()
-    });
-    for (cluster, tag) in followed {
-        if let Err(error) = follow(handle, providers, &cluster, &tag).await {
-            warn!(%cluster, error, "the instances that it follows could not be compared with its hosts");
-        }
-    }
-}
-
-async fn follow(
-    handle: &Handle,
-    providers: &Providers,
-    cluster: &Name,
-    tag: &FollowedTag,
-) -> Result<(), String> {
+/// Compares a cluster with the instances that have its tag.
+pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<FollowReport, String> {
+    let mut report = FollowReport::default();
     let mut running = Vec::new();
-    for instance in providers.tagged(&tag.ec2_profile, &tag.key, &tag.value).await? {
+    for instance in round.providers.tagged(&tag.ec2_profile, &tag.key, &tag.value).await? {
         match instance {
             Ok(instance) => running.push(instance),
-            Err(error) => warn!(%cluster, error, "an instance can't be added as a host"),
+            Err(why) => report.remarks.push(why),
         }
     }
-    let Compared { mut changes, unseen } = handle.read(|state| compare(state, cluster, tag, &running));
+    report.listed = u32::try_from(running.len()).ok();
+    let Compared { mut changes, unseen } =
+        round.handle.read(|state| compare(state, round.name, tag, &running));
     let ids: Vec<String> = unseen.iter().map(|unseen| unseen.instance.clone()).collect();
-    match providers.states(&tag.ec2_profile, ids).await {
+    match round.providers.states(&tag.ec2_profile, ids).await {
         Ok(states) => changes.extend(unseen.into_iter().filter_map(|it| it.deletion(&states))),
-        Err(error) => warn!(%cluster, error, "its instances that do not run can't be looked at"),
+        Err(why) => report.refused.push(format!("its instances that do not run can't be looked at: {why}")),
     }
-    for change in changes {
-        if !handle.leadership().borrow().is_local() {
-            return Ok(());
-        }
-        if let Err(error) = handle.submit(Actor::System, Command::Configure(vec![change])).await {
-            warn!(%cluster, %error, "a host could not follow its instance");
-        }
-    }
-    Ok(())
+    report.refused.extend(round.change(&changes).await);
+    Ok(report)
 }
 
 #[derive(Default)]
@@ -89,15 +65,6 @@ impl Unseen {
             expect: Expect::Version(self.version),
         })
     }
-}
-
-/// The JVMs that the counters of a cluster name.
-fn jvms_of(state: &State, cluster: &Name) -> BTreeSet<Name> {
-    let named = state.counters_of(cluster).filter_map(|(_, counter)| match &counter.source {
-        CounterSource::Jvm(counter) => Some(&counter.jvms),
-        _ => None,
-    });
-    named.flatten().cloned().collect()
 }
 
 fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Instance]) -> Compared {
@@ -175,9 +142,11 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
 #[cfg(all(test, feature = "aws", feature = "testing"))]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_model::Credential;
+    use rscaler_command::Command;
+    use rscaler_model::{Actor, Cluster, CounterSource, Credential};
 
     use super::*;
+    use crate::Providers;
     use rscaler_ec2::testing::profile;
     use rscaler_inventory::testing::{World, name};
     use rscaler_test_support::ec2::{Cloud, values};
@@ -245,7 +214,7 @@ mod tests {
             None,
         );
         let nodes = async || {
-            follow_tags(&world.handle, &providers).await;
+            crate::follow::tests::follow_now(&world, &providers, "db").await;
             world.handle.read(|state| state.nodes_of(&name("db")).map(Name::to_string).collect::<Vec<_>>())
         };
         assert_eq!(nodes().await, ["db-1", "elsewhere", &second]);

@@ -1,0 +1,85 @@
+//! The targets of Prometheus's HTTP and file discovery: `[{"targets": ["web01:9100"], "labels": {"env": "prod"}}]`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::address;
+use crate::files::File;
+use crate::host::{Host, check_count};
+use crate::notes::Notes;
+use crate::pasted::content;
+
+/// Prometheus keeps such labels only for relabelling. NetBox and others say all about a host in them.
+const META: &str = "__meta_";
+/// The most times that a host gets a label. A short text can give many labels to many targets.
+const ENTRIES_MAX: usize = 2_000_000;
+
+/// Whether it is a list in JSON, or one of target groups in YAML. A section of INI and an IPv6 address begin with `[`, too.
+pub(super) fn is_discovery(file: &File) -> bool {
+    let mut lines = content(file).map(|(_, line)| line).skip_while(|line| *line == "---");
+    let first = lines.next().unwrap_or_default();
+    match first.strip_prefix('[') {
+        Some(rest) => rest.trim_start().chars().next().is_none_or(|next| "{]".contains(next)),
+        None => first.starts_with("- targets:") || first.starts_with("- labels:"),
+    }
+}
+
+/// One host for all targets with the same host. Their ports are those of exporters, and are left out.
+pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> {
+    let groups = rscaler_documents::parse(&file.text).map_err(|error| error.to_string())?;
+    let mut hosts: BTreeMap<String, BTreeMap<String, BTreeSet<String>>> = BTreeMap::new();
+    let mut entries = 0;
+    for (number, group) in (1_usize..).zip(&groups) {
+        let place = format!("Target group {number}");
+        let wrong = || format!("{place} must have a list `targets`, and may have `labels` with texts");
+        let group = group.to_texts();
+        let targets = group.get("targets").filter(|it| it.is_array() || it.is_null()).ok_or_else(wrong)?;
+        if !group["labels"].is_object() && !group["labels"].is_null() {
+            return Err(wrong());
+        }
+        let mut labels = BTreeMap::new();
+        for (key, value) in group["labels"].as_object().into_iter().flatten() {
+            let value = if value.is_null() { "" } else { value.as_str().ok_or_else(wrong)? };
+            match key.strip_prefix(META) {
+                // For Prometheus, an empty label does not exist.
+                _ if value.is_empty() => {}
+                Some(short) => _ = labels.entry(short).or_insert(value),
+                None if key.starts_with("__") => {}
+                None => _ = labels.insert(key.as_str(), value),
+            }
+        }
+        for target in targets.as_array().into_iter().flatten() {
+            let Ok(address) = address::parse(target.as_str().ok_or_else(wrong)?) else {
+                notes.leave_out(&place, "a target is not `host` or `host:port`");
+                continue;
+            };
+            entries += labels.len();
+            if entries > ENTRIES_MAX {
+                return Err(format!("the targets have more than {ENTRIES_MAX} labels in all"));
+            }
+            let own = hosts.entry(address.host.to_lowercase()).or_default();
+            for (key, value) in &labels {
+                own.entry(key.to_string()).or_default().insert(shortened(value).to_string());
+            }
+            check_count(hosts.len(), &place)?;
+        }
+    }
+    Ok(hosts.into_iter().map(|(name, labels)| host(name, labels, notes)).collect())
+}
+
+/// A value that is too long for a label stays too long, but is not copied whole for each target.
+fn shortened(value: &str) -> &str {
+    &value[..value.ceil_char_boundary(crate::host::LABEL_VALUE_BYTES_MAX + 1)]
+}
+
+/// Groups come in any order, so none of two values can be the first.
+fn host(name: String, values: BTreeMap<String, BTreeSet<String>>, notes: &mut Notes) -> Host {
+    let mut labels = Vec::new();
+    for (key, values) in values {
+        if values.len() == 1 {
+            labels.extend(values.into_iter().map(|value| (key.clone(), value)));
+        } else {
+            notes.leave_out(&format!("label {key}"), "the targets of one host have different values for it");
+        }
+    }
+    Host { hostname: name.clone(), name, labels, ..Host::default() }
+}

@@ -1,0 +1,121 @@
+//! Reads the inventory that a cluster follows. No person looks at it first, and a host that it lacks is deleted. So a text that
+//! may be an error message is refused, and the answer says what could not be read.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::discovery;
+use crate::files::File;
+use crate::host::{GROUP_LABEL, Host, LABEL_VALUE_BYTES_MAX, LABELS_MAX};
+use crate::notes::Notes;
+use crate::pasted::{Wanted, check_hostname, read_any_format};
+
+/// How the reasons begin for which a line is left out although it is no host.
+const HARMLESS: [&str; 2] = ["it begins with", "it is above the header"];
+
+/// What a cluster takes from its inventory.
+#[derive(Default)]
+pub struct Choice {
+    /// Only the hosts of this group.
+    pub group: Option<String>,
+    /// Only these labels, beside those of groups. Empty: all.
+    pub labels: Vec<String>,
+    /// Whether the SSH profile of the hosts has a jump host.
+    pub has_jump_host: bool,
+}
+
+/// What an inventory says.
+#[derive(Default, Debug)]
+pub struct Answer {
+    /// By their names in the inventory, in lower case.
+    pub hosts: BTreeMap<String, Listed>,
+    /// The names of hosts that are listed, but can't be used as they are listed now.
+    pub unusable: BTreeSet<String>,
+    /// Whether the format has ports of SSH. Those of Prometheus's targets are exporters'.
+    pub has_ports: bool,
+    /// Whether some lines could not be read. They may be any host.
+    pub is_partial: bool,
+    /// What was left out, with one line for each reason.
+    pub remarks: Vec<String>,
+}
+
+/// A host of an inventory.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Listed {
+    /// A host name or an IP address.
+    pub hostname: String,
+    /// The port of SSH.
+    pub port: Option<u16>,
+    /// They leave room for one more.
+    pub labels: BTreeMap<String, String>,
+}
+
+/// Reads any format. No file and no environment variable is read.
+///
+/// # Errors
+/// Why this is no inventory. The text quotes no value.
+pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
+    let text = rscaler_documents::decode(bytes).map_err(|error| error.to_string())?;
+    let file = File::pasted(&text);
+    if file.text.trim_start().starts_with('<') {
+        return Err("it is HTML or XML, such as a page for logging in".to_string());
+    }
+    let mut notes = Notes::default();
+    let is_discovery = discovery::is_discovery(&file);
+    let hosts = if is_discovery {
+        discovery::read(&file, &mut notes)?.into_iter().map(|host| (host.name.clone(), host)).collect()
+    } else {
+        read_any_format(&file, Wanted::Labels(&choice.labels), &mut notes)?
+    };
+    let mut answer = Answer { has_ports: !is_discovery, ..Answer::default() };
+    let mut readable = 0;
+    for (place, mut host) in hosts {
+        if let Err(why) = check_hostname(&host) {
+            notes.leave_out(&place, why);
+            continue;
+        }
+        readable += 1;
+        if !choice.takes(&host) {
+            continue;
+        }
+        let name = host.name.to_lowercase();
+        if name.len() > LABEL_VALUE_BYTES_MAX {
+            notes.leave_out(&place, "its name is too long");
+        } else if host.login.jump.is_some() && !choice.has_jump_host {
+            notes
+                .leave_out(&host.name, "it needs a jump host, and the cluster's `ssh_profile` has no `jump`");
+        } else if let Entry::Vacant(entry) = answer.hosts.entry(name) {
+            host.labels.retain(|(key, _)| choice.keeps(key));
+            let labels = host.safe_labels(LABELS_MAX - 1, &mut notes);
+            entry.insert(Listed { hostname: host.hostname, port: host.port, labels });
+        } else {
+            notes.leave_out(&host.name, "it is listed again, and only the first counts");
+        }
+    }
+    let mut unreadable = 0;
+    for (subject, why) in notes.subjects_left_out() {
+        if !subject.starts_with("Line ") {
+            answer.unusable.insert(subject.to_lowercase());
+        } else if !HARMLESS.iter().any(|start| why.starts_with(start)) {
+            unreadable += 1;
+        }
+    }
+    answer.is_partial = unreadable > 0;
+    answer.remarks = notes.left_out_briefly();
+    if unreadable >= readable && !answer.remarks.is_empty() {
+        return Err(answer.remarks.join("; "));
+    }
+    Ok(answer)
+}
+
+impl Choice {
+    fn takes(&self, host: &Host) -> bool {
+        self.group.as_deref().is_none_or(|group| {
+            group == "all" || host.cluster.as_deref() == Some(group) || host.groups().contains(group)
+        })
+    }
+
+    fn keeps(&self, label: &str) -> bool {
+        self.labels.is_empty() || label.starts_with(GROUP_LABEL) || self.labels.iter().any(|it| it == label)
+    }
+}

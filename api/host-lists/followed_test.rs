@@ -1,0 +1,129 @@
+#![allow(clippy::unwrap_used)]
+
+use crate::followed::{Answer, Choice, read};
+
+fn answer(text: &str) -> Answer {
+    read(text.as_bytes(), &Choice::default()).unwrap()
+}
+
+/// Each host as `name address[:port] key=value ...`.
+fn lines(answer: &Answer) -> Vec<String> {
+    let hosts = answer.hosts.iter().map(|(name, host)| {
+        let port = host.port.map(|port| format!(":{port}")).unwrap_or_default();
+        let labels: Vec<String> = host.labels.iter().map(|(key, value)| format!(" {key}={value}")).collect();
+        format!("{name} {}{port}{}", host.hostname, labels.concat())
+    });
+    hosts.collect()
+}
+
+const DYNAMIC: &str = r#"{
+    "web": {"hosts": ["Web01", {"__ansible_unsafe": "web02"}], "vars": {"env": "prod", "db_password": "x"}},
+    "db": ["db01"],
+    "shop": {"children": ["web", "empty"]},
+    "_meta": {"profile": "inventory_legacy", "hostvars": {
+        "Web01": {"ansible_host": "10.0.0.1", "ansible_port": 2222, "env": "test", "mood": "\ud83d\ude00"},
+        "web02": {"ansible_host": {"__ansible_unsafe": "10.0.0.2"}, "note": {"__ansible_vault": "$ANSIBLE_VAULT;1.1"}},
+        "db01": {"version": 1.10, "disks": ["a"]}
+    }}
+}"#;
+
+#[test]
+fn a_dynamic_inventory_gives_addresses_groups_and_variables_but_no_secrets() {
+    let answer = answer(DYNAMIC);
+    let expected = [
+        "db01 db01 group.db=true version=1.10",
+        "web01 10.0.0.1:2222 env=test group.shop=true group.web=true mood=\u{1f600}",
+        "web02 10.0.0.2 env=prod group.shop=true group.web=true",
+    ];
+    assert_eq!(lines(&answer), expected);
+    assert!(!answer.is_partial);
+    assert!(answer.remarks.concat().contains("label db_password: it may be a secret"), "{answer:?}");
+}
+
+#[test]
+fn a_cluster_chooses_a_group_and_labels() {
+    let choice =
+        Choice { group: Some("shop".to_string()), labels: vec!["mood".to_string()], ..Choice::default() };
+    let expected = [
+        "web01 10.0.0.1:2222 group.shop=true group.web=true mood=\u{1f600}",
+        "web02 10.0.0.2 group.shop=true group.web=true",
+    ];
+    assert_eq!(lines(&read(DYNAMIC.as_bytes(), &choice).unwrap()), expected);
+}
+
+#[test]
+fn the_targets_of_one_host_are_one_host_in_any_order() {
+    let groups = [
+        r#"{"targets": ["10.0.0.1:9100", "[fd00::1]:9100"], "labels": {"job": "node", "__meta_site": "a", "__scheme__": "https"}}"#,
+        r#"{"targets": ["10.0.0.1:9104"], "labels": {"job": "mysql", "__meta_env": "x", "env": "prod", "rack": ""}}"#,
+        r#"{"targets": ["Web03.example.org", "https://example.org/health"]}"#,
+        r#"{"targets": null}"#,
+    ];
+    let expected = [
+        "10.0.0.1 10.0.0.1 env=prod site=a",
+        "fd00::1 fd00::1 job=node site=a",
+        "web03.example.org web03.example.org",
+    ];
+    for order in [[0, 1, 2, 3], [3, 2, 1, 0]] {
+        assert_eq!(lines(&answer(&format!("[\n{}\n]", order.map(|at| groups[at]).join(",\n")))), expected);
+    }
+}
+
+#[test]
+fn each_format_of_the_page_is_read() {
+    for (text, expected) in [
+        ("[web]\nweb01 ansible_host=10.0.0.1 env=a\n", "web01 10.0.0.1 env=a group.web=true"),
+        ("all:\n  hosts:\n    web01:\n      env: a\n", "web01 web01 env=a"),
+        ("Name,IP,Env\n# a comment,,\nweb01,10.0.0.1,a\n", "web01 10.0.0.1 env=a"),
+        ("ops@web01:2222\n", "web01 web01:2222"),
+        ("[fd00::1]:22\n", "fd00::1 fd00::1:22"),
+        ("Host web01\n  HostName 10.0.0.1\n", "web01 10.0.0.1"),
+        ("---\n- targets: [web01:9100]\n  labels: {env: a}\n", "web01 web01 env=a"),
+    ] {
+        let answer = answer(text);
+        assert_eq!(lines(&answer), [expected], "{text}");
+        assert!(!answer.is_partial, "{text}");
+    }
+    assert_eq!(answer("web[0001:2000].example.org").hosts.len(), 2000);
+}
+
+#[test]
+fn a_message_or_a_cut_answer_is_no_inventory() {
+    for text in [
+        "<html><body>Log in</body></html>",
+        "Unauthorized",
+        "502 Bad Gateway",
+        "404",
+        "null",
+        "Error: the token has expired",
+        r#"{"detail": "Invalid token"}"#,
+        r#"{"error": {"code": 500, "message": "failed"}}"#,
+        r#"{"errors": ["not allowed"]}"#,
+        r#"[{"name": "web01"}]"#,
+        r#"[{"targets": "web01:9100"}]"#,
+        r#"[{"targets": ["web01:9100"]}, {"targ"#,
+        "plugin: amazon.aws.aws_ec2",
+        &DYNAMIC[..DYNAMIC.len() / 2],
+    ] {
+        let read = read(text.as_bytes(), &Choice::default());
+        assert!(read.is_err(), "{text}: {read:?}");
+    }
+    for text in
+        ["", "[]", "[ ]\n", "{}", r#"{"_meta": {"hostvars": {}}, "all": {"children": ["ungrouped"]}}"#]
+    {
+        assert!(answer(text).hosts.is_empty(), "{text}");
+    }
+}
+
+#[test]
+fn a_host_that_can_not_be_used_is_not_taken_for_gone() {
+    let text =
+        "[all]\nweb01\nWeb02 ansible_host='{{ lookup(1) }}'\nweb03 ansible_ssh_common_args='-J gate'\n";
+    let named = answer(text);
+    assert_eq!(lines(&named), ["web01 web01"]);
+    assert_eq!(Vec::from_iter(&named.unusable), ["web02", "web03"]);
+    assert!(!named.is_partial);
+    let behind_gate = read(text.as_bytes(), &Choice { has_jump_host: true, ..Choice::default() }).unwrap();
+    assert_eq!(behind_gate.hosts.len(), 2);
+    assert!(answer("[all]\nweb01\nweb02 env='a\nweb03\n").is_partial);
+}

@@ -1,0 +1,345 @@
+//! Decides which nodes an inventory adds, changes and deletes. Nothing here reads the state or waits.
+//!
+//! Only nodes with the label [`FollowedInventory::HOST`] belong to the inventory. All others are those of people, and stay as they are.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rscaler_command::{Change, Expect};
+use rscaler_host_lists::followed::{Answer, Listed};
+use rscaler_host_lists::{GROUP_LABEL, LABELS_MAX, Notes};
+use rscaler_model::{FollowReport, FollowedInventory, Kind, Name, Node, Object, Spec, SshProfile};
+use rscaler_state::State;
+use rscaler_types::lowercase_without_accents;
+
+use super::jvms_of;
+
+/// With this value of the label, a person hands a node over to the inventory.
+const HANDED_OVER: &str = "true";
+const SSH_PORT: u16 = 22;
+/// As many as one command can delete.
+const MISSING_MAX: usize = 10_000;
+const LABEL_KEYS_MAX: usize = 1024;
+
+/// What the comparison needs of the state.
+pub(super) struct Fleet {
+    cluster: Name,
+    nodes: BTreeMap<Name, Arc<Object>>,
+    /// The nodes whose machines the control plane has made, or is making.
+    machines: BTreeSet<Name>,
+    ssh_profiles: BTreeMap<Name, Arc<Object>>,
+    jvms: BTreeSet<Name>,
+}
+
+/// The changes that make a cluster follow an answer.
+pub(super) struct Plan {
+    pub(super) deletions: Vec<Change>,
+    pub(super) others: Vec<Change>,
+    pub(super) report: FollowReport,
+}
+
+/// Nodes with the same address are one machine.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Address {
+    hostname: String,
+    /// `None` if the inventory has no ports.
+    port: Option<u16>,
+    jump: Option<Name>,
+}
+
+#[derive(Clone, Copy)]
+struct Member<'a> {
+    name: &'a Name,
+    object: &'a Object,
+    node: &'a Node,
+}
+
+impl Fleet {
+    pub(super) fn of(state: &State, cluster: &Name) -> Fleet {
+        let all = |kind| -> BTreeMap<Name, Arc<Object>> {
+            state.objects_of(kind).map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
+        };
+        Fleet {
+            cluster: cluster.clone(),
+            nodes: all(Kind::Node),
+            machines: state.machines().map(|(name, _)| name.clone()).collect(),
+            ssh_profiles: all(Kind::SshProfile),
+            jvms: jvms_of(state, cluster),
+        }
+    }
+
+    pub(super) fn jump_of(&self, profile: Option<&Name>) -> Option<&Name> {
+        self.ssh_profile(profile)?.jump.as_ref()
+    }
+
+    fn ssh_profile(&self, name: Option<&Name>) -> Option<&SshProfile> {
+        self.ssh_profiles.get(name?)?.spec.get()
+    }
+}
+
+pub(super) fn compare(
+    fleet: &Fleet,
+    inventory: &FollowedInventory,
+    answer: &Answer,
+    before: &FollowReport,
+) -> Plan {
+    let comparison = Comparison { fleet, inventory, answer, before };
+    let Sorted { listed, missing, had, others } = comparison.sort();
+    let mut notes = Notes::default();
+    let mut taken = BTreeSet::new();
+    let mut created = Vec::new();
+    let mut updated = Vec::new();
+    for (key, host) in &answer.hosts {
+        if let Some(member) = listed.get(key.as_str()) {
+            updated.extend(comparison.update(*member, key, host));
+        } else if let Some(why) = comparison.obstacle(key, host, &others) {
+            notes.leave_out(key, &why);
+        } else {
+            created.push(comparison.create(key, host, &mut taken));
+        }
+    }
+    let doubt = comparison.doubt(had, missing.len(), created.len());
+    let mut remarks = notes.left_out_briefly();
+    remarks.extend(answer.remarks.iter().cloned());
+    let mut report = FollowReport {
+        listed: u32::try_from(answer.hosts.len()).ok(),
+        remarks,
+        label_keys: comparison.label_keys(&listed, &missing),
+        ssh_profile: inventory.ssh_profile.clone(),
+        ..FollowReport::default()
+    };
+    if doubt.is_none() {
+        let deletion = |member: &Member<'_>| Change::Delete {
+            kind: Kind::Node,
+            name: member.name.clone(),
+            expect: Expect::Version(member.object.meta.version),
+        };
+        created.extend(updated);
+        return Plan { deletions: missing.iter().map(deletion).collect(), others: created, report };
+    }
+    // An answer that was cut may lack the addresses of the hosts that it still lists. One with only new hosts may be another fleet's.
+    if missing.len() == had {
+        created.clear();
+    }
+    let names: BTreeSet<&Name> = missing.iter().map(|member| member.name).collect();
+    report.missing = names.into_iter().take(MISSING_MAX).cloned().collect();
+    report.doubt = doubt;
+    report.ssh_profile.clone_from(&before.ssh_profile);
+    Plan { deletions: Vec::new(), others: created, report }
+}
+
+struct Comparison<'a> {
+    fleet: &'a Fleet,
+    inventory: &'a FollowedInventory,
+    answer: &'a Answer,
+    before: &'a FollowReport,
+}
+
+/// All nodes, by what they are to the inventory.
+#[derive(Default)]
+struct Sorted<'a> {
+    /// Its nodes that the answer has, by their names there.
+    listed: BTreeMap<&'a str, Member<'a>>,
+    /// Its nodes that the answer lacks.
+    missing: Vec<Member<'a>>,
+    /// How many nodes it has.
+    had: usize,
+    /// The nodes of people and of other clusters.
+    others: BTreeMap<Address, Member<'a>>,
+}
+
+impl<'a> Comparison<'a> {
+    fn sort(&self) -> Sorted<'a> {
+        let fleet = self.fleet;
+        let answer = self.answer;
+        let nodes = fleet.nodes.iter();
+        let mut nodes: Vec<Member<'a>> = nodes
+            .filter_map(|(name, object)| Some(Member { name, object, node: object.spec.get()? }))
+            .collect();
+        // A copy of a node's document has its label, too. The older node is the inventory's.
+        nodes.sort_by_key(|member| member.object.meta.uid);
+        let mut sorted = Sorted::default();
+        let mut keys = BTreeSet::new();
+        let mut handed_over = Vec::new();
+        for member in nodes {
+            let is_own = member.node.cluster == fleet.cluster && !fleet.machines.contains(member.name);
+            let key = member.object.meta.labels.get(FollowedInventory::HOST).filter(|_| is_own);
+            match key.map(|key| key.to_lowercase()) {
+                Some(key) if key == HANDED_OVER => handed_over.push(member),
+                Some(key) if !keys.contains(&key) => {
+                    match answer.hosts.get_key_value(&key) {
+                        Some((key, _)) => _ = sorted.listed.insert(key.as_str(), member),
+                        None if answer.unusable.contains(&key) => {}
+                        None => sorted.missing.push(member),
+                    }
+                    keys.insert(key);
+                }
+                _ => _ = sorted.others.insert(self.address_of(member.node), member),
+            }
+        }
+        sorted.had = keys.len() + handed_over.len();
+        if !handed_over.is_empty() {
+            self.take_over(handed_over, &mut sorted);
+        }
+        sorted
+    }
+
+    /// Finds nodes in the answer by their names, or else by their addresses.
+    fn take_over(&self, members: Vec<Member<'a>>, sorted: &mut Sorted<'a>) {
+        let hosts = &self.answer.hosts;
+        let by_name: BTreeMap<Name, &'a str> =
+            hosts.keys().map(|key| (node_name(key, 1), key.as_str())).collect();
+        let by_address: BTreeMap<Address, &'a str> =
+            hosts.iter().map(|(key, host)| (self.address_of_listed(host), key.as_str())).collect();
+        for member in members {
+            let key = by_name.get(member.name).or_else(|| by_address.get(&self.address_of(member.node)));
+            match key.copied() {
+                Some(key) if !sorted.listed.contains_key(key) => _ = sorted.listed.insert(key, member),
+                None if !self.answer.unusable.contains(member.name.as_str()) => sorted.missing.push(member),
+                Some(_) | None => {}
+            }
+        }
+    }
+
+    fn address_of(&self, node: &Node) -> Address {
+        self.address(&node.hostname, node.port, node.ssh_profile.as_ref())
+    }
+
+    fn address_of_listed(&self, host: &Listed) -> Address {
+        self.address(&host.hostname, host.port, self.inventory.ssh_profile.as_ref())
+    }
+
+    fn address(&self, hostname: &str, port: Option<u16>, profile: Option<&Name>) -> Address {
+        let usual_port = self.fleet.ssh_profile(profile).map_or(SSH_PORT, |profile| profile.port);
+        Address {
+            hostname: hostname.trim_end_matches('.').to_lowercase(),
+            port: self.answer.has_ports.then_some(port.unwrap_or(usual_port)),
+            jump: self.fleet.jump_of(profile).cloned(),
+        }
+    }
+
+    /// Why a listed host gets no node of its own.
+    fn obstacle(&self, key: &str, host: &Listed, others: &BTreeMap<Address, Member<'a>>) -> Option<String> {
+        let cluster = &self.fleet.cluster;
+        let by_hand = || {
+            let label = FollowedInventory::HOST;
+            format!("it was added by hand; with the label `{label}={HANDED_OVER}`, it follows the inventory")
+        };
+        if let Some(other) = others.get(&self.address_of_listed(host)) {
+            let of = &other.node.cluster;
+            return Some(if of == cluster { by_hand() } else { format!("it is a host of cluster `{of}`") });
+        }
+        let namesake = self.fleet.nodes.get(&node_name(key, 1))?;
+        let is_here = namesake.spec.get::<Node>().is_some_and(|node| node.cluster == *cluster);
+        (is_here && !namesake.meta.labels.contains_key(FollowedInventory::HOST)).then(by_hand)
+    }
+
+    fn create(&self, key: &str, host: &Listed, taken: &mut BTreeSet<Name>) -> Change {
+        let fleet = self.fleet;
+        let mut number = 1;
+        let mut name = node_name(key, number);
+        while taken.contains(&name) || fleet.nodes.contains_key(&name) || fleet.machines.contains(&name) {
+            // Names in another script all become the same, so counting one by one could take long.
+            number = if number < 10 { number + 1 } else { number.max(taken.len()) + 1 };
+            name = node_name(key, number);
+        }
+        taken.insert(name.clone());
+        let node = Node {
+            cluster: fleet.cluster.clone(),
+            hostname: host.hostname.clone(),
+            port: host.port,
+            ssh_profile: self.inventory.ssh_profile.clone(),
+            jvms: fleet.jvms.iter().cloned().collect(),
+            peer_labels: BTreeSet::new(),
+        };
+        let labels = self.labels(&BTreeMap::new(), key, host);
+        Change::Put {
+            name,
+            spec: Spec::Node(node),
+            labels,
+            description: String::new(),
+            expect: Expect::Absent,
+        }
+    }
+
+    /// `None` if the node is as it should be.
+    fn update(&self, member: Member<'_>, key: &str, host: &Listed) -> Option<Change> {
+        let meta = &member.object.meta;
+        let mut node = member.node.clone();
+        node.hostname.clone_from(&host.hostname);
+        if self.answer.has_ports {
+            node.port = host.port;
+        }
+        if node.ssh_profile.is_none() || node.ssh_profile == self.before.ssh_profile {
+            node.ssh_profile.clone_from(&self.inventory.ssh_profile);
+        }
+        node.jvms.extend(self.fleet.jvms.iter().filter(|jvm| !member.node.jvms.contains(jvm)).cloned());
+        let labels = self.labels(&meta.labels, key, host);
+        (node != *member.node || labels != meta.labels).then(|| Change::Put {
+            name: member.name.clone(),
+            spec: Spec::Node(node),
+            labels,
+            description: meta.description.clone(),
+            expect: Expect::Version(meta.version),
+        })
+    }
+
+    /// The labels of people, and as many of the inventory's as fit.
+    fn labels(
+        &self,
+        present: &BTreeMap<String, String>,
+        key: &str,
+        host: &Listed,
+    ) -> BTreeMap<String, String> {
+        let mut labels = present.clone();
+        labels.retain(|label, _| {
+            !label.starts_with(GROUP_LABEL)
+                && !self.before.label_keys.contains(label)
+                && !host.labels.contains_key(label)
+        });
+        labels.insert(FollowedInventory::HOST.to_string(), key.to_string());
+        for (label, value) in &host.labels {
+            if labels.len() < LABELS_MAX {
+                labels.entry(label.clone()).or_insert_with(|| value.clone());
+            }
+        }
+        labels
+    }
+
+    /// The labels of this answer, and those of earlier ones that a node still has. Its change may be refused.
+    fn label_keys(&self, listed: &BTreeMap<&str, Member<'_>>, missing: &[Member<'_>]) -> BTreeSet<String> {
+        let new = self.answer.hosts.values().flat_map(|host| host.labels.keys());
+        let present = listed.values().chain(missing).flat_map(|member| member.object.meta.labels.keys());
+        let old = present.filter(|label| self.before.label_keys.contains(*label));
+        let keys: BTreeSet<&String> =
+            new.chain(old).filter(|label| !label.starts_with(GROUP_LABEL)).collect();
+        keys.into_iter().take(LABEL_KEYS_MAX).cloned().collect()
+    }
+
+    /// Why the answer must not delete the nodes that it lacks.
+    fn doubt(&self, had: usize, missing: usize, new: usize) -> Option<String> {
+        let left = had - missing + new;
+        if self.answer.hosts.is_empty() {
+            let of_group = self.inventory.group.as_ref().map(|group| format!(" in group `{group}`"));
+            Some(format!("it lists no host{}", of_group.unwrap_or_default()))
+        } else if missing > 0 && self.answer.is_partial {
+            Some("some of its lines can't be read".to_string())
+        } else if missing > 1 && missing == had {
+            Some(format!("it lists none of the {had} hosts that it had"))
+        } else if missing > 1 && left * 3 < had * 2 {
+            Some(format!("it has shrunk from {had} hosts to {left}"))
+        } else {
+            None
+        }
+    }
+}
+
+/// A valid name that is close to `wanted`. From 2 on, it ends with the number.
+fn node_name(wanted: &str, number: usize) -> Name {
+    let is_valid = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    let valid = lowercase_without_accents(wanted).replace(|c: char| !is_valid(c), "-");
+    let valid = Some(valid.trim_start_matches(['.', '_', '-'])).filter(|it| !it.is_empty()).unwrap_or("host");
+    let suffix = if number == 1 { String::new() } else { format!("-{number}") };
+    let length = valid.len().min(Name::BYTES_MAX - suffix.len());
+    Name::new(&format!("{}{suffix}", &valid[..length])).expect("it has only valid characters")
+}

@@ -1,0 +1,150 @@
+//! Gets the inventory of a cluster from its URL or its script, and lets the nodes follow it.
+
+use std::collections::BTreeMap;
+
+use rscaler_host_lists::followed::{self, Choice};
+use rscaler_model::{Credential, FollowReport, FollowedInventory, InventorySource, Kind, Name, Value};
+use rscaler_scrape::{BODY_BYTES_MAX, Credentials, Direct, Error, Target, Trust};
+use rscaler_ssh::exec::Request;
+use rscaler_ssh::mask::Secrets;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use super::Round;
+use super::compare::{Fleet, Plan, compare};
+
+/// Without it, `ansible-inventory` only warns of a source that has failed, prints the others, and exits with 0.
+const STRICT_ANSIBLE: &str = "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED";
+
+pub(super) async fn follow(
+    round: &Round<'_>,
+    inventory: &FollowedInventory,
+    before: &FollowReport,
+) -> Result<FollowReport, String> {
+    let mut reader = Reader { round, inventory, secrets: Secrets::default() };
+    let planned = reader.plan(before).await;
+    let Plan { deletions, others, mut report } = planned.map_err(|why| reader.secrets.clean_text(&why))?;
+    for remark in &mut report.remarks {
+        *remark = reader.secrets.clean_text(remark);
+    }
+    // Deletions go first and apart: a new host with the address of an old one must not get its host keys.
+    report.refused = round.change(&deletions).await;
+    report.refused.extend(round.change(&others).await);
+    Ok(report)
+}
+
+struct Reader<'a> {
+    round: &'a Round<'a>,
+    inventory: &'a FollowedInventory,
+    /// What the source has got. It may repeat that in an error.
+    secrets: Secrets,
+}
+
+impl Reader<'_> {
+    async fn plan(&mut self, before: &FollowReport) -> Result<Plan, String> {
+        let bytes = self.read().await?;
+        let inventory = self.inventory.clone();
+        let before = before.clone();
+        let fleet = self.round.handle.read(|state| Fleet::of(state, self.round.name));
+        let planned = spawn_blocking(move || {
+            let choice = Choice {
+                group: inventory.group.clone(),
+                labels: inventory.keep_labels.clone(),
+                has_jump_host: fleet.jump_of(inventory.ssh_profile.as_ref()).is_some(),
+            };
+            let answer = followed::read(&bytes, &choice);
+            answer.map(|answer| compare(&fleet, &inventory, &answer, &before))
+        });
+        let planned = planned.await.map_err(|_| "reading the answer was interrupted".to_string())?;
+        planned.map_err(|why| format!("the answer is no list of hosts: {why}"))
+    }
+
+    async fn read(&mut self) -> Result<Vec<u8>, String> {
+        let inventory = self.inventory;
+        match &inventory.source {
+            InventorySource::Url { url, username, password, token, headers, ca } => {
+                let password = self.credential(FollowedInventory::PASSWORD, password.as_ref())?;
+                let token = self.credential(FollowedInventory::TOKEN, token.as_ref())?;
+                let credentials = match username.clone() {
+                    Some(user) => Credentials::Basic { user, password: password.unwrap_or_default() },
+                    None => token.map_or(Credentials::None, Credentials::Bearer),
+                };
+                let ca = ca.as_ref().map(|ca| self.text(ca)).transpose()?;
+                let trust = ca.map_or(Trust::System, |pem| Trust::Authority(pem.into_bytes()));
+                let target = Target::new(url, credentials, &trust, inventory.timeout).map_err(explain)?;
+                self.fetch(target, headers).await
+            }
+            InventorySource::Script { script, env, node } => self.run(script, env, node.as_ref()).await,
+        }
+    }
+
+    async fn fetch(
+        &mut self,
+        mut target: Target,
+        headers: &BTreeMap<String, Value>,
+    ) -> Result<Vec<u8>, String> {
+        let interval = self.inventory.interval.as_secs().to_string();
+        target.set_header("accept", "application/json, */*;q=0.5").map_err(explain)?;
+        target.set_header("x-prometheus-refresh-interval-seconds", &interval).map_err(explain)?;
+        for (name, value) in headers {
+            target.set_header(name, without_line_end(&self.text(value)?)).map_err(explain)?;
+        }
+        let limit = self.inventory.timeout;
+        let fetched = timeout(limit, target.fetch(&Direct)).await;
+        fetched
+            .map_err(|_| format!("it took longer than its `timeout` of {} s", limit.as_secs()))?
+            .map_err(explain)
+    }
+
+    async fn run(
+        &mut self,
+        script: &Value,
+        env: &BTreeMap<String, Value>,
+        node: Option<&Name>,
+    ) -> Result<Vec<u8>, String> {
+        let mut request = Request::new(self.text(script)?);
+        request.args = vec!["--list".to_string()];
+        request.timeout = self.inventory.timeout;
+        if !env.contains_key(STRICT_ANSIBLE) {
+            request.env.push((STRICT_ANSIBLE.to_string(), "true".to_string()));
+        }
+        for (name, value) in env {
+            request.env.push((name.clone(), self.text(value)?));
+        }
+        let printed = self.round.providers.runner().execute(request, node, false, &mut self.secrets).await;
+        printed.map_err(|failure| failure.why)
+    }
+
+    fn text(&mut self, value: &Value) -> Result<String, String> {
+        let text = rscaler_inventory::text(self.round.handle, value, |secret| self.secrets.add(secret));
+        text.map_err(|error| error.to_string())
+    }
+
+    fn credential(&mut self, field: &str, credential: Option<&Credential>) -> Result<Option<String>, String> {
+        let Some(credential) = credential else { return Ok(None) };
+        let text = rscaler_inventory::credential(
+            self.round.handle,
+            Kind::Cluster,
+            self.round.name,
+            field,
+            credential,
+        );
+        let text = without_line_end(&text.map_err(|error| error.to_string())?).to_string();
+        self.secrets.add(text.as_bytes());
+        Ok(Some(text))
+    }
+}
+
+/// A secret that was read from a file mostly ends with a line break.
+fn without_line_end(text: &str) -> &str {
+    text.trim_end_matches(['\r', '\n'])
+}
+
+/// Some of the client's advice is for exporters.
+fn explain(error: Error) -> String {
+    match error {
+        Error::Status(404) => "the answer has the HTTP status 404: check the path of the URL".to_string(),
+        Error::TooLarge(_) => format!("the answer is larger than {} MiB", BODY_BYTES_MAX >> 20),
+        other => other.to_string(),
+    }
+}

@@ -1,0 +1,230 @@
+//! Clusters whose nodes come and go with an inventory, or with the instances of EC2 that have a tag.
+//!
+//! The leader reads what each cluster follows, changes its nodes as a client would, and notes what it has found. The list of
+//! troubles shows that note. A slow inventory delays only its own cluster.
+
+mod compare;
+mod inventory;
+mod tag;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{AbortHandle, Abortable, BoxFuture, abortable};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use rscaler_command::{Change, Command, SubmitError};
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Cluster, CounterSource, FollowReport, Kind, Name, Object, level};
+use rscaler_state::State;
+use tokio::time::{Instant, timeout};
+use tracing::{debug, warn};
+
+use crate::Providers;
+use crate::sweep::every;
+
+const TICK: Duration = Duration::from_secs(1);
+/// All tags are read at the same times, so that an edit of a cluster costs no call to EC2.
+const TAG_PERIOD: Duration = Duration::from_secs(60);
+/// The most clusters that are read at once.
+const ROUNDS_MAX: usize = 16;
+/// The most changes in one entry of the log.
+const BATCH_MAX: usize = 200;
+/// The most reasons of one sort in a report, and the length of each.
+const REASONS_MAX: usize = 20;
+const REASON_BYTES_MAX: usize = 600;
+
+/// Follows for as long as it is polled.
+pub(super) async fn run(handle: &Handle, providers: &Providers) {
+    let start = Instant::now();
+    let mut following: BTreeMap<Name, Following> = BTreeMap::new();
+    let mut rounds: FuturesUnordered<Abortable<BoxFuture<'_, Name>>> = FuturesUnordered::new();
+    let mut ticks = every(TICK);
+    loop {
+        tokio::select! {
+            Some(ended) = rounds.next(), if !rounds.is_empty() => {
+                if let Some(one) = ended.ok().and_then(|name| following.get_mut(&name)) {
+                    one.rest(start);
+                }
+                continue;
+            }
+            _ = ticks.tick() => {}
+        }
+        let is_leader = handle.leadership().borrow().is_local();
+        let wanted = if is_leader { handle.read(followers) } else { BTreeMap::new() };
+        following.retain(|name, one| wanted.get(name).is_some_and(|now| follows_alike(&one.object, now)));
+        for (name, object) in wanted {
+            following.entry(name).or_insert_with(|| Following::new(object, start));
+        }
+        let mut due: Vec<_> = following.iter_mut().filter(|(_, one)| one.is_due()).collect();
+        due.sort_by_key(|(_, one)| one.due);
+        for (name, one) in due.into_iter().take(ROUNDS_MAX.saturating_sub(rounds.len())) {
+            let name = name.clone();
+            let object = Arc::clone(&one.object);
+            let round = async move {
+                Round { handle, providers, name: &name, object: &object }.run().await;
+                name
+            };
+            let (round, abort) = abortable(round.boxed());
+            one.round = Some(abort);
+            rounds.push(round);
+        }
+    }
+}
+
+fn followers(state: &State) -> BTreeMap<Name, Arc<Object>> {
+    let clusters = state.objects_of(Kind::Cluster);
+    let followers = clusters.filter(|(_, object)| object.spec.get().is_some_and(Cluster::follows));
+    followers.map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
+}
+
+/// Whether two versions of a cluster follow the same.
+fn follows_alike(one: &Object, other: &Object) -> bool {
+    let both = one.spec.get::<Cluster>().zip(other.spec.get::<Cluster>());
+    one.meta.uid == other.meta.uid && both.is_some_and(|(one, other)| one.follows_like(other))
+}
+
+/// When a cluster is read next. Dropping it ends the reading that is under way.
+struct Following {
+    object: Arc<Object>,
+    due: Instant,
+    round: Option<AbortHandle>,
+}
+
+impl Following {
+    fn new(object: Arc<Object>, start: Instant) -> Following {
+        let mut following = Following { object, due: Instant::now(), round: None };
+        if following.interval().is_none() {
+            following.rest(start);
+        }
+        following
+    }
+
+    /// `None` for a tag.
+    fn interval(&self) -> Option<Duration> {
+        Some(self.object.spec.get::<Cluster>()?.inventory.as_ref()?.interval)
+    }
+
+    fn is_due(&self) -> bool {
+        self.round.is_none() && self.due <= Instant::now()
+    }
+
+    /// Waits for the next reading. `start` is when the loop has begun.
+    fn rest(&mut self, start: Instant) {
+        let into_period = Duration::from_secs(start.elapsed().as_secs() % TAG_PERIOD.as_secs());
+        self.due = Instant::now() + self.interval().unwrap_or(TAG_PERIOD - into_period);
+        self.round = None;
+    }
+}
+
+impl Drop for Following {
+    fn drop(&mut self) {
+        self.round.iter().for_each(AbortHandle::abort);
+    }
+}
+
+/// One comparison of a cluster with what it follows.
+struct Round<'a> {
+    handle: &'a Handle,
+    providers: &'a Providers,
+    name: &'a Name,
+    /// The cluster as it was at the beginning.
+    object: &'a Object,
+}
+
+impl Round<'_> {
+    async fn run(&self) {
+        let Some(cluster) = self.object.spec.get::<Cluster>() else { return };
+        let before = self.handle.read(|state| state.follow_report(self.name).cloned()).unwrap_or_default();
+        let found = match (&cluster.inventory, &cluster.follow) {
+            (Some(inventory), _) => inventory::follow(self, inventory, &before).await,
+            (None, Some(tag)) => match timeout(TAG_PERIOD, tag::follow(self, tag)).await {
+                Ok(found) => found,
+                Err(_) => Err("EC2 has not answered within a minute".to_string()),
+            },
+            (None, None) => return,
+        };
+        let mut report = found.unwrap_or_else(|why| FollowReport {
+            listed: before.listed,
+            failure: Some(why),
+            label_keys: before.label_keys.clone(),
+            ssh_profile: before.ssh_profile.clone(),
+            ..FollowReport::default()
+        });
+        shorten(&mut report);
+        if report != *before {
+            self.note(report).await;
+        }
+    }
+
+    /// The cluster's uid and version. `None` if it follows something else by now, or this peer no longer leads.
+    fn version(&self) -> Option<(u64, u64)> {
+        let now = self.handle.read(|state| state.object(Kind::Cluster, self.name).cloned())?;
+        let is_leader = self.handle.leadership().borrow().is_local();
+        (is_leader && follows_alike(self.object, &now)).then_some((now.meta.uid, now.meta.version))
+    }
+
+    /// Makes all changes that are possible, and returns why the others are not.
+    async fn change(&self, changes: &[Change]) -> Vec<String> {
+        let mut refused = Vec::new();
+        let mut batches: Vec<&[Change]> = changes.chunks(BATCH_MAX).rev().collect();
+        while let Some(batch) = batches.pop().filter(|_| self.version().is_some()) {
+            // A change that is refused in every round must not fill the log.
+            let done = match self.handle.read(|state| state.preview(batch).map(drop)) {
+                Ok(()) => {
+                    self.handle.submit(Actor::System, Command::Configure(batch.to_vec())).await.map(drop)
+                }
+                Err(rejection) => Err(SubmitError::Rejected(rejection)),
+            };
+            match done {
+                Ok(()) => {}
+                Err(SubmitError::Rejected(_)) if batch.len() > 1 => {
+                    let (first, second) = batch.split_at(batch.len() / 2);
+                    batches.extend([second, first]);
+                }
+                Err(SubmitError::Rejected(rejection)) => refused.push(rejection.message),
+                Err(SubmitError::Engine(error)) => {
+                    refused.push(error.to_string());
+                    break;
+                }
+            }
+            tokio::task::yield_now().await;
+        }
+        refused
+    }
+
+    /// What can't be committed is found again in the next round.
+    async fn note(&self, report: FollowReport) {
+        let cluster = self.name.clone();
+        if let Some(error) = report.failure.as_ref().or(report.doubt.as_ref()).or(report.refused.first()) {
+            warn!(%cluster, error, "its hosts can't follow");
+        }
+        let is_known = self.handle.read(|state| state.check_level(level::INVENTORIES).is_ok());
+        let Some(version) = self.version().filter(|_| is_known) else { return };
+        let note = Command::NoteFollow { cluster, version, report: Box::new(report) };
+        if let Err(error) = self.handle.submit(Actor::System, note).await {
+            debug!(%error, "what a cluster follows could not be noted");
+        }
+    }
+}
+
+fn shorten(report: &mut FollowReport) {
+    report.refused.truncate(REASONS_MAX);
+    report.remarks.truncate(REASONS_MAX);
+    let reasons = report.failure.iter_mut().chain(&mut report.doubt);
+    for reason in reasons.chain(&mut report.refused).chain(&mut report.remarks) {
+        reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+    }
+}
+
+/// The JVMs that the counters of a cluster name.
+fn jvms_of(state: &State, cluster: &Name) -> BTreeSet<Name> {
+    let named = state.counters_of(cluster).filter_map(|(_, counter)| match &counter.source {
+        CounterSource::Jvm(counter) => Some(&counter.jvms),
+        _ => None,
+    });
+    named.flatten().cloned().collect()
+}

@@ -1,0 +1,233 @@
+#![allow(clippy::unwrap_used)]
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rscaler_command::{Change, Command, Expect};
+use rscaler_inventory::testing::{World, name};
+use rscaler_model::{
+    Actor, Cluster, FollowReport, FollowedInventory, InventorySource, Kind, Name, Node, Spec, SshProfile,
+};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpListener;
+
+use super::Round;
+use crate::Providers;
+
+pub(super) async fn follow_now(world: &World, providers: &Providers, cluster: &str) {
+    let cluster = name(cluster);
+    let object = world.handle.read(|state| state.object(Kind::Cluster, &cluster).cloned()).unwrap();
+    Round { handle: &world.handle, providers, name: &cluster, object: &object }.run().await;
+}
+
+/// The cluster `web`, which follows a server.
+struct Site {
+    world: World,
+    providers: Providers,
+    inventory: FollowedInventory,
+    answer: Arc<Mutex<String>>,
+}
+
+impl Site {
+    async fn start() -> Site {
+        let world = World::start().await;
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/hosts", listener.local_addr().unwrap());
+        let answer: Arc<Mutex<String>> = Arc::default();
+        let served = Arc::clone(&answer);
+        world.spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                let mut lines = BufReader::new(stream).lines();
+                while lines.next_line().await.unwrap().is_some_and(|line| !line.is_empty()) {}
+                let answer = served.lock().clone();
+                lines.get_mut().write_all(answer.as_bytes()).await.unwrap();
+            }
+        });
+        let (username, password, token, headers, ca) = Default::default();
+        let inventory = FollowedInventory {
+            source: InventorySource::Url { url, username, password, token, headers, ca },
+            group: None,
+            keep_labels: Vec::new(),
+            ssh_profile: None,
+            interval: Duration::from_secs(60),
+            timeout: Duration::from_secs(60),
+        };
+        let ssh = (Arc::clone(&world.targets), world.pool.clone());
+        let providers = Providers::new(world.handle.clone(), "plane".to_string(), ssh, None);
+        let site = Site { world, providers, inventory, answer };
+        site.save().await;
+        site
+    }
+
+    async fn save(&self) {
+        let inventory = Some(Box::new(self.inventory.clone()));
+        self.world.put("web", Spec::Cluster(Cluster { inventory, ..Cluster::default() })).await;
+    }
+
+    async fn follow_raw(&self, answer: &str) -> Arc<FollowReport> {
+        *self.answer.lock() = answer.to_string();
+        follow_now(&self.world, &self.providers, "web").await;
+        self.report().unwrap()
+    }
+
+    async fn follow(&self, body: &str) -> Arc<FollowReport> {
+        self.follow_raw(&format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())).await
+    }
+
+    fn report(&self) -> Option<Arc<FollowReport>> {
+        self.world.handle.read(|state| state.follow_report(&name("web")).cloned())
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.world.handle.read(|state| state.nodes_of(&name("web")).map(Name::to_string).collect())
+    }
+
+    fn node(&self, node: &str) -> Node {
+        self.world.handle.read(|state| state.node(&name(node)).cloned()).unwrap()
+    }
+
+    fn labels(&self, node: &str) -> String {
+        let object = self.world.handle.read(|state| state.object(Kind::Node, &name(node)).cloned()).unwrap();
+        Vec::from_iter(object.meta.labels.iter().map(|(key, value)| format!("{key}={value}"))).join(" ")
+    }
+
+    /// Stores a node as a person would.
+    async fn put(&self, node: &str, spec: Node, labels: &str) {
+        let labels = labels.split_whitespace().filter_map(|label| label.split_once('='));
+        let change = Change::Put {
+            name: name(node),
+            spec: Spec::Node(spec),
+            labels: labels.map(|(key, value)| (key.to_string(), value.to_string())).collect(),
+            description: String::new(),
+            expect: Expect::Any,
+        };
+        self.world.handle.submit(Actor::System, Command::Configure(vec![change])).await.unwrap();
+    }
+
+    async fn put_ssh_profile(&self, profile: &str, jump: Option<&str>) {
+        self.world.put_secret("login", "password").await;
+        let spec = SshProfile {
+            user: "ops".to_string(),
+            port: 22,
+            key: None,
+            passphrase: None,
+            password: Some(rscaler_model::Credential::Secret(name("login"))),
+            host_key: rscaler_model::HostKeyPolicy::AcceptNew,
+            jump: jump.map(name),
+            sudo_password: None,
+            options: Default::default(),
+        };
+        self.world.put(profile, Spec::SshProfile(Box::new(spec))).await;
+    }
+}
+
+fn node(cluster: &str, hostname: &str) -> Node {
+    let hostname = hostname.to_string();
+    let peer_labels = BTreeSet::new();
+    Node { cluster: name(cluster), hostname, port: None, ssh_profile: None, jvms: Vec::new(), peer_labels }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hosts_come_change_and_go_and_keep_the_labels_of_people() {
+    let site = Site::start().await;
+    let report = site.follow("[a]\nweb1 ansible_host=127.0.0.1 env=test rack=7\nweb2\nweb3\n").await;
+    assert_eq!((report.listed, site.names().len()), (Some(3), 3));
+    assert_eq!(site.labels("web1"), "env=test group.a=true inventory-host=web1 rack=7");
+    site.put("web1", site.node("web1"), &format!("{} canary=yes", site.labels("web1"))).await;
+
+    let next = "[b]\nweb1 ansible_host=127.0.0.2 ansible_port=2222 env=prod\nweb2\nWeb_4.Example\n";
+    site.follow(next).await;
+    assert_eq!(site.names(), ["web1", "web2", "web_4.example"]);
+    assert_eq!(site.labels("web1"), "canary=yes env=prod group.b=true inventory-host=web1");
+    assert_eq!(site.node("web1"), Node { port: Some(2222), ..node("web", "127.0.0.2") });
+
+    let settled = site.follow(next).await;
+    assert!(Arc::ptr_eq(&settled, &site.follow(next).await), "the same answer is not noted again");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_empty_or_much_shorter_answer_deletes_nothing() {
+    let site = Site::start().await;
+    site.follow("web[1:9]").await;
+    for (answer, why) in [
+        ("HTTP/1.1 500 Oops\r\n\r\n", "status 500"),
+        ("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nweb[1:8]", "no complete answer"),
+        ("HTTP/1.1 200 OK\r\n\r\n<html>", "HTML"),
+    ] {
+        let report = site.follow_raw(answer).await;
+        assert!(report.failure.as_ref().unwrap().contains(why), "{report:?}");
+        assert_eq!((site.names().len(), report.missing.len(), report.listed), (9, 0, Some(9)), "{why}");
+    }
+    for (body, why, missing) in [
+        ("[]", "no host", 9),
+        ("web[1:5]", "from 9 hosts to 5", 4),
+        ("db[1:9]", "none of the 9", 9),
+        ("[all]\nweb[1:8]\nweb9 env='a", "can't be read", 1),
+    ] {
+        for _ in 0..2 {
+            let report = site.follow(body).await;
+            assert!(report.doubt.as_ref().unwrap().contains(why), "{report:?}");
+            assert_eq!((site.names().len(), report.missing.len()), (9, missing), "{why}");
+        }
+    }
+    let report = site.follow("[all]\nweb[1:8]\nweb9 ansible_connection=winrm").await;
+    assert_eq!((site.names().len(), &report.doubt), (9, &None), "it is still listed");
+
+    site.follow("[all]\nweb1 ansible_host=127.0.0.9\nnew1").await;
+    assert_eq!((site.names().len(), site.node("web1").hostname.as_str()), (10, "web1"), "it only adds");
+
+    let report = site.follow("web[1:7]").await;
+    assert_eq!((site.names().len(), &report.doubt, &report.failure), (7, &None, &None));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_hosts_of_people_stay_theirs_until_they_hand_them_over() {
+    let site = Site::start().await;
+    site.world.put("db", Spec::Cluster(Cluster::default())).await;
+    site.put("mine", node("web", "127.0.0.1"), "").await;
+    site.put("unlisted", node("web", "127.0.0.9"), "").await;
+    site.put("db1", node("db", "127.0.0.2"), "").await;
+    site.put("web3", node("db", "127.0.0.8"), "").await;
+    let body =
+        "[all]\nweb1 ansible_host=127.0.0.1 env=a\nweb2 ansible_host=127.0.0.2\nweb3 ansible_host=127.0.0.3";
+    let remarks = site.follow(body).await.remarks.join("\n");
+    assert_eq!(site.names(), ["mine", "unlisted", "web3-2"]);
+    assert!(remarks.contains("web1: it was added by hand"), "{remarks}");
+    assert!(remarks.contains("web2: it is a host of cluster `db`"), "{remarks}");
+
+    site.put("mine", site.node("mine"), "inventory-host=true").await;
+    site.follow(body).await;
+    assert_eq!(site.labels("mine"), "env=a inventory-host=web1");
+    assert_eq!(site.names(), ["mine", "unlisted", "web3-2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_host_that_is_in_use_stays_and_keeps_no_other_from_going() {
+    let mut site = Site::start().await;
+    site.put_ssh_profile("ops", None).await;
+    site.put_ssh_profile("deploy", None).await;
+    site.put_ssh_profile("own", None).await;
+    site.inventory.ssh_profile = Some(name("ops"));
+    site.save().await;
+    site.follow("web[1:9]").await;
+    site.put_ssh_profile("behind", Some("web8")).await;
+    let report = site.follow("web[1:6]").await;
+    assert_eq!(site.names()[5..], ["web6", "web8"]);
+    assert!(report.refused.concat().contains("`web8` is in use by ssh-profile `behind`"), "{report:?}");
+
+    site.put("web2", Node { ssh_profile: Some(name("own")), ..site.node("web2") }, "inventory-host=web2")
+        .await;
+    site.inventory.ssh_profile = Some(name("deploy"));
+    site.save().await;
+    assert_eq!(site.report().unwrap().listed, None, "what was found before an edit no longer holds");
+    site.follow("web[1:6]").await;
+    assert_eq!(
+        ["web1", "web2"].map(|it| site.node(it).ssh_profile),
+        [Some(name("deploy")), Some(name("own"))]
+    );
+
+    site.world.put("web", Spec::Cluster(Cluster::default())).await;
+    assert_eq!((site.report(), site.names().len()), (None, 7));
+}
