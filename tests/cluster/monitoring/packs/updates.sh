@@ -22,6 +22,8 @@ publish Debian-Security two
 apt-get -qq update
 expect updates-security '^node_updates_pending 2$' '^node_security_updates_pending 1$'
 sed -i 's/^Version: 1/Version: 2/' /var/lib/dpkg/status
+# apt knows a change only by the size of that file and the second of its time.
+rm -f /var/cache/apt/*.bin
 touch /run/reboot-required
 expect updates-reboot '^apt_upgrades_pending 0$'
 rm /run/reboot-required
