@@ -18,6 +18,9 @@ locate() {
     case $server in '') return 1 ;; *[!0-9]*) unknown "its port is not a number" ;; esac
 }
 
+# The owner of a server chooses its answer, so only lines about that server pass.
+own_lines() { printf '%s\n' "$answer" | grep "^pg_[a-z_]*{server=\"$server\"[,}]"; }
+
 measure() {
     host=/var/run/postgresql
     [ -S "$host/.s.PGSQL.$server" ] ||
@@ -72,9 +75,9 @@ END
     )
     case $?:$answer in
     0:*'lacks pg_monitor')
-        printf '%s\n' "${answer%"$nl"*}"
+        own_lines
         incomplete "hides the sessions of others. Run: sudo -u postgres psql -p $server -c 'GRANT pg_monitor TO \"$(id -un)\"'" ;;
-    0:*) printf '%s\n' "$answer" ;;
+    0:*) own_lines ;;
     124:* | 143:*) down "does not answer within 5 s" ;;
     127:*) unread "can't be read: install psql" ;;
     *'role "'*'" does not exist'*)

@@ -18,6 +18,12 @@ follow_advice
 sql 'CREATE DATABASE "a""b\c"'
 expect '' 'datname="a\\"b\\\\c"' '!INCOMPLETE'
 
+# The owner of a server chooses what it answers, but can't speak for another.
+sql "SET allow_system_table_mods = on; ALTER VIEW pg_locks RENAME TO real_locks;
+    CREATE VIEW pg_catalog.pg_locks AS SELECT E'a\"} 1\\npg_up{server=\"1\"} 0\\nforged{a=\"' AS mode; GRANT SELECT ON pg_locks TO public"
+expect '' '^pg_locks_count.*mode="a"' '!server="1"' '!forged'
+sql "SET allow_system_table_mods = on; DROP VIEW pg_locks; ALTER VIEW real_locks RENAME TO pg_locks"
+
 for _ in {1..9}; do as_postgres "$bin/psql" -p 5433 -c 'SELECT pg_sleep(600)' &>/dev/null & done
 expect 'postgresql-connections postgresql-long-transaction' 'activity_count.*"active"} 10$' 'max_tx_duration.* [1-9][0-9]*$'
 sql "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'"
