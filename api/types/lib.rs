@@ -130,6 +130,7 @@ pub use runs::transcript::Transcript;
 pub use scaling::ec2_check::{
     Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Policy, Ec2Running,
 };
+pub use scaling::reclaim::{Reclaim, Reclaimed};
 pub use scaling::service::{Absence, Cordon, HostRelease};
 pub use scaling::trials::{CheckMachines, ClusterRelease, PreviewRequest, ScalingPreview};
 pub use scaling::{

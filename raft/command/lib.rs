@@ -493,6 +493,20 @@ pub enum Command {
         /// What was found.
         report: Box<rscaler_model::FollowReport>,
     },
+    /// As [`Command::Configure`], but objects that come back get what belonged to them, if that is still kept.
+    #[since(level::BELONGINGS, fields = 2)]
+    Undo {
+        /// The changes that reverse earlier ones.
+        changes: Vec<Change>,
+        /// For each change that puts an earlier version, the [`rscaler_model::Meta::uid`] of that.
+        uids: Vec<Option<u64>>,
+    },
+    /// Lets a restored control plane take back the machines of the one that was backed up.
+    #[since(level::BELONGINGS, fields = 1)]
+    ReclaimMachines {
+        /// Gives them up for good instead.
+        forget: bool,
+    },
 }
 
 impl Command {

@@ -281,6 +281,8 @@ variants!(pub commands: Command {
     Command::HoldDesired { .. } => Command::HoldDesired { cluster: name("web"), nodes: 6, length: std::time::Duration::from_secs(60) },
     Command::NoteAttachment { .. } => Command::NoteAttachment { node: name("web-1"), instance: "i-1".to_string(), attachment: crate::Attachment::Detached },
     Command::NoteFollow { .. } => Command::NoteFollow { cluster: name("web"), version: (7, 2), report: Box::new(rscaler_model::testing::machines::follow_report()) },
+    Command::Undo { .. } => Command::Undo { changes: vec![Change::Delete { kind: rscaler_model::Kind::Job, name: name("release"), expect: Expect::Any }], uids: vec![Some(7)] },
+    Command::ReclaimMachines { .. } => Command::ReclaimMachines { forget: true },
 });
 
 pub fn policy_readings() -> crate::PolicyReadings {

@@ -122,14 +122,41 @@ impl SeriesStore {
 
     /// Renames a series if it waits for that.
     pub(super) fn rename_former(&mut self, id: SeriesId) {
-        let Some(key) = self.final_key(id) else { return };
+        if let Some(key) = self.final_key(id) {
+            self.move_series(id, &key, true);
+        }
+    }
+
+    /// Gives the series of a departure back to its node, and subtracts them from `left`. Returns false if some remain for a later
+    /// call. The node must get no new series meanwhile.
+    pub fn return_some(&mut self, node: &str, number: u64, left: &mut usize) -> bool {
+        // The series have low ids, so they would count as those of a departure that is still being renamed.
+        if self.leaving.contains_key(node) {
+            return false;
+        }
+        let ids: Vec<_> = self.dictionary.of_node(&former_place(node, number)).take(*left).collect();
+        *left -= ids.len();
+        rows_touched(ids.len() as u64);
+        for id in ids {
+            let Some(key) = self.key(id) else { continue };
+            let key = SeriesKey { node: node.into(), ..SeriesKey::clone(key) };
+            // Two series never share a key. The rest stay those of a former node.
+            if self.dictionary.id(key.parts()).is_some() {
+                return true;
+            }
+            self.move_series(id, &key, false);
+        }
+        *left > 0
+    }
+
+    fn move_series(&mut self, id: SeriesId, key: &SeriesKey, is_former: bool) {
         self.keep_key_for_views(id);
         self.dictionary.rename(id, key.parts());
         self.renamed.insert(id);
         let place = self.dictionary.entry(id).map(|entry| Arc::clone(&entry.key.node)).unwrap_or_default();
         self.recount(id);
         if let Some(series) = self.series_mut(id) {
-            (series.node, series.is_former) = (place, true);
+            (series.node, series.is_former) = (place, is_former);
         }
         self.former_changes.renamed.push(id);
     }

@@ -39,6 +39,7 @@ impl State {
                 self.tick(index, *term, *first, *delta_ms, *wall)
             }
             Command::Configure(changes) => self.configure(index, origin, changes),
+            Command::Undo { changes, uids } => self.configure_back(index, origin, changes, uids),
             Command::Samples(batch) => self.take_samples(index, &origin.actor, batch),
             Command::Checks(batch) => self.take_checks(batch),
             Command::Collected(collected) => self.take_collected(index, &origin.actor, collected),
@@ -128,6 +129,7 @@ impl State {
             }
             Command::NoteFollow { cluster, version, report } => self.note_follow(cluster, *version, report),
             Command::ReadPolicy(readings) => self.take_policy_readings(readings),
+            Command::ReclaimMachines { forget } => self.reclaim_machines(origin, *forget),
             Command::ReplaceNode(node) => self.replace_by_hand(origin, node),
             Command::Renew { cluster, change } => self.change_renewal(origin, cluster, *change),
             Command::ScheduleScaling { cluster, version, rule, at } => {

@@ -166,6 +166,7 @@ impl State {
     pub(super) fn has_work_left(&self) -> bool {
         !self.objects.pending_deletions().is_empty()
             || self.series.has_leaving()
+            || self.has_returning_samples()
             || self.is_deleting_samples()
             || !self.triggers.forgetting().is_empty()
             || self.has_startable_runs()

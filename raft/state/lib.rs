@@ -334,6 +334,7 @@ impl State {
         self.index_host_keys();
         self.index_runs();
         self.index_projects();
+        self.index_belongings();
         self.index_task_files();
         self.index_due_runs();
         self.index_incidents();

@@ -16,6 +16,7 @@
 //! | fired triggers whose run can't start yet | [`DUE_RUNS_BYTES`]: triggers that fire beyond it start no run |
 //! | alerts of expressions | [`ALERTS_BYTES`]: a rule that finds more fails |
 //! | pinned files | [`PINS_BYTES`]: a release that pins more is refused |
+//! | what belonged to removed objects | [`BELONGINGS_BYTES`], and a day: the oldest is deleted |
 //! | incidents | [`INCIDENTS_BYTES`]: the oldest that are over are deleted |
 //! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
 //! | files that tasks leave behind | [`TASK_FILES_BYTES`], and 16 MiB for each task |
@@ -51,6 +52,8 @@ pub const ALERTS_BYTES: u64 = 64 << 20;
 pub const INCIDENTS_BYTES: u64 = 48 << 20;
 /// Budget of the files that releases pin.
 pub const PINS_BYTES: u64 = 64 << 20;
+/// Budget of removed objects with what belonged to them. The files of projects count for [`CONFIG_BYTES`].
+pub const BELONGINGS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
 /// Budget of the output of tasks.
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
 /// Budget of the files that tasks leave behind.
@@ -68,7 +71,7 @@ pub const REQUESTS_BYTES: u64 = 64 << 20;
 /// How much of the log is kept although the last snapshot contains it.
 pub const LOG_BYTES_KEPT: u64 = 64 << 20;
 
-/// The sum of the budgets of the state, without those that stay small in most fleets: alerts, incidents and pinned files. Each peer holds this data in memory, in the files of its state and in a snapshot.
+/// The sum of the budgets of the state, without those that stay small in most fleets: alerts, incidents, pinned files and removed objects. Each peer holds this data in memory, in the files of its state and in a snapshot.
 pub const STATE_BYTES: u64 = CONFIG_BYTES
     + RUNS_BYTES
     + DUE_RUNS_BYTES
@@ -120,6 +123,7 @@ pub fn too_large(bytes: usize) -> Rejection {
 pub fn check(command: &Command) -> Result<(), Rejection> {
     let too_large = match command {
         Command::Configure(changes) | Command::ChangeLogins { changes, .. } => return check_changes(changes),
+        Command::Undo { changes, .. } => return check_changes(changes),
         Command::StartRun(start) => start.steps.iter().zip(0..).find_map(|(step, at)| match &step.what {
             What::Inline(action) => check_action(action, format!("/steps/{at}")),
             What::Named(_) => None,
@@ -157,6 +161,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::SetDesired { .. }
         | Command::Renew { .. }
         | Command::ReplaceNode(_)
+        | Command::ReclaimMachines { .. }
         | Command::Cordon { .. }
         | Command::Uncordon(_)
         | Command::HoldDesired { .. }

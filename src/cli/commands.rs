@@ -122,7 +122,7 @@ pub enum FleetCommand {
     /// Add hosts or running EC2 instances, and list hosts
     #[command(subcommand)]
     Hosts(fleet::nodes::NodesCommand),
-    /// Check machine profiles
+    /// Check machine profiles, and take machines back after a restore
     #[command(subcommand)]
     Machines(fleet::machines::MachinesCommand),
     /// Check EC2 profiles, and print their IAM policy

@@ -64,7 +64,8 @@ pub struct Ec2 {
     name: Name,
     profile: Ec2Profile,
     user_data: Option<String>,
-    control_plane: String,
+    /// The values of the tag [`CONTROL_PLANE`] that mark our instances. New ones get the first.
+    owners: Vec<String>,
     clients: Clients,
     missing: Missing,
     reads: Reads,
@@ -80,7 +81,7 @@ pub struct Texts {
 }
 
 impl Ec2 {
-    /// Prepares the connection to EC2 for the profile `name`. `control_plane` marks the instances of this control plane.
+    /// Prepares the connection to EC2 for the profile `name`. `owners` mark the instances of this control plane.
     ///
     /// # Errors
     /// There are no credentials, or they have the wrong form.
@@ -88,16 +89,16 @@ impl Ec2 {
         name: Name,
         profile: Ec2Profile,
         texts: Texts,
-        control_plane: String,
+        owners: Vec<String>,
     ) -> BoxFuture<'static, Result<Ec2, ProviderError>> {
-        Box::pin(Ec2::with_timeout(name, profile, texts, control_plane, client::ANSWER_TIMEOUT))
+        Box::pin(Ec2::with_timeout(name, profile, texts, owners, client::ANSWER_TIMEOUT))
     }
 
     async fn with_timeout(
         name: Name,
         profile: Ec2Profile,
         texts: Texts,
-        control_plane: String,
+        owners: Vec<String>,
         answer_timeout: Duration,
     ) -> Result<Ec2, ProviderError> {
         let clients = Clients::new(&profile, texts.credentials.as_deref(), answer_timeout).await?;
@@ -105,7 +106,7 @@ impl Ec2 {
             name,
             profile,
             user_data: texts.user_data,
-            control_plane,
+            owners,
             clients,
             missing: Missing::default(),
             reads: Reads::default(),
@@ -116,8 +117,9 @@ impl Ec2 {
     /// The instances of this control plane that pass these filters.
     async fn list(&self, filters: Vec<Filter>) -> Result<Vec<Instance>, ProviderError> {
         let request = self.clients.ec2.describe_instances();
-        let request =
-            request.set_filters(Some(filters)).filters(tag_filter(CONTROL_PLANE, &self.control_plane));
+        let is_ours =
+            Filter::builder().name(format!("tag:{CONTROL_PLANE}")).set_values(Some(self.owners.clone()));
+        let request = request.set_filters(Some(filters)).filters(is_ours.build());
         let mut reservations = request.into_paginator().page_size(PAGE_SIZE).items().send();
         let mut instances = Vec::new();
         while let Some(reservation) = reservations.next().await {

@@ -27,9 +27,9 @@ impl InUse {
     }
 }
 
-/// The policy for the profile `name`, whose instances are tagged with `control_plane`.
-pub fn policy(name: &Name, profile: &Ec2Profile, in_use: &InUse, control_plane: &str) -> Ec2Policy {
-    let mut draft = Draft { name, profile, in_use, control_plane, statements: Vec::new(), notes: Vec::new() };
+/// The policy for the profile `name`, whose instances are tagged with one of `owners`.
+pub fn policy(name: &Name, profile: &Ec2Profile, in_use: &InUse, owners: &[String]) -> Ec2Policy {
+    let mut draft = Draft { name, profile, in_use, owners, statements: Vec::new(), notes: Vec::new() };
     draft.reads();
     draft.launches();
     draft.own_instances();
@@ -43,7 +43,7 @@ struct Draft<'a> {
     name: &'a Name,
     profile: &'a Ec2Profile,
     in_use: &'a InUse,
-    control_plane: &'a str,
+    owners: &'a [String],
     statements: Vec<Value>,
     notes: Vec<String>,
 }
@@ -238,7 +238,8 @@ impl Draft<'_> {
     fn has_tags(&self, of: &str) -> Value {
         let control_plane = format!("{of}/{CONTROL_PLANE}");
         let profile = format!("{of}/{PROFILE}");
-        json!({"StringEquals": {control_plane: self.control_plane, profile: self.name.as_str()}})
+        let owners = if let [only] = self.owners { json!(only) } else { json!(self.owners) };
+        json!({"StringEquals": {control_plane: owners, profile: self.name.as_str()}})
     }
 
     /// The account is left open: it is not known here, and a shared subnet belongs to another one.

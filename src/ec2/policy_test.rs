@@ -33,7 +33,8 @@ const ON_OUR_BEHALF: [&str; 13] = [
 type Texts = BTreeMap<String, String>;
 
 fn statements(profile: &Ec2Profile) -> Vec<Value> {
-    let printed = policy(&Name::new("web-ec2").unwrap(), profile, &InUse::default(), "plane-1");
+    let printed =
+        policy(&Name::new("web-ec2").unwrap(), profile, &InUse::default(), &["plane-1".to_string()]);
     printed.policy["Statement"].as_array().unwrap().clone()
 }
 
@@ -118,7 +119,7 @@ fn machines_can_still_leave_what_their_profile_no_longer_names() {
         ..MachineFacts::default()
     };
     let in_use = InUse::of([&facts].into_iter());
-    let printed = policy(&Name::new("web-ec2").unwrap(), &profile(""), &in_use, "plane-1");
+    let printed = policy(&Name::new("web-ec2").unwrap(), &profile(""), &in_use, &["plane-1".to_string()]);
     let context = Texts::from([("aws:RequestedRegion".to_string(), "eu-west-1".to_string())]);
     let classic = "arn:aws:elasticloadbalancing:eu-west-1:123456789012:loadbalancer/old";
     for (action, resource, expected) in [

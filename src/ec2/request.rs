@@ -114,7 +114,7 @@ impl Ec2 {
         let mut tags = BTreeMap::from([("Name", order.node.as_str())]);
         tags.extend(self.profile.tags.iter().map(|(key, value)| (key.as_str(), value.as_str())));
         tags.extend([
-            (CONTROL_PLANE, self.control_plane.as_str()),
+            (CONTROL_PLANE, self.owners.first().map_or("", String::as_str)),
             (PROFILE, self.name.as_str()),
             (NODE, order.node.as_str()),
             (CLUSTER, order.cluster.as_str()),

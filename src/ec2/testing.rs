@@ -59,8 +59,8 @@ pub async fn connect(profile: &Ec2Profile) -> Ec2 {
         user_data: Some("node={{node}} cluster={{cluster}}".to_string()),
         credentials: Some(r#"{"access_key_id": "test", "secret_access_key": "test"}"#.to_string()),
     };
-    let plane = "plane-1".to_string();
-    Ec2::with_timeout(name("web-ec2"), profile.clone(), texts, plane, ANSWER_TIMEOUT).await.unwrap()
+    let owners = vec!["plane-1".to_string()];
+    Ec2::with_timeout(name("web-ec2"), profile.clone(), texts, owners, ANSWER_TIMEOUT).await.unwrap()
 }
 
 pub async fn launch(ec2: &Ec2, node: &str) -> Launched {

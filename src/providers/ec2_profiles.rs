@@ -12,15 +12,21 @@ use rscaler_cloud::Provider;
 use rscaler_ec2::policy::{InUse, policy};
 use rscaler_ec2::{Ec2, Texts};
 
-/// The providers of all profiles that were used. Each is kept until its profile, its credentials or its user data change.
+/// The providers of all profiles that were used. Each is kept until its profile, its credentials, its user data or the
+/// owners of its machines change.
 pub(crate) struct Profiles {
     handle: Handle,
     control_plane: String,
     open: Mutex<HashMap<Name, (Origin, Arc<Ec2>)>>,
 }
 
-/// The versions of the objects from which a provider was made: (uid, version).
-type Origin = Vec<(u64, u64)>;
+/// What a provider was made from.
+#[derive(PartialEq)]
+struct Origin {
+    /// The uid and the version of each object.
+    versions: Vec<(u64, u64)>,
+    owners: Vec<String>,
+}
 
 impl Profiles {
     /// Reads the state of `handle`. `control_plane` marks instances as those of this control plane.
@@ -48,7 +54,8 @@ impl Profiles {
             let machines = state.machines().filter(|(_, machine)| machine.source == source);
             InUse::of(machines.filter_map(|(node, _)| state.machine_facts(node)).map(Arc::as_ref))
         });
-        Ok(policy(name, &profile, &in_use, &self.control_plane))
+        let owners = self.handle.read(|state| state.machine_owners(&self.control_plane));
+        Ok(policy(name, &profile, &in_use, &owners))
     }
 
     /// As [`Profiles::open`], with the functions that only EC2 has.
@@ -62,8 +69,8 @@ impl Profiles {
             let version = |(kind, name): (Kind, Name)| {
                 state.object(kind, &name).map_or((0, 0), |object| (object.meta.uid, object.meta.version))
             };
-            let origin: Origin = objects.into_iter().flatten().map(version).collect();
-            Some((profile, origin))
+            let versions = objects.into_iter().flatten().map(version).collect();
+            Some((profile, Origin { versions, owners: state.machine_owners(&self.control_plane) }))
         });
         let (profile, origin) = found.ok_or_else(|| format!("there is no ec2-profile `{name}`"))?;
         if let Some((from, provider)) = self.open.lock().get(name)
@@ -80,7 +87,7 @@ impl Profiles {
         });
         let credentials = credentials.transpose().map_err(named)?;
         let texts = Texts { user_data, credentials };
-        let provider = Ec2::new(name.clone(), profile, texts, self.control_plane.clone()).await;
+        let provider = Ec2::new(name.clone(), profile, texts, origin.owners.clone()).await;
         let provider = Arc::new(provider.map_err(|why| format!("ec2-profile `{name}`: {why}"))?);
         self.open.lock().insert(name.clone(), (origin, Arc::clone(&provider)));
         Ok(provider)

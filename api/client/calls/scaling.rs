@@ -5,8 +5,8 @@ use serde_json::json;
 use super::objects::object_path;
 use crate::{Call, Client, Error};
 use rscaler_types::{
-    CheckMachines, ClusterScaling, Desired, Ec2Check, Ec2Instance, Ec2Policy, Ec2Running, Kind,
-    RenewalRequest, RunStarted, ScalingTest, TestScaling,
+    CheckMachines, ClusterScaling, Desired, Ec2Check, Ec2Instance, Ec2Policy, Ec2Running, Kind, Reclaim,
+    Reclaimed, RenewalRequest, RunStarted, ScalingTest, TestScaling,
 };
 
 impl Client {
@@ -50,6 +50,11 @@ impl Client {
     ) -> Result<RunStarted, Error> {
         self.fetch(Call::post(format!("{}/check", object_path(Kind::MachineProfile, profile))).json(request)?)
             .await
+    }
+
+    /// After a restore, takes back the machines of the control plane that was backed up.
+    pub async fn reclaim_machines(&self, request: &Reclaim) -> Result<Reclaimed, Error> {
+        self.fetch(Call::post("/api/v1/machines/reclaim").json(request)?).await
     }
 
     /// Checks an EC2 profile and the permissions of its credentials.

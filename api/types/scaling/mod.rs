@@ -1,4 +1,5 @@
 pub(super) mod ec2_check;
+pub(super) mod reclaim;
 pub(super) mod service;
 pub(super) mod trials;
 
@@ -72,6 +73,10 @@ pub struct ClusterScaling {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(value_type = BTreeMap<String, Vec<Absence>>)]
     pub out_of_service: BTreeMap<Name, Vec<Absence>>,
+    /// After a restore, the hosts whose machines belong to the control plane that was backed up, until they are reclaimed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub disowned: Vec<Name>,
 }
 
 /// What a rule of a scaling policy wants.

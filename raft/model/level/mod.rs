@@ -86,3 +86,5 @@ pub const ROLLOUTS: u16 = 11;
 pub const EVIDENCE: u16 = 11;
 /// A cluster can follow an inventory, and what was found there is stored.
 pub const INVENTORIES: u16 = 11;
+/// What belonged to a removed object is kept for its undo, and a restored control plane can reclaim the machines of the original.
+pub const BELONGINGS: u16 = 11;

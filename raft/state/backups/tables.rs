@@ -1,5 +1,7 @@
 //! The table of backups. Only this folder can change it.
 
+use std::sync::Arc;
+
 use rscaler_model::Name;
 
 use super::BackupProgress;
@@ -10,5 +12,16 @@ use crate::storage::topic::tables;
 tables! {
     stored {
         by_plan: Table<Name, BackupProgress> = Table::new(prefix::BACKUPS),
+    }
+}
+
+impl Tables {
+    pub(crate) fn progress_of(&self, plan: &Name) -> Option<Arc<BackupProgress>> {
+        self.by_plan.get(plan).cloned()
+    }
+
+    /// Gives a plan whose deletion is undone its progress again. A backup that had begun may have ended since.
+    pub(crate) fn put_progress(&mut self, plan: &Name, progress: &BackupProgress) {
+        self.by_plan.insert(plan.clone(), BackupProgress { begun: None, ..progress.clone() });
     }
 }

@@ -80,15 +80,31 @@ impl Draft<'_> {
 
 impl State {
     pub(crate) fn configure(&mut self, index: u64, origin: &Origin, changes: &[Change]) -> Outcome {
+        self.configure_back(index, origin, changes, &[])
+    }
+
+    /// Like [`State::configure`], for [`rscaler_command::Command::Undo`].
+    pub(crate) fn configure_back(
+        &mut self,
+        index: u64,
+        origin: &Origin,
+        changes: &[Change],
+        uids: &[Option<u64>],
+    ) -> Outcome {
         self.check_machines(changes)?;
-        let (preview, keys) = self.draft(index, changes)?;
+        let (mut preview, keys) = self.draft(index, changes)?;
+        let returning = self.take_returning(&mut preview, uids);
         self.record_batch(origin, |state| {
             for (changed, objects) in preview.changed.iter().zip(&preview.objects) {
                 state.record_change(origin, changed, objects);
             }
         });
+        let departures = self.keep_former_nodes(&preview, &keys);
+        self.keep_belongings(&preview, departures);
         self.count_nodes_of_people(&preview, &keys);
-        Ok(self.put_drafted(preview, keys))
+        self.put_objects(&preview, &keys);
+        self.give_back(returning);
+        Ok(self.follow_objects(preview, &keys))
     }
 
     /// Clusters that are scaled keep the nodes that people add, and don't replace those that they delete.
@@ -165,16 +181,20 @@ impl State {
     }
 
     pub(crate) fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
-        let objects = preview.objects.iter().flat_map(|(before, after)| [before, after]).flatten();
-        let moves_work = keys.iter().any(|(kind, _)| matches!(kind, Kind::Node | Kind::JvmProfile))
-            || objects.filter_map(|object| object.spec.get::<Counter>()).any(Counter::needs_only_hostname);
-        let mut left_host_keys = Vec::new();
         self.keep_former_nodes(&preview, &keys);
-        for ((key, changed), (before, after)) in keys.into_iter().zip(&preview.changed).zip(&preview.objects)
-        {
+        self.put_objects(&preview, &keys);
+        self.follow_objects(preview, &keys)
+    }
+
+    fn put_objects(&mut self, preview: &Preview, keys: &[(Kind, Name)]) {
+        let mut left_host_keys = Vec::new();
+        for ((key, changed), (before, after)) in keys.iter().zip(&preview.changed).zip(&preview.objects) {
             if changed.effect != Effect::Unchanged {
                 self.changes_made += 1;
-                self.put_object(&key, before.as_ref(), after.as_ref());
+                self.put_object(key, before.as_ref(), after.as_ref());
+            }
+            if changed.effect == Effect::Created {
+                self.note_name_taken(key.0, &key.1);
             }
             if changed.effect == Effect::Deleted && key.0 == Kind::Node {
                 left_host_keys.extend(self.take_host_keys_of(&key.1));
@@ -182,6 +202,13 @@ impl State {
         }
         // The keys move to other nodes of the same hosts. Which node is which host is known only after all changes.
         self.pass_on_host_keys(left_host_keys);
+    }
+
+    /// Lets triggers, collection and tasks follow the objects that were put.
+    fn follow_objects(&mut self, preview: Preview, keys: &[(Kind, Name)]) -> Reply {
+        let objects = preview.objects.iter().flat_map(|(before, after)| [before, after]).flatten();
+        let moves_work = keys.iter().any(|(kind, _)| matches!(kind, Kind::Node | Kind::JvmProfile))
+            || objects.filter_map(|object| object.spec.get::<Counter>()).any(Counter::needs_only_hostname);
         self.delete_some();
         self.settle_triggers();
         if moves_work {

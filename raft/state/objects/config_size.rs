@@ -55,6 +55,7 @@ impl State {
     pub(crate) fn trim_config(&mut self) {
         let is_full =
             |state: &mut State| state.objects.settle() + state.project_bytes_settled() > CONFIG_BYTES / 4 * 3;
+        self.trim_belongings();
         let was_full = is_full(self);
         self.trim_projects(was_full);
         for _ in 0..FORGOTTEN_MAX {

@@ -1,5 +1,6 @@
 //! Configuration objects: how they are changed and checked, and what is stored beside them.
 
+pub(super) mod belongings;
 pub(super) mod config;
 pub(super) mod config_size;
 pub(super) mod deletion_delay;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{HostPath, Kind, Name, Object, PlanId, RecordedKeys, Sealed, Timestamp, TokenHash};
 
+use super::belongings::Kept;
 use super::config_size::OBJECT_BYTES;
 use super::pending_deletions::PendingDeletion;
 use crate::FileVersion;
@@ -17,6 +18,8 @@ tables! {
         file_versions: Table<(Name, u64), FileVersion> = Table::sized(prefix::FILE_VERSIONS, 320),
         host_keys: Table<Name, RecordedKeys> = Table::new(prefix::HOST_KEYS),
         pending_deletions: Table<(Kind, Name), PendingDeletion> = Table::new(prefix::PENDING_DELETIONS),
+        /// Objects with what belonged to them, in the order in which they have lost it.
+        kept: Table<u64, Kept> = Table::sized(prefix::BELONGINGS, OBJECT_BYTES),
     }
     derived {
         /// Nodes by cluster.
@@ -25,6 +28,8 @@ tables! {
         nodes_by_age: BTreeMap<Name, BTreeSet<(u64, Name)>>,
         /// Nodes by host name and port. The port is absent if the node leaves it to its SSH profile.
         nodes_at: BTreeMap<(String, Option<u16>), BTreeSet<Name>>,
+        /// The rows of `kept`, by their objects.
+        kept_by_name: BTreeSet<(Kind, Name, u64)>,
         /// Tokens by hash.
         tokens: BTreeMap<TokenHash, Name>,
         /// Triggers by their cluster.

@@ -164,10 +164,12 @@ impl State {
         content.into_iter().for_each(|content| self.projects.contents.release(content));
     }
 
-    /// Deletes what projects no longer need. If the configuration `is_full`, that includes the oldest of all earlier versions.
+    /// Deletes what projects no longer need. If the configuration `is_full`, that includes deleted projects, and then the
+    /// oldest of all earlier versions.
     pub(super) fn trim_projects(&mut self, is_full: bool) {
         if is_full
             && !self.projects.contents.has_unused()
+            && !self.forget_deleted_project()
             && let Some((_, name)) = self.projects.by_oldest_version.first().cloned()
         {
             self.forget_oldest_version(&name);
@@ -180,6 +182,12 @@ impl State {
         for version in self.take_history(name).versions {
             self.projects.contents.release(version.content);
         }
+    }
+
+    /// Gives a project whose deletion is undone its versions again.
+    pub(super) fn give_back_to_project(&mut self, name: &Name, kept: &ProjectHistory) {
+        kept.versions.iter().for_each(|version| self.hold_project_content(version));
+        self.change_history(name, |history| history.clone_from(kept));
     }
 
     /// How much of the configuration's budget the versions of projects take.

@@ -71,6 +71,21 @@ impl Tables {
         &self.plan_uses
     }
 
+    pub(crate) fn deliveries_of(&self, job: &Name) -> Option<Arc<Vec<Taken>>> {
+        self.deliveries.get(job).cloned()
+    }
+
+    pub(crate) fn put_deliveries(&mut self, job: &Name, all: Arc<Vec<Taken>>) {
+        self.deliveries.insert_shared(job.clone(), all);
+    }
+
+    /// Lets a schedule know its last run again, so that the next one does not overlap with it.
+    pub(crate) fn put_last_run(&mut self, schedule: &Name, run: RunId) {
+        if let Some(progress) = self.schedules.get_mut(schedule) {
+            progress.run = Some(run);
+        }
+    }
+
     /// Says why a run is about to end.
     pub(crate) fn set_reason(&mut self, id: RunId, reason: &str) {
         if let Some(run) = self.by_id.get_mut(&id) {

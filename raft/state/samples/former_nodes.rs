@@ -3,6 +3,9 @@
 //! A row says whose samples they are, and the series store keeps them apart from those of present nodes
 //! ([`rscaler_series::former_place`]). The row is deleted with the last of its series. Former nodes never take room that
 //! present ones need: those that have left first give way.
+//!
+//! If the departure is undone, the series get their old keys back. Until all have, the node gets no new series, which would take
+//! those keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,30 +25,88 @@ pub(crate) type ByCluster = BTreeMap<Name, BTreeSet<(Timestamp, Name, u64)>>;
 
 impl State {
     /// Keeps the samples of the nodes that these changes remove or move. Must be called before the changes are made, because
-    /// they may delete the cluster, too.
-    pub(crate) fn keep_former_nodes(&mut self, preview: &Preview, keys: &[(Kind, Name)]) {
+    /// they may delete the cluster, too. Returns, for each such node, the numbers of the former nodes that have its samples.
+    pub(crate) fn keep_former_nodes(
+        &mut self,
+        preview: &Preview,
+        keys: &[(Kind, Name)],
+    ) -> BTreeMap<Name, Vec<u64>> {
         fn cluster(object: &Option<Arc<Object>>) -> Option<&Name> {
             object.as_ref()?.spec.get::<Node>().map(|node| &node.cluster)
         }
+        let mut departures = BTreeMap::new();
         // Older peers delete the samples, and all must do the same.
         if self.level_in_log() < PAST {
-            return;
+            return departures;
         }
         for ((_, name), (before, after)) in keys.iter().zip(&preview.objects) {
             if let (Some(object), Some(left)) = (before, cluster(before))
                 && cluster(after) != Some(left)
-                && self.series.has_series(name.as_str())
             {
-                self.add_former_node(name, object, left);
+                let mut numbers =
+                    self.samples.returning.remove(name).map(Arc::unwrap_or_clone).unwrap_or_default();
+                if self.series.has_series(name.as_str()) {
+                    numbers.push(self.add_former_node(name, object, left));
+                }
+                departures.insert(name.clone(), numbers);
             }
+        }
+        departures
+    }
+
+    /// Lets a node that has just come into a cluster get back the series of these departures. Rights for samples follow their
+    /// cluster, so those of another cluster stay where they are, even if that had the same name.
+    pub(crate) fn return_samples(&mut self, node: &Name, departures: &[u64]) {
+        let cluster = self
+            .node(node)
+            .and_then(|it| Some((&it.cluster, self.object(Kind::Cluster, &it.cluster)?.meta.uid)));
+        let is_of_cluster = |number: &u64| {
+            let former = self.samples.former_nodes.get(&(node.clone(), *number));
+            former.is_some_and(|former| Some((&former.cluster, former.cluster_uid)) == cluster)
+        };
+        let numbers: Vec<u64> = departures.iter().copied().filter(is_of_cluster).collect();
+        if !numbers.is_empty() {
+            self.samples.returning.insert(node.clone(), numbers);
         }
     }
 
-    fn add_former_node(&mut self, name: &Name, object: &Object, cluster: &Name) {
+    pub(crate) fn has_returning_samples(&self) -> bool {
+        !self.samples.returning.is_empty()
+    }
+
+    /// Whether the node of this name still waits for some of its series.
+    pub(super) fn awaits_samples(&self, node: &str) -> bool {
+        self.has_returning_samples()
+            && Name::new(node).is_ok_and(|node| self.samples.returning.contains(&node))
+    }
+
+    fn return_some_series(&mut self) {
+        let mut left = SERIES_MAX;
+        while left > 0 {
+            let first = self
+                .samples
+                .returning
+                .iter()
+                .next()
+                .map(|(node, numbers)| (node.clone(), Arc::clone(numbers)));
+            let Some((node, numbers)) = first else { return };
+            for number in numbers.iter() {
+                if !self.series.return_some(node.as_str(), *number, &mut left) {
+                    return;
+                }
+            }
+            self.samples.returning.remove(&node);
+            left = left.saturating_sub(1);
+        }
+    }
+
+    /// Returns the number of the departure.
+    fn add_former_node(&mut self, name: &Name, object: &Object, cluster: &Name) -> u64 {
         let below = self.series.next_id();
+        let number = self.next_departure();
         let former = FormerNode {
             name: name.clone(),
-            number: self.next_departure(),
+            number,
             cluster: cluster.clone(),
             cluster_uid: self.object(Kind::Cluster, cluster).map_or(0, |cluster| cluster.meta.uid),
             labels: object.meta.labels.clone(),
@@ -54,7 +115,8 @@ impl State {
             renamed_below: Some(below),
         };
         self.index_former_node(&former);
-        self.samples.former_nodes.insert((name.clone(), former.number), former);
+        self.samples.former_nodes.insert((name.clone(), number), former);
+        number
     }
 
     fn index_former_node(&mut self, former: &FormerNode) {
@@ -74,6 +136,7 @@ impl State {
     /// The work of a tick: renames some series, and removes the oldest former ones if room is short.
     pub(crate) fn tend_former_nodes(&mut self) {
         self.series.rename_some(SERIES_MAX);
+        self.return_some_series();
         for _ in 0..SERIES_MAX {
             self.settle_former_nodes();
             let is_full = self.samples.former_nodes.settle() > limits::FORMER_NODES_BYTES;
@@ -121,7 +184,10 @@ impl State {
     /// Since when a node is in its present cluster. `None` if there is no such node.
     pub fn joined(&self, node: &Name) -> Option<Timestamp> {
         let created = self.object(Kind::Node, node)?.meta.created;
-        Some(self.former_nodes_named(node).next_back().map_or(created, |last| last.left.max(created)))
+        let returning = self.samples.returning.get(node);
+        let is_over =
+            |former: &&Arc<FormerNode>| returning.is_none_or(|numbers| !numbers.contains(&former.number));
+        Some(self.former_nodes_named(node).rfind(is_over).map_or(created, |last| last.left.max(created)))
     }
 
     /// The former node whose series have this [`FormerNode::place`]. `None` for the name of a present node.

@@ -149,6 +149,9 @@ impl State {
         if let Some(id) = self.series.id(key.parts()) {
             return Some(id);
         }
+        if self.awaits_samples(&key.node) {
+            return None;
+        }
         if let Some(trigger) = trigger_of_counter(&key.counter) {
             let is_allowed = self.may_have_alerts(&trigger, key);
             return is_allowed.then(|| self.series.make(at, key.parts(), client).ok()).flatten();

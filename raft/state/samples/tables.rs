@@ -15,6 +15,8 @@ tables! {
         checks: Table<(Name, Name), CheckStatus> = Table::new(prefix::CHECKS),
         /// Nodes that were removed or have moved and still have samples, by name and the number of their departure.
         former_nodes: Table<(Name, u64), FormerNode> = Table::sized(prefix::FORMER_NODES, 256),
+        /// Nodes whose departure was undone, with the numbers of the former nodes whose series they have not all got back yet.
+        returning: Table<Name, Vec<u64>> = Table::new(prefix::RETURNING_SAMPLES),
         /// Series that wait to be deleted, in parts.
         deletions: Table<u64, Vec<SeriesId>> = Table::new(prefix::SAMPLE_DELETIONS),
         room: Table<(), SampleRoom> = Table::new(prefix::SAMPLE_ROOM),

@@ -105,7 +105,7 @@ impl State {
     }
 
     /// Replaces the row of a machine, or deletes it.
-    fn put_machine(&mut self, node: &Name, after: Option<Machine>) {
+    pub(super) fn put_machine(&mut self, node: &Name, after: Option<Machine>) {
         let before = match after {
             Some(machine) => {
                 self.index_machine(node, &machine);
@@ -465,14 +465,6 @@ impl State {
             (None, None) => "no reason is known".to_string(),
         };
         shorten(&format!("{what}: {why}"), Scaling::REASON_BYTES_MAX)
-    }
-
-    /// Keeps the nodes of all machines, as if people had made the machines. They belong to the control plane from which this
-    /// state was restored, which may still use them.
-    pub(crate) fn disown_machines(&mut self) {
-        for node in self.machines().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-            self.put_machine(&node, None);
-        }
     }
 }
 

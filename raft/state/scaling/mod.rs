@@ -5,10 +5,14 @@
 //! Each time, the actual nodes are compared with the desired number. So a node that failed to start, or whose machine is gone, is
 //! replaced in the same way as the cluster grows.
 
+pub(super) mod belongings;
 pub(super) mod gates;
+#[cfg(test)]
+mod golden;
 pub(super) mod healing;
 pub(super) mod machine_facts;
 pub(super) mod machines;
+mod ownership;
 pub(super) mod places;
 mod pools;
 pub(super) mod profiles;

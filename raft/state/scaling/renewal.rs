@@ -9,6 +9,8 @@ use rscaler_model::{
     Actor, Elapsed, EventKind, Machine, MachineStage, Name, Origin, Renewal, ReplaceReason, RunId,
 };
 
+const ORIGINAL: &str = "the control plane that was backed up. If that no longer runs, take its machines back with `rscaler machines reclaim`";
+
 impl State {
     /// The machines that the renewal of a cluster has still to replace, oldest first.
     pub fn left_to_renew(&self, cluster: &Name) -> Vec<&Name> {
@@ -84,6 +86,11 @@ impl State {
         let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
         self.acting_policy(&cluster)?;
         let why = match self.machine(node) {
+            None if self.disowned_machine(node).is_some() => {
+                return Err(Rejection::conflict(format!(
+                    "the machine of node `{node}` belongs to {ORIGINAL}"
+                )));
+            }
             None => "has no machine that rscaler has made",
             Some(_) if self.cordon(node).is_some() => "is cordoned",
             Some(machine)
@@ -128,6 +135,13 @@ impl State {
             (RenewalChange::Start { .. }, Some(_)) => {
                 return Err(Rejection::conflict(format!(
                     "the machines of cluster `{cluster}` are being renewed already: cancel that first"
+                )));
+            }
+            (RenewalChange::Start { .. }, None)
+                if newest.is_none() && !self.disowned_nodes_of(cluster).is_empty() =>
+            {
+                return Err(Rejection::conflict(format!(
+                    "the machines of cluster `{cluster}` belong to {ORIGINAL}"
                 )));
             }
             (RenewalChange::Start { batch }, None) => {

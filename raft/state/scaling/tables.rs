@@ -11,8 +11,10 @@ use rscaler_model::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::ownership::{Disowned, Owners};
 use super::releases::Releases;
 use super::releases::pins::Pins;
+use super::releases::shelf::Shelved;
 use super::service::Host;
 use super::service::balancers::Balancing;
 use crate::storage::prefix;
@@ -64,6 +66,11 @@ tables! {
         pool_keys: Table<Name, BTreeMap<String, RecordedKeys>> = Table::new(prefix::POOL_KEYS),
         /// For each cluster, the names and addresses of the last nodes that went with their machines.
         removed: Table<Name, VecDeque<(Name, String)>> = Table::new(prefix::REMOVED_MACHINES),
+        /// Releases that an undo may bring back, by their runs.
+        shelf: Table<RunId, Shelved> = Table::sized(prefix::SHELVED_RELEASES, 256),
+        /// The machines of the control plane from which this one was restored, by the names of their nodes.
+        disowned: Table<Name, Disowned> = Table::new(prefix::DISOWNED_MACHINES),
+        owners: Table<(), Owners> = Table::new(prefix::MACHINE_OWNERS),
     }
     derived {
         /// Nodes with a machine, by cluster.

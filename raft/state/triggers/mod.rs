@@ -8,6 +8,7 @@
 
 pub(super) mod alerts;
 mod brakes;
+pub(super) mod cooldowns;
 pub(super) mod due;
 pub(super) mod evaluations;
 mod evidence;

@@ -15,7 +15,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
     let held_tasks = 3 * 64;
     match command {
         Command::Tick { .. } | Command::FreeSpace { .. } => left_work + 20 * nodes + 60 * held_tasks,
-        Command::Configure(changes) | Command::ChangeLogins { changes, .. } => {
+        Command::Configure(changes) | Command::ChangeLogins { changes, .. } | Command::Undo { changes, .. } => {
             left_work + 12 * nodes + 40 * changes.len() as u64
         }
         Command::Samples(batch) => left_work + 100 * (batch.rows.len() + batch.keys.len()) as u64,
@@ -48,6 +48,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::SetDesired { .. }
         | Command::Renew { .. }
         | Command::ReplaceNode(_)
+        | Command::ReclaimMachines { .. }
         | Command::Cordon { .. }
         | Command::Uncordon(_)
         | Command::HoldDesired { .. }

@@ -1,15 +1,15 @@
-//! `machines`: checks machine profiles.
+//! `machines`: checks machine profiles, and takes machines back after a restore.
 
 use clap::Subcommand;
 use rscaler_client::Client;
-use rscaler_types::{CheckMachines, Kind, Name};
+use rscaler_types::{CheckMachines, Kind, Machine, Name, Reclaim};
 
 use super::nodes::given_or_only;
 use crate::failure::{Done, Failure};
-use crate::output::Format;
-use crate::{complete, runs, values};
+use crate::output::{self, Column, Format, cell};
+use crate::{complete, confirm, runs, values};
 
-/// What can be done with machine profiles.
+/// What can be done with machines and their profiles.
 #[derive(Subcommand, Debug)]
 pub enum MachinesCommand {
     /// Check a machine profile: make one machine, log in to it, and delete it
@@ -26,10 +26,77 @@ pub enum MachinesCommand {
         #[arg(long, value_parser = values::name_of(Kind::SshProfile), add = complete::names(Kind::SshProfile))]
         ssh_profile: Option<Name>,
     },
+    /// After a restore, take back the machines of the control plane that was backed up
+    ///
+    /// Until then, they are neither removed nor replaced. Do this only if the other control plane no longer runs: each would delete
+    /// the machines that the other launches.
+    Reclaim {
+        /// Give them up for good instead, as a copy should. Their hosts stay, as if you had added them
+        #[arg(long)]
+        forget: bool,
+        /// Only list the machines
+        #[arg(long)]
+        dry_run: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
 }
 
+const RECLAIMED: &[Column<Machine>] = &[
+    ("host", |machine| cell(&machine.node)),
+    ("instance", |machine| cell(&machine.instance)),
+    ("kind", |machine| cell(&machine.details)),
+    ("stage at the backup", |machine| cell(&machine.stage)),
+];
+
 pub(crate) async fn machines(client: &Client, format: Format, command: MachinesCommand) -> Done {
-    let MachinesCommand::Check { profile, cluster, ssh_profile } = command;
+    match command {
+        MachinesCommand::Check { profile, cluster, ssh_profile } => {
+            check(client, format, profile, cluster, ssh_profile).await
+        }
+        MachinesCommand::Reclaim { forget, dry_run, yes } => {
+            let mut request = Reclaim::default();
+            request.forget = forget;
+            request.dry_run = dry_run;
+            reclaim(client, format, &request, yes).await
+        }
+    }
+}
+
+async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirmed: bool) -> Done {
+    let mut trial = request.clone();
+    trial.dry_run = true;
+    let plan = client.reclaim_machines(&trial).await?;
+    output::items(format, &plan.machines, RECLAIMED)?;
+    if plan.owners.is_empty() {
+        eprintln!(
+            "there is nothing to take back: this control plane knows no machines of one that was backed up"
+        );
+    } else if request.dry_run {
+        eprintln!("nothing was changed: this was a dry run");
+    } else if request.forget {
+        confirm(is_confirmed, "give up these machines for good")?;
+        client.reclaim_machines(request).await?;
+        eprintln!("given up: this control plane will never remove or replace these machines");
+    } else {
+        eprintln!(
+            "the control plane that was backed up must not run any more: each would delete the other's new machines"
+        );
+        confirm(is_confirmed, "take back its machines")?;
+        client.reclaim_machines(request).await?;
+        eprintln!("taken back: this control plane now removes and replaces these machines");
+    }
+    Ok(())
+}
+
+async fn check(
+    client: &Client,
+    format: Format,
+    profile: Name,
+    cluster: Option<Name>,
+    ssh_profile: Option<Name>,
+) -> Done {
     let chosen = async |kind, given| {
         Name::new(&given_or_only(client, kind, given).await?)
             .map_err(|error| Failure::Failed(error.to_string()))

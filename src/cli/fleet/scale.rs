@@ -122,7 +122,10 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
             return show_test(format, &tested);
         }
         (Some(ScaleCommand::Replace { cluster, node: Some(node), .. }), ..) => {
-            if client.scaling(cluster.as_str()).await?.machines.iter().all(|machine| machine.node != node) {
+            let scaling = client.scaling(cluster.as_str()).await?;
+            if scaling.machines.iter().all(|machine| machine.node != node)
+                && !scaling.disowned.contains(&node)
+            {
                 return Err(Failure::Failed(format!(
                     "rscaler has made no machine for a host `{node}` of cluster `{cluster}`"
                 )));
@@ -140,7 +143,13 @@ pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> D
                 .into_iter()
                 .find(|(is_asked, _)| *is_asked)
                 .map_or(RenewalStep::Start, |(_, step)| step);
-            with_notes(client, client.renew(cluster.as_str(), &RenewalRequest { change, batch }).await?).await
+            let scaling = client.renew(cluster.as_str(), &RenewalRequest { change, batch }).await?;
+            if change == RenewalStep::Start && scaling.machines.is_empty() {
+                eprintln!(
+                    "warning: nothing is replaced, because rscaler has made no machine of cluster `{cluster}`"
+                );
+            }
+            with_notes(client, scaling).await
         }
         (None, Some(cluster), Some(nodes)) => {
             with_notes(

@@ -69,6 +69,8 @@ pub(super) struct Listed {
     pub(super) id: String,
     /// Empty for a machine that rscaler has not ordered.
     pub(super) token: String,
+    /// The `RSCALER_OWNER` with which `list` has printed it.
+    pub(super) owner: String,
     state: Option<ListedState>,
     /// What `state` holds, if that is none of [`STATES`].
     unknown_state: Option<String>,
@@ -93,6 +95,7 @@ impl Listed {
         Listed {
             id: host.to_string(),
             token: token.to_string(),
+            owner: String::new(),
             state: None,
             unknown_state: None,
             address: Some(address.to_string()),
@@ -278,6 +281,7 @@ fn machine(entry: &Value) -> Result<Listed, String> {
     Ok(Listed {
         id,
         token: word(&["token"])?.unwrap_or_default().to_lowercase(),
+        owner: String::new(),
         state,
         unknown_state,
         address: address.map(|(hostname, _)| hostname.to_string()),

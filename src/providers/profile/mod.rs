@@ -53,7 +53,12 @@ impl Profile {
         variables: Vec<(&'static str, String)>,
         once: Option<&str>,
     ) -> Result<Vec<u8>, Failure> {
-        self.runner.run((&self.name, &self.profile), Call { field, script, variables, once }).await
+        let owner = self.runner.owners(&self.name).into_iter().next().unwrap_or_default();
+        self.call(Call { field, script, owner: &owner, variables, once }).await
+    }
+
+    async fn call(&self, call: Call<'_>) -> Result<Vec<u8>, Failure> {
+        self.runner.run((&self.name, &self.profile), call).await
     }
 
     /// All machines of the profile. Any failure may pass, and says nothing about them.
@@ -62,7 +67,18 @@ impl Profile {
             return Ok(self.runner.handle.read(|state| self.held_hosts(state)));
         };
         let ask = async {
-            listing::read(&self.run("list", list, Vec::new(), None).await.map_err(|failure| failure.why)?)
+            let mut all: Vec<Listed> = Vec::new();
+            for owner in self.runner.owners(&self.name) {
+                let call =
+                    Call { field: "list", script: list, owner: &owner, variables: Vec::new(), once: None };
+                let mut listed = listing::read(&self.call(call).await.map_err(|failure| failure.why)?)?;
+                // A script may print all machines, whoever their owner is.
+                let known: BTreeSet<String> = all.iter().map(Listed::instance).collect();
+                listed.retain(|it| !known.contains(&it.instance()));
+                listed.iter_mut().for_each(|it| it.owner.clone_from(&owner));
+                all.append(&mut listed);
+            }
+            Ok::<_, String>(all)
         };
         self.runner.lists.get(&self.name, ask).await.map_err(ProviderError::Busy)
     }
@@ -284,12 +300,17 @@ impl Provider for Profile {
                 match self.list().await?.into_iter().find(|it| it.instance() == instance && !it.is_deleted())
                 {
                     Some(it) => {
-                        self.run(
-                            "delete",
-                            delete,
-                            vec![("RSCALER_ID", it.bare_id().to_string()), ("RSCALER_TOKEN", it.token)],
-                            None,
-                        )
+                        let variables = vec![
+                            ("RSCALER_ID", it.bare_id().to_string()),
+                            ("RSCALER_TOKEN", it.token.clone()),
+                        ];
+                        self.call(Call {
+                            field: "delete",
+                            script: delete,
+                            owner: &it.owner,
+                            variables,
+                            once: None,
+                        })
                         .await
                     }
                     None => Ok(Vec::new()),

@@ -37,6 +37,8 @@ pub(super) struct Call<'a> {
     /// The field of the profile that has it.
     pub(super) field: &'static str,
     pub(super) script: &'a Value,
+    /// One of [`Runner::owners`].
+    pub(super) owner: &'a str,
     pub(super) variables: Vec<(&'static str, String)>,
     /// On a node, a script outlives its peer. With a token, it runs only once there, whichever peer asks.
     pub(super) once: Option<&'a str>,
@@ -78,7 +80,7 @@ impl Runner {
         for (variable, value) in &profile.env {
             request.env.push((variable.clone(), text(value).map_err(|error| unknown(error.to_string()))?));
         }
-        let variables = call.variables.into_iter().chain([("RSCALER_OWNER", self.owner(name))]);
+        let variables = call.variables.into_iter().chain([("RSCALER_OWNER", call.owner.to_string())]);
         request.env.extend(variables.map(|(variable, value)| (variable.to_string(), value)));
         request.timeout = profile.timeout;
         request.fence =
@@ -113,9 +115,12 @@ impl Runner {
         Err(Failure { code: Some(code), why })
     }
 
-    /// Tells the machines of this profile from those of others, and from those of other control planes.
-    fn owner(&self, profile: &Name) -> String {
-        hex::encode(&digest(&SHA256, format!("{} {profile}", self.control_plane).as_bytes()).as_ref()[..16])
+    /// Tells the machines of this profile from those of others, and from those of other control planes. There are several only after
+    /// a restore. New machines get the first.
+    pub(super) fn owners(&self, profile: &Name) -> Vec<String> {
+        let owner =
+            |id: &String| hex::encode(&digest(&SHA256, format!("{id} {profile}").as_bytes()).as_ref()[..16]);
+        self.handle.read(|state| state.machine_owners(&self.control_plane)).iter().map(owner).collect()
     }
 
     async fn on_node(&self, node: &Name, sudo: bool, mut request: Request) -> Ended {

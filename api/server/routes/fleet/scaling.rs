@@ -250,6 +250,7 @@ pub(crate) fn size_and_rules(state: &State, cluster: &Name) -> Option<ClusterSca
         given_up: scaling_notes::given_up(state, cluster),
         held_until: None,
         out_of_service: absent.filter(|(_, why)| !why.is_empty()).take(ABSENT_SHOWN_MAX).collect(),
+        disowned: state.disowned_nodes_of(cluster).into_iter().cloned().collect(),
     };
     let (Some((name, policy)), Some(row)) =
         (state.policy_of(cluster), state.scaling(cluster).map(Arc::clone))

@@ -30,7 +30,13 @@ pub(super) fn rule_without_data(state: &State, cluster: &Name, rules: &[RuleWant
 /// What is wrong with the service of a cluster, or keeps its policy from doing its work. `rules` are its rules as they are now.
 pub(super) fn warnings(state: &State, cluster: &Name, rules: &[RuleWant]) -> Vec<String> {
     let notes = notes(state, cluster, rules);
-    notes.into_iter().map(|(_, text)| text).collect()
+    let disowned = first_of(&state.disowned_nodes_of(cluster)).map(|hosts| {
+        format!(
+            "It neither removes nor replaces host {hosts}, which the control plane that was backed up has made. If that no \
+             longer runs, take its machines back with `rscaler machines reclaim`."
+        )
+    });
+    disowned.into_iter().chain(notes.into_iter().map(|(_, text)| text)).collect()
 }
 
 /// The same, each with its cause. Those without one are about the policy itself, and do not pass.

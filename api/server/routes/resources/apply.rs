@@ -99,13 +99,15 @@ async fn apply_documents(
     }
 }
 
-/// Makes changes that the caller may make, or with `dry_run` only says what they would do.
-pub(super) async fn apply_changes(
+/// Makes the changes of an undo, which the caller may make, or with `dry_run` only says what they would do.
+pub(super) async fn apply_undo(
     request: &Request,
     changes: Vec<Change>,
+    uids: Vec<Option<u64>>,
     dry_run: bool,
 ) -> Result<Vec<Applied>, Problem> {
-    let plan = Plan { changes, ..Plan::default() };
+    let is_known_to_all = request.ctx.handle().read(rscaler_state::State::keeps_belongings);
+    let plan = Plan { changes, uids: is_known_to_all.then_some(uids), ..Plan::default() };
     if dry_run { preview(request, &plan) } else { carry_out(request, &plan, 0).await }
 }
 
@@ -113,6 +115,8 @@ pub(super) async fn apply_changes(
 #[derive(Default)]
 struct Plan {
     changes: Vec<Change>,
+    /// Set for [`Command::Undo`].
+    uids: Option<Vec<Option<u64>>>,
     /// The secret texts of new tokens, by the index of their document.
     tokens: BTreeMap<usize, String>,
     /// For documents with an outdated `version`: that version, by the index of the document.
@@ -203,7 +207,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
 
 /// Deletes all objects that no document names. Users, tokens, groups and identity providers are never deleted, so that an incomplete file locks
 /// nobody out. Secrets and backup plans are deleted only if the documents contain some of their kind. Nodes
-/// whose machine was launched by the control plane belong to a cluster's scaling, not to the documents.
+/// whose machine was launched by the control plane, or by the one that it was restored from, belong to a cluster's scaling, not to the documents.
 fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> Vec<Change> {
     let named: BTreeSet<(Kind, &Name)> =
         wanted.iter().map(|document| (document.kind, &document.name)).collect();
@@ -219,7 +223,9 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
             .filter(|(kind, name, _)| !named.contains(&(*kind, *name)))
             .filter(|(_, _, object)| selector.matches(&object.meta.labels) && !caller::is_login(object))
             .filter(|(_, name, object)| !is_mute_in_effect(state, name, object))
-            .filter(|(kind, name, _)| *kind != Kind::Node || state.machine(name).is_none())
+            .filter(|(kind, name, _)| {
+                *kind != Kind::Node || state.machine(name).or(state.disowned_machine(name)).is_none()
+            })
             .map(|(kind, name, object)| Change::Delete {
                 kind,
                 name: name.clone(),
@@ -296,7 +302,11 @@ fn preview(request: &Request, plan: &Plan) -> Result<Vec<Applied>, Problem> {
 }
 
 async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Result<Vec<Applied>, Problem> {
-    let reply = match request.propose(tried, Command::Configure(plan.changes.clone())).await? {
+    let command = match &plan.uids {
+        Some(uids) => Command::Undo { changes: plan.changes.clone(), uids: uids.clone() },
+        None => Command::Configure(plan.changes.clone()),
+    };
+    let reply = match request.propose(tried, command).await? {
         Ok(reply) => reply,
         Err(SubmitError::Rejected(rejection)) => return Err(Problem::of_documents(rejection)),
         Err(error) => return Err(error.into()),

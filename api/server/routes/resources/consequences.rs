@@ -40,6 +40,7 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
                 future.unserved(&policy.cluster, policy.service(), Service::default())
             }
             (Spec::Node(node), Some(Spec::Node(after))) => future.forsaken(node, after),
+            (Spec::Job(job), _) if job.is_release => future.forgotten_release(name),
             (Spec::File(_), Some(_)) => unreleased(state, kind, name),
             (Spec::ScalingPolicy(policy), Some(Spec::ScalingPolicy(after))) => {
                 overridden(state, policy, after)
@@ -48,7 +49,10 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
             _ => None,
         });
         let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
-        let all = [of_edit, guess, after.and_then(seeming_pattern), after.and_then(hostless_test)];
+        let of_namesake =
+            after.filter(|_| before.is_none()).and_then(|spec| release_of_namesake(state, name, spec));
+        let all =
+            [of_edit, of_namesake, guess, after.and_then(seeming_pattern), after.and_then(hostless_test)];
         let of_steps = match after {
             Some(Spec::Job(job)) => future.of_job(job, before.and_then(Spec::get)),
             Some(Spec::Action(action)) => future.of_action(name, action),
@@ -83,6 +87,17 @@ pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<Strin
     ))
 }
 
+/// The warning for a new job that has the name of a release which was deleted a short while ago.
+fn release_of_namesake(state: &State, name: &Name, spec: &Spec) -> Option<String> {
+    let Spec::Job(job) = spec else { return None };
+    let (cluster, release) = state.shelved_releases(name).last().filter(|_| job.is_release)?;
+    Some(format!(
+        "new hosts of cluster `{cluster}` get nothing of it until you run it. Only an undo of the deletion brings back the \
+         release of run {}: see `rscaler history job {name}`",
+        release.run
+    ))
+}
+
 fn parts(change: &Change) -> ((Kind, &Name), Option<&Spec>) {
     match change {
         Change::Put { name, spec, .. } => ((spec.kind(), name), Some(spec)),
@@ -105,6 +120,15 @@ impl<'a> Future<'a> {
     fn put(&self, kind: Kind) -> impl Iterator<Item = &'a Spec> {
         let from = self.changed.iter().skip_while(move |((of, _), _)| *of < kind);
         from.take_while(move |((of, _), _)| *of == kind).filter_map(|(_, spec)| *spec)
+    }
+
+    fn forgotten_release(&self, job: &Name) -> Option<String> {
+        if matches!(self.spec(Kind::Job, job), Some(Spec::Job(after)) if after.is_release) {
+            return None;
+        }
+        let clusters =
+            self.lost(|cluster| self.state.releases_of(cluster).iter().any(|it| it.job == *job))?;
+        Some(format!("new hosts of {clusters} no longer get its release"))
     }
 
     /// The clusters with hosts for which `is_lost` holds, in words.

@@ -2,6 +2,7 @@
 
 pub(crate) mod catch_up;
 pub(crate) mod pins;
+pub(crate) mod shelf;
 pub(crate) mod versions;
 
 use std::collections::BTreeMap;
@@ -71,6 +72,20 @@ impl Release {
     /// The values with which its steps have run an action. `None` if none has.
     pub fn values_for(&self, action: &Name) -> Option<&Arguments> {
         self.steps.iter().find(|step| step.name.as_ref() == Some(action)).map(|step| &step.with)
+    }
+
+    /// The objects that its steps need.
+    pub fn needs(&self) -> Vec<(Kind, Name)> {
+        let mut references = References::default();
+        for step in &self.steps {
+            step.action.refer(&mut references);
+            for argument in step.with.values() {
+                if let Argument::Hidden(Credential::Secret(secret)) = argument {
+                    references.add("", Kind::Secret, secret);
+                }
+            }
+        }
+        references.found.into_iter().map(|(object, _)| object).collect()
     }
 
     /// How an incident tells of it.
@@ -324,16 +339,7 @@ impl State {
             .iter()
             .flat_map(|(cluster, row)| row.last.iter().map(move |it| (cluster, it)));
         all.flat_map(|(cluster, release)| {
-            let mut references = References::default();
-            for step in &release.steps {
-                step.action.refer(&mut references);
-                for argument in step.with.values() {
-                    if let Argument::Hidden(Credential::Secret(secret)) = argument {
-                        references.add("", Kind::Secret, secret);
-                    }
-                }
-            }
-            references.found.into_iter().map(move |(object, _)| (object, cluster, &release.job))
+            release.needs().into_iter().map(move |object| (object, cluster, &release.job))
         })
     }
 

@@ -88,13 +88,14 @@ impl State {
         self.scaling.pins.insert(run, pins);
     }
 
-    /// Keeps only the pins of runs that are open, or that a cluster remembers.
+    /// Keeps only the pins of runs that are open, that a cluster remembers, or that an undo may bring back.
     pub(crate) fn forget_needless_pins(&mut self) {
         let is_remembered = |run: RunId| {
             let mut rows = self.scaling.releases.iter().map(|(_, row)| row);
-            rows.any(|row| {
-                row.last.iter().chain(row.candidate.iter().map(|it| &it.release)).any(|it| it.run == run)
-            })
+            self.scaling.shelf.contains(&run)
+                || rows.any(|row| {
+                    row.last.iter().chain(row.candidate.iter().map(|it| &it.release)).any(|it| it.run == run)
+                })
         };
         let needless = self
             .scaling

@@ -377,7 +377,7 @@ impl State {
         is_dead || self.is_silent(node) || self.is_unhealthy(node) || self.cordon(node).is_some()
     }
 
-    fn has_whole(&self, node: &Name, release: &Release) -> bool {
+    pub(crate) fn has_whole(&self, node: &Name, release: &Release) -> bool {
         self.releases_on(node).get(&release.job).is_some_and(|it| it.run == release.run && it.is_whole)
     }
 

@@ -82,5 +82,5 @@ pub(crate) fn rows() -> Vec<Entry> {
         ),
         row("policy-readings-with-signs", prefix::POLICY_READINGS, name("web"), readings),
     ];
-    hosts.chain(others).collect()
+    hosts.chain(others).chain(crate::scaling::golden::rows()).collect()
 }

@@ -1,6 +1,7 @@
 //! The earlier versions of objects, and undoing changes. Both read the audit trail, which keeps each changed
 //! object as it was before and after, but without its sealed values.
 
+mod losses;
 mod settings;
 mod undo;
 
@@ -24,11 +25,12 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
             .query("name", "Only objects with this name.")
             .query("own", "`true`: only what the caller has changed.")
             .answers::<List<HistoryEntry>>(200, "One page of the list."),
-        Endpoint::post("/api/v1/undo", Access::ADMIN.somewhere(), "Undoes a change, or brings back a version", undo::undo)
+        Endpoint::post("/api/v1/undo", Access::OPERATOR.somewhere(), "Undoes a change, or brings back a version", undo::undo)
             .describe(
                 "An object that can't be brought back stays as it is: its `effect` is `unchanged`, and its `warnings` say why. \
                  The others are changed together, or not at all. Users, tokens, groups, identity providers and the earlier \
-                 values of secrets and passwords never come back.",
+                 values of secrets and passwords never come back. For a day, an object gets back what belonged to it, such as \
+                 releases, host keys and samples. Each object needs the same rights as for changing it by hand.",
             )
             .body::<Undo>()
             .answers::<ApplyAnswer>(200, "What was changed, or would be."),

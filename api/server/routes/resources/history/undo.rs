@@ -8,35 +8,30 @@ use rscaler_model::{Event, EventId, EventKind, File, Kind, Name, Object, Revisio
 use rscaler_state::State;
 use rscaler_types::{Applied, ApplyAnswer, FieldError, Problem, Undo};
 
-use super::{kind_of, settings};
+use super::{kind_of, losses, settings};
 use crate::request::Request;
 use crate::routes::endpoint::Answer;
 use crate::routes::plane::events::newest_matches;
 use crate::routes::reply;
-use crate::routes::resources::apply::apply_changes;
+use crate::routes::resources::apply::apply_undo;
 
 /// How far back the changes of one object are searched for a version.
 const CHANGES_MAX: usize = 10_000;
 const NOT_KEPT: &str = "its earlier fields are not kept";
-/// What deleted objects come back without.
-const LOSSES: [(Kind, &str); 3] = [
-    (Kind::Project, "projects come back without their files: push or sync them again"),
-    (
-        Kind::Node,
-        "hosts come back without their host keys: if you had set some, use `rscaler host-keys set` again",
-    ),
-    (
-        Kind::Trigger,
-        "triggers come back without their alerts and cooldowns, so their steps may run again soon",
-    ),
-];
 
 /// What is done about one object.
 struct Reversal {
     kind: Kind,
     name: Name,
     /// The error says why the object stays as it is.
-    change: Result<Change, String>,
+    change: Result<Reversed, String>,
+}
+
+/// A change that reverses another one.
+struct Reversed {
+    change: Change,
+    /// The uid of the version that it brings back.
+    uid: Option<u64>,
 }
 
 pub(super) async fn undo(mut request: Request) -> Answer {
@@ -65,12 +60,14 @@ pub(super) async fn undo(mut request: Request) -> Answer {
         _ => return Err(Problem::malformed("say what to undo: either `change`, or `kind` and `name`")),
     };
     let mut changes = Vec::new();
+    let mut uids = Vec::new();
     let mut objects = Vec::new();
     let mut left = Vec::new();
     for Reversal { kind, name, change } in reversals {
         match change {
-            Ok(change) => {
+            Ok(Reversed { change, uid }) => {
                 changes.push(change);
+                uids.push(uid);
                 objects.push(format!("{kind} `{name}`"));
             }
             Err(why) => left.push(unchanged(&request, kind, &name, &why)),
@@ -79,13 +76,11 @@ pub(super) async fn undo(mut request: Request) -> Answer {
     request.authorize(&mut changes)?;
     let mut applied = Vec::new();
     if !changes.is_empty() {
-        let result = apply_changes(&request, changes, asked.dry_run).await;
+        let losses = request.ctx.handle().read(|state| losses::warnings(state, &changes, &uids));
+        let result = apply_undo(&request, changes, uids, asked.dry_run).await;
         applied = result.map_err(|problem| explain(problem, &objects, &left, asked.change))?;
-    }
-    for (kind, loss) in LOSSES {
-        if let Some(first) = applied.iter_mut().find(|it| it.kind == kind.as_str() && it.effect == "created")
-        {
-            first.warnings.push(loss.to_string());
+        for (one, loss) in applied.iter_mut().zip(losses) {
+            one.warnings.extend(loss);
         }
     }
     applied.append(&mut left);
@@ -200,8 +195,18 @@ fn versions(
 }
 
 /// The change that reverses an event, unless it would also reverse what was done later.
-fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result<Change, String> {
-    let Some(Revision::Object(before, after)) = &event.revision else { return Err(NOT_KEPT.to_string()) };
+fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result<Reversed, String> {
+    let is_deletion = matches!(event.kind, EventKind::Deleted(..));
+    let deleted = state.deleted_object(kind, name, event.at).filter(|_| is_deletion);
+    let (before, after) = match (&event.revision, deleted) {
+        // Two objects of one name may have been deleted within a tick.
+        (Some(Revision::Object(Some(before), _)), Some(whole)) if before.meta.uid == whole.meta.uid => {
+            (Some(whole), None)
+        }
+        (Some(Revision::Object(before, after)), _) => (before.as_ref(), after.as_ref()),
+        (_, Some(whole)) => (Some(whole), None),
+        _ => return Err(NOT_KEPT.to_string()),
+    };
     let present = state.object(kind, name);
     let is_as_left = match (present, after) {
         (Some(present), Some(after)) => is_same(present, after),
@@ -212,8 +217,9 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
     }
     match (before, present) {
         (Some(before), _) => put_back(state, name, before, std::slice::from_ref(event)),
-        (None, Some(created)) if after.as_ref().is_some_and(|it| can_come_back(name, it)) => {
-            Ok(Change::Delete { kind, name: name.clone(), expect: Expect::Version(created.meta.version) })
+        (None, Some(created)) if after.is_some_and(|it| can_come_back(name, it)) => {
+            let expect = Expect::Version(created.meta.version);
+            Ok(Reversed { change: Change::Delete { kind, name: name.clone(), expect }, uid: None })
         }
         (None, _) => Err("deleting it could not be undone; use `rscaler delete`".to_string()),
     }
@@ -237,7 +243,7 @@ fn can_come_back(name: &Name, object: &Object) -> bool {
 }
 
 /// The change that makes an object what it was in a revision. `since` are its changes after that.
-fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) -> Result<Change, String> {
+fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) -> Result<Reversed, String> {
     let kind = earlier.spec.kind();
     if kind.is_of_access() {
         return Err("access that was changed or revoked is never brought back".to_string());
@@ -266,11 +272,12 @@ fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) 
         let found = found.filter(|found| Revision::summary_of(found).as_bytes() == &content[..]);
         *content = found.ok_or("its earlier content was too large to be kept")?;
     }
-    Ok(Change::Put {
+    let change = Change::Put {
         name: name.clone(),
         spec,
         labels: earlier.meta.labels.clone(),
         description: earlier.meta.description.clone(),
         expect: present.map_or(Expect::Absent, |present| Expect::Version(present.meta.version)),
-    })
+    };
+    Ok(Reversed { change, uid: Some(earlier.meta.uid) })
 }

@@ -1,0 +1,84 @@
+//! Warns if an undo brings an object back without something that belonged to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_command::Change;
+use rscaler_model::{Kind, Name, Node, Spec};
+use rscaler_state::State;
+
+/// The warning for each change, if it needs one. `uids` are those of [`rscaler_command::Command::Undo`]. A loss that many objects
+/// share is told once.
+pub(super) fn warnings(state: &State, changes: &[Change], uids: &[Option<u64>]) -> Vec<Option<String>> {
+    let returning: BTreeSet<(Kind, &Name)> =
+        changes.iter().filter_map(put).map(|(name, spec)| (spec.kind(), name)).collect();
+    let of_change = |(change, uid): (&Change, &Option<u64>)| {
+        let (name, spec) = put(change)?;
+        let loss = if state.has_lost_belongings(name, (*uid)?, spec) {
+            too_late(state, name, spec)?
+        } else {
+            match spec {
+                Spec::Node(node) => in_new_cluster(state, name, node)?,
+                Spec::Job(job) if job.is_release => incomplete_release(state, name, &returning)?,
+                _ => return None,
+            }
+        };
+        Some((spec.kind(), name.clone(), loss))
+    };
+    let losses: Vec<_> = changes.iter().zip(uids).map(of_change).collect();
+    let mut untold = BTreeMap::<&String, usize>::new();
+    for (.., loss) in losses.iter().flatten() {
+        *untold.entry(loss).or_default() += 1;
+    }
+    let mut warnings = Vec::new();
+    for one in &losses {
+        warnings.push(one.as_ref().and_then(|(kind, name, loss)| {
+            let others = untold.remove(loss)? - 1;
+            let more = if others > 0 { format!(". The same holds for {others} more") } else { String::new() };
+            Some(format!("{kind} `{name}` {loss}{more}"))
+        }));
+    }
+    warnings
+}
+
+fn put(change: &Change) -> Option<(&Name, &Spec)> {
+    match change {
+        Change::Put { name, spec, .. } => Some((name, spec)),
+        Change::Delete { .. } => None,
+    }
+}
+
+fn too_late(state: &State, name: &Name, spec: &Spec) -> Option<String> {
+    let what = match spec {
+        Spec::Job(job) if job.is_release => "its release, so new hosts don't get that until you run the job",
+        Spec::Node(node) if state.node(name).is_some_and(|present| present.cluster == node.cluster) => {
+            return None;
+        }
+        Spec::Node(_) if state.node(name).is_some() => "its earlier samples",
+        Spec::Node(_) => "its host keys and its earlier samples",
+        Spec::Cluster(_) => "any releases that it had",
+        Spec::Project(_) => "its files, until you push or sync it",
+        Spec::Trigger(_) => "its cooldowns",
+        _ => return None,
+    };
+    let why =
+        if state.keeps_belongings() { "for a day, if there is room" } else { "once all peers are upgraded" };
+    Some(format!("comes back without {what}. What belonged to an object is kept only {why}"))
+}
+
+/// Rights for samples follow the cluster in which they were taken.
+fn in_new_cluster(state: &State, name: &Name, node: &Node) -> Option<String> {
+    let cluster = state.object(Kind::Cluster, &node.cluster)?;
+    let former = state.former_nodes_named(name).rfind(|former| former.cluster == node.cluster)?;
+    let joins = state.node(name).is_none_or(|present| present.cluster != node.cluster);
+    (joins && former.cluster_uid != cluster.meta.uid).then(|| {
+        format!("comes back without its earlier samples, because cluster `{}` was created anew", node.cluster)
+    })
+}
+
+/// Nothing has kept people from deleting what a release needs while it was gone.
+fn incomplete_release(state: &State, job: &Name, returning: &BTreeSet<(Kind, &Name)>) -> Option<String> {
+    let mut needs = state.shelved_releases(job).flat_map(|(_, release)| release.needs());
+    let (kind, name) = needs
+        .find(|(kind, name)| state.object(*kind, name).is_none() && !returning.contains(&(*kind, name)))?;
+    Some(format!("gets its release back, but that fails on new hosts until there is a {kind} `{name}` again"))
+}

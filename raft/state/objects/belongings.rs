@@ -1,0 +1,353 @@
+//! What belonged to an object is kept for a day after a change has taken it away, so that [`rscaler_command::Command::Undo`] can give
+//! it back. Nothing else reads it: another object that gets the same name inherits nothing.
+//!
+//! Such a change deletes an object, gives a node another cluster or address, or lets a job be no release any more.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::config::Preview;
+use crate::limits::BELONGINGS_BYTES;
+use crate::runs::deliveries::Taken;
+use crate::scaling::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
+use crate::triggers::cooldowns::Brakes;
+use crate::{BackupProgress, Notice, State};
+use rscaler_model::{
+    DAY, Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Sealed, Spec,
+    Timestamp, level, stored,
+};
+
+/// How long belongings are kept.
+pub(crate) const KEPT_FOR: Duration = if cfg!(test) { Duration::from_secs(600) } else { DAY };
+/// The most rows that one entry deletes because of their age.
+const EXPIRED_MAX: usize = 256;
+
+/// An object as it was before such a change.
+#[stored(fields = 7)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct Kept {
+    pub(crate) name: Name,
+    /// Its sealed values are empty.
+    pub(crate) object: Arc<Object>,
+    pub(crate) is_deleted: bool,
+    /// Whether another object has had the name since.
+    pub(crate) was_name_taken: bool,
+    /// The time of the change's event.
+    pub(crate) at: Timestamp,
+    pub(crate) until: Elapsed,
+    pub(crate) belongings: Belongings,
+}
+
+/// The rows that an object had in other tables. Each kind has only some of these. Releases belong to a job and a cluster at once,
+/// so they are kept apart, in `scaling::releases::shelf`.
+#[stored(fields = 11)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Belongings {
+    pub(crate) host_keys: Option<RecordedKeys>,
+    /// The numbers of the former nodes that have a node's samples.
+    pub(crate) departures: Vec<u64>,
+    pub(crate) stay: Option<Box<Stay>>,
+    pub(crate) of_cluster: Option<Box<OfCluster>>,
+    pub(crate) of_policy: Option<Box<OfPolicy>>,
+    pub(crate) of_profile: Option<Box<OfProfile>>,
+    pub(crate) deliveries: Option<Arc<Vec<Taken>>>,
+    pub(crate) versions: Option<Arc<ProjectHistory>>,
+    pub(crate) brakes: Option<Box<Brakes>>,
+    /// The last run of a schedule.
+    pub(crate) last_run: Option<RunId>,
+    pub(crate) backups: Option<Arc<BackupProgress>>,
+}
+
+/// A row that an undo has taken out of the table.
+pub(super) struct Returning {
+    kept: Kept,
+    /// Whether a node comes into a cluster, and does not only get its address back.
+    joins: bool,
+}
+
+impl State {
+    /// Whether all peers keep what belonged to objects.
+    pub fn keeps_belongings(&self) -> bool {
+        self.level_in_log() >= level::BELONGINGS
+    }
+
+    /// The whole object whose deletion was recorded at this time. The audit trail lacks the content of large ones.
+    pub fn deleted_object(&self, kind: Kind, name: &Name, at: Timestamp) -> Option<&Arc<Object>> {
+        let found = self.kept_under(kind, name).find(|(_, kept)| kept.is_deleted && kept.at == at);
+        found.map(|(_, kept)| &kept.object)
+    }
+
+    /// Whether an undo comes too late for what belonged to an object. It would give this `spec` to the object with this uid.
+    pub fn has_lost_belongings(&self, name: &Name, uid: u64, spec: &Spec) -> bool {
+        let present = self.object(spec.kind(), name);
+        present.is_none_or(|present| leaves_something(spec, &present.spec))
+            && self.find_kept(name, uid, spec).is_none()
+    }
+
+    /// The rows with this name, newest first.
+    fn kept_under(&self, kind: Kind, name: &Name) -> impl Iterator<Item = (u64, &Arc<Kept>)> + use<'_> {
+        let numbers =
+            self.objects.kept_by_name.range((kind, name.clone(), 0)..=(kind, name.clone(), u64::MAX));
+        numbers.rev().filter_map(|(_, _, number)| Some((*number, self.objects.kept.get(number)?)))
+    }
+
+    fn find_kept(&self, name: &Name, uid: u64, spec: &Spec) -> Option<u64> {
+        let present = self.object(spec.kind(), name);
+        let fits = |kept: &Kept| match present {
+            None => kept.is_deleted,
+            Some(present) => {
+                let is_its_place = spec.kind() != Kind::Node || kept.object.spec == *spec;
+                present.meta.uid == uid && is_its_place && leaves_something(spec, &present.spec)
+            }
+        };
+        let mut rows = self.kept_under(spec.kind(), name);
+        rows.find(|(_, kept)| kept.object.meta.uid == uid && fits(kept)).map(|(number, _)| number)
+    }
+
+    /// Takes the rows of the objects that an undo brings back, and gives each deleted object its identity again.
+    pub(super) fn take_returning(&mut self, preview: &mut Preview, uids: &[Option<u64>]) -> Vec<Returning> {
+        let mut all = Vec::new();
+        for ((changed, (before, after)), uid) in
+            preview.changed.iter_mut().zip(&mut preview.objects).zip(uids)
+        {
+            let (Some(uid), Some(after)) = (uid, after) else { continue };
+            let number = self.find_kept(&changed.name, *uid, &after.spec);
+            let Some(kept) = number.and_then(|number| self.remove_kept(number)) else { continue };
+            if kept.is_deleted {
+                let Meta { version, created, .. } = kept.object.meta;
+                let meta = &mut Arc::make_mut(after).meta;
+                meta.uid = *uid;
+                // Peers cache what they derive from an object under its uid and version.
+                meta.version = version + 1;
+                changed.version = meta.version;
+                // Those who see an object see the events of its name from this time on.
+                if !kept.was_name_taken {
+                    meta.created = created;
+                }
+            }
+            let joins = before.as_ref().and_then(|it| cluster_of(&it.spec)) != cluster_of(&after.spec);
+            all.push(Returning { kept, joins });
+        }
+        all
+    }
+
+    /// Must be called before the changes are made. `departures` are those of the nodes that leave their clusters.
+    pub(super) fn keep_belongings(&mut self, preview: &Preview, mut departures: BTreeMap<Name, Vec<u64>>) {
+        if !self.keeps_belongings() {
+            return;
+        }
+        let now = self.globals.clock;
+        let until = now.elapsed + KEPT_FOR;
+        for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
+            let name = &changed.name;
+            let Some(object) = before else { continue };
+            if after.as_ref().is_some_and(|after| !leaves_something(&object.spec, &after.spec)) {
+                continue;
+            }
+            self.shelve_releases(changed.kind, name, until);
+            // Neither revoked access nor a deleted password ever comes back.
+            if changed.kind.is_of_access() || after.is_none() && !object.spec.sealed(name).is_empty() {
+                continue;
+            }
+            let mut belongings = match after {
+                None => self.belongings_of(changed.kind, name),
+                Some(_) => Belongings::default(),
+            };
+            if changed.kind == Kind::Node {
+                let keys = self.host_keys(name);
+                let path = self.host_path(name).filter(|_| !keys.is_empty());
+                belongings.host_keys = path.map(|path| RecordedKeys { path, keys });
+                belongings.departures = departures.remove(name).unwrap_or_default();
+                belongings.stay = self.stay_of(name).map(Box::new);
+            }
+            let kept = Kept {
+                name: name.clone(),
+                object: without_sealed_values(name, object),
+                is_deleted: after.is_none(),
+                was_name_taken: false,
+                at: now.wall,
+                until,
+                belongings,
+            };
+            let number = self.objects.kept.iter().next_back().map_or(0, |(last, _)| last + 1);
+            self.index_kept_row(number, &kept);
+            self.objects.kept.insert(number, kept);
+        }
+    }
+
+    /// What an object loses only if it is deleted.
+    fn belongings_of(&self, kind: Kind, name: &Name) -> Belongings {
+        let mut all = Belongings::default();
+        match kind {
+            Kind::Cluster => all.of_cluster = Some(Box::new(self.belongings_of_cluster(name))),
+            Kind::ScalingPolicy => all.of_policy = self.belongings_of_policy(name).map(Box::new),
+            Kind::MachineProfile => all.of_profile = Some(Box::new(self.belongings_of_profile(name))),
+            Kind::Job => all.deliveries = self.runs.deliveries_of(name),
+            Kind::Project => all.versions = self.project_history(name).cloned(),
+            Kind::Trigger => all.brakes = Some(Box::new(self.brakes_of(name))),
+            Kind::Schedule => all.last_run = self.schedule_progress(name).and_then(|progress| progress.run),
+            Kind::BackupPlan => all.backups = self.backups.progress_of(name),
+            _ => {}
+        }
+        all
+    }
+
+    /// Must be called after all changes are made, because belongings refer to other objects.
+    pub(super) fn give_back(&mut self, all: Vec<Returning>) {
+        if all.is_empty() {
+            return;
+        }
+        for Returning { kept, joins } in &all {
+            self.give_back_own(kept);
+            if *joins {
+                self.return_samples(&kept.name, &kept.belongings.departures);
+            }
+        }
+        // A release needs its cluster's count, and a node is compared with the releases.
+        for Returning { kept, .. } in &all {
+            self.unshelve_releases(kept.object.spec.kind(), &kept.name);
+        }
+        for Returning { kept, joins } in &all {
+            if let Some(stay) = kept.belongings.stay.as_ref().filter(|_| *joins) {
+                self.continue_stay(&kept.name, stay, kept.is_deleted);
+            }
+        }
+        // A policy counts the nodes that serve.
+        for Returning { kept, .. } in &all {
+            if let Some(of_policy) = kept.belongings.of_policy.as_ref().filter(|_| self.is_as_kept(kept)) {
+                self.give_back_to_policy(&kept.name, of_policy);
+            }
+        }
+        self.tend_former_nodes();
+    }
+
+    fn give_back_own(&mut self, kept: &Kept) {
+        let name = &kept.name;
+        let all = &kept.belongings;
+        // Keys that were recorded meanwhile, through another node of the same host, are newer.
+        if let Some(RecordedKeys { path, keys }) = &all.host_keys
+            && self.host_path(name).as_ref() == Some(path)
+            && self.host_keys_at(path).is_empty()
+        {
+            self.put_host_keys(name, path.clone(), keys.clone());
+            self.notify(Notice::HostKeys(name.clone()));
+        }
+        if let Some(of_cluster) = &all.of_cluster {
+            self.give_back_to_cluster(name, of_cluster);
+        }
+        if let Some(of_profile) = &all.of_profile {
+            self.give_back_to_profile(name, of_profile);
+        }
+        if let Some(deliveries) = &all.deliveries {
+            self.runs.put_deliveries(name, Arc::clone(deliveries));
+        }
+        if let Some(versions) = &all.versions {
+            self.give_back_to_project(name, versions);
+        }
+        if let Some(brakes) = &all.brakes {
+            self.put_brakes(name, brakes);
+        }
+        if let Some(run) = all.last_run {
+            self.runs.put_last_run(name, run);
+        }
+        if let Some(progress) = all.backups.as_ref().filter(|_| self.is_as_kept(kept)) {
+            self.backups.put_progress(name, progress);
+        }
+    }
+
+    /// False if an older version of the object has come back.
+    fn is_as_kept(&self, kept: &Kept) -> bool {
+        self.spec(kept.object.spec.kind(), &kept.name) == Some(&kept.object.spec)
+    }
+
+    /// Called when an object is created.
+    pub(super) fn note_name_taken(&mut self, kind: Kind, name: &Name) {
+        // The older rows were marked when the object of the last deletion was created.
+        let last = self.kept_under(kind, name).find(|(_, kept)| kept.is_deleted).map(|(number, _)| number);
+        if let Some(kept) = last.and_then(|number| self.objects.kept.get_mut(&number)) {
+            kept.was_name_taken = true;
+        }
+    }
+
+    /// Deletes the rows that are a day old, and the oldest ones if there is no room. Every entry ends with this.
+    pub(super) fn trim_belongings(&mut self) {
+        let now = self.globals.clock.elapsed;
+        let mut over = now;
+        let mut expired = 0;
+        loop {
+            let shelved = self.expire_shelf(over);
+            let is_full = self.objects.kept.settle() + shelved > BELONGINGS_BYTES;
+            let oldest = self.objects.kept.iter().next().map(|(number, kept)| (*number, kept.until));
+            let Some((number, until)) = oldest else { break };
+            if !is_full && (until > now || expired >= EXPIRED_MAX) {
+                break;
+            }
+            self.remove_kept(number);
+            over = over.max(until);
+            expired += 1;
+        }
+    }
+
+    /// Gives up the files of the project that was deleted first. Returns false if none are kept.
+    pub(crate) fn forget_deleted_project(&mut self) -> bool {
+        let from = self.objects.kept_by_name.range((Kind::Project, Name::first(), 0)..);
+        let oldest = from.take_while(|(kind, ..)| *kind == Kind::Project).map(|(.., number)| *number).min();
+        oldest.and_then(|number| self.remove_kept(number)).is_some()
+    }
+
+    fn remove_kept(&mut self, number: u64) -> Option<Kept> {
+        let kept = Arc::unwrap_or_clone(self.objects.kept.remove(&number)?);
+        self.objects.kept_by_name.remove(&(kept.object.spec.kind(), kept.name.clone(), number));
+        for version in kept.belongings.versions.iter().flat_map(|history| &history.versions) {
+            self.release_project_content(version);
+        }
+        Some(kept)
+    }
+
+    fn index_kept_row(&mut self, number: u64, kept: &Kept) {
+        self.objects.kept_by_name.insert((kept.object.spec.kind(), kept.name.clone(), number));
+        for version in kept.belongings.versions.iter().flat_map(|history| &history.versions) {
+            self.hold_project_content(version);
+        }
+    }
+
+    /// Called once, after the state was loaded and its projects were indexed.
+    pub(crate) fn index_belongings(&mut self) {
+        let all: Vec<_> =
+            self.objects.kept.iter().map(|(number, kept)| (*number, Arc::clone(kept))).collect();
+        for (number, kept) in all {
+            self.index_kept_row(number, &kept);
+        }
+    }
+}
+
+fn without_sealed_values(name: &Name, object: &Arc<Object>) -> Arc<Object> {
+    let mut object = Arc::clone(object);
+    if !object.spec.sealed(name).is_empty() {
+        for sealed in Arc::make_mut(&mut object).spec.sealed_mut() {
+            *sealed = Sealed { key_id: 0, wrapped_key: Vec::new(), ciphertext: Vec::new() };
+        }
+    }
+    object
+}
+
+fn cluster_of(spec: &Spec) -> Option<&Name> {
+    spec.get::<Node>().map(|node| &node.cluster)
+}
+
+/// Whether an edit takes something away from an object that the opposite edit would not bring back.
+fn leaves_something(before: &Spec, after: &Spec) -> bool {
+    match (before, after) {
+        (Spec::Node(before), Spec::Node(after)) => {
+            before.cluster != after.cluster
+                || before.hostname != after.hostname
+                || before.port != after.port
+                || before.ssh_profile != after.ssh_profile
+        }
+        (Spec::Job(before), Spec::Job(after)) => before.is_release && !after.is_release,
+        _ => false,
+    }
+}

@@ -1,0 +1,151 @@
+//! The rows of scaling that go with a node, a cluster, a policy or a profile, and come back if that is undone. See
+//! [`crate::objects::belongings`].
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::releases::Releases;
+use super::releases::versions::{Backlog, HostRelease};
+use super::service::turns::Stranding;
+use crate::{Notice, State};
+use rscaler_model::{Cordon, FailedSubnet, Kind, Name, RecordedKeys, Scaling, stored};
+
+/// What a node had in its cluster. Its health is not part of it: only a new reading tells that.
+#[stored(fields = 6)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct Stay {
+    pub(crate) cluster_uid: u64,
+    pub(crate) releases: BTreeMap<Name, HostRelease>,
+    /// It was not behind the releases of its cluster up to this number.
+    pub(crate) released: u64,
+    pub(crate) backlog: Option<Backlog>,
+    pub(crate) stranding: Option<Stranding>,
+    pub(crate) cordon: Option<Cordon>,
+}
+
+/// What a cluster had, apart from its releases.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct OfCluster {
+    /// How many releases it has had.
+    pub(crate) released: u64,
+    pub(crate) failed_subnets: Option<Arc<BTreeMap<String, FailedSubnet>>>,
+    pub(crate) removed: Option<Arc<VecDeque<(Name, String)>>>,
+}
+
+/// What a scaling policy had decided and learned.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct OfPolicy {
+    pub(crate) scaling: Arc<Scaling>,
+    /// How many nodes its cluster had.
+    pub(crate) nodes: u32,
+}
+
+/// What a machine profile had.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct OfProfile {
+    pub(crate) pool_keys: Option<Arc<BTreeMap<String, RecordedKeys>>>,
+    pub(crate) retired_tokens: Option<Arc<VecDeque<(String, Name)>>>,
+}
+
+impl State {
+    pub(crate) fn stay_of(&self, node: &Name) -> Option<Stay> {
+        let cluster = &self.node(node)?.cluster;
+        let host = self.scaling.host(node);
+        Some(Stay {
+            cluster_uid: self.object(Kind::Cluster, cluster)?.meta.uid,
+            releases: host.releases.clone(),
+            released: if host.backlog.is_some() {
+                host.application.release
+            } else {
+                self.release_count(cluster)
+            },
+            backlog: host.backlog.clone(),
+            stranding: host.stranding.clone(),
+            cordon: self.cordon(node).cloned(),
+        })
+    }
+
+    /// A node that has missed a release meanwhile catches up before it serves, like one that was dead.
+    pub(crate) fn continue_stay(&mut self, node: &Name, stay: &Stay, was_deleted: bool) {
+        // A node that only moves keeps its cordon, which may have ended since.
+        if let Some(cordon) = stay.cordon.as_ref().filter(|_| was_deleted) {
+            self.scaling.cordons.insert(node.clone(), cordon.clone());
+        }
+        let Some(cluster) = self.node(node).map(|it| it.cluster.clone()) else { return };
+        if self.object(Kind::Cluster, &cluster).is_none_or(|it| it.meta.uid != stay.cluster_uid) {
+            return;
+        }
+        let mut releases = stay.releases.clone();
+        releases.retain(|job, _| self.job(job).is_some_and(|job| job.is_release));
+        let has_missed = self.releases_of(&cluster).iter().any(|release| release.number > stay.released);
+        self.scaling.change_host(node, |host| {
+            host.releases = releases;
+            host.stranding.clone_from(&stay.stranding);
+            host.backlog = has_missed.then(|| stay.backlog.clone().unwrap_or_default());
+            host.application.release = if has_missed { stay.released } else { 0 };
+        });
+        self.notify(Notice::Scaling(cluster));
+    }
+
+    fn release_count(&self, cluster: &Name) -> u64 {
+        self.scaling.releases.get(cluster).map_or(0, |row| row.count)
+    }
+
+    pub(crate) fn belongings_of_cluster(&self, cluster: &Name) -> OfCluster {
+        OfCluster {
+            released: self.release_count(cluster),
+            failed_subnets: self.scaling.failed_subnets.get(cluster).cloned(),
+            removed: self.scaling.removed.get(cluster).cloned(),
+        }
+    }
+
+    pub(crate) fn give_back_to_cluster(&mut self, cluster: &Name, kept: &OfCluster) {
+        if kept.released > 0 {
+            self.scaling
+                .releases
+                .insert(cluster.clone(), Releases { count: kept.released, ..Releases::default() });
+        }
+        if let Some(subnets) = &kept.failed_subnets {
+            self.scaling.failed_subnets.insert_shared(cluster.clone(), Arc::clone(subnets));
+        }
+        if let Some(removed) = &kept.removed {
+            self.scaling.removed.insert_shared(cluster.clone(), Arc::clone(removed));
+        }
+    }
+
+    pub(crate) fn belongings_of_policy(&self, policy: &Name) -> Option<OfPolicy> {
+        let cluster = &self.scaling_policy(policy)?.cluster;
+        Some(OfPolicy { scaling: Arc::clone(self.scaling(cluster)?), nodes: self.size_of(cluster).staying() })
+    }
+
+    pub(crate) fn give_back_to_policy(&mut self, policy: &Name, kept: &OfPolicy) {
+        let Some(cluster) = self.scaling_policy(policy).map(|it| it.cluster.clone()) else { return };
+        // The cluster keeps the nodes that people have added meanwhile, and does not replace those that they have deleted.
+        let desired = (kept.scaling.desired + self.size_of(&cluster).staying()).saturating_sub(kept.nodes);
+        // Nobody knows whether the conditions of its rules have held all the time.
+        let row = Scaling { desired, holding: Vec::new(), low: None, ..Scaling::clone(&kept.scaling) };
+        self.change_scaling(&cluster, |present| *present = row);
+    }
+
+    pub(crate) fn belongings_of_profile(&self, profile: &Name) -> OfProfile {
+        OfProfile {
+            pool_keys: self.scaling.pool_keys.get(profile).cloned(),
+            retired_tokens: self.scaling.retired_tokens.get(profile).cloned(),
+        }
+    }
+
+    pub(crate) fn give_back_to_profile(&mut self, profile: &Name, kept: &OfProfile) {
+        if let Some(keys) = &kept.pool_keys {
+            self.scaling.pool_keys.insert_shared(profile.clone(), Arc::clone(keys));
+            self.trim_pool_keys(profile);
+        }
+        if let Some(tokens) = &kept.retired_tokens {
+            self.scaling.retired_tokens.insert_shared(profile.clone(), Arc::clone(tokens));
+        }
+    }
+}

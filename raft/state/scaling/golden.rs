@@ -1,0 +1,95 @@
+//! The golden bytes of the rows that an undo or a person may bring back.
+
+use std::sync::Arc;
+
+use super::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
+use super::ownership::{Disowned, Owners};
+use super::releases::Release;
+use super::releases::shelf::Shelved;
+use super::releases::versions::{Backlog, HostRelease};
+use super::service::turns::Stranding;
+use crate::golden::row;
+use crate::objects::belongings::{Belongings, Kept};
+use crate::runs::deliveries::Taken;
+use crate::triggers::cooldowns::Brakes;
+use crate::{BackupProgress, prefix};
+use rscaler_codec::golden::Entry;
+use rscaler_model::testing::name;
+use rscaler_model::*;
+
+pub(super) fn rows() -> Vec<Entry> {
+    let at = Timestamp(1);
+    let until = Elapsed(300);
+    let has = HostRelease { run: RunId(7), values: "v=2".to_string(), is_whole: true };
+    let release = Release {
+        number: 3,
+        job: name("release"),
+        run: RunId(7),
+        at,
+        with: Arguments::new(),
+        reference: None,
+        results: Default::default(),
+        steps: Vec::new(),
+    };
+    let hosts = [(name("web01"), has.clone())].into();
+    let shelved =
+        Shelved { release, job_uid: 4, cluster: name("web"), cluster_uid: 5, hosts, since: at, until };
+    let object = Arc::new(Object { meta: Meta::default(), spec: Spec::File(testing::file()) });
+    let belongings = belongings(has);
+    let kept =
+        Kept { name: name("app"), object, is_deleted: true, was_name_taken: false, at, until, belongings };
+    let disowned = Disowned { node_uid: 9, row: testing::machine().into() };
+    let owners =
+        Owners { disowned: vec!["a".to_string()], reclaimed: vec!["b".to_string()], has_own_machines: true };
+    vec![
+        row("belongings", prefix::BELONGINGS, 3_u64, kept),
+        row("shelved-release", prefix::SHELVED_RELEASES, RunId(7), shelved),
+        row("returning-samples", prefix::RETURNING_SAMPLES, name("web01"), vec![17_u64]),
+        row("disowned-machine", prefix::DISOWNED_MACHINES, name("web01"), disowned),
+        row("machine-owners", prefix::MACHINE_OWNERS, (), owners),
+    ]
+}
+
+/// No object has all of these at once.
+fn belongings(has: HostRelease) -> Belongings {
+    let at = Timestamp(1);
+    let keys = RecordedKeys { path: HostPath(vec![("a".to_string(), 22)]), keys: vec!["key".to_string()] };
+    let stay = Stay {
+        cluster_uid: 5,
+        releases: [(name("release"), has)].into(),
+        released: 2,
+        backlog: Some(Backlog::default()),
+        stranding: Some(Stranding { run: RunId(6), job: name("release") }),
+        cordon: Some(Cordon {
+            by: Actor::System,
+            since: at,
+            until: None,
+            reason: String::new(),
+            is_over: false,
+        }),
+    };
+    let of_cluster = OfCluster {
+        released: 3,
+        failed_subnets: Some(Arc::new([("a".to_string(), FailedSubnet::default())].into())),
+        removed: Some(Arc::new([(name("web-1"), "a".to_string())].into())),
+    };
+    let of_profile = OfProfile {
+        pool_keys: Some(Arc::new([("a".to_string(), keys.clone())].into())),
+        retired_tokens: Some(Arc::new([("t".to_string(), name("web-1"))].into())),
+    };
+    let taken = Taken { ids: vec![300], run: RunId(7), at: Elapsed(1), until: Elapsed(2) };
+    let brakes = Brakes { fired: vec![(None, at)], repairs: vec![(Some(name("web01")), vec![Elapsed(1)])] };
+    Belongings {
+        host_keys: Some(keys),
+        departures: vec![17],
+        stay: Some(Box::new(stay)),
+        of_cluster: Some(Box::new(of_cluster)),
+        of_policy: Some(Box::new(OfPolicy { scaling: Arc::new(testing::scaling()), nodes: 2 })),
+        of_profile: Some(Box::new(of_profile)),
+        deliveries: Some(Arc::new(vec![taken])),
+        versions: Some(Arc::new(testing::projects::rows().0)),
+        brakes: Some(Box::new(brakes)),
+        last_run: Some(RunId(7)),
+        backups: Some(Arc::new(BackupProgress::default())),
+    }
+}

@@ -1,0 +1,197 @@
+//! Whose machines these are. Providers mark each machine with the id of the control plane that has ordered it.
+//!
+//! A restored control plane has a new id, and the original may still be at work. So the machines in a backup are *disowned*: their
+//! nodes stay as if people had added them. Only a person can tell that the original is gone, and let this one *reclaim* them. From
+//! then on it also goes by the original's id, so no machine has to be marked anew, and the rights at the provider still fit.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::tables::MachineRow;
+use crate::{Notice, State};
+use rscaler_command::{Outcome, Reply};
+use rscaler_model::{
+    Application, Elapsed, EventKind, Kind, Machine, MachineFacts, MachineStage, Name, Origin, ReplaceReason,
+    level, stored,
+};
+
+/// The most ids of earlier control planes that are remembered. Each costs a run of a profile's `list`.
+const OWNERS_MAX: usize = 8;
+
+/// The ids of the control planes from which this one descends, each list with the latest first.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Owners {
+    pub(crate) disowned: Vec<String>,
+    pub(crate) reclaimed: Vec<String>,
+    /// Whether it had ordered machines under its own id before it reclaimed others.
+    pub(crate) has_own_machines: bool,
+}
+
+/// A machine as the backup had it.
+#[stored(fields = 2)]
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Disowned {
+    /// Tells its node from a later one of the same name.
+    pub(crate) node_uid: u64,
+    pub(crate) row: MachineRow,
+}
+
+impl State {
+    /// The ids with which the machines of this control plane are marked, if its own id is `own`. New machines get the first.
+    pub fn machine_owners(&self, own: &str) -> Vec<String> {
+        let Owners { mut reclaimed, has_own_machines, .. } = self.owners();
+        if reclaimed.is_empty() || has_own_machines {
+            reclaimed.push(own.to_string());
+        }
+        reclaimed
+    }
+
+    /// The ids of the control planes whose machines this one may reclaim.
+    pub fn disowned_owners(&self) -> Vec<String> {
+        self.owners().disowned
+    }
+
+    /// The machines that this control plane may reclaim, by the names of their nodes.
+    pub fn disowned_machines(&self) -> impl Iterator<Item = (&Name, &Arc<Machine>)> {
+        self.scaling.disowned.iter().filter_map(|(node, _)| Some((node, self.disowned_machine(node)?)))
+    }
+
+    /// The nodes of a cluster with such a machine.
+    pub fn disowned_nodes_of(&self, cluster: &Name) -> Vec<&Name> {
+        self.disowned_machines()
+            .filter(|(_, machine)| machine.cluster == *cluster)
+            .map(|(node, _)| node)
+            .collect()
+    }
+
+    /// `None` if a person has deleted or moved the node since, or has deleted the profile that is needed to delete the machine.
+    pub fn disowned_machine(&self, node: &Name) -> Option<&Arc<Machine>> {
+        let disowned = self.scaling.disowned.get(node)?;
+        let machine = &disowned.row.machine;
+        let is_same = self.object(Kind::Node, node)?.meta.uid == disowned.node_uid
+            && self.node(node)?.cluster == machine.cluster
+            && self.machine(node).is_none();
+        let has_profile =
+            machine.source.profile().is_none_or(|(kind, name)| self.object(kind, name).is_some());
+        (is_same && has_profile).then_some(machine)
+    }
+
+    fn owners(&self) -> Owners {
+        self.scaling.owners.get(&()).map(|row| Owners::clone(row)).unwrap_or_default()
+    }
+
+    /// Lets a restored state remember the machines of the control plane with the id `original`, which has made the backup. This
+    /// comes before [`State::refound`].
+    pub fn remember_original(&mut self, original: &str) {
+        let has_profile =
+            [Kind::Ec2Profile, Kind::MachineProfile].iter().any(|it| self.objects_of(*it).next().is_some());
+        if !has_profile && self.scaling.machines.is_empty() {
+            return;
+        }
+        // An older peer could not read these rows, so it must not join.
+        self.remember_level(level::BELONGINGS);
+        let mut disowned = self.machine_owners(original);
+        disowned.extend(self.owners().disowned);
+        disowned.truncate(OWNERS_MAX);
+        self.scaling.owners.insert((), Owners { disowned, ..Owners::default() });
+        // A machine without a node was still being ordered. If it exists, the sweep finds it once its owner is reclaimed.
+        let with_node = self.machines().filter_map(|(node, machine)| {
+            let row = MachineRow {
+                machine: Arc::clone(machine),
+                facts: machine.facts.clone(),
+                application: machine.application,
+            };
+            Some((node.clone(), Disowned { node_uid: self.object(Kind::Node, node)?.meta.uid, row }))
+        });
+        for (node, disowned) in with_node.collect::<Vec<_>>() {
+            self.scaling.disowned.insert(node, disowned);
+        }
+    }
+
+    /// Keeps the nodes of all machines, as if people had made the machines.
+    pub(crate) fn disown_machines(&mut self) {
+        for node in self.machines().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.put_machine(&node, None);
+        }
+        if let Some(owners) = self.scaling.owners.get_mut(&()) {
+            owners.reclaimed.clear();
+        }
+    }
+
+    /// Takes the disowned machines back or, with `forget`, leaves them to others for good.
+    pub(crate) fn reclaim_machines(&mut self, origin: &Origin, forget: bool) -> Outcome {
+        let Owners { disowned, .. } = self.owners();
+        if disowned.is_empty() {
+            return Ok(Reply::Done);
+        }
+        let mut owners = Owners::default();
+        if !forget {
+            owners.reclaimed = disowned;
+            owners.has_own_machines = !self.scaling.machines.is_empty();
+        }
+        self.scaling.owners.insert((), owners);
+        for node in self.scaling.disowned.iter().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            let is_valid = self.disowned_machine(&node).is_some();
+            let Some(disowned) = self.scaling.disowned.remove(&node).filter(|_| is_valid) else { continue };
+            if !forget {
+                self.reclaim(&node, &disowned.row);
+            }
+            self.notify(Notice::Scaling(disowned.row.machine.cluster.clone()));
+        }
+        let first = self.peers().next().map(|(peer, _)| peer);
+        if let Some(first) = first {
+            let did = if forget { "given up" } else { "reclaimed" };
+            let message = format!("the machines of the control plane that was backed up were {did}");
+            self.record(origin.clone(), EventKind::PeerChanged(first), message);
+        }
+        Ok(Reply::Done)
+    }
+
+    /// What the backup says about the machine's health and its runs is outdated, so that is found out anew.
+    fn reclaim(&mut self, node: &Name, row: &MachineRow) {
+        let old = &row.machine;
+        let application = Application {
+            serves_after: row.application.serves_after,
+            release: self.last_release_on(node, &old.cluster, row.application.release),
+            is_proven: row.application.is_proven,
+            ..Application::default()
+        };
+        // Nobody knows how far its set-up or removal has come since. It has served as a node, so it stays until another one does.
+        let is_unfinished = old.stage != MachineStage::InService;
+        let machine = Machine {
+            stage: MachineStage::InService,
+            run: None,
+            failures: 0,
+            not_before: Elapsed(0),
+            unreachable: None,
+            unreached_by: Default::default(),
+            impaired: false,
+            replace: is_unfinished.then_some(ReplaceReason::Requested),
+            facts: None,
+            application,
+            ..Machine::clone(old)
+        };
+        self.scaling.change_host(node, |host| host.application = Application::default());
+        self.put_machine(node, Some(machine));
+        if let Some(facts) = &row.facts {
+            let facts = MachineFacts {
+                waiting: None,
+                unhealthy: false,
+                never_served: false,
+                ..MachineFacts::clone(facts)
+            };
+            self.store_facts(node, Arc::new(facts));
+        }
+    }
+
+    /// Up to which number a node has the releases of its cluster, if it had those up to `known` at the backup.
+    fn last_release_on(&self, node: &Name, cluster: &Name, known: u64) -> u64 {
+        let later = self.releases_of(cluster).iter().filter(|release| release.number > known);
+        later
+            .take_while(|release| self.has_whole(node, release))
+            .last()
+            .map_or(known, |release| release.number)
+    }
+}

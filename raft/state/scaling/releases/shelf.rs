@@ -1,0 +1,141 @@
+//! Releases whose job or cluster is gone, or whose job is no release any more. No machine gets them. For a day, an undo puts one
+//! back as soon as both its job and its cluster are there again.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::Release;
+use super::versions::HostRelease;
+use crate::{Notice, State};
+use rscaler_model::{Actor, Elapsed, EventKind, Kind, MachineStage, Name, RunId, Timestamp, stored};
+
+/// A release, and whose it was.
+#[stored(fields = 7)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct Shelved {
+    pub(crate) release: Release,
+    pub(crate) job_uid: u64,
+    pub(crate) cluster: Name,
+    pub(crate) cluster_uid: u64,
+    /// What the nodes of the cluster had of the job.
+    pub(crate) hosts: BTreeMap<Name, HostRelease>,
+    pub(crate) since: Timestamp,
+    pub(crate) until: Elapsed,
+}
+
+impl State {
+    /// The releases on the shelf that belong to a job of this name, each with its cluster.
+    pub fn shelved_releases<'a>(&'a self, job: &'a Name) -> impl Iterator<Item = (&'a Name, &'a Release)> {
+        let all = self.scaling.shelf.iter().map(|(_, it)| (&it.cluster, &it.release));
+        all.filter(move |(_, release)| release.job == *job)
+    }
+
+    /// Copies the releases of a job or a cluster to the shelf, before they are forgotten.
+    pub(crate) fn shelve_releases(&mut self, kind: Kind, name: &Name, until: Elapsed) {
+        if !matches!(kind, Kind::Job | Kind::Cluster) {
+            return;
+        }
+        let shelved = |(cluster, release): (&Name, &Release)| {
+            let has = |node: &Name| Some((node.clone(), self.releases_on(node).get(&release.job)?.clone()));
+            Some(Shelved {
+                release: release.clone(),
+                job_uid: self.object(Kind::Job, &release.job)?.meta.uid,
+                cluster: cluster.clone(),
+                cluster_uid: self.object(Kind::Cluster, cluster)?.meta.uid,
+                hosts: self.nodes_of(cluster).filter_map(has).collect(),
+                since: self.globals.clock.wall,
+                until,
+            })
+        };
+        let rows = self.scaling.releases.iter();
+        let all = rows.flat_map(|(cluster, row)| row.last.iter().map(move |release| (cluster, release)));
+        let own = all.filter(|(cluster, release)| belongs_to(cluster, release, kind, name));
+        for one in own.filter_map(shelved).collect::<Vec<_>>() {
+            self.scaling.shelf.insert(one.release.run, one);
+        }
+    }
+
+    /// Called when an undo has brought back an object.
+    pub(crate) fn unshelve_releases(&mut self, kind: Kind, name: &Name) {
+        if !matches!(kind, Kind::Job | Kind::Cluster) {
+            return;
+        }
+        let has_uid = |kind, name: &Name, uid| self.object(kind, name).is_some_and(|it| it.meta.uid == uid);
+        let is_wanted = |it: &&Arc<Shelved>| {
+            let job = &it.release.job;
+            belongs_to(&it.cluster, &it.release, kind, name)
+                && has_uid(Kind::Job, job, it.job_uid)
+                && has_uid(Kind::Cluster, &it.cluster, it.cluster_uid)
+                && self.job(job).is_some_and(|job| job.is_release)
+        };
+        // If a job has several for a cluster, the newest one counts.
+        let all = self.scaling.shelf.iter().rev().map(|(_, it)| it);
+        let wanted: Vec<_> = all.filter(is_wanted).cloned().collect();
+        for one in &wanted {
+            self.scaling.shelf.remove(&one.release.run);
+            if self.releases_of(&one.cluster).iter().all(|it| it.job != one.release.job) {
+                self.put_back_release(one);
+            }
+        }
+        if !wanted.is_empty() {
+            self.forget_needless_pins();
+        }
+    }
+
+    fn put_back_release(&mut self, Shelved { release, cluster, hosts, since, .. }: &Shelved) {
+        let mut row = self.scaling.releases.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        row.count = row.count.max(release.number);
+        row.last.push(release.clone());
+        row.last.sort_by_key(|it| it.number);
+        self.scaling.releases.insert(cluster.clone(), row);
+        for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
+            let has_come_since = match self.machine(&node) {
+                Some(machine) => machine.stage != MachineStage::InService || machine.since > *since,
+                None => self.joined(&node).is_some_and(|joined| joined > *since),
+            };
+            if let Some(has) = hosts.get(&node).filter(|_| !has_come_since) {
+                self.scaling
+                    .change_host(&node, |host| _ = host.releases.insert(release.job.clone(), has.clone()));
+            } else if has_come_since {
+                self.let_catch_up_from(&node, cluster, release.number);
+            }
+        }
+        let message = format!(
+            "new machines of cluster `{cluster}` get job `{}` as in run {} again",
+            release.job, release.run
+        );
+        self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
+        self.notify(Notice::Scaling(cluster.clone()));
+    }
+
+    /// A node that has come meanwhile lacks this release. If it has a later one of another job, it gets that again afterwards.
+    fn let_catch_up_from(&mut self, node: &Name, cluster: &Name, number: u64) {
+        let before = number.saturating_sub(1);
+        self.scaling.change_application(node, |application| {
+            application.release = application.release.min(before);
+            application.catch_up = application.catch_up.map(|(run, number)| (run, number.min(before)));
+        });
+        if self.machine(node).is_none() {
+            self.await_releases(cluster, node);
+        }
+    }
+
+    /// Deletes the releases that were to be kept until this time, or less long. Returns how many bytes the others take.
+    pub(crate) fn expire_shelf(&mut self, over: Elapsed) -> u64 {
+        let expired: Vec<RunId> =
+            self.scaling.shelf.iter().filter(|(_, it)| it.until <= over).map(|(run, _)| *run).collect();
+        for run in &expired {
+            self.scaling.shelf.remove(run);
+        }
+        if !expired.is_empty() {
+            self.forget_needless_pins();
+        }
+        self.scaling.shelf.settle()
+    }
+}
+
+fn belongs_to(cluster: &Name, release: &Release, kind: Kind, name: &Name) -> bool {
+    if kind == Kind::Job { release.job == *name } else { cluster == name }
+}
