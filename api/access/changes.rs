@@ -1,8 +1,10 @@
 //! Which objects callers may change, if they are not admins of the whole control plane.
 
+use std::sync::Arc;
+
 use rscaler_command::{Change, Expect};
 use rscaler_model::{
-    Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Step, Target, Via,
+    Cluster, Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Step, Target, Via,
 };
 use rscaler_state::State;
 
@@ -60,6 +62,7 @@ impl Caller {
                 Kind::Node => self.may_attract(state, name, before.map(|it| &it.meta), &after.meta)?,
                 // Secrets, profiles and old runs may still name a cluster that was deleted.
                 Kind::Cluster if before.is_none() => self.need(ADMINISTER)?,
+                Kind::Cluster => self.may_follow(before, after)?,
                 _ => {}
             }
         }
@@ -130,6 +133,17 @@ impl Caller {
             _ => return Ok(()),
         };
         Err(self.lacks(ADMINISTER, &format!(" for the whole control plane, because {why}")))
+    }
+
+    /// An inventory is set like a machine profile: by an admin of everything. Others may keep it as it is, or end it.
+    fn may_follow(&self, before: Option<&Arc<Object>>, after: &Object) -> Result<(), Problem> {
+        let before = before.and_then(|object| object.spec.get::<Cluster>()?.inventory.as_ref());
+        let after = after.spec.get::<Cluster>().and_then(|cluster| cluster.inventory.as_ref());
+        if after.is_none() || after == before {
+            return Ok(());
+        }
+        let place = " for the whole control plane, because a peer runs the `script` or connects to the `url` of `follow`";
+        Err(self.lacks(ADMINISTER, place))
     }
 
     fn may_use_stored(&self, state: &State, action: &Name) -> Result<(), Problem> {

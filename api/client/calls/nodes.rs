@@ -9,7 +9,8 @@ use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    Check, ConnectionTest, Cordon, HostKeys, HostTest, JvmTest, Kind, Mbean, Name, NodeState, Suggestion,
+    AcceptMissing, Check, ConnectionTest, Cordon, FollowState, HostKeys, HostTest, JvmTest, Kind, Mbean,
+    Name, NodeState, Suggestion,
 };
 
 /// Which readings are searched for.
@@ -39,6 +40,17 @@ impl Client {
     /// Ends the cordon of a node.
     pub async fn uncordon(&self, node: &str) -> Result<NodeState, Error> {
         self.fetch(Call::post(node_path(node, "uncordon"))).await
+    }
+
+    /// What a cluster has last found in the inventory that it follows.
+    pub async fn follow_state(&self, cluster: &str) -> Result<FollowState, Error> {
+        self.fetch(Call::get(format!("{}/follow", object_path(Kind::Cluster, cluster)))).await
+    }
+
+    /// Deletes nodes that the doubted inventory of their cluster lacks.
+    pub async fn accept_missing(&self, cluster: &str, request: &AcceptMissing) -> Result<FollowState, Error> {
+        let call = Call::post(format!("{}/follow/accept", object_path(Kind::Cluster, cluster)));
+        self.fetch(call.json(request)?).await
     }
 
     /// Counters and triggers that most fleets want, for a cluster.

@@ -3,6 +3,7 @@
 pub(super) mod add_nodes;
 pub(super) mod cordon;
 pub(super) mod ec2;
+pub(super) mod follow;
 pub(super) mod import;
 pub(super) mod jmx;
 pub(super) mod machines;

@@ -8,7 +8,7 @@ use rscaler_model::FollowedTag;
 use rscaler_types::{ApplyOptions, Ec2Instance, Kind, Name};
 use serde_json::{Value, json};
 
-use super::add_nodes;
+use super::{add_nodes, follow};
 use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::{Column, Format, field};
@@ -36,6 +36,10 @@ pub enum NodesCommand {
         #[arg(long)]
         dry_run: bool,
     },
+    /// Delete the hosts that a cluster's inventory no longer lists
+    ///
+    /// An inventory that is empty or much shorter than before deletes no host by itself. This says that it is right.
+    Prune(follow::PruneArgs),
 }
 
 const COLUMNS: &[Column<Value>] = &[
@@ -48,6 +52,7 @@ const COLUMNS: &[Column<Value>] = &[
 pub(crate) async fn nodes(client: &Client, format: Format, command: NodesCommand) -> Done {
     match command {
         NodesCommand::Add(args) => add_nodes::add(client, format, &args).await,
+        NodesCommand::Prune(args) => follow::prune(client, format, args).await,
         NodesCommand::Import { ec2, ec2_profile, cluster, ssh_profile, dry_run } => {
             import(client, format, ec2, ec2_profile, cluster, ssh_profile, dry_run).await
         }

@@ -14,7 +14,7 @@ use super::selection::{Selection, Subject, SubjectParser};
 use super::{live, with_kind};
 use crate::complete;
 use crate::failure::{Done, Failure};
-use crate::fleet::cordon;
+use crate::fleet::{cordon, follow};
 use crate::monitoring::alerts;
 use crate::monitoring::{checks, triggers};
 use crate::output::{self, Column, Format, ago, cell, coloured, counted, moment, printable, shortened};
@@ -207,7 +207,15 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
             } else {
                 format!("hosts: {}", parts.join(", "))
             };
-            (json!({"hosts": counts}), vec![line])
+            let mut data = json!({"hosts": counts});
+            let mut lines = vec![line];
+            if !object["follow"].is_null()
+                && let Some(followed) = optional(client.follow_state(name.as_str()).await)?
+            {
+                lines.extend(follow::summary(name, &followed));
+                data["follow"] = json!(followed);
+            }
+            (data, lines)
         }
         Kind::Counter => {
             let filter = CheckFilter { counter: Some(name.clone()), failing: true, ..CheckFilter::default() };

@@ -1,6 +1,7 @@
 //! The one list of what the control plane knows to be wrong. `doctor`, `status` and the page show it, and [`report`] turns what
 //! lasts into the alerts of built-in triggers.
 
+mod inventories;
 mod own_triggers;
 mod plane;
 mod readings;
@@ -99,7 +100,7 @@ impl Found {
 type Finder = fn(&State) -> Vec<Found>;
 
 /// What the leader looks at every few seconds. The state is locked for one at a time.
-const WATCHED: [Finder; 9] = [
+const WATCHED: [Finder; 10] = [
     readings::failing,
     readings::certificates,
     receivers::untold_alerts,
@@ -109,6 +110,7 @@ const WATCHED: [Finder; 9] = [
     plane::room,
     plane::clocks,
     schedules::blocked,
+    inventories::unfollowed,
 ];
 /// What is only looked at for a person: advice, and what has alerts by other means.
 const ASKED_FOR: [Finder; 4] =
