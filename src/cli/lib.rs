@@ -33,6 +33,7 @@ mod values;
 
 pub use commands::{AdminCommand, FleetCommand};
 use failure::{Done, Failure};
+pub use fleet::machines::warn_of_disowned_machines;
 pub use objects::explain::{ExplainArgs, explain};
 pub use suggest::with_similar_names;
 

@@ -90,6 +90,20 @@ async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirme
     Ok(())
 }
 
+/// Says so if a restored control plane has machines to take back. `doctor` names them too, so a failure is not reported.
+pub async fn warn_of_disowned_machines(client: &Client) {
+    let mut trial = Reclaim::default();
+    trial.dry_run = true;
+    let count = client.reclaim_machines(&trial).await.map_or(0, |plan| plan.machines.len());
+    if count > 0 {
+        let machines = if count == 1 { "1 machine".to_string() } else { format!("{count} machines") };
+        eprintln!(
+            "warning: it neither removes nor replaces {machines} of the control plane that was backed up. If that no longer \
+             runs, use `rscaler machines reclaim`"
+        );
+    }
+}
+
 async fn check(
     client: &Client,
     format: Format,

@@ -11,6 +11,7 @@ pub(super) mod jvms;
 pub(super) mod node_states;
 pub(super) mod nodes;
 mod offered_triggers;
+mod reclaim;
 pub(super) mod scaling;
 pub(crate) mod scaling_explanation;
 pub(super) mod scaling_notes;

@@ -88,6 +88,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .describe("With `host_key: strict`, it logs in to each free host of a pool whose key is not known yet, and records that key.")
         .body::<CheckMachines>()
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        super::reclaim::endpoint(),
     ]
 }
 

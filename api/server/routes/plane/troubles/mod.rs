@@ -2,6 +2,7 @@
 //! lasts into the alerts of built-in triggers.
 
 mod inventories;
+mod machines;
 mod own_triggers;
 mod plane;
 mod readings;
@@ -100,12 +101,13 @@ impl Found {
 type Finder = fn(&State) -> Vec<Found>;
 
 /// What the leader looks at every few seconds. The state is locked for one at a time.
-const WATCHED: [Finder; 10] = [
+const WATCHED: [Finder; 11] = [
     readings::failing,
     readings::certificates,
     receivers::untold_alerts,
     receivers::blind_triggers,
     plane::scaling,
+    machines::disowned,
     plane::backups,
     plane::room,
     plane::clocks,
