@@ -95,7 +95,9 @@ pub use objects::token::{Expiry, Token};
 pub use objects::trigger::conditions::{Aggregate, Condition, Match, NoData, Operator, Per};
 pub use objects::trigger::{Escalation, GiveUp, Trigger};
 pub use objects::user::User;
-pub use plane::backups::{BackupPlanState, BackupStatus, MadeBackup, SavedKeyring};
+pub use plane::backups::{
+    BackupPlanState, BackupStatus, MadeBackup, NewRecoveryKey, RecoveryKeyState, SavedKeyring, SavedRecoveryKey,
+};
 pub use plane::event::{AuditLink, Event, EventType, Evidence};
 pub use plane::history::{HistoryEntry, Undo};
 pub use plane::login::{

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::{Executor, Name, Timestamp, stored};
+use rscaler_model::{Executor, Name, Timestamp, level, stored};
 
 /// A change of what the state knows about backups.
 #[stored(variants = 4, fields = 6)]
@@ -30,6 +30,17 @@ pub enum BackupChange {
     Downloaded,
     /// A person has shown a copy of the keyring that has the key of this number.
     KeyringSaved(u32),
+    /// Later backups are made for this recovery key.
+    #[since(level::RECOVERY_KEY, fields = 2)]
+    SetRecoveryKey {
+        /// Its public half, an X25519 key.
+        public: [u8; 32],
+        /// Whether it may take the place of another one.
+        may_replace: bool,
+    },
+    /// A person has shown the recovery key with this public half. Refused if backups are made for another one.
+    #[since(level::RECOVERY_KEY)]
+    RecoveryKeySaved([u8; 32]),
 }
 
 /// A backup that is in its place.

@@ -328,6 +328,8 @@ variants!(backup_changes: BackupChange {
     },
     BackupChange::Downloaded => BackupChange::Downloaded,
     BackupChange::KeyringSaved(_) => BackupChange::KeyringSaved(2),
+    BackupChange::SetRecoveryKey { .. } => BackupChange::SetRecoveryKey { public: [7; 32], may_replace: true },
+    BackupChange::RecoveryKeySaved(_) => BackupChange::RecoveryKeySaved([7; 32]),
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),

@@ -266,6 +266,7 @@ fn globals() -> Globals {
         saved_key: None,
         is_paused: false,
         services_since: None,
+        recovery_key: None,
     }
 }
 
@@ -642,6 +643,9 @@ pub(crate) fn family() -> Vec<Entry> {
     all.push(entry("globals-with-backups", &of_backups));
     let services_since = Some(Timestamp(8));
     all.push(entry("globals-with-services", &Globals { services_since, ..globals() }));
+    let key =
+        super::RecoveryKey { public: [7; 32], created: Timestamp(9), is_confirmed: true, has_backup: true };
+    all.push(entry("globals-with-recovery-key", &Globals { recovery_key: Some(key), ..globals() }));
     all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));
     all
 }

@@ -75,7 +75,7 @@ use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 
-pub use backups::{BackupProgress, EarlierPlan, GoodBackup};
+pub use backups::{BackupProgress, EarlierPlan, GoodBackup, RecoveryKey};
 pub use history::Usage;
 pub use import::ImportedGlobals;
 pub use import::plan_row;
@@ -197,6 +197,8 @@ struct Globals {
     /// When the log reached [`level::SERVICES`]. Counters that are older keep the defaults that they had.
     #[since(level::SERVICES)]
     services_since: Option<Timestamp>,
+    #[since(level::RECOVERY_KEY)]
+    recovery_key: Option<RecoveryKey>,
 }
 
 /// Stored rows can't be loaded.

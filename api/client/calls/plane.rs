@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
     BackupStatus, Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Kind, Login, LoginAnswer, Mark,
-    Name, NewLeader, PasswordChange, Peer, SavedKeyring, Settings, Steadiness, Usage,
+    Name, NewLeader, NewRecoveryKey, PasswordChange, Peer, SavedKeyring, SavedRecoveryKey, Settings,
+    Steadiness, Usage,
 };
 
 /// Which events are listed.
@@ -175,6 +176,16 @@ impl Client {
     /// Confirms that a copy of the keyring opens new backups. The error has status 409 if it does not.
     pub async fn confirm_keyring(&self, saved: &SavedKeyring) -> Result<(), Error> {
         self.tell(Call::post("/api/v1/backups/keyring").json(saved)?).await
+    }
+
+    /// Lets later backups be made for a recovery key. The error has status 409 if there is another one that it may not replace.
+    pub async fn set_recovery_key(&self, key: &NewRecoveryKey) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/backups/recovery-key").json(key)?).await
+    }
+
+    /// Confirms that a person has the recovery key. The error has status 409 if backups are made for another one.
+    pub async fn confirm_recovery_key(&self, saved: &SavedRecoveryKey) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/backups/recovery-key/confirm").json(saved)?).await
     }
 
     /// Resumes a control plane that was restored as paused.

@@ -13,8 +13,43 @@ pub struct BackupStatus {
     pub plans: Vec<BackupPlanState>,
     /// Whether this control plane was restored paused, and has not been resumed.
     pub paused: bool,
-    /// What is wrong with the backups or with the saved keyring, and what to do about it.
+    /// What is wrong with the backups or with the keys for them, and what to do about it.
     pub problems: Vec<DiagnosisFinding>,
+    /// The recovery key for which backups are made.
+    pub recovery_key: Option<RecoveryKeyState>,
+    /// Whether there is a backup, but nobody has confirmed a recovery key or a keyring that opens the newest one.
+    #[serde(default)]
+    pub needs_key: bool,
+}
+
+/// What the peers know of the recovery key. They never have its secret half.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct RecoveryKeyState {
+    /// Its public half, as `age-keygen -y` prints it.
+    pub public_key: String,
+    /// When it was made.
+    pub created: Time,
+    /// Whether a person has shown that they have it.
+    pub confirmed: bool,
+}
+
+/// The recovery key for later backups. The client makes it, and sends only its public half.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewRecoveryKey {
+    /// An X25519 recipient of age, which begins with `age1`.
+    pub public_key: String,
+    /// Whether it may take the place of another recovery key. Earlier backups still need that one.
+    #[serde(default)]
+    pub replace: bool,
+}
+
+/// A recovery key that a person has shown to the client.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SavedRecoveryKey {
+    /// The public half, computed from the saved key.
+    pub public_key: String,
 }
 
 /// What a backup plan has done.

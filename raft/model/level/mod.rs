@@ -88,3 +88,5 @@ pub const EVIDENCE: u16 = 11;
 pub const INVENTORIES: u16 = 11;
 /// What belonged to a removed object is kept for its undo, and a restored control plane can reclaim the machines of the original.
 pub const BELONGINGS: u16 = 11;
+/// The public half of a recovery key, for which backups carry the keyring.
+pub const RECOVERY_KEY: u16 = 11;

@@ -2,12 +2,14 @@
 //! backup then belongs to its session, also if another peer becomes the leader: so only one peer makes it.
 
 mod pause;
+mod recovery_key;
 mod tables;
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+pub use recovery_key::RecoveryKey;
 pub(super) use tables::Tables;
 
 use crate::State;
@@ -32,7 +34,7 @@ pub struct BackupProgress {
     pub failure: Option<(Timestamp, String)>,
     /// Who has begun a backup that has not ended, and when. That session may be over.
     pub begun: Option<(Executor, Timestamp)>,
-    /// Whether no backup has begun since the way to the destination was changed, or a plan that fails.
+    /// Whether no backup has begun since the way to the destination was changed, or a plan that fails, or the recovery key.
     pub is_untried: bool,
     /// How many tries in a row have failed after the first.
     #[since(EVIDENCE)]
@@ -99,6 +101,7 @@ impl State {
             BackupChange::Downloaded => {
                 self.globals.backup_downloaded = Some(self.globals.clock.wall);
                 self.globals_changed.set();
+                self.recovery_key_has_backup();
             }
             BackupChange::KeyringSaved(key) => {
                 self.globals.saved_key = self.globals.saved_key.max(Some(*key));
@@ -106,6 +109,13 @@ impl State {
                 let message = format!("a copy of the keyring with key {key} was confirmed");
                 self.record(origin.clone(), EventKind::KeysChanged, message);
             }
+            BackupChange::SetRecoveryKey { public, may_replace } => {
+                if !may_replace {
+                    self.check_no_other_recovery_key(public)?;
+                }
+                self.set_recovery_key(origin, *public);
+            }
+            BackupChange::RecoveryKeySaved(public) => self.confirm_recovery_key(origin, public)?,
         }
         Ok(Reply::Done)
     }
@@ -156,6 +166,10 @@ impl State {
                 progress.last = Some(GoodBackup { at, peer, stored });
                 progress.failure = None;
                 progress.further_failures = 0;
+                // Otherwise it may have begun before the key was set.
+                if !progress.is_untried {
+                    self.recovery_key_has_backup();
+                }
             }
             Err(why) => {
                 let is_further = progress.failure.is_some() && self.has_evidence();
@@ -217,6 +231,11 @@ impl State {
             self.backups.by_plan.remove(&plan);
         }
         self.globals.backup_downloaded = None;
+        // The key may have been lost and replaced since the backup was made.
+        if let Some(key) = &mut self.globals.recovery_key {
+            key.is_confirmed = false;
+            key.has_backup = false;
+        }
         self.globals_changed.set();
     }
 }
