@@ -1,12 +1,13 @@
 //! Runs one peer of a control plane: starts its parts in the right order, and stops them.
 //!
 //! [`Peer::bootstrap`] creates a control plane, [`Peer::join`] joins an existing one, [`Peer::open`] restarts a peer
-//! from its data directory. Each returns a running peer. [`Peer::stopped`] tells if the peer had to stop by itself, and
+//! from its data directory, and [`Peer::declared`] chooses among the three. Each returns a running peer. [`Peer::stopped`] tells if the peer had to stop by itself, and
 //! [`Peer::shutdown`] stops it in order.
 
 mod admission;
 mod backups;
 mod config;
+pub mod declared;
 mod error;
 mod keys;
 mod legacy;
@@ -32,12 +33,14 @@ pub use error::{Error, Stopped};
 pub use recover::{LogDamage, Survivor, recover, survey, survey_with_damage};
 pub use restore::{read_keyring, restore, restore_as, verify};
 
+use self::declared::{Declaration, Place};
 use self::start::start;
 use crate::engine::consensus::{RaftEngine, RaftRuntime, Upkeep};
-use crate::engine::identity::{ControlPlaneId, DataDir, Identity, Origin};
+use crate::engine::identity::{ControlPlaneId, DataDir, Identity, Origin, is_taken};
 use crate::engine::network::certificate;
 use crate::engine::network::join;
 use crate::engine::network::join::Applicant;
+use crate::engine::network::message::Joined;
 use crate::engine::store;
 use crate::engine::store::wal::{Expected, SyncTimes, Wal, WalConfig};
 use crate::engine::store::{Blocks, Fatal, Space, Store};
@@ -50,7 +53,7 @@ use rscaler_handle::{Engine, EngineError};
 use rscaler_model::secrets;
 use rscaler_model::secrets::join_token;
 use rscaler_model::secrets::join_token::JoinToken;
-use rscaler_model::secrets::{Keyring, SharedKeyring};
+use rscaler_model::secrets::{Keyring, SecretBytes, SharedKeyring};
 use rscaler_model::{Actor, PeerId, PeerRole, RequestId};
 use rscaler_series::BlockSource;
 
@@ -87,6 +90,7 @@ struct PeerSetup {
     data: Arc<DataDir>,
     listener: std::net::TcpListener,
     addr: String,
+    declaration: Option<Arc<Declaration>>,
 }
 
 impl PeerSetup {
@@ -101,7 +105,7 @@ impl PeerSetup {
             None if local.ip().is_unspecified() => return Err(Error::NoAddress(local)),
             None => local.to_string(),
         };
-        Ok(PeerSetup { config, data, listener, addr })
+        Ok(PeerSetup { config, data, listener, addr, declaration: None })
     }
 
     /// Refuses a directory with the data of a peer or a restore, before any of its keys are overwritten. What an interrupted
@@ -130,6 +134,56 @@ impl PeerSetup {
             }),
         }
     }
+
+    fn applicant(&self, key: SecretBytes) -> Applicant {
+        Applicant {
+            name: self.config.name.clone(),
+            peer_addr: self.addr.clone(),
+            api_url: self.config.api_url.clone(),
+            key,
+            feature_level: self.config.feature_level,
+        }
+    }
+
+    async fn start_first(self) -> Result<Peer, Error> {
+        let control_plane = ControlPlaneId::generate()?;
+        self.data.save_keyring(&Keyring::generate()?)?;
+        self.data.save_private_key(&certificate::generate_key()?)?;
+        let name = self.config.name.clone();
+        let identity = Identity { control_plane, peer: PeerId(1), name, origin: Origin::Bootstrap };
+        info!(%control_plane, "creating a control plane");
+        let peer = start(self, identity, Expected::Nothing).await?;
+        match tokio::time::timeout(BOOTSTRAP_TIMEOUT, peer.first_peer_admitted()).await {
+            Ok(()) => Ok(peer),
+            Err(_) => {
+                peer.shutdown(Duration::ZERO).await;
+                Err(Error::Founding(format!("not done within {BOOTSTRAP_TIMEOUT:?}")))
+            }
+        }
+    }
+
+    /// Its private key must be saved already.
+    async fn start_joined(self, joined: Joined) -> Result<Peer, Error> {
+        let keyring = Keyring::decode(&joined.keyring).map_err(store::Error::from)?;
+        self.data.save_keyring(&keyring)?;
+        self.data.save_neighbours(&joined.members)?;
+        let identity = Identity {
+            control_plane: joined.control_plane,
+            peer: joined.peer,
+            name: self.config.name.clone(),
+            origin: Origin::Join,
+        };
+        info!(control_plane = %joined.control_plane, peer = %joined.peer, "joined");
+        start(self, identity, Expected::Nothing).await
+    }
+
+    async fn start_with_data(self) -> Result<Peer, Error> {
+        legacy::convert(&self).await?;
+        let identity = self.data.identity()?;
+        let identity =
+            identity.ok_or_else(|| Error::NoPeer { dir: self.data.path().display().to_string() })?;
+        start(self, identity, Expected::Log).await
+    }
 }
 
 impl Peer {
@@ -141,22 +195,7 @@ impl Peer {
         Box::pin(async move {
             let setup = PeerSetup::new(config)?;
             setup.refuse_used().await?;
-            let control_plane = ControlPlaneId::generate()?;
-            let peer = PeerId(1);
-            let data = &setup.data;
-            data.save_keyring(&Keyring::generate()?)?;
-            data.save_private_key(&certificate::generate_key()?)?;
-            let name = setup.config.name.clone();
-            let identity = Identity { control_plane, peer, name, origin: Origin::Bootstrap };
-            info!(%control_plane, "creating a control plane");
-            let peer = start(setup, identity, Expected::Nothing).await?;
-            match tokio::time::timeout(BOOTSTRAP_TIMEOUT, peer.first_peer_admitted()).await {
-                Ok(()) => Ok(peer),
-                Err(_) => {
-                    peer.shutdown(Duration::ZERO).await;
-                    Err(Error::Founding(format!("not done within {BOOTSTRAP_TIMEOUT:?}")))
-                }
-            }
+            setup.start_first().await
         })
     }
 
@@ -182,13 +221,7 @@ impl Peer {
                     key
                 }
             };
-            let applicant = Applicant {
-                name: setup.config.name.clone(),
-                peer_addr: setup.addr.clone(),
-                api_url: setup.config.api_url.clone(),
-                key,
-                feature_level: setup.config.feature_level,
-            };
+            let applicant = setup.applicant(key);
             let deadline = Instant::now() + JOIN_TIMEOUT;
             let joined = loop {
                 match join::join(addr, token, &applicant).await {
@@ -200,17 +233,7 @@ impl Peer {
                     Err(error) => return Err(error.into()),
                 }
             };
-            let keyring = Keyring::decode(&joined.keyring).map_err(store::Error::from)?;
-            data.save_keyring(&keyring)?;
-            data.save_neighbours(&joined.members)?;
-            let identity = Identity {
-                control_plane: joined.control_plane,
-                peer: joined.peer,
-                name: applicant.name,
-                origin: Origin::Join,
-            };
-            info!(control_plane = %joined.control_plane, peer = %joined.peer, "joined");
-            start(setup, identity, Expected::Nothing).await
+            setup.start_joined(joined).await
         })
     }
 
@@ -222,12 +245,38 @@ impl Peer {
     pub fn open(config: PeerConfig) -> BoxFuture<'static, Result<Peer, Error>> {
         Box::pin(async move {
             let setup = PeerSetup::new(config)?;
-            legacy::convert(&setup).await?;
-            let identity = setup
-                .data
-                .identity()?
-                .ok_or_else(|| Error::NoPeer { dir: setup.data.path().display().to_string() })?;
-            start(setup, identity, Expected::Log).await
+            setup.start_with_data().await
+        })
+    }
+
+    /// Starts a [declared](mod@declared) peer, which also admits the other declared peers. Without data, it waits until it can join or
+    /// create the control plane; `status` says what it waits for.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub fn declared(
+        config: PeerConfig,
+        declaration: Declaration,
+        status: &watch::Sender<String>,
+    ) -> BoxFuture<'_, Result<Peer, Error>> {
+        Box::pin(async move {
+            let declaration = Arc::new(declaration);
+            let mut setup = PeerSetup::new(config)?;
+            setup.declaration = Some(Arc::clone(&declaration));
+            if is_taken(setup.data.path()) {
+                return setup.start_with_data().await;
+            }
+            setup.refuse_used().await?;
+            // Never a key from the disk: with it, a peer that has lost its log would get its old number back.
+            let applicant = setup.applicant(certificate::generate_key()?);
+            let place = declared::find_place(&setup, declaration, &applicant, status).await?;
+            match place {
+                Place::First => setup.start_first().await,
+                Place::Joined(joined) => {
+                    setup.data.save_private_key(&applicant.key)?;
+                    setup.start_joined(joined).await
+                }
+            }
         })
     }
 

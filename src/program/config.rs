@@ -5,6 +5,7 @@
 //! The file is a flat YAML mapping. [`SETTINGS`] lists all settings. (`RSCALER_API` and `RSCALER_TOKEN`, without `SERVER`, are
 //! settings of the client.)
 
+mod peers;
 mod read;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use crate::diagnosis::DiskTrend;
 use crate::telemetry::LogFormat;
 use rscaler_ssh::Secret;
 
+pub(crate) use peers::Peers;
 pub(crate) use read::{Layers, Mistakes, join_token_in};
 
 /// The prefix of settings in the environment.
@@ -25,7 +27,10 @@ pub(crate) const ENV_PREFIX: &str = "RSCALER_SERVER_";
 /// Every setting with its description.
 pub const SETTINGS: &[(&str, &str)] = &[
     ("data_dir", "directory for this peer's data"),
-    ("name", "name of this peer in the control plane [default: the machine's name]"),
+    (
+        "name",
+        "name of this peer in the control plane [default: the machine's name; with peers: its host there]",
+    ),
     ("api", "host:port on which the API listens [default: 127.0.0.1:7700]"),
     ("api_url", "URL of the API for clients, if it differs from api"),
     (
@@ -46,6 +51,19 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ),
     ("join_token", "join token from `rscaler peers token`"),
     ("join_token_file", "file with the join token; `-`: standard input"),
+    (
+        "peers",
+        "host:port of all peers, such as `a:7701,b:7701,c:7701`: they create the control plane, and join it, by themselves",
+    ),
+    ("peers_secret_file", "file with the secret that all of `peers` share: at least 32 random characters"),
+    (
+        "admin_token_file",
+        "file with the first admin token of a new control plane: at least 32 characters [default: a random one, in admin.token]",
+    ),
+    (
+        "admin_password_file",
+        "file with the password of the user `admin` of a new control plane [default: no user]",
+    ),
     ("log_format", "text or json [default: text]"),
     (
         "log",
@@ -98,6 +116,12 @@ pub(crate) struct Config {
     pub peer_advertise: Option<String>,
     /// Whether the peer starts with existing data, bootstraps or joins.
     pub start: Start,
+    /// All peers, if they are declared.
+    pub peers: Option<Peers>,
+    /// The first token of a new control plane, if it is given.
+    pub admin_token: Option<Secret>,
+    /// The password of the first user of a new control plane, if it is given.
+    pub admin_password: Option<Secret>,
     /// The `host:port` of another peer, which is tried if peers do not answer at their recorded addresses.
     pub contact: Option<String>,
     /// Whether `bootstrap` is set although the peer has data.
@@ -151,6 +175,8 @@ pub(crate) enum Start {
         addr: String,
         token: Secret,
     },
+    /// As one of the declared peers, which find out together whether there is a control plane.
+    Declared,
 }
 
 impl Config {
@@ -272,6 +298,18 @@ pub(crate) struct Flags {
     // A token may begin with a hyphen.
     #[arg(long, value_name = "TOKEN", allow_hyphen_values = true)]
     pub join_token: Option<String>,
+    /// All peers, the same on each: they create the control plane, and join it, by themselves
+    #[arg(long, value_name = "HOST:PORT,...")]
+    pub peers: Option<String>,
+    /// File with the secret that all of --peers share: at least 32 random characters
+    #[arg(long, value_name = "FILE")]
+    pub peers_secret_file: Option<String>,
+    /// File with the first admin token of a new control plane [default: a random one, in admin.token]
+    #[arg(long, value_name = "FILE")]
+    pub admin_token_file: Option<String>,
+    /// File with the password of the user `admin` of a new control plane [default: no user]
+    #[arg(long, value_name = "FILE")]
+    pub admin_password_file: Option<String>,
     /// Format of log lines: text or json
     #[arg(long, value_name = "FORMAT")]
     pub log_format: Option<String>,
@@ -316,6 +354,10 @@ impl Flags {
             ("join", &self.join),
             ("join_token", &self.join_token),
             ("join_token_file", &self.join_token_file),
+            ("peers", &self.peers),
+            ("peers_secret_file", &self.peers_secret_file),
+            ("admin_token_file", &self.admin_token_file),
+            ("admin_password_file", &self.admin_password_file),
             ("log_format", &self.log_format),
             ("log", &self.log),
             ("tasks_max", &self.tasks_max),

@@ -24,6 +24,8 @@ fn flags_win_over_the_environment_and_that_over_the_file() {
         ("RSCALER_SERVER_PORT", "tcp://10.0.0.9:7700"),
         ("RSCALER_SERVER_PORT_7700_TCP_ADDR", "10.0.0.9"),
         ("RSCALER_SERVER_SERVICE_HOST", "10.0.0.9"),
+        ("RSCALER_SERVER_PEERS_PORT", "tcp://10.0.0.9:7701"),
+        ("RSCALER_SERVER_API_SERVICE_PORT_HTTPS", "7700"),
     ]));
     let flags = Flags { data_dir: Some("/flag".to_string()), ..Flags::default() };
     layers.add_flags(&flags);
@@ -193,6 +195,48 @@ fn a_peer_that_resumes_is_what_it_became() {
 }
 
 #[test]
+fn no_setting_is_taken_for_a_variable_of_kubernetes() {
+    for (name, _) in SETTINGS {
+        assert!(name.split('_').all(|word| word != "port" && word != "service"), "{name}");
+    }
+}
+
+#[test]
+fn declared_peers_need_a_long_secret_and_no_other_way_to_start() {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, text) in [("long", "0123456789abcdef0123456789abcdef\n"), ("short", "0123456\n")] {
+        std::fs::write(dir.path().join(name), text).unwrap();
+    }
+    let read = |settings: &str| {
+        let mut layers = Layers::default();
+        let yaml = format!("{{data_dir: DIR/data, name: b, {settings}}}");
+        layers.add_yaml(&yaml.replace("DIR", dir.path().to_str().unwrap()), "x.yaml");
+        layers.read()
+    };
+    let declared = "peers: ['a:1', 'b:2'], peers_secret_file: DIR/long";
+    let config = read(&format!("{declared}, admin_token_file: DIR/long")).unwrap();
+    assert_eq!(config.start, Start::Declared);
+    assert_eq!((config.peer.as_str(), config.peer_advertise.as_deref()), ("0.0.0.0:2", Some("b:2")));
+    assert!(config.admin_token.is_some() && !format!("{config:?}").contains("0123456789"));
+    let table = [
+        ("peers: 'a:1,b:2'".to_string(), "need a common secret"),
+        ("peers_secret_file: DIR/long".to_string(), "needs the addresses of all peers"),
+        ("peers: 'a:1,b:2', peers_secret_file: DIR/short".to_string(), "at least 32 characters"),
+        (format!("{declared}, bootstrap: true"), "omit bootstrap"),
+        (format!("{declared}, admin_token_file: DIR/short"), "at least 32 characters"),
+        (format!("{declared}, admin_password_file: DIR/short"), "8 to 1024 bytes"),
+        (
+            "join: 'a:1', join_token: t, admin_token_file: DIR/long".to_string(),
+            "only for a new control plane",
+        ),
+    ];
+    for (settings, expected) in table {
+        let told = read(&settings).unwrap_err().0;
+        assert!(told.len() == 1 && told[0].contains(expected), "{settings}: {told:?}");
+    }
+}
+
+#[test]
 fn every_flag_is_a_setting() {
     let all = Flags {
         config: None,
@@ -208,6 +252,10 @@ fn every_flag_is_a_setting() {
         join: Some(String::new()),
         join_token: Some(String::new()),
         join_token_file: Some(String::new()),
+        peers: Some(String::new()),
+        peers_secret_file: Some(String::new()),
+        admin_token_file: Some(String::new()),
+        admin_password_file: Some(String::new()),
         log_format: Some(String::new()),
         log: Some(String::new()),
         tasks_max: Some(String::new()),

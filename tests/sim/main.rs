@@ -23,6 +23,7 @@ mod simulated;
 // The checkers for the clients' observations are shared with `tests/torture`.
 mod checks;
 mod clients;
+mod declared;
 mod harness;
 mod jobs;
 mod late;

@@ -256,6 +256,11 @@ impl Process {
         self.stopped = self.stopped.map(|(until, since)| (until.min(now), since));
     }
 
+    /// The runtime of the process, for others to run futures in it.
+    pub(crate) fn runtime(&self) -> tokio::runtime::Handle {
+        self.runtime.handle().clone()
+    }
+
     /// Runs a future in the process.
     pub(crate) fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
         self.runtime.spawn(future);
@@ -336,7 +341,7 @@ impl Start {
         consensus.advertise(&common.net.addr_of(id));
         service.start(Arc::clone(&consensus), Arc::new(NobodyJoins));
         if is_first {
-            consensus.initialize(&addr(id)).await.map_err(|error| error.to_string())?;
+            consensus.initialize(&common.net.addr_of(id)).await.map_err(|error| error.to_string())?;
         }
         let raft = Arc::clone(&consensus);
         tokio::spawn(upkeep.run(space.subscribe(), move || {

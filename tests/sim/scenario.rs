@@ -1,6 +1,7 @@
 //! A complete run: a control plane, a workload, faults and the final checks.
 
 use super::clients::Clients;
+use super::declared::Declared;
 use super::jobs::{Jobs, Tasks};
 use super::nemesis::{ALL, Fault, Nemesis};
 use super::spikes::Spikes;
@@ -90,6 +91,8 @@ pub(crate) struct Plan {
     pub(crate) ms: u64,
     /// Whether the troubles of [`progress`] come before the faults.
     pub(crate) has_lasting_troubles: bool,
+    /// Whether the peers are [`Declared`], and each loses its disk before the faults.
+    pub(crate) is_declared: bool,
 }
 
 impl Default for Plan {
@@ -101,6 +104,7 @@ impl Default for Plan {
             clients: 6,
             ms: 20_000,
             has_lasting_troubles: false,
+            is_declared: false,
         }
     }
 }
@@ -112,6 +116,9 @@ impl Plan {
             "all" => Plan::default(),
             "calm" => Plan { faults: &[], fault_every: u64::MAX / 4, ms: 5_000, ..Plan::default() },
             "progress" => Plan { faults: SESSIONS, ms: 3_000, has_lasting_troubles: true, ..Plan::default() },
+            "declared" => {
+                Plan { faults: SESSIONS, clients: 2, ms: 3_000, is_declared: true, ..Plan::default() }
+            }
             "power" => Plan { faults: POWER, fault_every: 700, ..Plan::default() },
             "elections" => Plan { faults: ELECTIONS, fault_every: 1000, ..Plan::default() },
             "five" => Plan { setup: Setup { voters: 5, ..Setup::default() }, ..Plan::default() },
@@ -166,7 +173,9 @@ pub(crate) fn run(seed: u64, plan: Plan) -> Report {
 }
 
 fn run_here(seed: u64, plan: Plan) -> Report {
-    let mut world = World::found(seed, plan.setup);
+    let mut world =
+        if plan.is_declared { World::new(seed, plan.setup) } else { World::found(seed, plan.setup) };
+    let mut declared = plan.is_declared.then(|| Declared::found(&mut world));
     if world.submit(1, objects::all()).is_none() {
         world.fail("the objects could not be made".to_string());
     }
@@ -178,6 +187,9 @@ fn run_here(seed: u64, plan: Plan) -> Report {
         jobs: Jobs::new(seed, plan.faults.iter().all(|(fault, _)| fault.is_harmless())),
         spikes: Spikes::new(seed),
     };
+    if let Some(declared) = &mut declared {
+        declared.lose_each_disk(&mut world, &mut |world| work.step(world));
+    }
     let mut nemesis = Nemesis::new(seed, plan.faults, plan.fault_every, plan.ms);
     while !nemesis.is_done() && world.problem.is_none() {
         nemesis.step(&mut world);
@@ -203,6 +215,9 @@ fn run_here(seed: u64, plan: Plan) -> Report {
     };
     let inside = world.hosts.values().find_map(|host| host.inside());
     let tasks = inside.map(|inside| inside.handle.read(|state| Tasks::count(state, world.ledger())));
+    if let Some(declared) = &mut declared {
+        declared.lose_majority(&mut world);
+    }
     let (frames, lost) = world.net.figures();
     let (events, digest) = trace::end();
     Report {

@@ -15,6 +15,7 @@ pub(crate) const ALL: &[Test] = &[
     ("clocks_that_leap_by_weeks_mislead_nobody", clocks_leap),
     ("five_peers_survive_too", five_peers),
     ("peers_that_can_reach_each_other_make_progress", lasting_troubles),
+    ("declared_peers_are_one_control_plane_whichever_disk_is_lost", declared_peers),
     ("an_ordered_connection_delivers_nothing_behind_a_cut", net::nothing_arrives_behind_a_gap),
     ("the_same_seed_is_the_same_run", same_seed),
     ("a_write_acknowledged_before_it_is_synced_is_found", bugs::acknowledged_before_sync_is_found),
@@ -80,6 +81,10 @@ fn five_peers() {
 
 fn lasting_troubles() {
     survive("progress", 1..=2);
+}
+
+fn declared_peers() {
+    survive("declared", 1..=2);
 }
 
 /// In separate processes: earlier runs in the same process would affect tokio's random numbers.

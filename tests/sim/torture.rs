@@ -7,7 +7,7 @@ use super::harness::run_apart;
 use super::scenario::Report;
 
 /// The plans that take turns, unless one is chosen.
-const PLANS: [&str; 8] = ["all", "all", "stalls", "silences", "all", "progress", "all", "all"];
+const PLANS: [&str; 8] = ["all", "all", "stalls", "silences", "all", "progress", "all", "declared"];
 
 /// Runs seeds for this many minutes, starting with `first`, two at a time.
 pub(crate) fn run(first: u64, minutes: u64, chosen: Option<&str>) -> ExitCode {

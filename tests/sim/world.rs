@@ -52,8 +52,8 @@ impl Default for Setup {
 }
 
 impl World {
-    /// Creates a control plane. The thread must already have its seed.
-    pub(crate) fn found(seed: u64, setup: Setup) -> World {
+    /// A world without peers. The thread must already have its seed.
+    pub(crate) fn new(seed: u64, setup: Setup) -> World {
         clock::set_now(0);
         let net = Net::new(seed);
         let keyring = Keyring::generate().expect("there are random bytes");
@@ -72,7 +72,7 @@ impl World {
             log_entries_kept: setup.log_entries_kept,
             ledger: Arc::default(),
         });
-        let mut world = World {
+        World {
             seed,
             net,
             common,
@@ -81,7 +81,12 @@ impl World {
             problem: None,
             chance: chance::source(seed, "world"),
             fastest: 0,
-        };
+        }
+    }
+
+    /// A world with a control plane, whose peers have joined with tokens.
+    pub(crate) fn found(seed: u64, setup: Setup) -> World {
+        let mut world = World::new(seed, setup);
         let mut first = Host::new(1, seed);
         first.is_first = true;
         first.start(&world.common);

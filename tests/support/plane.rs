@@ -104,12 +104,18 @@ impl Plane {
 
     /// A control plane whose peers have not been started. `fill` creates their data directories, `p1` and so on.
     pub fn stopped(count: usize, fill: impl FnOnce(&Path)) -> Plane {
-        let mut plane = Plane::empty();
+        let mut plane = Plane::unstarted(count);
         fill(plane.dir.path());
+        plane.token = plane.peers[0].admin_token().unwrap();
+        plane
+    }
+
+    /// Peers without data that have not been started.
+    pub fn unstarted(count: usize) -> Plane {
+        let mut plane = Plane::empty();
         for _ in 0..count {
             plane.peers.push(plane.new_peer());
         }
-        plane.token = plane.peers[0].admin_token().unwrap();
         plane
     }
 

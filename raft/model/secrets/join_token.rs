@@ -60,7 +60,6 @@ impl JoinToken {
     }
 
     /// The proof that the holder of the token expects on the connection identified by `binding`.
-    #[cfg(any(test, feature = "testing"))]
     pub fn prove(&self, binding: &[u8; 32]) -> [u8; 32] {
         tag(&self.proof_key(), binding)
     }

@@ -8,30 +8,38 @@ use futures::future::BoxFuture;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::declared::Declaration;
 use super::submit;
 use crate::engine::consensus::{Admission, RaftEngine};
 use crate::engine::identity::ControlPlaneId;
 use crate::engine::network::message::{Failure, FailureCode, Join, Joined};
-use rscaler_command::{Command, Outcome, Reply};
+use rscaler_command::{Command, Outcome, RejectionKind, Reply};
 use rscaler_handle::shared_state::SharedState;
 use rscaler_handle::{Engine, EngineError};
 use rscaler_model::secrets::join_token;
 use rscaler_model::secrets::{SecretBytes, SharedKeyring};
-use rscaler_model::{JoinToken, Neighbour, PeerId};
+use rscaler_model::{JoinToken, Neighbour, PeerId, PeerRole};
 use rscaler_state::State;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// The life of the token with which a declared peer is admitted. It is used at once.
+const DECLARED_TOKEN_MS: u32 = 30_000;
 
-/// Admits peers that have a valid join token.
+/// Admits peers that have a valid join token, or the secret of the declared peers.
 pub(super) struct Admitter {
     pub(super) consensus: Arc<RaftEngine>,
     pub(super) replica: Arc<SharedState>,
     pub(super) keyring: Arc<SharedKeyring>,
     pub(super) control_plane: ControlPlaneId,
+    pub(super) declaration: Option<Arc<Declaration>>,
 }
 
 fn refused(why: impl Into<String>) -> Failure {
     Failure::new(FailureCode::Refused, why)
+}
+
+fn not_yet(why: impl Into<String>) -> Failure {
+    Failure::new(FailureCode::Unavailable, why)
 }
 
 impl From<EngineError> for Failure {
@@ -52,6 +60,9 @@ impl Admission for Admitter {
         binding: [u8; 32],
     ) -> BoxFuture<'static, Result<[u8; 32], Failure>> {
         async move {
+            if let Some(declaration) = self.declaration_of(&token) {
+                return Ok(declaration.member_token().prove(&binding));
+            }
             let sealed = self.look_up(&token).await?.proof.clone();
             join_token::prove(&self.keyring.now(), &token, &sealed, &binding)
                 .map_err(|error| refused(error.to_string()))
@@ -80,20 +91,12 @@ impl Admission for Admitter {
 impl Admitter {
     async fn decide(&self, join: Join) -> Result<Joined, Failure> {
         let token = join_token::hash_secret(&join.secret);
-        self.look_up(&token).await?;
-        // It needs no request id: applying it twice gives the same answer.
-        let command = Command::AdmitPeer {
-            token: Some(token),
-            name: join.name,
-            peer_addr: join.peer_addr,
-            api_url: join.api_url,
-            key: join.key,
-            feature_level: join.feature_level,
-        };
-        let Reply::Peer(peer) =
-            self.commit(command).await?.map_err(|rejection| refused(rejection.message))?
-        else {
-            return Err(refused("the control plane assigned no peer number"));
+        let peer = match self.declaration_of(&token) {
+            Some(declaration) => self.admit_declared(declaration, &join).await?,
+            None => {
+                self.look_up(&token).await?;
+                admitted(self.commit(admit(token, &join)).await?)?
+            }
         };
         self.catch_up().await?;
         Ok(Joined {
@@ -102,6 +105,71 @@ impl Admitter {
             keyring: self.keyring.now().encode()?,
             members: self.members(peer),
         })
+    }
+
+    /// The declaration, if this is the hash of its token for members.
+    fn declaration_of(&self, token: &[u8; 32]) -> Option<&Declaration> {
+        self.declaration.as_deref().filter(|declaration| declaration.member_token().hash() == *token)
+    }
+
+    /// Does what an operator would do: removes the peer that had this address and has lost its data, and admits the new one
+    /// with a new token. The new peer gets a new number, because it has forgotten its votes. It may repeat its request after
+    /// any step.
+    async fn admit_declared(&self, declaration: &Declaration, join: &Join) -> Result<PeerId, Failure> {
+        let addr = &join.peer_addr;
+        if !declaration.others().any(|other| other == addr) {
+            return Err(not_yet(format!("its setting `peers` does not list {addr}")));
+        }
+        self.catch_up().await.map_err(|failure| {
+            not_yet(format!(
+                "it reaches no majority ({failure}). If most disks are lost, see `rscaler recover`"
+            ))
+        })?;
+        let peers: Vec<_> =
+            self.replica.read(|state| state.peers().map(|(id, peer)| (id, Arc::clone(peer))).collect());
+        if peers.is_empty() {
+            return Err(not_yet("it is still creating the control plane"));
+        }
+        if let Some((id, _)) = peers.iter().find(|(_, peer)| peer.key == join.key) {
+            return Ok(*id);
+        }
+        if let Some((_, namesake)) =
+            peers.iter().find(|(_, peer)| peer.name == join.name && peer.peer_addr != *addr)
+        {
+            return Err(refused(format!(
+                "the peer at {} is called `{}` already: choose another name, or remove that peer first",
+                namesake.peer_addr, join.name
+            )));
+        }
+        let former = peers.iter().find(|(_, peer)| peer.peer_addr == *addr);
+        if let Some((id, _)) = former {
+            self.remove_former(*id, addr).await?;
+        }
+        let role = former.map_or(PeerRole::Voter, |(_, peer)| peer.role);
+        let token = self.create_token(role).await?;
+        match self.commit(admit(token, join)).await? {
+            // The removal of a peer has deleted the token.
+            Err(rejection) if rejection.kind == RejectionKind::NotFound => Err(not_yet(rejection.message)),
+            outcome => admitted(outcome),
+        }
+    }
+
+    async fn remove_former(&self, peer: PeerId, addr: &str) -> Result<(), Failure> {
+        if self.consensus.members().await.iter().any(|member| member.peer == peer && member.answers) {
+            return Err(not_yet(format!("peer {peer} has the address {addr}, and still answers")));
+        }
+        self.commit(Command::RemovePeer(peer)).await?.map_err(|rejection| not_yet(rejection.message))?;
+        warn!(%peer, addr, "removed a declared peer that has lost its data, so that it can join again");
+        Ok(())
+    }
+
+    /// Returns the hash of a new token whose secret nobody gets.
+    async fn create_token(&self, role: PeerRole) -> Result<[u8; 32], Failure> {
+        let token = join_token::JoinToken::generate().map_err(|error| not_yet(error.to_string()))?;
+        let proof = token.seal_proof(&self.keyring.now()).map_err(|error| not_yet(error.to_string()))?;
+        let create = Command::CreateJoinToken { hash: token.hash(), ttl_ms: DECLARED_TOKEN_MS, role, proof };
+        self.commit(create).await?.map_err(|rejection| refused(rejection.message))?;
+        Ok(token.hash())
     }
 
     /// Looks up a token without writing to the log, so that clients without a token can't fill it.
@@ -124,7 +192,7 @@ impl Admitter {
         if self.replica.wait_applied(index, TIMEOUT).await {
             return Ok(());
         }
-        Err(Failure::new(FailureCode::Unavailable, "this peer lags behind: ask another one"))
+        Err(not_yet("this peer lags behind: ask another one"))
     }
 
     async fn commit(&self, command: Command) -> Result<Outcome, Failure> {
@@ -135,5 +203,24 @@ impl Admitter {
         let mut members = self.replica.read(State::neighbours);
         members.retain(|member| member.peer != except);
         members
+    }
+}
+
+/// The command needs no request id: applying it twice gives the same answer.
+fn admit(token: [u8; 32], join: &Join) -> Command {
+    Command::AdmitPeer {
+        token: Some(token),
+        name: join.name.clone(),
+        peer_addr: join.peer_addr.clone(),
+        api_url: join.api_url.clone(),
+        key: join.key,
+        feature_level: join.feature_level,
+    }
+}
+
+fn admitted(outcome: Outcome) -> Result<PeerId, Failure> {
+    match outcome.map_err(|rejection| refused(rejection.message))? {
+        Reply::Peer(peer) => Ok(peer),
+        _ => Err(refused("the control plane assigned no peer number")),
     }
 }

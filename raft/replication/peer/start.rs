@@ -48,7 +48,7 @@ pub(super) fn start(
 async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -> Result<Peer, Error> {
     let runtime = RaftRuntime::start().map_err(Error::Threads)?;
     let raft_runtime = runtime.handle();
-    let PeerSetup { config, data, listener, addr } = setup;
+    let PeerSetup { config, data, listener, addr, declaration } = setup;
 
     let fatal = Fatal::new();
     let (wal, opened) = open_store(&data, expected, fatal.clone()).await?;
@@ -123,6 +123,9 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     let consensus = raft_runtime.spawn(RaftEngine::start(parts)).await;
     let consensus = consensus.map_err(|error| Error::Founding(error.to_string()))??;
     consensus.advertise(&addr);
+    for other in declaration.iter().flat_map(|declaration| declaration.others()) {
+        consensus.look_for_peers_at(other);
+    }
 
     let (stopped_sender, stopped) = watch::channel(None);
     let own = Arc::new(loops::LoopContext {
@@ -153,6 +156,7 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
             replica: Arc::clone(&replica),
             keyring: Arc::clone(&keyring),
             control_plane: identity.control_plane,
+            declaration,
         }),
     );
     if identity.origin == Origin::Bootstrap {

@@ -45,6 +45,7 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
         Start::Open => "opening its data",
         Start::Bootstrap => "creating a control plane",
         Start::Join { .. } => "joining the control plane",
+        Start::Declared => "looking for the other peers",
     });
     peer::run(config, reloader, args.flags.resume)
         .await

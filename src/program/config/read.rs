@@ -13,6 +13,7 @@ use rscaler_replication::engine::consensus::Timers;
 use rscaler_replication::engine::identity::is_taken;
 use rscaler_types::Span;
 
+use super::peers::{self, Own, Peers};
 use super::{Config, ENV_PREFIX, Flags, SETTINGS, Start, TlsFiles};
 use crate::telemetry::{self, LogFormat};
 use rscaler_cli::prompt;
@@ -24,7 +25,9 @@ use rscaler_ssh::Secret;
 /// The maximum size of a settings file.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 /// The settings that have several items, with commas between them. A file may also have them as a list or as pairs.
-const LISTS: [&str; 2] = ["labels", "trusted_proxies"];
+const LISTS: [&str; 3] = ["labels", "peers", "trusted_proxies"];
+/// The shortest secret of peers, and the shortest given token. That is 128 bits in hexadecimal digits.
+const SECRET_CHARS_MIN: usize = 32;
 
 /// All errors in the settings, one line each.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,6 +52,8 @@ impl std::error::Error for Mistakes {}
 pub(crate) struct Layers {
     values: BTreeMap<&'static str, (String, String)>,
     errors: Vec<String>,
+    /// Whether the settings are read for a peer that has started before, perhaps as another user.
+    has_started: bool,
 }
 
 impl Layers {
@@ -105,8 +110,7 @@ impl Layers {
             if name == "CONFIG" {
                 continue;
             }
-            // Kubernetes sets these for a service named `rscaler-server`, and so do Docker's links.
-            if name == "PORT" || name.starts_with("PORT_") || name.starts_with("SERVICE_") {
+            if is_of_a_service(name) {
                 continue;
             }
             let source = format!("{ENV_PREFIX}{name}");
@@ -129,6 +133,7 @@ impl Layers {
         for name in ["bootstrap", "join", "join_token", "join_token_file"] {
             self.values.remove(name);
         }
+        self.has_started = true;
     }
 
     fn add(&mut self, name: &str, text: String, source: String, unknown: impl Fn() -> String) {
@@ -156,17 +161,25 @@ impl Layers {
                 PathBuf::new()
             }
         };
-        let name = self.parse("name", peer_name).unwrap_or_else(machine_name);
+        let name = self.parse("name", peer_name);
         let api = self.parse("api", socket_addr).unwrap_or(SocketAddr::from(([127, 0, 0, 1], 7700)));
         let api_url = self.parse("api_url", url);
         let api_tls = self.tls();
-        let has_address = self.values.contains_key("peer") || self.values.contains_key("peer_advertise");
-        let peer = self.parse("peer", host_port).unwrap_or_else(|| "127.0.0.1:7701".to_string());
-        let peer_advertise = self.parse("peer_advertise", host_port);
+        let is_declared = self.values.contains_key("peers");
+        let listen = self.parse("peer", host_port);
+        let advertise = self.parse("peer_advertise", host_port);
+        let peers = self.peers(listen.as_deref(), advertise.as_deref(), name.as_deref());
+        let name = name.or_else(|| peers.as_ref().map(Peers::name)).unwrap_or_else(machine_name);
+        let peer_advertise = peers.as_ref().map(|peers| peers.own.clone()).or(advertise);
+        let has_address = listen.is_some() || peer_advertise.is_some();
+        let peer = listen.or_else(|| peers.as_ref().map(Peers::listen));
+        let peer = peer.unwrap_or_else(|| "127.0.0.1:7701".to_string());
         let given = |name: &str| self.values.get(name).map(|(text, _)| text.trim());
         let contact = given("join").and_then(|text| host_port(text).ok());
         let asks_for_bootstrap = given("bootstrap").and_then(parse_flag) == Some(true);
-        let start = self.start(&data_dir);
+        let start = self.start(&data_dir, is_declared);
+        let admin_token = self.first_admin("admin_token_file", &start, admin_token);
+        let admin_password = self.first_admin("admin_password_file", &start, admin_password);
         let has_stale_bootstrap = asks_for_bootstrap && start == Start::Open;
         let log_format = self.parse("log_format", str::parse::<LogFormat>).unwrap_or_default();
         let log = self
@@ -226,6 +239,9 @@ impl Layers {
             has_address,
             peer_advertise,
             start,
+            peers,
+            admin_token,
+            admin_password,
             contact,
             has_stale_bootstrap,
             log_format,
@@ -294,7 +310,49 @@ impl Layers {
         }
     }
 
-    fn start(&mut self, data_dir: &Path) -> Start {
+    fn peers(&mut self, listen: Option<&str>, advertise: Option<&str>, name: Option<&str>) -> Option<Peers> {
+        match (self.values.get("peers"), self.values.get("peers_secret_file")) {
+            (Some((_, source)), None) => self.errors.push(format!(
+                "{source}: the peers need a common secret: make one with `openssl rand -hex 32`, and name its file with \
+                 --peers-secret-file"
+            )),
+            (None, Some((_, source))) => {
+                self.errors.push(format!("{source}: it needs the addresses of all peers (--peers)"));
+            }
+            _ => {}
+        }
+        let has_started = self.has_started;
+        let secret = self.parse("peers_secret_file", |file| match long_secret(file) {
+            Err(_) if has_started => Ok(None),
+            read => read.map(Some),
+        });
+        let name = name.map_or_else(host_name, String::from);
+        let (addrs, own) = self.parse("peers", |text| {
+            let addrs = peers::list(text)?;
+            let own = peers::own_address(&addrs, &Own { listen, advertise, name: &name })?;
+            Ok((addrs, own))
+        })?;
+        Some(Peers { addrs, own, secret: secret.flatten() })
+    }
+
+    /// Reads a file with a credential of the first admin.
+    fn first_admin(
+        &mut self,
+        name: &'static str,
+        start: &Start,
+        read: fn(&str) -> Result<Secret, String>,
+    ) -> Option<Secret> {
+        match start {
+            Start::Bootstrap | Start::Declared if !self.has_started => self.parse(name, read),
+            Start::Join { .. } => self.parse(name, |_| {
+                Err("it is only for a new control plane, and this peer joins one".to_string())
+            }),
+            // The file may be gone. It is still needed if the first start was interrupted.
+            _ => self.take(name).and_then(|(file, _)| read(file.trim()).ok()),
+        }
+    }
+
+    fn start(&mut self, data_dir: &Path, is_declared: bool) -> Start {
         if is_taken(data_dir) {
             // The command line or the file may still contain the settings of the first start.
             for first_time_only in ["bootstrap", "join", "join_token", "join_token_file"] {
@@ -315,6 +373,10 @@ impl Layers {
             (Some(_), Some(_)) => return self.invalid_start("use join_token or join_token_file, not both"),
         };
         match (is_first, join, token) {
+            (false, None, None) if is_declared => Start::Declared,
+            _ if is_declared => self.invalid_start(
+                "with `peers`, the peers create and join the control plane by themselves: omit bootstrap, join and join_token",
+            ),
             (false, None, None) => Start::Open,
             (true, None, None) => Start::Bootstrap,
             (false, Some(addr), Some(token)) => Start::Join { addr, token },
@@ -341,12 +403,51 @@ impl Layers {
 pub(crate) fn join_token_in(file: &str) -> Result<Secret, String> {
     let text = match file {
         "-" => prompt::secret_line("join token").map_err(|error| format!("standard input: {error}"))?,
-        _ => read_file(Path::new(file)).map_err(|error| format!("`{file}` can't be read: {error}"))?,
+        _ => text_in(file)?,
     };
     match text.trim() {
         "" => Err(format!("there is no token in `{file}`")),
         token => Ok(Secret::new(token)),
     }
+}
+
+/// Whether Kubernetes has set this variable for a service such as `rscaler-server` or `rscaler-server-peers`. Docker's links
+/// set the same ones. No setting has one of these words in its name.
+fn is_of_a_service(name: &str) -> bool {
+    name.split('_').any(|word| word == "PORT" || word == "SERVICE")
+}
+
+fn text_in(file: &str) -> Result<String, String> {
+    read_file(Path::new(file)).map_err(|error| format!("`{file}` can't be read: {error}"))
+}
+
+fn long_secret(file: &str) -> Result<Secret, String> {
+    let text = text_in(file)?;
+    let secret = text.trim();
+    if secret.chars().count() < SECRET_CHARS_MIN {
+        return Err(format!(
+            "`{file}` must have at least {SECRET_CHARS_MIN} characters, which nobody can guess: use `openssl rand -hex 32`"
+        ));
+    }
+    Ok(Secret::new(secret))
+}
+
+fn admin_token(file: &str) -> Result<Secret, String> {
+    let token = long_secret(file)?;
+    // It is sent in a header.
+    if token.expose().len() > 1024 || !token.expose().chars().all(|c| c.is_ascii_graphic()) {
+        return Err(format!("`{file}` must have one word of at most 1024 ASCII characters"));
+    }
+    Ok(token)
+}
+
+fn admin_password(file: &str) -> Result<Secret, String> {
+    let text = text_in(file)?;
+    let password = text.trim_end_matches(['\r', '\n']);
+    if !(8..=1024).contains(&password.len()) || password.contains('\n') {
+        return Err(format!("`{file}` must have one line with a password of 8 to 1024 bytes"));
+    }
+    Ok(Secret::new(password))
 }
 
 /// The list or the pairs of the setting `name` in a file, as a flag has them: `zone=eu-1,net=dmz`.
@@ -426,7 +527,7 @@ fn socket_addr(text: &str) -> Result<SocketAddr, String> {
     found.next().ok_or_else(|| format!("`{text}` has no address"))
 }
 
-fn host_port(text: &str) -> Result<String, String> {
+pub(super) fn host_port(text: &str) -> Result<String, String> {
     let wrong = || format!("`{text}` is not host:port, such as 10.0.0.1:7700");
     let (host, port) = text.rsplit_once(':').ok_or_else(wrong)?;
     let is_bare_v6 = host.contains(':') && !(host.starts_with('[') && host.ends_with(']'));
@@ -450,11 +551,14 @@ fn peer_name(text: &str) -> Result<String, String> {
     rscaler_model::Name::new(text).map(|name| name.to_string()).map_err(|error| error.to_string())
 }
 
+/// This machine's host name, in lower case.
+fn host_name() -> String {
+    std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_lowercase()
+}
+
 /// A valid peer name that is similar to this machine's host name.
 fn machine_name() -> String {
-    let text = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let name: String =
-        text.trim().to_lowercase().chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
+    let name: String = host_name().chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
     let name = name.trim_matches('-');
     peer_name(&name[..name.len().min(63)]).unwrap_or_else(|_| "peer".to_string())
 }

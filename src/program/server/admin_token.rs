@@ -6,10 +6,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::Context as _;
 use rscaler_command::{Change, Command, Expect};
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Kind, Name, Role, Spec, Token, secrets};
+use rscaler_model::{Actor, Name, Role, Spec, Token, secrets};
 use rscaler_util::durable;
 use tokio::time::sleep;
 use tracing::warn;
@@ -20,16 +19,9 @@ pub(crate) const FILE: &str = "admin.token";
 pub(crate) const REQUEST_FILE: &str = "admin.token.wanted";
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Whether the control plane has neither a token nor a user.
-pub(super) fn is_first(handle: &Handle) -> bool {
-    handle.read(|state| {
-        [Kind::Token, Kind::User].into_iter().all(|kind| state.objects_of(kind).next().is_none())
-    })
-}
-
-/// Creates the control plane's first token. The file is written before the token's hash is proposed, so that a crash in
-/// between locks nobody out.
-pub(super) async fn make_first(handle: &Handle, data_dir: &Path) -> anyhow::Result<()> {
+/// The control plane's first token. The file is written before the token's hash is proposed, so that a crash in between locks
+/// nobody out.
+pub(super) fn first(handle: &Handle, name: Name, data_dir: &Path) -> anyhow::Result<Change> {
     let path = data_dir.join(FILE);
     let text = match std::fs::read_to_string(&path) {
         Ok(text) => text.trim().to_string(),
@@ -40,10 +32,7 @@ pub(super) async fn make_first(handle: &Handle, data_dir: &Path) -> anyhow::Resu
         }
     };
     let description = "the first token, made when this control plane began".to_string();
-    let put = put(handle, Name::new("admin")?, &text, description, Expect::Absent);
-    handle.submit(Actor::System, put).await.context("cannot make the first token")?;
-    eprintln!("the first admin token is in {}", path.display());
-    Ok(())
+    Ok(put(handle, name, &text, description, Expect::Absent))
 }
 
 /// Asks the peer of this directory for a new token, now or at its next start.
@@ -73,17 +62,16 @@ async fn grant(handle: &Handle, data_dir: &Path, peer_name: &str) -> anyhow::Res
     let text = secrets::random_token()?;
     let description = format!("requested with access to the data directory of peer {peer_name}");
     // As a client, so that the audit trail has it.
-    handle
-        .submit(Actor::Token(name.clone()), put(handle, name.clone(), &text, description, Expect::Any))
-        .await?;
+    let put = put(handle, name.clone(), &text, description, Expect::Any);
+    handle.submit(Actor::Token(name.clone()), Command::Configure(vec![put])).await?;
     durable::write(&data_dir.join(FILE), format!("{text}\n").as_bytes())?;
     std::fs::remove_file(data_dir.join(REQUEST_FILE))?;
     warn!(token = %name, "a new admin token was requested on this machine, and is in {FILE}");
     Ok(())
 }
 
-fn put(handle: &Handle, name: Name, text: &str, description: String, expect: Expect) -> Command {
+fn put(handle: &Handle, name: Name, text: &str, description: String, expect: Expect) -> Change {
     let spec = Spec::Token(Box::new(Token::new(Role::Admin, handle.keyring().token_hash(text), None)));
     let labels = [(Token::PEER_LABEL.to_string(), handle.local().0.to_string())].into();
-    Command::Configure(vec![Change::Put { name, spec, labels, description, expect }])
+    Change::Put { name, spec, labels, description, expect }
 }

@@ -1,14 +1,11 @@
 //! Runs `rscaler server`: starts a peer with the given settings.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use async_trait::async_trait;
 use futures::FutureExt;
-use rscaler_handle::Handle;
-use rscaler_model::Actor;
 use rscaler_model::secrets::join_token::JoinToken;
 use rscaler_replication::engine::identity::Origin;
 use rscaler_replication::engine::store::damaged_states;
@@ -22,14 +19,15 @@ use tracing::{info, warn};
 use super::api::Bound;
 use super::reload::Reloader;
 use super::room::{self, Room};
-use super::{ControlPlane, Parts, admin_token};
-use crate::config::{Config, Start};
+use super::{ControlPlane, Parts, admin_token, first_admin, systemd};
+use crate::config::{Config, Peers, Start};
 use crate::diagnosis::DiskTrend;
 use crate::steadiness::Observer;
 use rscaler_metrics::Metrics;
 
 /// How long a peer may take to start before its API's port answers that it is not ready. Until then requests wait.
 const ANSWERED_WITHOUT: Duration = Duration::from_secs(1);
+const OPENING: &str = "this peer is still opening its data";
 
 /// Runs a peer until it is asked to stop or can't continue. If its disk is full, the peer waits for space and continues.
 /// `resumes` is true if the peer was restarted for this reason.
@@ -64,15 +62,22 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
         timers: config.timers,
         ..PeerConfig::new(&config.data_dir, &config.name, &config.peer, api.url())
     };
-    let peer = visibly(api.listener(), api.tls(), begin(&config.start, peer_config)).await?;
+    let status = watch::Sender::new(OPENING.to_string());
+    let mut peer = visibly(api.listener(), api.tls(), &status, begin(&config, peer_config, &status)).await?;
     let handle = peer.handle(Arc::new(peer.blocks().clone()));
     let certificate = api.certify(&config, &handle.keyring())?;
     if let Some(contact) = &config.contact {
         peer.look_for_peers_at(contact);
     }
-    if peer.identity().origin == Origin::Bootstrap && admin_token::is_first(&handle) {
-        limit_samples(&handle, &config.data_dir).await?;
-        admin_token::make_first(&handle, &config.data_dir).await?;
+    if let Some(peers) = &config.peers {
+        let waiting = first_admin::wait(&handle, &config, peers.addrs.len(), &status);
+        tokio::select! {
+            biased;
+            () = visibly(api.listener(), api.tls(), &status, waiting) => {}
+            why = peer.failed() => anyhow::bail!(why),
+        }
+    } else if peer.identity().origin == Origin::Bootstrap && first_admin::is_missing(&handle) {
+        first_admin::create(&handle, &config).await?;
     }
     info!(peer = %peer.identity().peer, name = peer.identity().name, api = api.url(), addr = peer.addr(), "running");
     if let Some(left) = handle.read(rscaler_state::State::deletion_delay) {
@@ -112,14 +117,26 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
     }
 }
 
-async fn begin(start: &Start, config: PeerConfig) -> anyhow::Result<Peer> {
-    let peer = match start {
-        Start::Bootstrap => Peer::bootstrap(config).await,
-        Start::Join { addr, token } => {
+async fn begin(config: &Config, own: PeerConfig, status: &watch::Sender<String>) -> anyhow::Result<Peer> {
+    if config.start == Start::Declared {
+        // The other peers may be started only after this one has.
+        systemd::ready("no data yet: waiting for the other peers");
+    }
+    let peer = match (&config.start, config.peers.as_ref().and_then(Peers::declaration)) {
+        (_, Some(declaration)) => Peer::declared(own, declaration, status).await,
+        (Start::Bootstrap, None) => Peer::bootstrap(own).await,
+        (Start::Join { addr, token }, None) => {
             let token: JoinToken = token.expose().parse().context("the join token is invalid")?;
-            Peer::join(config, &token, addr).await
+            Peer::join(own, &token, addr).await
         }
-        Start::Open => Peer::open(config).await,
+        (Start::Open | Start::Declared, None) => {
+            if config.peers.is_some() {
+                warn!(
+                    "`peers_secret_file` can't be read any more: until its next start, this peer admits no declared peer"
+                );
+            }
+            Peer::open(own).await
+        }
     };
     peer.context("this peer cannot start")
 }
@@ -129,9 +146,10 @@ async fn begin(start: &Start, config: PeerConfig) -> anyhow::Result<Peer> {
 async fn visibly<T>(
     listener: &TcpListener,
     tls: Option<Arc<rustls::ServerConfig>>,
+    status: &watch::Sender<String>,
     starting: impl Future<Output = T>,
 ) -> T {
-    let (_why, told) = watch::channel("this peer is still opening its data".to_string());
+    let told = status.subscribe();
     let answering = async {
         sleep(ANSWERED_WITHOUT).await;
         answer_not_ready(listener, tls, "storage", told).await
@@ -165,19 +183,6 @@ impl ControlPlane for Peer {
     }
 }
 
-/// Gives the samples of a new control plane half of the free disk space, so that they can't fill the disk.
-async fn limit_samples(handle: &Handle, data_dir: &Path) -> anyhow::Result<()> {
-    let half = crate::diagnosis::free_bytes(data_dir)? / 2;
-    let unit = if half < 8 << 30 { 1 << 20 } else { 1 << 30 };
-    let command = handle.read(|state| {
-        let mut settings = state.settings().clone();
-        settings.keep_bytes = Some((half / unit).max(1) * unit);
-        state.settings_command(settings, state.settings_version())
-    });
-    handle.submit(Actor::System, command).await.context("cannot set `keep_bytes`")?;
-    Ok(())
-}
-
 /// Stops this process when standard input ends, because then the program that started it is gone.
 pub(crate) fn stop_when_stdin_ends() {
     // On its own thread, because reading standard input can't be cancelled.
@@ -205,7 +210,11 @@ mod tests {
         let client =
             rscaler_client::Client::builder().endpoint(&url).patience(Duration::ZERO).build().unwrap();
         let until_it_answers = async { client.ready().await.unwrap_err() };
-        let seen = tokio::time::timeout(Duration::from_secs(60), visibly(&listener, None, until_it_answers));
+        let status = watch::Sender::new(OPENING.to_string());
+        let seen = tokio::time::timeout(
+            Duration::from_secs(60),
+            visibly(&listener, None, &status, until_it_answers),
+        );
         assert!(seen.await.unwrap().to_string().contains("still opening its data"));
     }
 }

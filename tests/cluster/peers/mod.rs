@@ -3,6 +3,7 @@
 pub(super) mod authority;
 pub(super) mod backup;
 pub(super) mod backup_plans;
+pub(super) mod declared;
 pub(super) mod disk;
 pub(super) mod doctor;
 pub(super) mod failover;

@@ -124,17 +124,7 @@ pub struct Applicant {
 /// [`Error`]. If [`Error::is_passing`], try again with the same key.
 pub async fn join(addr: &str, token: &JoinToken, applicant: &Applicant) -> Result<Joined, Error> {
     let key = certificate::fingerprint(&applicant.key).map_err(tls::Error::from)?;
-    let connected = tokio::time::timeout(CONNECT_MAX, connect(addr));
-    let mut stream = connected.await.map_err(|_| Error::Connect {
-        addr: addr.to_string(),
-        source: std::io::ErrorKind::TimedOut.into(),
-    })??;
-
-    let binding = tls::binding(stream.get_ref().1).map_err(tls::Error::from)?;
-    let proof = ask(addr, &mut stream, &Challenge { token: token.hash() }).await?;
-    if !token.is_proved(&binding, &proof) {
-        return Err(Error::Impostor { addr: addr.to_string() });
-    }
+    let mut stream = challenge(addr, token).await?;
     let join = Join {
         protocols: PROTOCOLS,
         feature_level: applicant.feature_level,
@@ -148,6 +138,21 @@ pub async fn join(addr: &str, token: &JoinToken, applicant: &Applicant) -> Resul
     // Check the keyring before anything is saved.
     Keyring::decode(&joined.keyring).map_err(|source| Error::Answer { addr: addr.to_string(), source })?;
     Ok(joined)
+}
+
+/// Connects to `addr`, and has the other side prove that it knows the token.
+pub(crate) async fn challenge(addr: &str, token: &JoinToken) -> Result<TlsStream<TcpStream>, Error> {
+    let connected = tokio::time::timeout(CONNECT_MAX, connect(addr));
+    let mut stream = connected.await.map_err(|_| Error::Connect {
+        addr: addr.to_string(),
+        source: std::io::ErrorKind::TimedOut.into(),
+    })??;
+    let binding = tls::binding(stream.get_ref().1).map_err(tls::Error::from)?;
+    let proof = ask(addr, &mut stream, &Challenge { token: token.hash() }).await?;
+    if !token.is_proved(&binding, &proof) {
+        return Err(Error::Impostor { addr: addr.to_string() });
+    }
+    Ok(stream)
 }
 
 async fn ask<R: Request>(

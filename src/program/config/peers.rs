@@ -1,0 +1,174 @@
+//! The setting `peers`: the addresses of all peers, and which of them this one is.
+
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs, UdpSocket};
+
+use rscaler_replication::peer::declared::Declaration;
+use rscaler_ssh::Secret;
+
+use super::read::host_port;
+
+/// The most peers that a control plane can have.
+const PEERS_MAX: usize = 32;
+
+/// The declared peers.
+#[derive(Clone, Debug)]
+pub(crate) struct Peers {
+    /// `host:port` of each, in lower case.
+    pub addrs: Vec<String>,
+    /// The one of `addrs` that is this peer.
+    pub own: String,
+    /// Absent if its file can't be read by a command that needs no secret, such as `doctor`.
+    pub secret: Option<Secret>,
+}
+
+/// What other settings and the machine say about this peer.
+pub(super) struct Own<'a> {
+    pub(super) listen: Option<&'a str>,
+    pub(super) advertise: Option<&'a str>,
+    /// The setting `name`, or else the machine's host name.
+    pub(super) name: &'a str,
+}
+
+impl Peers {
+    pub(crate) fn declaration(&self) -> Option<Declaration> {
+        Some(Declaration::new(&self.addrs, &self.own, self.secret.as_ref()?.expose()))
+    }
+
+    /// The default of `peer`. It does not listen on the address of a name: Debian gives a machine's own name a loopback
+    /// address, and a container's name may have none yet.
+    pub(super) fn listen(&self) -> String {
+        let (host, port) = split(&self.own);
+        if host == "localhost" || self.own.parse::<SocketAddr>().is_ok() {
+            return self.own.clone();
+        }
+        format!("0.0.0.0:{port}")
+    }
+
+    /// The default of `name`: the shortest form of the address that tells the peers apart. A container's host name may change at
+    /// each start.
+    pub(super) fn name(&self) -> String {
+        let forms: [fn(&str) -> &str; 2] = [short_host, |addr| split(addr).0];
+        let is_unique = |form: &fn(&str) -> &str| {
+            self.addrs.iter().filter(|addr| form(addr) == form(&self.own)).count() == 1
+        };
+        let name = forms.into_iter().find(is_unique).map_or(self.own.as_str(), |form| form(&self.own));
+        let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+        words.collect::<Vec<_>>().join("-").chars().take(63).collect()
+    }
+}
+
+/// Parses addresses with commas between them.
+pub(super) fn list(text: &str) -> Result<Vec<String>, String> {
+    let mut addrs = Vec::new();
+    for item in text.split(',') {
+        let addr = host_port(item.trim())?.to_lowercase();
+        let (host, port) = split(&addr);
+        if ip_of(host).is_some_and(|ip| ip.is_unspecified()) || port.parse::<u16>() == Ok(0) {
+            return Err(format!(
+                "other peers can't connect to `{addr}`: give the machine's name or address, and its port"
+            ));
+        }
+        if addrs.contains(&addr) {
+            return Err(format!("`{addr}` is listed twice"));
+        }
+        addrs.push(addr);
+    }
+    if addrs.len() > PEERS_MAX {
+        return Err(format!("a control plane has at most {PEERS_MAX} peers"));
+    }
+    Ok(addrs)
+}
+
+/// Finds this peer among `addrs`. DNS is asked last, because it may not know the names yet.
+pub(super) fn own_address(addrs: &[String], own: &Own<'_>) -> Result<String, String> {
+    let listed = |given: &str| addrs.iter().find(|addr| addr.eq_ignore_ascii_case(given)).cloned();
+    if let Some(advertise) = own.advertise {
+        return listed(advertise)
+            .ok_or_else(|| format!("it must have this peer's `peer_advertise`, `{advertise}`"));
+    }
+    if let Some(addr) = own.listen.and_then(listed) {
+        return Ok(addr);
+    }
+    let has_port = |addr: &&str| own.listen.is_none_or(|listen| split(listen).1 == split(addr).1);
+    let candidates: Vec<&str> = addrs.iter().map(String::as_str).filter(has_port).collect();
+    let is_named = |addr: &&str| [split(addr).0, short_host(addr)].contains(&own.name);
+    let mut found: Vec<&str> = candidates.iter().copied().filter(is_named).collect();
+    if found.is_empty() {
+        let listen_ip =
+            own.listen.and_then(|listen| ip_of(split(listen).0)).filter(|ip| !ip.is_unspecified());
+        found = candidates.into_iter().filter(|addr| leads_here(addr, listen_ip)).collect();
+    }
+    let advice = "name this peer's address in the list with --peer-advertise";
+    match found.as_slice() {
+        [one] => Ok(one.to_string()),
+        [] => Err(format!("none of these addresses is this peer's: {advice}")),
+        many => Err(format!("{} all lead to this machine: {advice}", many.join(", "))),
+    }
+}
+
+/// Whether `addr` resolves to `listen_ip` or, without that, to any address of this machine.
+fn leads_here(addr: &str, listen_ip: Option<IpAddr>) -> bool {
+    let mut ips = addr.to_socket_addrs().into_iter().flatten().map(|addr| addr.ip());
+    ips.any(|ip| listen_ip.map_or_else(|| UdpSocket::bind((ip, 0)).is_ok(), |own| own == ip))
+}
+
+/// The host and the port.
+fn split(addr: &str) -> (&str, &str) {
+    addr.rsplit_once(':').unwrap_or((addr, ""))
+}
+
+fn ip_of(host: &str) -> Option<IpAddr> {
+    host.trim_matches(['[', ']']).parse().ok()
+}
+
+/// The host without its domain. An IP address stays whole.
+fn short_host(addr: &str) -> &str {
+    let host = split(addr).0;
+    if ip_of(host).is_some() { host } else { host.split('.').next().unwrap_or(host) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The own address, the default of `peer` and that of `name`.
+    fn read(text: &str, listen: Option<&str>, advertise: Option<&str>, name: &str) -> Result<String, String> {
+        let addrs = list(text)?;
+        let own = own_address(&addrs, &Own { listen, advertise, name })?;
+        let peers = Peers { addrs, own, secret: None };
+        Ok(format!("{} {} {}", peers.own, peers.listen(), peers.name()))
+    }
+
+    #[test]
+    fn a_peer_finds_itself_in_the_list() {
+        let table = [
+            ("a:1, B:2", None, None, "b", "b:2 0.0.0.0:2 b"),
+            ("r-0.r.ns.svc:1,r-1.r.ns.svc:1", Some("0.0.0.0:1"), None, "r-1", "r-1.r.ns.svc:1 0.0.0.0:1 r-1"),
+            ("p.eu:1,p.us:1", None, None, "p.us", "p.us:1 0.0.0.0:1 p-us"),
+            ("a:1,b:1", Some("0.0.0.0:9"), Some("a:1"), "b", "a:1 0.0.0.0:1 a"),
+            ("127.0.0.1:1,127.0.0.2:1", Some("127.0.0.2:1"), None, "x", "127.0.0.2:1 127.0.0.2:1 127-0-0-2"),
+            ("127.0.0.1:1,127.0.0.1:2", Some("0.0.0.0:2"), None, "x", "127.0.0.1:2 127.0.0.1:2 127-0-0-1-2"),
+            ("localhost:1,127.0.0.2:1", Some("127.0.0.1:1"), None, "x", "localhost:1 localhost:1 localhost"),
+        ];
+        for (text, listen, advertise, name, expected) in table {
+            assert_eq!(read(text, listen, advertise, name).as_deref(), Ok(expected), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_list_that_leaves_a_doubt_is_refused() {
+        let table = [
+            ("a:1,A:1", None, None, "`a:1` is listed twice"),
+            ("a:1,b", None, None, "`b` is not host:port"),
+            ("a:1,0.0.0.0:1", None, None, "other peers can't connect to `0.0.0.0:1`"),
+            ("a:1,b:0", None, None, "other peers can't connect to `b:0`"),
+            ("a:1,b:1", None, Some("c:1"), "it must have this peer's `peer_advertise`"),
+            ("127.0.0.1:1,127.0.0.2:1", None, None, "127.0.0.1:1, 127.0.0.2:1 all lead to this machine"),
+            ("127.0.0.1:1,127.0.0.2:1", Some("127.0.0.3:1"), None, "none of these addresses"),
+        ];
+        for (text, listen, advertise, expected) in table {
+            let told = read(text, listen, advertise, "x").unwrap_err();
+            assert!(told.starts_with(expected), "{text}: {told}");
+        }
+    }
+}
