@@ -71,7 +71,7 @@ fn run(command: &mut Command) -> bool {
 /// Deletes the directories of peers that have ended. Call it before the first task runs:
 /// in a container, this peer may have the same process id as the one before it.
 pub fn delete_abandoned() {
-    let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
+    let entries = fs::read_dir(tempfile::env::temp_dir()).into_iter().flatten().flatten();
     let abandoned = entries.filter(|entry| is_abandoned(&entry.file_name())).map(|entry| entry.path());
     abandoned.filter(|directory| !is_locked(directory)).for_each(|directory| delete(&directory));
 }

@@ -264,6 +264,7 @@ pub fn interpreter(environment: &Path) -> PathBuf {
 
 /// Runs a program to its end, and returns its output. The error is the end of what it said.
 async fn run(command: &mut Command) -> Result<Vec<u8>, String> {
+    command.env("TMPDIR", tempfile::env::temp_dir());
     let ended =
         timeout(INSTALL_TIMEOUT, command.kill_on_drop(true).stdin(std::process::Stdio::null()).output());
     let output =

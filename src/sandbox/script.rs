@@ -2,9 +2,10 @@
 
 use std::io;
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, OnceLock};
 
 use rustix::process::geteuid;
@@ -41,6 +42,26 @@ struct Settings {
 /// Takes over the settings of the peer, for all scripts of this process.
 pub fn configure(data_dir: &Path, allow_unconfined: bool, limits: Limits) {
     SETTINGS.get_or_init(|| Settings { limits, allow_unconfined, is_exposed: is_exposed(data_dir) });
+    if let Err(error) = tempfile::tempdir() {
+        match other_temporary_directory(data_dir) {
+            Ok(directory) => {
+                warn!(%error, directory = %directory.display(), "the temporary directory can't be written, so this peer uses another");
+                // It fails only if this function was called before.
+                let _ = tempfile::env::override_temp_dir(&directory);
+            }
+            Err(_) => warn!(%error, "the temporary directory can't be written: set TMPDIR"),
+        }
+    }
+}
+
+/// A directory for temporary files on a machine whose root is read-only, as in many containers.
+fn other_temporary_directory(data_dir: &Path) -> io::Result<PathBuf> {
+    // The scripts of root have other users, which can't enter the data directory.
+    let directory =
+        if geteuid().is_root() { "/dev/shm".into() } else { std::path::absolute(data_dir.join("tmp"))? };
+    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&directory)?;
+    tempfile::tempdir_in(&directory)?;
+    Ok(directory)
 }
 
 /// Like [`may_run_scripts`], with the settings of the peer and without warnings.
@@ -67,7 +88,7 @@ impl Level {
         command.args(limits.memory.map(|bytes| format!("--memory={bytes}")));
         command.args(limits.disk.map(|bytes| format!("--disk={bytes}")));
         // The supervisor may have to make the script's home there.
-        command.envs(std::env::var_os("TMPDIR").map(|directory| ("TMPDIR", directory)));
+        command.env("TMPDIR", tempfile::env::temp_dir());
         command.arg(format!("--level={self:?}")).arg("--").arg(program).env(ONE_THREAD.0, ONE_THREAD.1);
         // A signal to the peer's group, such as Ctrl-C, must not end the supervisor before the script.
         command.process_group(0);
