@@ -29,6 +29,7 @@ pub(crate) mod machines;
 mod registry;
 
 mod peers;
+mod scenes;
 mod seed;
 
 mod screen;
@@ -59,11 +60,14 @@ pub struct Options {
     pub nodes: usize,
     /// The number of peers: 1 to 7.
     pub peers: usize,
+    /// The port of the first peer's web page. The peers' other ports are the next free ones. If `None`, that port is the first free
+    /// one from 7401 on.
+    pub port: Option<u16>,
 }
 
 impl Default for Options {
     fn default() -> Options {
-        Options { dir: None, nodes: 3, peers: 3 }
+        Options { dir: None, nodes: 3, peers: 3, port: None }
     }
 }
 

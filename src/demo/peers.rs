@@ -23,8 +23,8 @@ use super::directory::PeerRecord;
 /// The first port to try. These ports are below the range that systems use for outgoing connections, so that a restarted peer
 /// gets its port again.
 const PORT_FIRST: u16 = 7401;
-/// The last port to try.
-const PORT_LAST: u16 = 9400;
+/// How many ports are tried.
+const PORTS: u16 = 2000;
 /// How much of a failed peer's log is shown.
 const LOG_BYTES_SHOWN: u64 = 8 << 10;
 const LOG_LINES_SHOWN: usize = 15;
@@ -286,18 +286,24 @@ pub(super) fn end_of_log(path: &Path, from: u64) -> String {
 /// Finds unused loopback addresses for new peers.
 ///
 /// # Errors
-/// If there are too few.
-pub(super) fn choose_addresses(count: usize) -> anyhow::Result<Vec<PeerRecord>> {
+/// If there are too few, or if the `wanted` port of the first peer's API is not free.
+pub(super) fn choose_addresses(count: usize, wanted: Option<u16>) -> anyhow::Result<Vec<PeerRecord>> {
+    if let Some(port) = wanted {
+        let refusal = || format!("the port {port} on 127.0.0.1 can't be used: give another one with --port");
+        TcpListener::bind((Ipv4Addr::LOCALHOST, port)).with_context(refusal)?;
+    }
+    let first = wanted.unwrap_or(PORT_FIRST);
+    let last = first.saturating_add(PORTS - 1);
     // Keep all ports open until the end, so that none is chosen twice.
     let mut held = Vec::new();
-    let mut free = (PORT_FIRST..=PORT_LAST).filter_map(|port| {
+    let mut free = (first..=last).filter_map(|port| {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()?;
         let addr = listener.local_addr().ok()?;
         held.push(listener);
         Some(addr)
     });
     let mut next = || {
-        let none = || format!("no port from {PORT_FIRST} to {PORT_LAST} is free on 127.0.0.1");
+        let none = || format!("too few ports from {first} to {last} are free on 127.0.0.1");
         free.next().with_context(none)
     };
     let apis = (0..count).map(|_| next()).collect::<anyhow::Result<Vec<_>>>()?;
@@ -427,8 +433,15 @@ mod tests {
     }
 
     #[test]
+    fn a_wanted_port_that_is_taken_is_not_replaced() {
+        let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let refusal = choose_addresses(1, Some(taken.local_addr().unwrap().port())).unwrap_err();
+        assert!(refusal.to_string().contains("give another one with --port"), "{refusal}");
+    }
+
+    #[test]
     fn addresses_are_distinct_and_free() {
-        let records = choose_addresses(3).unwrap();
+        let records = choose_addresses(3, None).unwrap();
         let mut all: Vec<_> = records.iter().flat_map(|record| [record.api, record.peer]).collect();
         assert_eq!(records.iter().map(|record| record.name.as_str()).collect::<Vec<_>>(), ["p1", "p2", "p3"]);
         all.sort();

@@ -26,6 +26,7 @@ use super::peers::{
     Peer, Peers, Start, choose_addresses, end_of_log, how_it_ended, read_token, taken_address,
 };
 use super::registry::{Entry, Listed, Registry};
+use super::scenes::Scenes;
 use super::screen::{Line, Screen, Tag};
 use super::story::Story;
 use super::view::Viewer;
@@ -172,8 +173,13 @@ impl Demo {
         if !record.complete {
             directory.begin_anew()?;
             record = Record::default();
-            record.peers = choose_addresses(options.peers)?;
+            record.peers = choose_addresses(options.peers, options.port)?;
             directory.write_record(&record)?;
+        }
+        if let Some((wanted, first)) = options.port.zip(record.peers.first())
+            && wanted != first.api.port()
+        {
+            bail!("this demo has the port {}: leave out --port, or use another directory", first.api.port());
         }
         let (listed, control) = listen(&registry)?;
         let program = std::env::current_exe().context("could not find this program's file")?;
@@ -211,6 +217,7 @@ impl Demo {
         let client = client.build()?;
         self.wait_for_voters(&client, screen).await?;
         self.seed(&client).await.context("could not configure the demo's control plane")?;
+        let scenes = if self.record.complete { Scenes::none() } else { Scenes::from_now() };
         if !self.record.complete {
             self.record.complete = true;
             self.directory.write_record(&self.record)?;
@@ -234,7 +241,7 @@ impl Demo {
         );
         screen.print(&text)?;
         let watch = Watch::start(viewer, self.fleet.hosts().len());
-        self.tell(watch, screen).await
+        self.tell(watch, scenes, &client, screen).await
     }
 
     async fn start_peers(&mut self, screen: &mut Screen) -> anyhow::Result<()> {
@@ -384,7 +391,13 @@ impl Demo {
     }
 
     /// Prints what happens and handles requests. Returns only on an error, for example if standard output is closed.
-    async fn tell(&mut self, mut watch: Watch, screen: &mut Screen) -> anyhow::Result<()> {
+    async fn tell(
+        &mut self,
+        mut watch: Watch,
+        mut scenes: Scenes,
+        client: &Client,
+        screen: &mut Screen,
+    ) -> anyhow::Result<()> {
         let mut status = interval(STATUS_PERIOD);
         status.set_missed_tick_behavior(MissedTickBehavior::Delay);
         status.tick().await;
@@ -400,6 +413,13 @@ impl Demo {
                 }
                 Some(asked) = self.control.next() => self.answer(asked, screen).await?,
                 () = self.machines.tick() => self.machines.spread(&self.fleet),
+                scene = scenes.next() => {
+                    let host = self.record.hosts.last().map_or("", String::as_str);
+                    screen.line(&match scene.begin(client, &self.fleet, host).await {
+                        Ok(text) => Line::now(Tag::Demo, text),
+                        Err(error) => Line::now(Tag::Trouble, format!("{error:#}")),
+                    })?;
+                }
                 view = watch.next() => match view {
                     Ok(view) => {
                         if !answered {

@@ -18,6 +18,8 @@ pub(super) const SCALED_CLUSTER: &str = "shop";
 pub(super) const LOAD: &str = "load1";
 /// The action with a Fabric script.
 pub(super) const DEPLOY: &str = "deploy";
+/// The job that releases a version, host by host.
+pub(super) const RELEASE: &str = "release";
 /// The name of the trigger.
 pub(super) const TRIGGER: &str = "web-busy";
 
@@ -132,8 +134,9 @@ mod tests {
         assert_eq!(names("node"), BTreeSet::from(["web01", "web02", "web03"]));
         assert!(names("counter").contains(LOAD) && names("action").contains(DEPLOY));
         let trigger = of_kind(&documents, "trigger")[0];
-        assert!(names("action").contains(trigger["steps"][0]["action"].as_str().unwrap()));
+        assert!(names("action").contains(trigger["steps"][1]["action"].as_str().unwrap()));
         assert_eq!((&trigger["when"][0]["counter"], &trigger["cluster"]), (&json!(LOAD), &json!(CLUSTER)));
+        assert_eq!(names("job"), BTreeSet::from([RELEASE]));
         let profile = of_kind(&documents, "ssh-profile")[0];
         assert_eq!((&profile["key"]["secret"], &profile["user"]), (&documents[0]["name"], &json!("demo")));
         for (node, host) in of_kind(&documents, "node").into_iter().zip(fleet.hosts()) {

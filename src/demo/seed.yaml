@@ -100,11 +100,36 @@ clusters: [web]
 ---
 kind: counter
 name: version
-description: The version of the web service, which the action "deploy" changes
+description: The version of the web service, which the job "release" and the action "deploy" change
 type: ssh
 script: cat www/version 2>/dev/null || echo 1.0
 interval: 5s
 clusters: [web]
+---
+kind: counter
+name: errors
+description: The requests that have failed in the last second
+type: ssh
+script: sed -n 's/^errors=//p' www/requests
+interval: 2s
+clusters: [web]
+---
+kind: job
+name: release
+description: Releases a version host by host, and takes it back if requests fail. Version 1.1 has a bug
+cluster: web
+parameters: [{name: version, default: "1.2"}]
+batch: 1
+steps:
+  - script: |
+      # install
+      switch-version "$version"
+      sleep 2
+  - {verify: errors < 10, for: 6s, timeout: 16s}
+  - when: failed
+    script: |
+      # roll back
+      switch-version back
 ---
 kind: action
 name: shed-load
@@ -154,6 +179,10 @@ for: 10s
 per: node
 cooldown: 30s
 steps:
+  - evidence: true
+    script: |
+      # The busiest programs
+      top
   - {action: shed-load, target: firing-node}
 ---
 kind: action

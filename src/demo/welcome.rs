@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::control::Status;
 use super::jvm::PROFILE;
-use super::seed::{CLUSTER, DEPLOY, LOAD, TRIGGER};
+use super::seed::{CLUSTER, DEPLOY, LOAD, RELEASE, TRIGGER};
 
 /// The width of the column with commands.
 const WIDTH: usize = 42;
@@ -60,6 +60,8 @@ pub(super) fn text(
     hint(format!("rscaler demo {dir}load {host} 0.9"), &format!("half a minute later {TRIGGER} fires"));
     hint(format!("rscaler trigger show {TRIGGER}"), "ok, pending, firing, and why");
     hint("rscaler scale shop".to_owned(), "this cluster grows and shrinks with its traffic, by itself");
+    hint("rscaler incidents --since 1h".to_owned(), "what went wrong, why, and what repaired it");
+    hint(format!("rscaler jobs run {RELEASE}"), "a good version goes from host to host");
     hint("rscaler runs list".to_owned(), "what was run, and how it ended");
     if installed.python {
         hint(

@@ -125,6 +125,9 @@ async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
     demo.says("web-busy fired|web01").await;
     demo.says("succeeded|shed-load on web01|load target 0.9 -> 0.2").await;
 
+    eprintln!("meanwhile a bad release has been taken back");
+    demo.says("run 1 failed|version 1.1 -> 1.0").await;
+
     eprintln!("the leader is killed, and another load is turned up");
     let (leader, pid) = demo.leader();
     kill_process(pid, Signal::KILL).unwrap();
@@ -145,6 +148,9 @@ async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
     demo.says("cluster shop goes from 1 to").await;
     demo.says("node shop-2 is in service").await;
     demo.says("samples/s|shop|×|%").await;
+
+    eprintln!("and an incident has come by itself");
+    demo.says("succeeded|shed-load on web03").await;
 
     eprintln!("it is told to end");
     let dir = demo.says("  data |removed at the end").await;

@@ -161,7 +161,7 @@ impl Fleet {
         let sandbox = Sandbox::create(&self.dir, name)?;
         process::end_leftovers(sandbox.home());
         let mut model = Model::new(name, sandbox.load_target());
-        sandbox.write(&model.step(sandbox.load_target()))?;
+        sandbox.write(&model.step(sandbox.load_target(), sandbox.version()))?;
         let cancel = self.cancel.child_token();
         let host = self.start_host(name, &sandbox, cancel.clone()).await?;
         self.cancels.insert(name.to_owned(), cancel);
@@ -286,7 +286,8 @@ async fn keep_moving(models: Models, tick: Duration) {
         let step = tokio::task::spawn_blocking(move || {
             models.lock().iter_mut().try_for_each(|(sandbox, model)| {
                 let target = sandbox.load_target();
-                let figures = (0..seconds).fold(None, |_, _| Some(model.step(target)));
+                let version = sandbox.version();
+                let figures = (0..seconds).fold(None, |_, _| Some(model.step(target, version)));
                 figures.map_or(Ok(()), |it| sandbox.write(&it))
             })
         });

@@ -54,3 +54,6 @@ pub(crate) const USER: &str = "demo";
 
 /// The number of cores of every host. With a load target of 0.9, `load1` approaches 3.6.
 pub(crate) const CORES: u32 = 4;
+
+/// The version of the web service with which many requests fail.
+pub(crate) const BAD_VERSION: &str = "1.1";

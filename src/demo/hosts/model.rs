@@ -22,6 +22,16 @@ const NOISE_KEPT: f64 = 0.85;
 /// The number of requests per second that keeps all cores busy.
 const REQUESTS_FULL: f64 = 480.0;
 
+/// The share of the requests that fail with [`Version::Bad`].
+const BUG_SHARE: f64 = 0.4;
+
+/// What the web service of a host is like.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Version {
+    Good,
+    Bad,
+}
+
 /// The state of one host.
 #[derive(Debug)]
 pub(super) struct Model {
@@ -59,7 +69,7 @@ impl Model {
     }
 
     /// Simulates one second in which the load approaches `target`, or the last known target.
-    pub(super) fn step(&mut self, target: Option<f64>) -> Figures {
+    pub(super) fn step(&mut self, target: Option<f64>, version: Version) -> Figures {
         self.target = target.unwrap_or(self.target);
         self.seconds += 1;
         approach(&mut self.demand, self.target, DEMAND_S);
@@ -78,7 +88,8 @@ impl Model {
         let requests = REQUESTS_FULL * busy * (1.0 + NOISE * self.random.random_range(-1.0..=1.0));
         // Like a queue: the latency grows slowly at first, and steeply near saturation.
         let latency_ms = 12.0 / (1.05 - busy);
-        let errors = requests * 0.02 * ((busy - 0.85).max(0.0) / 0.15);
+        let overload_share = 0.02 * ((busy - 0.85).max(0.0) / 0.15);
+        let errors = requests * if version == Version::Bad { BUG_SHARE } else { overload_share };
         self.requests_total += requests;
         self.errors_total += errors;
         Figures {
@@ -118,7 +129,7 @@ mod tests {
     fn the_load_moves_to_its_target_in_half_a_minute() {
         for (from, to) in [(0.1, 0.9), (0.9, 0.1), (0.0, 1.0), (0.5, 0.5)] {
             let mut model = Model::new("web01", Some(from));
-            let last = (0..30).map(|_| model.step(Some(to)).load[0]).last().unwrap();
+            let last = (0..30).map(|_| model.step(Some(to), Version::Good).load[0]).last().unwrap();
             assert!((last - to * 4.0).abs() < 0.3, "{from} to {to}: {last}");
         }
     }
@@ -128,7 +139,7 @@ mod tests {
         let mut model = Model::new("web01", Some(0.0));
         let mut before = 0.0;
         for _ in 0..60 {
-            let load1 = model.step(Some(1.0)).load[0];
+            let load1 = model.step(Some(1.0), Version::Good).load[0];
             assert!((load1 - before).abs() < 0.6, "{before} to {load1}");
             before = load1;
         }
@@ -138,7 +149,7 @@ mod tests {
     fn it_is_alive_and_the_same_every_time() {
         let run = |name| {
             let mut model = Model::new(name, Some(0.5));
-            (0..100).map(|_| model.step(None).load[0]).collect::<Vec<_>>()
+            (0..100).map(|_| model.step(None, Version::Good).load[0]).collect::<Vec<_>>()
         };
         assert_eq!(run("web01"), run("web01"));
         assert_ne!(run("web01"), run("web02"));
@@ -148,14 +159,14 @@ mod tests {
     #[test]
     fn an_idle_host_stays_idle() {
         let mut model = Model::new("web01", Some(0.0));
-        assert!((0..1_000).all(|_| model.step(None).load[0] < 0.15));
+        assert!((0..1_000).all(|_| model.step(None, Version::Good).load[0] < 0.15));
     }
 
     #[test]
     fn without_a_target_the_last_one_holds() {
         let mut model = Model::new("web01", Some(0.2));
-        model.step(Some(0.8));
-        let last = (0..60).map(|_| model.step(None).busy).last().unwrap();
+        model.step(Some(0.8), Version::Good);
+        let last = (0..60).map(|_| model.step(None, Version::Good).busy).last().unwrap();
         assert!((last - 0.8).abs() < 0.1, "{last}");
     }
 
@@ -164,7 +175,7 @@ mod tests {
         fn figures_stay_in_their_bounds(targets in prop::collection::vec(prop::option::of(0.0..=1.0), 1..200)) {
             let mut model = Model::new("web01", None);
             for target in targets {
-                let figures = model.step(target);
+                let figures = model.step(target, Version::Good);
                 prop_assert!((0.0..=1.0).contains(&figures.busy));
                 prop_assert!(figures.load.iter().all(|load| (0.0..=4.0).contains(load)));
                 prop_assert!((0.0..1.0).contains(&figures.memory));

@@ -6,7 +6,8 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use super::figures::Figures;
-use super::{Error, kernel, services};
+use super::model::Version;
+use super::{BAD_VERSION, Error, kernel, services};
 
 /// The load of a new host.
 const LOAD_DEFAULT: f64 = 0.15;
@@ -15,7 +16,9 @@ const LOAD_TARGET: &str = "load.target";
 const PORT: &str = ".port";
 
 /// The programs in `bin/`. They only need `/bin/sh`.
-const PROGRAMS: [(&str, &str); 5] = [
+const PROGRAMS: [(&str, &str); 7] = [
+    ("switch-version", include_str!("bin/switch-version")),
+    ("top", include_str!("bin/top")),
     ("shed-load", include_str!("bin/shed-load")),
     ("check_load", include_str!("bin/check_load")),
     ("free", include_str!("bin/free")),
@@ -82,6 +85,13 @@ impl Sandbox {
         text.trim().parse::<f64>().ok().filter(|load| (0.0..=1.0).contains(load))
     }
 
+    /// The version that a script has last given to the web service.
+    pub(super) fn version(&self) -> Version {
+        let is_bad =
+            fs::read_to_string(self.home.join("www/version")).is_ok_and(|it| it.trim() == BAD_VERSION);
+        if is_bad { Version::Bad } else { Version::Good }
+    }
+
     /// Changes the value of [`Self::load_target`].
     pub(super) fn set_load_target(&self, load: f64) -> Result<(), Error> {
         self.replace(LOAD_TARGET, &format!("{load}\n")).map(drop)
@@ -98,6 +108,7 @@ impl Sandbox {
 
     /// Writes new values to the files for scripts.
     pub(super) fn write(&self, figures: &Figures) -> Result<(), Error> {
+        self.replace("proc/top", &services::top(figures))?;
         for (name, text) in services::files(figures) {
             self.replace(&name, &text)?;
         }

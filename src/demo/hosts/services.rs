@@ -14,6 +14,12 @@ struct Service {
     mib: Option<f64>,
 }
 
+impl Service {
+    fn mib(&self, figures: &Figures) -> f64 {
+        self.mib.unwrap_or(MEMORY_KB / 1024.0 * figures.memory - OTHERS_MIB)
+    }
+}
+
 const SERVICES: [Service; 6] = [
     Service { pid: 1, program: "systemd", cgroup: "init.scope", cpu: 0.002, mib: Some(12.0) },
     Service { pid: 612, program: "sshd", cgroup: "system.slice/ssh.service", cpu: 0.004, mib: Some(9.0) },
@@ -38,9 +44,10 @@ pub(super) fn folders() -> impl Iterator<Item = String> {
 
 /// Their paths relative to the host's directory, and their content.
 pub(super) fn files(figures: &Figures) -> impl Iterator<Item = (String, String)> {
-    SERVICES.iter().flat_map(|Service { pid, program, cgroup, cpu, mib }| {
+    SERVICES.iter().flat_map(|service| {
+        let Service { pid, program, cgroup, cpu, .. } = service;
         let seconds = figures.busy_total * f64::from(CORES) * cpu;
-        let bytes = mib.unwrap_or(MEMORY_KB / 1024.0 * figures.memory - OTHERS_MIB) * 1024.0 * 1024.0;
+        let bytes = service.mib(figures) * 1024.0 * 1024.0;
         let ticks = seconds * 100.0;
         let pages = bytes / rustix::param::page_size() as f64;
         let stat = format!(
@@ -52,4 +59,15 @@ pub(super) fn files(figures: &Figures) -> impl Iterator<Item = (String, String)>
             (format!("sys/fs/cgroup/{cgroup}/memory.current"), format!("{bytes:.0}\n")),
         ]
     })
+}
+
+/// What the host's program `top` prints.
+pub(super) fn top(figures: &Figures) -> String {
+    let mut services = SERVICES.each_ref();
+    services.sort_by(|one, other| other.cpu.total_cmp(&one.cpu));
+    let row = |service: &Service| {
+        let percent = 100.0 * figures.busy * f64::from(CORES) * service.cpu;
+        format!("{percent:4.0} % {:6.0} MiB {:5}  {}\n", service.mib(figures), service.pid, service.program)
+    };
+    format!("   CPU        RSS   PID  PROGRAM\n{}", services.map(row).concat())
 }

@@ -138,6 +138,9 @@ struct DemoArgs {
     /// The number of simulated hosts
     #[arg(long = "hosts", alias = "nodes", value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=200))]
     nodes: u16,
+    /// The port of the web page; the peers also take the next free ones. Default: the first free one from 7401 on
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    port: Option<u16>,
     #[command(subcommand)]
     command: Option<DemoCommand>,
 }
@@ -297,6 +300,7 @@ async fn run_demo(args: DemoArgs, format: Format) -> Done {
             rscaler_demo::run(rscaler_demo::Options {
                 dir: args.dir,
                 nodes: usize::from(args.nodes),
+                port: args.port,
                 ..rscaler_demo::Options::default()
             })
             .await?

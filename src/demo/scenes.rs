@@ -1,0 +1,68 @@
+//! What happens in a new demo without a command: a bad release, and an incident. The shop's traffic is in `machines.rs`.
+
+use std::collections::VecDeque;
+use std::future::pending;
+use std::time::Duration;
+
+use anyhow::Context;
+use rscaler_client::Client;
+use serde_json::json;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::hosts::{BAD_VERSION, Fleet};
+use super::seed::RELEASE;
+
+/// The scenes, with their seconds since the start. The incident comes late, so that its graph shows the calm before it.
+const SCRIPT: [(u64, Scene); 2] = [(10, Scene::BadRelease), (45, Scene::Overload)];
+/// The demo answers no other request meanwhile.
+const START_TIMEOUT: Duration = Duration::from_secs(10);
+const OVERLOAD: f64 = 0.95;
+
+#[derive(Clone, Copy)]
+pub(super) enum Scene {
+    BadRelease,
+    Overload,
+}
+
+/// The scenes that are still to come.
+pub(super) struct Scenes {
+    left: VecDeque<(Instant, Scene)>,
+}
+
+impl Scenes {
+    pub(super) fn from_now() -> Scenes {
+        let now = Instant::now();
+        Scenes { left: SCRIPT.map(|(seconds, scene)| (now + Duration::from_secs(seconds), scene)).into() }
+    }
+
+    /// For a demo that is continued. Its user may have changed everything.
+    pub(super) fn none() -> Scenes {
+        Scenes { left: VecDeque::new() }
+    }
+
+    /// Waits until the next scene is due, or for ever. Cancel safe.
+    pub(super) async fn next(&mut self) -> Scene {
+        let Some(&(due, scene)) = self.left.front() else { return pending().await };
+        sleep_until(due).await;
+        self.left.pop_front();
+        scene
+    }
+}
+
+impl Scene {
+    /// Returns a line for the user. `host` is the one that gets the overload.
+    pub(super) async fn begin(self, client: &Client, fleet: &Fleet, host: &str) -> anyhow::Result<String> {
+        match self {
+            Scene::BadRelease => {
+                let request = serde_json::from_value(json!({"with": {"version": BAD_VERSION}}))?;
+                let started = timeout(START_TIMEOUT, client.run_job(RELEASE, &request)).await;
+                started.context("no peer answered in time")?.context("the release did not begin")?;
+                Ok(format!("version {BAD_VERSION} is released, host by host. It has a bug"))
+            }
+            Scene::Overload => {
+                fleet.set_load(host, OVERLOAD)?;
+                Ok(format!("a program on {host} begins to eat its processors"))
+            }
+        }
+    }
+}
