@@ -1,3 +1,5 @@
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import type { Locator, Page } from "@playwright/test";
 import { accessible, ask, expect, logIn, logInByForm, PASSWORD, shot, test } from "./fixture";
 
@@ -71,15 +73,46 @@ test("a profile and its secret are made from the form of a host, and 1,000 is no
   expect(await stored("ssh-profiles/in-place")).toMatchObject({ port: 1000, password: { secret: "in-place" } });
 });
 
+test("a cluster follows a URL, and a person accepts that it has shrunk", async ({ page }) => {
+  let hosts = "127.9.7.[1:4]";
+  const server = createServer((request, answer) => {
+    answer.statusCode = request.headers.authorization === "Bearer let-me-in" ? 200 : 401;
+    answer.end(hosts);
+  });
+  await new Promise<void>((listens) => server.listen(0, "127.0.0.1", listens));
+  server.unref();
+  await logIn(page, "ada", 0, "/admin/clusters/+new");
+  await field(page, "/name").fill("following");
+  await page.getByRole("button", { name: "Follow an inventory or EC2" }).click();
+  await field(page, "/follow/url").fill(`http://127.0.0.1:${(server.address() as AddressInfo).port}/hosts`);
+  await field(page, "/follow/interval").fill("1s");
+  await shot(page, "follow-form");
+  await page.getByRole("button", { name: "Create cluster" }).click();
+  await expect(page).toHaveURL(/clusters\/following$/);
+  await page.goto(new URL("/clusters/following", page.url()).href);
+  await expect(page.getByRole("alert").filter({ hasText: "cannot be read" })).toContainText("401");
+  await ask("PATCH", "clusters/following", { follow: { token: "let-me-in" } }, 0);
+  await expect(page.getByText("which lists 4 hosts")).toBeVisible();
+  hosts = "[]";
+  await page.getByRole("button", { name: "Delete 4 hosts" }).click();
+  await shot(page, "follow-shrunk");
+  await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+  await expect(page.getByRole("link", { name: "0 hosts" })).toBeVisible();
+  await page.goto("about:blank");
+  await ask("DELETE", "clusters/following", undefined, 0);
+  server.close();
+});
+
 test("a cluster needs only a name, and its form outlasts the session", async ({ page, complaints }) => {
   await logIn(page, "ada", 0, "/admin/clusters/+new");
   const stars = page.locator(".mantine-InputWrapper-required");
   await field(page, "/name").fill("outlasting");
   await expect(field(page, "/follow/tag")).toHaveCount(0);
-  await page.getByRole("button", { name: "Follow EC2 instances" }).click();
+  await page.getByRole("button", { name: "Follow an inventory or EC2" }).click();
   await expect(stars).toHaveCount(1);
   await field(page, "/follow/tag").fill("role=web");
-  await expect(stars).toHaveCount(3);
+  await expect(field(page, "/follow/ec2_profile")).toBeVisible();
+  await expect(field(page, "/follow/url")).toHaveCount(0);
   await field(page, "/follow/tag").fill("");
   await page.context().clearCookies();
   // Any other request may notice first, and then the button is covered.

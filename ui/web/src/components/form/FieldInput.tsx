@@ -113,7 +113,9 @@ function removedIfEmpty(field: Extract<Field, { type: "object" }>, path: Path, s
     const isEmpty = Object.keys(valueAt(form, path) ?? {}).length === 0;
     state.onChange(isEmpty ? (withValue(form, path, undefined) as Record<string, unknown>) : form);
   };
-  return field.optional && field.fields.some(({ required }) => required) ? { ...state, onChange } : state;
+  // `follow` needs one of several fields, which a schema does not say.
+  const needsField = field.name === "follow" || field.fields.some(({ required }) => required);
+  return field.optional && needsField ? { ...state, onChange } : state;
 }
 
 /** The inputs for an object within a form. Which fields it has may depend on its type. */

@@ -1,14 +1,66 @@
 import type { Hints } from "./hint";
 import { stepsAt } from "./steps";
 
+type Follow = Record<string, unknown>;
+
+const has = (follow: Follow, names: string[]) => names.some((name) => follow[name]);
+const given = (name: string) => (follow: Follow) => has(follow, [name]);
+const OF_INVENTORY = (follow: Follow) => has(follow, ["url", "script"]);
+
+function unless(...names: string[]) {
+  return (follow: Follow) => !has(follow, names);
+}
+
 export const cluster: Hints = {
   follow: {
-    label: "Follow EC2 instances",
-    hint: "Instances with a tag become hosts of this cluster automatically. Leave this empty to add hosts yourself.",
+    label: "Follow an inventory or EC2",
+    hint: "Hosts come and go with a URL, a script or a tag: give one of them. Leave this empty to add hosts yourself.",
   },
-  "follow.ec2_profile": "The account and the region in which the instances are.",
+  "follow.url": {
+    hint: "It gives Ansible's inventory, Prometheus's HTTP discovery, CSV, or one host on each line.",
+    isFor: unless("script", "tag", "ec2_profile"),
+  },
+  "follow.script": {
+    hint: "It prints the inventory, as ansible-inventory --list does.",
+    isFor: unless("url", "tag", "ec2_profile"),
+  },
+  "follow.tag": {
+    label: "EC2 tag",
+    hint: "Running instances with this tag become hosts.",
+    isFor: unless("url", "script"),
+  },
+  "follow.ec2_profile": { hint: "The account and the region in which the instances are.", isFor: given("tag") },
   "follow.ssh_profile": "How to log in to these hosts. Without a profile, no scripts run on them.",
-  "follow.tag": "",
+  "follow.group": { hint: "Only the hosts of this group of the inventory. If empty, all.", isFor: OF_INVENTORY },
+  "follow.keep_labels": {
+    label: "Variables that become labels",
+    hint: "Every viewer can read labels. If empty, all variables that do not look like secrets.",
+    isFor: OF_INVENTORY,
+  },
+  "follow.interval": { label: "Read every", hint: "If empty, 1m.", isFor: OF_INVENTORY },
+  "follow.timeout": { hint: "For one reading, at most 10m. If empty, 1m.", isFor: OF_INVENTORY },
+  "follow.token": { label: "Bearer token", hint: "Instead of a user and a password.", isFor: given("url") },
+  "follow.username": { label: "Log in as", hint: "Only for basic authentication.", isFor: given("url") },
+  "follow.password": { hint: "", isFor: given("username") },
+  "follow.headers": {
+    hint: "Every viewer can read what you type here, so take keys from a secret.",
+    isFor: given("url"),
+  },
+  "follow.ca": {
+    label: "Trusted certificates",
+    hint: "In PEM. Needed only if the server has a private certificate.",
+    isFor: given("url"),
+  },
+  "follow.node": {
+    label: "Run the script on",
+    hint: "A host. If empty, the script runs in a sandbox on a peer.",
+    isFor: given("script"),
+  },
+  "follow.env": {
+    label: "Environment variables",
+    hint: "Every viewer can read what you type here, so take tokens from a secret.",
+    isFor: given("script"),
+  },
   unhealthy: {
     label: "Unhealthy hosts",
     hint: "PromQL that returns the hosts that do not work, such as probe_success == 0. They leave service, and scaling replaces them.",

@@ -56,12 +56,23 @@ const ORDERS: Partial<Record<Kind, string[]>> = {
   "maintenance-window": "name cluster node node_labels alert_labels trigger from to cron for time_zone only".split(" "),
 };
 
+/** The same within an object, by the name of its field. */
+const INNER_ORDERS: Record<string, string[]> = {
+  follow: [
+    ..."url script tag ec2_profile ssh_profile group keep_labels interval timeout".split(" "),
+    ..."token username password ca headers node env".split(" "),
+  ],
+};
+
+function ordered(fields: Field[], first: string[] = []): Field[] {
+  const rank = ({ name }: Field) => (first.includes(name) ? first.indexOf(name) : first.length);
+  return [...fields].sort((a, b) => rank(a) - rank(b));
+}
+
 /** The fields of a kind, with labels and hints for people. */
 export function withHints(kind: Kind, fields: Field[]): Field[] {
   const hints = { ...COMMON, ...HINTS[kind] };
-  const first = ORDERS[kind] ?? [];
-  const rank = ({ name }: Field) => (first.includes(name) ? first.indexOf(name) : first.length);
-  return fields.map((field) => hinted(field, hints, "")).sort((a, b) => rank(a) - rank(b));
+  return ordered(fields, ORDERS[kind]).map((field) => hinted(field, hints, ""));
 }
 
 /**
@@ -105,7 +116,7 @@ function hinted(field: Field, hints: Hints, within: string): Field {
     case "choice":
       return { ...own, options: own.options.filter(isOption), ...(about && { about: { ...own.about, ...about } }) };
     case "object":
-      return { ...own, fields: own.fields.map(inner) };
+      return { ...own, fields: ordered(own.fields, INNER_ORDERS[own.name]).map(inner) };
     case "variants":
       return {
         ...own,

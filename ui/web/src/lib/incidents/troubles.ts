@@ -1,7 +1,7 @@
 /** The list of what is wrong now, and how it relates to incidents. */
 
 import type { Schemas } from "../../api/client";
-import { hostPath, scalingPath } from "../navigation/paths";
+import { clusterPath, hostPath, scalingPath } from "../navigation/paths";
 import { isOfHost } from "../triggers/triggers";
 import type { Incident } from "./incidents";
 
@@ -39,6 +39,9 @@ export function pageOfTrouble(trouble: Trouble): string {
   const name = encodeURIComponent(objectName(trouble) ?? "");
   if (check === "scaling" && cluster) {
     return scalingPath(cluster);
+  }
+  if (check === "inventories" && cluster) {
+    return clusterPath(cluster);
   }
   if (object?.startsWith("trigger/")) {
     return `/triggers/${name}`;

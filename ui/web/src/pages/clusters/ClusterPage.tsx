@@ -18,6 +18,7 @@ import { Empty, Head, Loaded } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { Tabs } from "../../components/Tabs";
 import { plural } from "../../lib/graphs/value";
+import { Following } from "./Following";
 import { Scaling } from "./Scaling";
 
 const CRUMBS = [{ to: "/admin/clusters", text: "Clusters" }];
@@ -50,7 +51,7 @@ const VIEWS = {
   runs: { title: "Runs", Content: ({ name }: { name: string }) => <LastRuns of="cluster" name={name} /> },
 };
 
-function One({ cluster: { name, description } }: { cluster: Schemas["Cluster"] }) {
+function One({ cluster: { name, description, follow } }: { cluster: Schemas["Cluster"] }) {
   const { filter, set } = useFilter(["view"], true);
   const asked = filter["view"] ?? "";
   // People who see only some hosts of a cluster do not see its scaling.
@@ -63,6 +64,7 @@ function One({ cluster: { name, description } }: { cluster: Schemas["Cluster"] }
       <Head title={name} crumbs={CRUMBS} actions={<Actions name={name} />} />
       {description && <p className="quiet">{description}</p>}
       <Hosts cluster={name} />
+      {follow && seesAll && <Following cluster={name} follow={follow} />}
       <HostCauses cluster={name} />
       <Tabs
         label="Views of the cluster"
