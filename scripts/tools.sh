@@ -208,6 +208,12 @@ provide_alertmanager() {
         locked launcher $name "exec ${program@Q} \"\$@\" 9<${data@Q}"
 }
 
+# `rclone serve s3` came with 1.65, which is newer than the rclone of Debian 12.
+provide_rclone() {
+    is_at_least 1.65 rclone version || from_conda rclone rclone ||
+        { from_debian rclone rclone && is_at_least 1.65 rclone version; }
+}
+
 # install_packages PACKAGE...: installs Debian packages on this machine. It asks first, unless
 # RSCALER_INSTALL_PACKAGES is `yes` or `no`. Without a terminal, the answer is no.
 install_packages() {

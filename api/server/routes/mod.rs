@@ -21,7 +21,7 @@
 //! | `logins/oidc_login` | `GET /api/v1/login/providers`, `POST /api/v1/login/providers/{name}` |
 //! | `logins/password` | `POST /api/v1/password` |
 //! | `logins/session` | `POST GET /api/v1/session` |
-//! | `plane/backups` | `GET /api/v1/backup`, `/backups`, `POST /backups/written`, `/backups/keyring`, `/resume` |
+//! | `plane/backups` | `GET /api/v1/backup`, `/backups`, `POST /backups/written`, `/backups/keyring`, `/backups/recovery-key`, `/resume` |
 //! | `plane/events` | `GET /api/v1/events`, `/events/export` |
 //! | `plane/health` | `GET /healthz`, `/readyz`, `/metrics` |
 //! | `plane/marks` | `GET /api/v1/marks` |

@@ -5,9 +5,9 @@
 //! ```
 //!
 //! Numbers are little-endian. Secrets stay sealed, so a backup needs the control plane's keyring. Each peer keeps the
-//! keyring in its data directory; it is never part of a backup.
+//! keyring in its data directory. If there is a recovery key, the piece after the header has the keyring, encrypted for that key.
 
-use std::io::{self, Read};
+use std::io::{self, Cursor, Read};
 
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +17,9 @@ use rscaler_codec::FormatKind;
 
 /// The schema that this version writes.
 const SCHEMA: u16 = 6;
+/// The encrypted keyring is a section at this offset. So the command line of earlier releases, which verifies each backup that it
+/// downloads, knows the piece and counts it.
+const KEYRING_OFFSET: u64 = u64::MAX;
 
 /// One piece of a backup. The order of the variants is part of the format: only append.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -81,8 +84,20 @@ pub fn pieces(
     control_plane: ControlPlaneId,
     snapshot: &SnapshotHandle,
 ) -> Result<impl Iterator<Item = Result<Vec<u8>, Error>> + use<>, Error> {
-    let header = encode(&Piece::Header { control_plane, manifest: snapshot.manifest().encode()? })?;
-    let mut count = 1;
+    pieces_with(control_plane, snapshot, None)
+}
+
+/// Like [`pieces`], with the keyring as it was encrypted for the recovery key.
+pub(crate) fn pieces_with(
+    control_plane: ControlPlaneId,
+    snapshot: &SnapshotHandle,
+    keyring: Option<Vec<u8>>,
+) -> Result<impl Iterator<Item = Result<Vec<u8>, Error>> + use<>, Error> {
+    let mut first = vec![encode(&Piece::Header { control_plane, manifest: snapshot.manifest().encode()? })?];
+    if let Some(bytes) = keyring {
+        first.push(encode(&Piece::Section { offset: KEYRING_OFFSET, bytes })?);
+    }
+    let mut count = first.len() as u64;
     let mut parts = Some(snapshot.export());
     let rest = std::iter::from_fn(move || {
         let piece = match parts.as_mut()?.next() {
@@ -102,7 +117,50 @@ pub fn pieces(
         count += 1;
         Some(encode(&piece).map_err(Error::from))
     });
-    Ok(std::iter::once(Ok(header)).chain(rest))
+    Ok(first.into_iter().map(Ok).chain(rest))
+}
+
+/// The beginning of a backup that was read, and its rest.
+pub struct Peeked<R> {
+    read: Vec<u8>,
+    rest: R,
+}
+
+impl<R: Read> Peeked<R> {
+    /// Nothing is read yet.
+    pub fn new(source: R) -> Peeked<R> {
+        Peeked { read: Vec::new(), rest: source }
+    }
+
+    /// The keyring as it was encrypted for the recovery key. `None` if the backup was made without one.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub fn encrypted_keyring(&mut self) -> Result<Option<Vec<u8>>, Error> {
+        let mut reader = match Reader::begin_with_schema(self, SCHEMA) {
+            Ok((reader, ..)) => reader,
+            // It is of the first release.
+            Err(Error::Format(_)) => return Ok(None),
+            Err(error) => return Err(error),
+        };
+        match reader.next_piece()? {
+            Piece::Section { offset: KEYRING_OFFSET, bytes } => Ok(Some(bytes)),
+            _ => Ok(None),
+        }
+    }
+
+    /// The backup from its first byte on.
+    pub fn whole(self) -> impl Read + use<R> {
+        Cursor::new(self.read).chain(self.rest)
+    }
+}
+
+impl<R: Read> Read for Peeked<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.rest.read(buffer)?;
+        self.read.extend_from_slice(&buffer[..count]);
+        Ok(count)
+    }
 }
 
 /// Reads a backup. Keeps one piece in memory at a time.
@@ -148,6 +206,7 @@ impl<R: Read> Reader<R> {
             Piece::Header { .. } => Err(Error::Broken("it has a second header")),
             Piece::End { pieces } if pieces == before => Ok(None),
             Piece::End { .. } => Err(Error::Broken("pieces are missing")),
+            Piece::Section { offset: KEYRING_OFFSET, .. } if before == 1 => self.next_part(),
             part => Ok(Some(part)),
         }
     }

@@ -71,4 +71,19 @@ impl Backups {
     > {
         crate::engine::backup::pieces(self.control_plane, snapshot)
     }
+
+    /// Like [`Backups::pieces`], with the keyring as it was encrypted for the recovery key.
+    ///
+    /// # Errors
+    /// [`crate::engine::backup::Error`].
+    pub fn pieces_with(
+        &self,
+        snapshot: &SnapshotHandle,
+        keyring: Option<Vec<u8>>,
+    ) -> Result<
+        impl Iterator<Item = Result<Vec<u8>, crate::engine::backup::Error>> + use<>,
+        crate::engine::backup::Error,
+    > {
+        crate::engine::backup::pieces_with(self.control_plane, snapshot, keyring)
+    }
 }

@@ -175,7 +175,8 @@ fn lock(dir: &Path) -> Result<DataDir, Error> {
         return Err(nobody(dir));
     }
     // If root wrote files here, the peer itself could not read them.
-    let owner = std::fs::metadata(dir).map_or(0, |dir| dir.uid());
+    let owned = dir.join("identity").metadata().or_else(|_| dir.metadata());
+    let owner = owned.map_or(0, |it| it.uid());
     if owner != rustix::process::geteuid().as_raw() {
         return Err(Error::Recovery(format!(
             "{} belongs to user {owner}: run this as that user, with `sudo -u '#{owner}' rscaler recover …`",

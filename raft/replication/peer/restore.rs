@@ -22,7 +22,7 @@ use crate::engine::store::{
     Applied, BlockKey, Changes, Fatal, Incoming, MembershipRecord, Opened, Store, StoredMembership, Wanted,
 };
 use rscaler_model::secrets::Keyring;
-use rscaler_model::{Fingerprint, Kind, LogPosition, PeerId, PeerRole};
+use rscaler_model::{Fingerprint, Kind, LogPosition, PeerId, PeerRole, level};
 use rscaler_state::State;
 
 /// How many blocks are requested at a time.
@@ -48,10 +48,11 @@ pub async fn restore(
     old: &Keyring,
     source: impl Read + Send + 'static,
 ) -> Result<Identity, Error> {
-    restore_as(config, old, Box::new(source), false).await
+    restore_as(config, old, Box::new(source), false, None).await
 }
 
-/// Like [`restore`]. If it `is_paused`, the control plane contacts nothing until it is resumed.
+/// Like [`restore`]. If it `is_paused`, the control plane contacts nothing until it is resumed. `recovery_key` is the public half
+/// of the key that has opened the backup's keyring.
 ///
 /// # Errors
 /// Those of [`restore`].
@@ -60,13 +61,14 @@ pub async fn restore_as(
     old: &Keyring,
     source: Box<dyn Read + Send>,
     is_paused: bool,
+    recovery_key: Option<[u8; 32]>,
 ) -> Result<Identity, Error> {
     let setup = PeerSetup::new(config)?;
     setup.refuse_identity()?;
     if let Some(path) = setup.data.stored().first() {
         return Err(Error::left_over(path));
     }
-    let restored = Box::pin(restore_into(&setup, old, source, is_paused)).await;
+    let restored = Box::pin(restore_into(&setup, old, source, is_paused, recovery_key)).await;
     for path in setup.data.stored().iter().filter(|_| restored.is_err()) {
         // If this fails, the next attempt says that files are left.
         let _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir_all(path));
@@ -79,6 +81,7 @@ async fn restore_into(
     old: &Keyring,
     source: Box<dyn Read + Send>,
     is_paused: bool,
+    recovery_key: Option<[u8; 32]>,
 ) -> Result<Identity, Error> {
     let (wal, opened) = open_store(&setup.data, Expected::Nothing, Fatal::new()).await?;
     let Opened::Ready(store) = opened else {
@@ -88,7 +91,11 @@ async fn restore_into(
     let state = if legacy::is_backup(&beginning) {
         legacy::receive(&store, old, source).await?
     } else {
-        receive(&store, source).await?
+        let (mut state, original) = receive(&store, source).await?;
+        if setup.config.feature_level >= level::BELONGINGS {
+            state.remember_original(&original.to_string());
+        }
+        state
     };
     let key = certificate::generate_key()?;
     let keys = *state.keys();
@@ -101,9 +108,9 @@ async fn restore_into(
         ))
     })?;
     opens_secrets(&keyring, &state, &Kind::ALL)?;
-    let peer =
-        save_first_state(setup, &store, state, certificate::fingerprint(&key)?, keyring.newest(), is_paused)
-            .await?;
+    let fingerprint = certificate::fingerprint(&key)?;
+    let peer = save_first_state(setup, &store, state, fingerprint, keyring.newest(), is_paused, recovery_key)
+        .await?;
 
     let control_plane = ControlPlaneId::generate()?;
     let data = &setup.data;
@@ -161,28 +168,32 @@ pub(super) fn opens_secrets(keyring: &Keyring, state: &State, kinds: &[Kind]) ->
     ))
 }
 
-/// Stores the content of the backup, and reads the state from it.
-async fn receive(store: &Store, source: impl Read + Send + 'static) -> Result<State, Error> {
+/// Stores the content of the backup, and reads the state from it. Also returns the control plane that was backed up.
+async fn receive(
+    store: &Store,
+    source: impl Read + Send + 'static,
+) -> Result<(State, ControlPlaneId), Error> {
     let (sender, mut pieces) = mpsc::channel(PIECES_AHEAD);
-    let reading = tokio::task::spawn_blocking(move || -> Result<(), backup::Error> {
-        let (mut reader, _, manifest) = backup::Reader::begin(source)?;
+    let reading = tokio::task::spawn_blocking(move || -> Result<ControlPlaneId, backup::Error> {
+        let (mut reader, original, manifest) = backup::Reader::begin(source)?;
         if sender.blocking_send(Received::Manifest(Box::new(manifest))).is_err() {
-            return Ok(());
+            return Ok(original);
         }
         while let Some(part) = reader.next_part()? {
             if sender.blocking_send(Received::Part(part)).is_err() {
                 break;
             }
         }
-        Ok(())
+        Ok(original)
     });
     let stored = store_pieces(store, &mut pieces).await;
     drop(pieces);
     // Return an error of the reader first: it is the cause if storing failed, too.
-    reading.await.map_err(|error| Error::Founding(error.to_string()))?.map_err(Error::Backup)?;
+    let original =
+        reading.await.map_err(|error| Error::Founding(error.to_string()))?.map_err(Error::Backup)?;
     let incoming = stored?.ok_or(Error::Backup(backup::Error::Broken("it has no header")))?;
     let snapshot = incoming.finish().await?;
-    Ok(store.install(snapshot, read_state).await?)
+    Ok((store.install(snapshot, read_state).await?, original))
 }
 
 /// What the thread that reads the backup sends.
@@ -231,6 +242,7 @@ async fn save_first_state(
     key: Fingerprint,
     newest_key: u32,
     is_paused: bool,
+    recovery_key: Option<[u8; 32]>,
 ) -> Result<PeerId, Error> {
     let index = store.checkpointed().borrow().saturating_sub(1);
     let founder = rscaler_model::Peer {
@@ -246,6 +258,9 @@ async fn save_first_state(
     let peer = state.refound(index, founder);
     if is_paused {
         state.pause_plane();
+    }
+    if let Some(public) = &recovery_key {
+        state.restored_with_recovery_key(public);
     }
     let position = Some(LogPosition { term: 0, index });
     let membership =

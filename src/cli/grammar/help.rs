@@ -52,7 +52,7 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ),
     (
         "Operate the control plane",
-        &["peers", "doctor", "settings", "backup", "restore", "resume", "recover", "api"],
+        &["peers", "doctor", "settings", "backup", "recovery-key", "restore", "resume", "recover", "api"],
     ),
     ("About this program", &["version", "completions"]),
 ];

@@ -294,9 +294,13 @@ async fn keys_replaced(client: &Client) -> Done {
     loop {
         let waited = without_keys(&client.peers().await?);
         if waited.is_empty() {
-            eprintln!(
-                "the keys of the control plane are replaced: save a new copy of the keyring, and check it with `rscaler backup --confirm-keyring`"
-            );
+            let has_recovery_key = client.backup_status().await.is_ok_and(|it| it.recovery_key.is_some());
+            let advice = if has_recovery_key {
+                "the recovery key still opens new backups"
+            } else {
+                "save a new copy of the keyring, and check it with `rscaler backup --confirm-keyring`"
+            };
+            eprintln!("the keys of the control plane are replaced: {advice}");
             return Ok(());
         }
         if Instant::now() > deadline {

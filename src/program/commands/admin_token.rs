@@ -9,6 +9,7 @@ use rscaler_cli::output;
 use rscaler_replication::engine::identity::is_taken;
 use tokio::time::{sleep, timeout};
 
+use super::owner::{self, Needs};
 use super::setup::read_of_peer;
 use crate::server::admin_token::{self, FILE, REQUEST_FILE};
 
@@ -34,6 +35,7 @@ pub(crate) async fn run(args: AdminTokenArgs) -> Done {
             dir.display()
         )));
     }
+    let _acting = owner::act_as_owner(dir, &Needs::default())?;
     admin_token::request(dir).map_err(denied)?;
     eprintln!("waiting for the peer to make the token");
     let request = dir.join(REQUEST_FILE);

@@ -9,12 +9,13 @@ use clap::Args;
 use futures::StreamExt;
 use rscaler_client::Client;
 use rscaler_model::secrets::Keyring;
-use rscaler_replication::engine::identity::is_taken;
+use rscaler_replication::engine::backup::Peeked;
 use rscaler_replication::peer::{self, PeerConfig};
-use rscaler_types::SavedKeyring;
 use rscaler_util::durable;
 use tokio::signal::unix::{SignalKind, signal};
 
+use super::owner::{self, Needs};
+use super::recovery_key::{self, BackupKey, is_standard_input};
 use crate::server::admin_token;
 use rscaler_cli::connection;
 use rscaler_cli::context::Where;
@@ -32,7 +33,17 @@ pub(crate) struct BackupArgs {
     /// Write nothing, but check that FILE is a whole backup; `-` is standard input, and `s3://…` a backup in a bucket
     #[arg(long)]
     verify: bool,
-    /// With --verify: also check that this keyring opens it, by restoring it into a temporary directory
+    /// With --verify: also check that the recovery key in this file opens it, by restoring it into a temporary directory; `-`: ask
+    /// for the key, or read it from standard input
+    #[arg(
+        long,
+        alias = "recovery-key-file",
+        value_name = "FILE",
+        requires = "verify",
+        conflicts_with = "keyring"
+    )]
+    recovery_key: Option<PathBuf>,
+    /// With --verify: the same for a copy of the keyring
     #[arg(long, value_name = "FILE", requires = "verify")]
     keyring: Option<PathBuf>,
     /// Write nothing, but check that FILE is a copy of the keyring that opens new backups. `doctor` tells when it no longer does
@@ -47,9 +58,12 @@ pub(crate) struct RestoreArgs {
     /// The data directory of the new control plane's first peer; must be empty
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
-    /// Copy of the old control plane's file `keyring`, from the data directory of any of its peers
-    #[arg(long, value_name = "FILE")]
-    keyring: PathBuf,
+    /// File with the recovery key; `-`: ask for it, or read it from standard input
+    #[arg(long, alias = "recovery-key-file", value_name = "FILE", required_unless_present = "keyring")]
+    recovery_key: Option<PathBuf>,
+    /// Instead of the recovery key: a copy of the old control plane's file `keyring`, from the data directory of any of its peers
+    #[arg(long, value_name = "FILE", conflicts_with = "recovery_key")]
+    keyring: Option<PathBuf>,
     /// The address where the peer listens for other peers
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:7701")]
     peer: String,
@@ -70,12 +84,7 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
     }
     let client = connection::open(at)?;
     if args.confirm_keyring {
-        if args.file.canonicalize().is_ok_and(|path| path.parent().is_some_and(is_taken)) {
-            return Err(Failure::Usage("this is a peer's own keyring: name your copy of it".to_string()));
-        }
-        client.confirm_keyring(&SavedKeyring::of(&read_keyring(&args.file)?)).await?;
-        eprintln!("this keyring opens new backups; `rscaler doctor` will tell you when it no longer does");
-        return Ok(());
+        return recovery_key::confirm(&client, &args.file).await;
     }
     let is_dash = args.file == Path::new("-");
     if is_dash && std::io::stdout().is_terminal() {
@@ -94,9 +103,12 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
         // The backup is good even if this fails, as it does with an earlier release.
         let _ = tokio::time::timeout(REPORT_TIMEOUT, client.backup_written()).await;
     }
-    eprintln!(
-        "to restore it, the keyring of one of the peers is needed too: keep a copy apart from this file"
-    );
+    let status = tokio::time::timeout(REPORT_TIMEOUT, client.backup_status()).await;
+    let needed = match status {
+        Ok(Ok(status)) if status.recovery_key.is_some() => "the recovery key",
+        _ => "the keyring of one of the peers",
+    };
+    eprintln!("to restore it, {needed} is needed too: keep a copy apart from this file");
     Ok(())
 }
 
@@ -135,6 +147,8 @@ async fn to_file(client: &Client, args: &BackupArgs) -> Done {
         .open(&partial)
         .map_err(|error| cannot(&partial, error))?;
     let write = async {
+        // The backup is good also on a file system without owners.
+        let _ = owner::give_to_peer(&out, &partial);
         let bytes = write_backup(client, args.stale, &mut out).await?;
         out.sync_all().map_err(|error| cannot(&partial, error))?;
         peer::verify(open(&partial).await?).await.map_err(failed)?;
@@ -183,20 +197,60 @@ async fn write_backup(client: &Client, is_stale: bool, out: &mut impl Write) -> 
 }
 
 async fn verify(args: &BackupArgs) -> Done {
-    let source = open(&args.file).await?;
-    let Some(keyring) = &args.keyring else {
-        peer::verify(source).await.map_err(failed)?;
-        eprintln!("the backup is whole; with --keyring, this also checks that the keyring opens it");
+    let Some(key_file) = args.recovery_key.as_ref().or(args.keyring.as_ref()) else {
+        peer::verify(open(&args.file).await?).await.map_err(failed)?;
+        eprintln!(
+            "the backup is whole; with --recovery-key or --keyring, this also checks that the key opens it"
+        );
         return Ok(());
     };
-    let keyring = read_keyring(keyring)?;
+    let Unlocked { source, keyring, recovery_key } = unlock(&args.file, key_file).await?;
     let dir = tempfile::tempdir()?;
     eprintln!("restoring into {}, which is deleted afterwards", dir.path().display());
     // The peer is never started, so it contacts nothing.
     let config = PeerConfig::new(dir.path(), "trial", "127.0.0.1:0", "http://127.0.0.1:7700");
     peer::restore(config, &keyring, source).await.map_err(failed)?;
-    eprintln!("the backup is whole, and the keyring opens it");
+    let key = if recovery_key.is_some() { "recovery key" } else { "keyring" };
+    eprintln!("the backup is whole, and the {key} opens it");
     Ok(())
+}
+
+/// A backup, and the keyring for it.
+struct Unlocked {
+    source: Box<dyn Read + Send>,
+    keyring: Keyring,
+    /// The public half of the key, if the keyring came from the backup.
+    recovery_key: Option<[u8; 32]>,
+}
+
+async fn unlock(backup: &Path, key_file: &Path) -> Result<Unlocked, Failure> {
+    if backup == Path::new("-") && is_standard_input(key_file) {
+        return Err(Failure::Usage(
+            "standard input can give the backup or the key: name a file for the other".to_string(),
+        ));
+    }
+    let key = BackupKey::read(key_file)?;
+    let source = open(backup).await?;
+    let key = match key {
+        BackupKey::Keyring(keyring) => return Ok(Unlocked { source, keyring, recovery_key: None }),
+        BackupKey::Recovery(key) => key,
+    };
+    let peeked = tokio::task::spawn_blocking(move || {
+        let mut source = Peeked::new(source);
+        source.encrypted_keyring().map(|encrypted| (encrypted, source))
+    });
+    let peeked = peeked.await.map_err(anyhow::Error::from)?;
+    let (encrypted, source) = peeked.map_err(|error| failed(error.into()))?;
+    let encrypted = encrypted.ok_or_else(|| {
+        Failure::Failed("this backup was made without a recovery key: it needs --keyring, with a copy of a peer's file `keyring`".to_string())
+    })?;
+    let bytes = rscaler_age::decrypt(&key, &encrypted).map_err(|error| {
+        Failure::Failed(format!(
+            "this recovery key does not open the backup: {error}. Use the key that the control plane had at that time, or --keyring"
+        ))
+    })?;
+    let keyring = peer::read_keyring(&bytes).map_err(anyhow::Error::from)?;
+    Ok(Unlocked { source: Box::new(source.whole()), keyring, recovery_key: Some(key.recipient().0) })
 }
 
 fn failed(error: peer::Error) -> Failure {
@@ -228,24 +282,29 @@ async fn open(path: &Path) -> Result<Box<dyn Read + Send>, Failure> {
     Ok(Box::new(BufReader::new(file)))
 }
 
-fn read_keyring(path: &Path) -> Result<Keyring, Failure> {
-    let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
-    peer::read_keyring(&bytes)
-        .map_err(|error| Failure::Failed(format!("{} is not a keyring: {error}", path.display())))
-}
-
 pub(crate) async fn restore(args: RestoreArgs) -> Done {
-    let keyring = read_keyring(&args.keyring)?;
-    let source = open(&args.file).await?;
+    let key_file = args.recovery_key.as_ref().or(args.keyring.as_ref());
+    let key_file = key_file.ok_or_else(|| Failure::Usage("give --recovery-key or --keyring".to_string()))?;
+    // These files may be readable only by root.
+    let Unlocked { source, keyring, recovery_key } = unlock(&args.file, key_file).await?;
+    let acting = owner::act_as_owner(
+        &args.data_dir,
+        &Needs { addresses: vec![args.peer.clone()], ..Needs::default() },
+    )?;
+    if let Some(note) = &acting.note {
+        eprintln!("{note}");
+    }
     let api_url = format!("http://{}", args.api);
     let config = PeerConfig::new(&args.data_dir, &args.name, &args.peer, api_url);
-    let identity = peer::restore_as(config, &keyring, source, args.paused).await.map_err(failed)?;
+    let identity =
+        peer::restore_as(config, &keyring, source, args.paused, recovery_key).await.map_err(failed)?;
     admin_token::request(&args.data_dir)?;
     let token = args.data_dir.join(admin_token::FILE);
     eprintln!("restored as peer {} of a new control plane", identity.peer);
     if args.paused {
         eprintln!("it is paused: it contacts no host, cloud, store or receiver until `rscaler resume`");
     }
+    eprintln!("it leaves the machines of the original alone until `rscaler machines reclaim`");
     eprintln!("it writes a new admin token to {} when you start it with", token.display());
     println!(
         "rscaler server --data-dir {} --api {} --peer {} --name {}",
@@ -267,5 +326,6 @@ pub(crate) async fn resume(at: &Where) -> Done {
     eprintln!(
         "resumed: this control plane now reads hosts, runs commands, scales clusters and sends messages"
     );
+    rscaler_cli::warn_of_disowned_machines(&client).await;
     Ok(())
 }

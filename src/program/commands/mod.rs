@@ -9,7 +9,9 @@ mod doctor;
 #[cfg(test)]
 mod grammar_test;
 mod man;
+mod owner;
 mod recover;
+mod recovery_key;
 mod server;
 mod setup;
 
@@ -71,6 +73,9 @@ enum Command {
     Doctor(doctor::DoctorArgs),
     /// Write a backup to a file, or verify one
     Backup(backup::BackupArgs),
+    /// Make or confirm the key that opens backups
+    #[command(subcommand)]
+    RecoveryKey(recovery_key::RecoveryKeyCommand),
     /// Start a new control plane from a backup
     Restore(backup::RestoreArgs),
     /// Start the work of a control plane restored with --paused
@@ -278,6 +283,7 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Server(args) => server::run(*args).await,
         Command::Demo(args) => run_demo(args, format).await,
         Command::Restore(args) => backup::restore(args).await,
+        Command::RecoveryKey(command) => recovery_key::run(&at, format, command).await,
         Command::Resume => backup::resume(&at).await,
         Command::Recover(args) => recover::recover(format, args).await,
         Command::Completions { shell } => output::say(&complete::script(shell)?),

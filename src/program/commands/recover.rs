@@ -9,6 +9,7 @@ use rscaler_replication::peer::{self, LogDamage, Survivor};
 use serde_json::json;
 use tokio::net::TcpStream;
 
+use super::owner::{self, Needs};
 use rscaler_cli::failure::{Done, Failure};
 use rscaler_cli::output;
 use rscaler_cli::output::Format;
@@ -31,9 +32,15 @@ pub(crate) struct RecoverArgs {
 }
 
 pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
-    let failed = |error: peer::Error| Failure::Failed(format!("{:#}", anyhow::Error::from(error)));
+    let failed = |error: peer::Error| {
+        owner::with_remedy(Failure::Failed(format!("{:#}", anyhow::Error::from(error))), &args.data_dir)
+    };
     if !args.dry_run {
         check_can_ask(args.yes, "continue with this peer alone")?;
+    }
+    let acting = owner::act_as_owner(&args.data_dir, &Needs::default())?;
+    if let Some(note) = &acting.note {
+        eprintln!("{note}");
     }
     let (survivor, damage) = peer::survey_with_damage(&args.data_dir).await.map_err(failed)?;
     let mut found = describe(&survivor);

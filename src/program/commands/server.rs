@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use clap::Args;
 use rscaler_replication::engine::identity::DataDir;
 
+use super::owner::{self, Needs};
 use crate::config::{Config, Flags, Start};
 use crate::server::reload::Reloader;
 use crate::server::{peer, systemd};
@@ -24,6 +25,14 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
     let reloader = Reloader::new(args.flags.clone())?;
     let config = Config::read(&args.flags).map_err(|mistakes| Failure::Usage(mistakes.to_string()))?;
     telemetry::init(config.log_format, &config.log).map_err(Failure::Usage)?;
+    let needs = Needs {
+        files: config.api_tls.iter().flat_map(|files| [files.cert.clone(), files.key.clone()]).collect(),
+        addresses: vec![config.api.to_string(), config.peer.clone()],
+    };
+    let acting = owner::act_as_owner(&config.data_dir, &needs)?;
+    if let Some(note) = &acting.note {
+        tracing::warn!("{note}");
+    }
     for warning in config.warnings() {
         tracing::warn!("{warning}");
     }
@@ -47,9 +56,10 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
         Start::Join { .. } => "joining the control plane",
         Start::Declared => "looking for the other peers",
     });
+    let data_dir = config.data_dir.clone();
     peer::run(config, reloader, args.flags.resume)
         .await
-        .map_err(|error| Failure::Failed(format!("{error:#}")))
+        .map_err(|error| owner::with_remedy(Failure::Failed(format!("{error:#}")), &data_dir))
 }
 
 /// A peer whose settings were lost would tell peers on other machines to look for it on their own loopback.

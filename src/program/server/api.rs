@@ -188,7 +188,7 @@ impl Api for Serving {
     ) -> Result<(), String> {
         let Serving { bound, backups, space, handle, metrics } = *self;
         let hooks = Hooks {
-            backup: Arc::new(StreamedBackups(backups)),
+            backup: Arc::new(StreamedBackups { backups, handle: handle.clone() }),
             readiness: vec![Arc::new(Disk(space)), Arc::new(Keys(handle.clone()))],
             nodes,
         };

@@ -1,23 +1,29 @@
 //! Gives the backups of this peer to the API and to the backup plans.
 
 use std::path::Path;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::FutureExt;
+use rscaler_age::Recipient;
 use rscaler_backups::Maker;
 use rscaler_handle::Handle;
 use rscaler_replication::engine::store::{SnapshotHandle, SpaceWatch, enough_bytes};
 use rscaler_replication::peer::{Backups, Peer};
 use rscaler_server::context::{Backup, CopyStream};
 use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
 
 /// How many pieces of a backup are read before the previous ones were taken.
 const PIECES_AHEAD: usize = 2;
+/// How long a peer that was away may take to fetch the key in use.
+const KEY_TIMEOUT: Duration = Duration::from_secs(20);
+const KEY_PAUSE: Duration = Duration::from_millis(100);
 
 /// What carries out the backup plans on this peer.
 pub(super) fn maker(peer: &Peer, handle: Handle, data_dir: &Path) -> Maker {
-    let backups = StreamedBackups(peer.backups());
+    let backups = StreamedBackups { backups: peer.backups(), handle: handle.clone() };
     let dir = data_dir.to_path_buf();
     Maker {
         handle,
@@ -32,23 +38,48 @@ pub(super) fn maker(peer: &Peer, handle: Handle, data_dir: &Path) -> Maker {
 }
 
 #[derive(Clone)]
-pub(super) struct StreamedBackups(pub Backups);
+pub(super) struct StreamedBackups {
+    pub backups: Backups,
+    pub handle: Handle,
+}
 
 #[async_trait]
 impl Backup for StreamedBackups {
     async fn begin(&self) -> Result<CopyStream, String> {
-        let snapshot = self.0.snapshot().await;
-        self.stream(snapshot.map_err(|error| format!("{error}. `rscaler backup --stale` needs no majority"))?)
+        let snapshot = self.backups.snapshot().await;
+        let snapshot =
+            snapshot.map_err(|error| format!("{error}. `rscaler backup --stale` needs no majority"))?;
+        let waited = timeout(KEY_TIMEOUT, self.until_keyring_is_current()).await;
+        waited.map_err(|_| "this peer has not received the current encryption key yet".to_string())?;
+        self.stream(snapshot)
     }
 
     async fn begin_stale(&self) -> Result<CopyStream, String> {
-        self.stream(self.0.stale_snapshot().await.map_err(|error| error.to_string())?)
+        self.stream(self.backups.stale_snapshot().await.map_err(|error| error.to_string())?)
     }
 }
 
 impl StreamedBackups {
+    /// The keyring in a backup must open the secrets in it.
+    async fn until_keyring_is_current(&self) {
+        let (keys, is_needed) = self.handle.read(|state| (*state.keys(), state.recovery_key().is_some()));
+        let is_in_use = |held: [u8; 32]| keys.current_digest.is_none_or(|digest| digest == held);
+        while is_needed && !self.handle.keyring().digest(keys.current).is_some_and(is_in_use) {
+            sleep(KEY_PAUSE).await;
+        }
+    }
+
+    /// The keyring, encrypted for the recovery key if there is one.
+    fn encrypted_keyring(&self) -> anyhow::Result<Option<Vec<u8>>> {
+        let Some(key) = self.handle.read(|state| state.recovery_key().copied()) else { return Ok(None) };
+        let keyring = self.handle.keyring().encode()?;
+        Ok(Some(rscaler_age::encrypt(&Recipient(key.public), &keyring)?))
+    }
+
     fn stream(&self, snapshot: SnapshotHandle) -> Result<CopyStream, String> {
-        let pieces = self.0.pieces(&snapshot).map_err(|error| error.to_string())?;
+        let keyring =
+            self.encrypted_keyring().map_err(|error| format!("the keyring can't be encrypted: {error}"))?;
+        let pieces = self.backups.pieces_with(&snapshot, keyring).map_err(|error| error.to_string())?;
         let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
         // Pieces are read from disk as the client receives them. If the client disconnects, reading stops.
         tokio::task::spawn_blocking(move || {

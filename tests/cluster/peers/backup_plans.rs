@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use rscaler_test_support::ec2::{Moto, values};
-use rscaler_test_support::plane::{Plane, http_client};
-use rscaler_test_support::wait::until;
+use rscaler_test_support::plane::{Plane, free_address, http_client};
+use rscaler_test_support::tools::program;
+use rscaler_test_support::wait::{eventually, until};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -21,12 +23,12 @@ async fn plan(plane: &Plane, what: &str, is_wanted: impl Fn(&Value) -> bool) -> 
     .await
 }
 
-async fn backup_after(plane: &Plane, before: &Value) -> Value {
+pub(super) async fn backup_after(plane: &Plane, before: &Value) -> Value {
     plan(plane, "a new backup", |plan| plan["last"] != *before).await["last"].clone()
 }
 
 /// The status and the message of each finding of `doctor` about backups.
-fn findings(plane: &Plane) -> String {
+pub(super) fn findings(plane: &Plane) -> String {
     let report: Value = serde_json::from_slice(&plane.cli(&["doctor", "-o", "json"]).stdout).unwrap();
     let found = report["findings"].as_array().unwrap().iter().filter(|it| it["check"] == "backups");
     found
@@ -66,7 +68,7 @@ async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
 
     plane.peers[leader].restart();
     plane.ready(leader).await;
-    assert!(findings(&plane).starts_with("ok: last good backup: "));
+    assert!(findings(&plane).starts_with("warning: a backup can't be restored without a recovery key"));
     assert!(plane.cli_ok(&["status"]).contains("/backups/often-"));
     let metrics =
         http_client().build().unwrap().get(plane.peers[0].url() + "/metrics").bearer_auth(&plane.token);
@@ -123,6 +125,54 @@ async fn backups_go_to_a_bucket_and_a_failure_is_told() {
     let verified =
         verify.env("AWS_ACCESS_KEY_ID", "test").env("AWS_SECRET_ACCESS_KEY", "test").output().unwrap();
     assert!(String::from_utf8_lossy(&verified.stderr).contains("the keyring opens it"), "{verified:?}");
+}
+
+/// A server that is killed when this is dropped.
+struct Server(Child);
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs rclone"]
+async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
+    let plane = Plane::start(1).await;
+    let bucket = plane.path("served/safe");
+    std::fs::create_dir_all(&bucket).unwrap();
+    let address = free_address();
+    let mut rclone = std::process::Command::new(program("rclone"));
+    rclone.args(["serve", "s3", "--auth-key", "ada,hunter2", "--addr", &address]).arg(plane.path("served"));
+    let _server = Server(rclone.env("HOME", plane.path("")).stdin(Stdio::null()).spawn().unwrap());
+    eventually("rclone to listen", PATIENCE, || std::net::TcpStream::connect(&address).is_ok()).await;
+    let key = plane.path("key");
+    std::fs::write(&key, plane.cli_ok(&["recovery-key", "create"])).unwrap();
+
+    let url = format!("http://{address}");
+    let document = |every: &str| {
+        let document = json!({
+            "kind": "backup-plan", "name": "s3", "every": every, "keep": 1, "bucket": "safe", "prefix": "of us/",
+            "endpoint_url": url, "credentials": r#"{"access_key_id": "ada", "secret_access_key": "hunter2"}"#,
+        });
+        document.to_string()
+    };
+    plane.apply(&document("1s"));
+    let first = backup_after(&plane, &Value::Null).await;
+    backup_after(&plane, &first).await;
+    plane.apply(&document("366d"));
+    let ended = plan(&plane, "the last one to end", |plan| plan["running"] == false).await;
+    let location = ended["last"]["location"].as_str().unwrap();
+    assert_eq!(files(&bucket.join("of us")), [location.rsplit('/').next().unwrap().to_string()].into());
+
+    let mut verify =
+        plane.cli_command(&["backup", "--verify", location, "--recovery-key", key.to_str().unwrap()]);
+    verify.env("AWS_ENDPOINT_URL", &url).env("AWS_EC2_METADATA_DISABLED", "true");
+    let verified =
+        verify.env("AWS_ACCESS_KEY_ID", "ada").env("AWS_SECRET_ACCESS_KEY", "hunter2").output().unwrap();
+    assert!(String::from_utf8_lossy(&verified.stderr).contains("the recovery key opens it"), "{verified:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -157,6 +157,7 @@ fn one_command_starts_the_first_peer_and_one_more_joins_it() {
     assert_eq!((mode("etc/rscaler/ca.crt"), mode(".config/rscaler/contexts.yaml")), (0o644, 0o600));
 
     assert!(first.ok("get backup-plans", "").contains("daily"));
+    first.ok("recovery-key confirm", made["recovery_key"].as_str().unwrap());
 
     let join = format!("join {} --name", first.peer_address());
     let before = second.settings();

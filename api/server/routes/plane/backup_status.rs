@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use rscaler_age::Recipient;
 use rscaler_model::{BackupPlan, DAY, Name, Timestamp};
-use rscaler_state::{GoodBackup, State};
+use rscaler_state::{GoodBackup, RecoveryKey, State};
 use rscaler_types::cron::Calendar;
-use rscaler_types::{BackupPlanState, BackupStatus, DiagnosisFinding as Finding, MadeBackup};
+use rscaler_types::{
+    BackupPlanState, BackupStatus, DiagnosisFinding as Finding, MadeBackup, RecoveryKeyState,
+};
 
 const CHECK: &str = "backups";
 /// A planned backup that is still missing this long after its time is reported.
@@ -21,7 +24,7 @@ pub(super) fn of(state: &State) -> BackupStatus {
     status
 }
 
-/// The status, and by itself what is wrong with the saved keyring.
+/// The status, and by itself what is wrong with the keys that open backups.
 pub(crate) fn apart_from_keyring(state: &State) -> (BackupStatus, Option<Finding>) {
     let last = state.last_backup();
     let now = state.clock().wall;
@@ -41,8 +44,14 @@ pub(crate) fn apart_from_keyring(state: &State) -> (BackupStatus, Option<Finding
     if status.plans.is_empty() && !status.paused {
         status.problems.extend(without_plan(last, now));
     }
-    let keyring =
-        of_keyring(state.keys().current, state.saved_key()).filter(|_| last.is_some() && !status.paused);
+    status.recovery_key = state.recovery_key().map(|key| RecoveryKeyState {
+        public_key: Recipient(key.public).to_string(),
+        created: key.created.into(),
+        confirmed: key.is_confirmed,
+    });
+    let keyring = of_keys(state.recovery_key(), state.keys().current, state.saved_key());
+    let keyring = keyring.filter(|_| last.is_some() && !status.paused);
+    status.needs_key = keyring.is_some();
     (status, keyring)
 }
 
@@ -87,23 +96,40 @@ fn without_plan(last: Option<Timestamp>, now: Timestamp) -> Option<Finding> {
     Some(Finding::warning(CHECK, message, ADD_PLAN))
 }
 
-/// Every copy of the keyring has the first key.
-fn of_keyring(in_use: u32, saved: Option<u32>) -> Option<Finding> {
-    let advice = "put a new copy of `keyring` from a peer's data directory into your safe, and run \
-                  `rscaler backup --confirm-keyring COPY`. Keep the old copy for the old backups";
-    match saved {
-        _ if saved.unwrap_or(1) >= in_use => None,
-        Some(_) => Some(Finding::failed(
+/// One confirmed key is enough: the recovery key, or a keyring with the key that is in use.
+fn of_keys(recovery: Option<&RecoveryKey>, in_use: u32, saved: Option<u32>) -> Option<Finding> {
+    if saved.is_some_and(|saved| saved >= in_use) {
+        return None;
+    }
+    let advice = match recovery {
+        Some(RecoveryKey { is_confirmed: true, has_backup: true, .. }) => return None,
+        Some(RecoveryKey { is_confirmed: true, .. }) => {
+            let message = "the recovery key does not open the newest backup, which was made before it";
+            return Some(Finding::warning(
+                CHECK,
+                message,
+                "plans make another one at once; without a plan, run `rscaler backup FILE`",
+            ));
+        }
+        Some(_) => {
+            "run `rscaler recovery-key confirm`, and paste your saved key. If it is lost: `rscaler recovery-key create --replace`"
+        }
+        None => {
+            "make a key with `rscaler recovery-key create`, or confirm a copy of a peer's file `keyring` with \
+             `rscaler backup --confirm-keyring COPY`"
+        }
+    };
+    Some(match saved {
+        Some(_) => Finding::failed(
             CHECK,
             "the saved keyring does not open new backups: the keys were replaced",
             advice,
-        )),
+        ),
         None => {
-            let message =
-                "the keys were replaced, so a keyring that was saved before does not open new backups";
-            Some(Finding::warning(CHECK, message, advice))
+            let message = "a backup can't be restored without a recovery key or a keyring, and nobody has confirmed one";
+            Finding::warning(CHECK, message, advice)
         }
-    }
+    })
 }
 
 #[cfg(test)]
@@ -114,10 +140,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_keyring_is_reported_once_the_keys_were_replaced() {
-        let judged = |(in_use, saved)| of_keyring(in_use, saved).map(|finding| finding.status);
-        let found = [(1, None), (2, None), (2, Some(1)), (2, Some(2))].map(judged);
-        assert_eq!(found, [None, Some(Status::Warning), Some(Status::Failed), None]);
+    fn it_is_a_problem_unless_a_confirmed_key_opens_the_newest_backup() {
+        let key = |is_confirmed, has_backup| {
+            Some(RecoveryKey { public: [7; 32], created: Timestamp(0), is_confirmed, has_backup })
+        };
+        for (what, recovery, saved, expected) in [
+            ("nothing is confirmed", None, None, Some(Status::Warning)),
+            ("an outdated keyring", None, Some(1), Some(Status::Failed)),
+            ("a current keyring", None, Some(2), None),
+            ("an unconfirmed key", key(false, true), None, Some(Status::Warning)),
+            ("an unconfirmed key and a current keyring", key(false, true), Some(2), None),
+            ("a key that is newer than the backup", key(true, false), None, Some(Status::Warning)),
+            ("a confirmed key and an outdated keyring", key(true, true), Some(1), None),
+        ] {
+            assert_eq!(of_keys(recovery.as_ref(), 2, saved).map(|it| it.status), expected, "{what}");
+        }
     }
 
     #[test]

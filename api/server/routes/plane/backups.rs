@@ -1,8 +1,9 @@
-//! Backups: downloading one, what the plans have done, the saved keyring, and the end of a restored copy's pause.
+//! Backups: downloading one, what the plans have done, the keys that open them, and the end of a restored copy's pause.
 
 use std::time::Duration;
 
 use futures::StreamExt;
+use rscaler_age::Recipient;
 use rscaler_command::{Activity, BackupChange, Command};
 use warp::http::{HeaderValue, header};
 
@@ -12,7 +13,7 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::stream::{Form, StreamError, reserve};
 use rscaler_access::{Access, On};
-use rscaler_types::{BackupStatus, Problem, SavedKeyring};
+use rscaler_types::{BackupStatus, NewRecoveryKey, Problem, SavedKeyring, SavedRecoveryKey};
 
 /// How long it may take to create the snapshot for a backup.
 const BACKUP_MAX: Duration = Duration::from_secs(120);
@@ -43,6 +44,14 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("For `rscaler backup --confirm-keyring`. When the keys are replaced, the copy is reported as outdated.")
             .body::<SavedKeyring>()
             .answers_nothing(204, "The copy has the key in use."),
+        Endpoint::post("/api/v1/backups/recovery-key", Access::ADMIN, "Sets the recovery key", set_recovery_key)
+            .describe("For `rscaler recovery-key create`. Each later backup carries the keyring, encrypted for this key. Each plan makes a backup at once.")
+            .body::<NewRecoveryKey>()
+            .answers_nothing(204, "Later backups are made for it."),
+        Endpoint::post("/api/v1/backups/recovery-key/confirm", Access::ADMIN, "Confirms that a person has the recovery key", confirm_recovery_key)
+            .describe("For `rscaler recovery-key confirm`, which computes the public half from the saved key.")
+            .body::<SavedRecoveryKey>()
+            .answers_nothing(204, "Backups are made for this key."),
         Endpoint::post("/api/v1/resume", Access::ADMIN, "Resumes a control plane that was restored as paused", resume)
             .answers_nothing(204, "It is not paused."),
     ]
@@ -79,6 +88,28 @@ async fn confirm(mut request: Request) -> Answer {
     }
     request.submit(0, Command::Backup(BackupChange::KeyringSaved(keys.current))).await?;
     reply::no_content()
+}
+
+async fn set_recovery_key(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let key: NewRecoveryKey = request.json().await?;
+    let change =
+        BackupChange::SetRecoveryKey { public: public_half(&key.public_key)?, may_replace: key.replace };
+    request.submit(0, Command::Backup(change)).await?;
+    reply::no_content()
+}
+
+async fn confirm_recovery_key(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let saved: SavedRecoveryKey = request.json().await?;
+    let change = BackupChange::RecoveryKeySaved(public_half(&saved.public_key)?);
+    request.submit(0, Command::Backup(change)).await?;
+    reply::no_content()
+}
+
+fn public_half(text: &str) -> Result<[u8; 32], Problem> {
+    let recipient = text.parse::<Recipient>();
+    recipient.map(|it| it.0).map_err(|error| Problem::field("/public_key", error.to_string()))
 }
 
 async fn resume(request: Request) -> Answer {

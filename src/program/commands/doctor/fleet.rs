@@ -82,7 +82,7 @@ async fn check_backups(client: &Client) -> Result<Vec<Finding>, Error> {
         }
         status => status?,
     };
-    let is_told = status.last.is_none() && !status.problems.is_empty();
+    let is_told = status.needs_key || status.last.is_none() && !status.problems.is_empty();
     Ok(Vec::from_iter(
         (!is_told).then(|| Finding::ok("backups", rscaler_cli::plane::status::last_backup(&status))),
     ))

@@ -22,6 +22,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::Args;
 use rand::distr::{Alphanumeric, SampleString};
+use rscaler_age::Identity;
 use rscaler_client::{Client, Error};
 use rscaler_model::secrets::join_token::JoinToken;
 use rscaler_replication::engine::identity::is_taken;
@@ -32,6 +33,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
 
 use self::welcome::Welcome;
+use super::recovery_key;
 use crate::config::{Config, ENV_PREFIX, Layers, join_token_in};
 use rscaler_cli::connection;
 use rscaler_cli::context::{Context, Where};
@@ -289,11 +291,11 @@ impl Installation {
         };
         let token = admin.as_ref().map(|(token, _)| token.clone());
         contexts::save(&Context { token, ..place.clone() }, admin.is_some() || is_new).await;
-        let password = match &admin {
+        let Furnished { password, recovery_key } = match &admin {
             Some((_, client)) => furnish(client).await?,
-            None => None,
+            None => Furnished::default(),
         };
-        Ok(Welcome { url, ca: place.ca, password, has_token: admin.is_some() })
+        Ok(Welcome { url, ca: place.ca, password, recovery_key, has_token: admin.is_some() })
     }
 
     /// How this machine reaches its peer. Fails while the peer has not written its certificates yet.
@@ -386,15 +388,27 @@ async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Cl
     }
 }
 
-/// Gives a control plane without users a backup plan and its first user, and returns the password.
-async fn furnish(client: &Client) -> Result<Option<String>, Failure> {
+/// The secrets that were made just now.
+#[derive(Default)]
+struct Furnished {
+    password: Option<String>,
+    recovery_key: Option<Identity>,
+}
+
+/// Gives a control plane without users a recovery key, a backup plan and its first user.
+async fn furnish(client: &Client) -> Result<Furnished, Failure> {
     if !client.list::<Value>(Kind::User, None, 1).await?.is_empty() {
-        return Ok(None);
+        return Ok(Furnished::default());
     }
+    // This comes before the plan, so that the key opens its first backup. Existing data may have a key, or peers that know none.
+    let recovery_key = recovery_key::create(client, false).await;
+    let warn =
+        |failure: &Failure| eprintln!("no recovery key was made: {}", failure.message().unwrap_or_default());
+    let recovery_key = recovery_key.inspect_err(warn).ok();
     if client.list::<Value>(Kind::BackupPlan, None, 1).await?.is_empty() {
         client.create(Kind::BackupPlan, &json!({"name": "daily", "cron": "0 3 * * *"})).await?;
     }
     let password = Alphanumeric.sample_string(&mut rand::rng(), PASSWORD_CHARS);
     client.create(Kind::User, &json!({"name": FIRST_USER, "role": "admin", "password": password})).await?;
-    Ok(Some(password))
+    Ok(Furnished { password: Some(password), recovery_key })
 }

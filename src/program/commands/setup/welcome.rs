@@ -1,5 +1,6 @@
-//! What `init` and `join` print: where the page is, and how to log in.
+//! What `init` and `join` print: where the page is, how to log in, and the recovery key.
 
+use rscaler_age::Identity;
 use serde_json::json;
 
 use super::FIRST_USER;
@@ -14,6 +15,8 @@ pub(super) struct Welcome {
     pub ca: Option<String>,
     /// That of the first user, if it was created just now.
     pub password: Option<String>,
+    /// The key for the backups, if it was made just now.
+    pub recovery_key: Option<Identity>,
     /// Whether the command line of this machine has a token.
     pub has_token: bool,
 }
@@ -21,12 +24,13 @@ pub(super) struct Welcome {
 impl Welcome {
     /// `outcome` is a sentence about what was done.
     pub(super) fn show(self, format: Format, outcome: &str) -> Done {
-        let Welcome { url, ca, password, has_token } = self;
+        let Welcome { url, ca, password, recovery_key, has_token } = self;
+        let recovery_key = recovery_key.map(|key| key.expose());
         if format != Format::Table {
             let user = password.as_ref().map(|_| FIRST_USER);
             return output::object(
                 format,
-                &json!({"url": url, "ca": ca, "user": user, "password": password}),
+                &json!({"url": url, "ca": ca, "user": user, "password": password, "recovery_key": recovery_key}),
             );
         }
         let mut rows = vec![("Web page", url)];
@@ -34,8 +38,12 @@ impl Welcome {
             ("Certificate", format!("{file} is for --ca on other machines; a browser warns at first"))
         }));
         if password.is_some() {
-            let text = "daily, in the data directory. Keep a copy of its file `keyring` in a safe place";
-            rows.push(("Backups", text.to_string()));
+            rows.push(("Backups", "daily, in the data directory".to_string()));
+        }
+        if let Some(key) = recovery_key {
+            let advice =
+                "opens the backups (shown only now): save it, and run `rscaler recovery-key confirm`";
+            rows.extend([("Recovery key", key), ("", advice.to_string())]);
         }
         let login = match password {
             Some(password) => format!("as {FIRST_USER}, with the password {password} (shown only now)"),

@@ -55,6 +55,12 @@ it("does not fold away as advice that the control plane is paused", () => {
   expect(texts({ troubles })).toEqual([expect.stringContaining(message)]);
 });
 
+it("says how to confirm a key for the backups", () => {
+  const advice = "run `rscaler recovery-key confirm`";
+  const troubles = [aTrouble({ check: "backups", trigger: "rscaler.needs-care", cause: "keyring", advice })];
+  expect(texts({ troubles })).toEqual([expect.stringContaining(advice)]);
+});
+
 it("lists failing receivers, incidents, what may yet fire, and last what is muted", () => {
   const known = {
     incidents: [anIncident({ id: 1, trigger: "full", muted_by: "move" }), anIncident({ repair: "failed" })],

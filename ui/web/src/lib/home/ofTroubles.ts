@@ -60,6 +60,10 @@ function ofCause(troubles: [Trouble, ...Trouble[]]): Row {
     to: pageOfTrouble(first),
     act: "Open",
   };
+  if (cause === "keyring") {
+    // Only the command line handles keys, so no page says what to do.
+    return { ...row, cause: `${words}: ${first.advice}` };
+  }
   if (!node) {
     return { ...row, cause: isAlike ? words : `${words} (and ${troubles.length - 1} more)` };
   }

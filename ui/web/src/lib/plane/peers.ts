@@ -39,7 +39,7 @@ export function removalTexts(peer: Peer): string[] {
   const still = has.length > 0 ? ` It still ${has.join(" and ")}. Its running tasks would be lost.` : "";
   return [
     ...(peer.alive ? [`Drain the peer first, and wait until it has nothing to do.${still}`] : []),
-    "The peer is removed permanently. To come back, its machine must join with a new token. The control plane's keys are replaced, so take a new copy of the keyring for your backups.",
+    "The peer is removed permanently. To come back, its machine must join with a new token. The control plane's keys are replaced: the recovery key still opens new backups, but a saved keyring does not.",
     "Destroy its disk, because all current secrets can be read from it. If you cannot, change the secrets, too.",
   ];
 }

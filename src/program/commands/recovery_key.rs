@@ -1,0 +1,153 @@
+//! `recovery-key`, and how commands read the keys that open backups. The secret half of a recovery key never reaches a peer.
+
+use std::fs::File;
+use std::io::{IsTerminal, Read};
+use std::path::{Path, PathBuf};
+
+use clap::Subcommand;
+use rscaler_age::{Identity, KeyError};
+use rscaler_client::Client;
+use rscaler_model::secrets::Keyring;
+use rscaler_replication::engine::identity::is_taken;
+use rscaler_replication::peer;
+use rscaler_types::{NewRecoveryKey, SavedKeyring, SavedRecoveryKey};
+use serde_json::json;
+
+use rscaler_cli::context::Where;
+use rscaler_cli::failure::{Done, Failure};
+use rscaler_cli::output::Format;
+use rscaler_cli::{connection, output, prompt};
+
+/// A file with a key is read up to this size.
+const FILE_BYTES_MAX: u64 = 1 << 20;
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum RecoveryKeyCommand {
+    /// Make a recovery key, and print it once. It opens every later backup
+    Create {
+        /// Replace the present key. Earlier backups still need that one
+        #[arg(long)]
+        replace: bool,
+    },
+    /// Check that your saved key is the one for which backups are made
+    Confirm {
+        /// File with the key; `-`: ask for it, or read it from standard input
+        #[arg(default_value = "-")]
+        file: PathBuf,
+    },
+}
+
+/// What opens a backup.
+pub(super) enum BackupKey {
+    Recovery(Identity),
+    Keyring(Keyring),
+}
+
+pub(crate) async fn run(at: &Where, format: Format, command: RecoveryKeyCommand) -> Done {
+    let client = connection::open(at)?;
+    match command {
+        RecoveryKeyCommand::Create { replace } => {
+            let key = create(&client, replace).await?;
+            if format == Format::Table {
+                output::say(&key.expose())?;
+            } else {
+                output::object(
+                    format,
+                    &json!({"recovery_key": key.expose(), "public_key": key.recipient().to_string()}),
+                )?;
+            }
+            eprintln!(
+                "it is shown only now: put it into a password manager, and then run `rscaler recovery-key confirm`"
+            );
+            if replace {
+                eprintln!("keep the old key for the backups from before");
+            }
+            Ok(())
+        }
+        RecoveryKeyCommand::Confirm { file } => confirm(&client, &file).await,
+    }
+}
+
+/// Makes a key, and gives the peers its public half.
+pub(super) async fn create(client: &Client, replace: bool) -> Result<Identity, Failure> {
+    let key = Identity::generate().map_err(|error| Failure::Failed(error.to_string()))?;
+    match client.set_recovery_key(&NewRecoveryKey { public_key: key.recipient().to_string(), replace }).await
+    {
+        Ok(()) => Ok(key),
+        Err(error) if error.status() == Some(404) => Err(Failure::Failed(
+            "this peer's release knows no recovery key: upgrade all peers first".to_string(),
+        )),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Tells the peers that a person has the key in `file`.
+pub(super) async fn confirm(client: &Client, file: &Path) -> Done {
+    if file.canonicalize().is_ok_and(|path| path.parent().is_some_and(is_taken)) {
+        return Err(Failure::Usage(
+            "this is a peer's own keyring, or lies beside it: name your copy in a safe place".to_string(),
+        ));
+    }
+    match BackupKey::read(file)? {
+        BackupKey::Recovery(key) => {
+            client
+                .confirm_recovery_key(&SavedRecoveryKey { public_key: key.recipient().to_string() })
+                .await?;
+            eprintln!("this recovery key opens new backups, whichever peers come and go");
+        }
+        BackupKey::Keyring(keyring) => {
+            client.confirm_keyring(&SavedKeyring::of(&keyring)).await?;
+            eprintln!(
+                "this keyring opens new backups; `rscaler doctor` will tell you when it no longer does"
+            );
+        }
+    }
+    Ok(())
+}
+
+impl BackupKey {
+    /// Reads either kind, so that it does not matter which flag has named the file. `-` is standard input.
+    pub(super) fn read(path: &Path) -> Result<BackupKey, Failure> {
+        if path.to_string_lossy().to_ascii_uppercase().contains("AGE-SECRET-KEY-") && !path.exists() {
+            return Err(Failure::Usage(
+                "other users can read a command line: name a file with the key, or write `-` and paste it"
+                    .to_string(),
+            ));
+        }
+        let name =
+            if is_standard_input(path) { "standard input".to_string() } else { path.display().to_string() };
+        let bytes =
+            read_bytes(path).map_err(|error| Failure::Failed(format!("cannot read {name}: {error}")))?;
+        let of_keyring = match peer::read_keyring(&bytes) {
+            Ok(keyring) => return Ok(BackupKey::Keyring(keyring)),
+            Err(error) => error,
+        };
+        let text = String::from_utf8_lossy(&bytes);
+        text.parse().map(BackupKey::Recovery).map_err(|error: KeyError| {
+            // A keyring is binary.
+            Failure::Failed(if text.contains('\0') {
+                format!("{name} is not a keyring: {of_keyring}")
+            } else {
+                format!("{name} is not a keyring or a recovery key: {error}")
+            })
+        })
+    }
+}
+
+/// Earlier releases took `-` for the name of a file, so such a file wins.
+pub(super) fn is_standard_input(path: &Path) -> bool {
+    path == Path::new("-") && !path.exists()
+}
+
+fn read_bytes(path: &Path) -> std::io::Result<Vec<u8>> {
+    let source: Box<dyn Read> = if !is_standard_input(path) {
+        Box::new(File::open(path)?)
+    } else if std::io::stdin().is_terminal() {
+        return prompt::secret_line("recovery key").map(String::into_bytes);
+    } else {
+        Box::new(std::io::stdin())
+    };
+    let mut bytes = Vec::new();
+    source.take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}

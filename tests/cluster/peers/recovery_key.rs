@@ -1,0 +1,136 @@
+//! One line of text opens every later backup.
+
+use std::path::Path;
+use std::process::Output;
+
+use serde_json::Value;
+
+use super::backup_plans::{backup_after, findings};
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::{eventually, until};
+
+const UNCONFIRMED: &str = "nobody has confirmed one";
+
+/// Runs the command line with `input` on its standard input.
+fn typed(plane: &Plane, arguments: &[&str], input: &str) -> Output {
+    let file = plane.path("input");
+    std::fs::write(&file, input).unwrap();
+    plane.cli_command(arguments).stdin(std::fs::File::open(file).unwrap()).output().unwrap()
+}
+
+#[track_caller]
+fn assert_says(output: &Output, status: i32, words: &str) {
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(status) && said.contains(words), "{}: {said}", output.status);
+    assert!(
+        !said.contains("AGE-SECRET-KEY-1") || said.contains("`AGE-SECRET-KEY-1`"),
+        "it shows the key: {said}"
+    );
+}
+
+fn backup(plane: &Plane, name: &str) -> String {
+    let file = plane.path(name).display().to_string();
+    plane.cli_ok(&["backup", &file]);
+    file
+}
+
+fn has_text(path: &Path, text: &str) -> bool {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flatten().any(|entry| has_text(&entry.path(), text)),
+        Err(_) => {
+            path.is_file() && String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).contains(text)
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_key_opens_backups_after_the_keyring_was_replaced_and_after_a_restore() {
+    let mut plane = Plane::start(1).await;
+    plane.apply("{kind: secret, name: key, value: hush}\n---\n{kind: backup-plan, name: daily, every: 366d}");
+    let before = backup_after(&plane, &Value::Null).await;
+    assert!(plane.cli_ok(&["status"]).contains(UNCONFIRMED));
+
+    let key = plane.cli_ok(&["recovery-key", "create"]);
+    backup_after(&plane, &before).await;
+    let found = findings(&plane);
+    assert!(found.contains(UNCONFIRMED) && !found.contains("ok: "), "{found}");
+    assert_says(
+        &typed(&plane, &["recovery-key", "confirm"], &format!("\r\n {} \r\n", key.trim())),
+        0,
+        "opens new backups",
+    );
+    plane.cli_ok(&["peers", "rotate-keys"]);
+    let file = backup(&plane, "backup");
+    assert!(findings(&plane).starts_with("ok: last good backup") && !findings(&plane).contains("key"));
+    plane.peers[0].kill();
+    assert!(!has_text(&plane.peers[0].data, key.trim()));
+
+    // All that is left is the backup and the key.
+    let peer = &plane.peers[0];
+    std::fs::remove_dir_all(&peer.data).unwrap();
+    let data = peer.data.to_str().unwrap();
+    let restore = [
+        "restore",
+        &file,
+        "--recovery-key",
+        "-",
+        "--data-dir",
+        data,
+        "--peer",
+        &peer.peer_addr,
+        "--api",
+        &peer.api,
+    ];
+    assert_says(&typed(&plane, &restore, &key), 0, "restored as peer");
+    plane.peers[0].restart();
+    plane.ready(0).await;
+    plane.get("secrets/key").await.unwrap();
+    let newest = backup_after(&plane, &Value::Null).await;
+    eventually("the key to count as confirmed", STARTING, || findings(&plane).starts_with("ok: ")).await;
+    let verify = ["backup", "--verify", newest["location"].as_str().unwrap(), "--recovery-key", "-"];
+    assert_says(&typed(&plane, &verify, &key), 0, "the recovery key opens it");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_key_that_does_not_open_a_backup_is_told_why() {
+    let plane = Plane::start(1).await;
+    let without_key = backup(&plane, "without-key");
+    let old = plane.cli_ok(&["recovery-key", "create"]);
+    let confirm = |key: &str| typed(&plane, &["recovery-key", "confirm"], key);
+    assert_says(&confirm(&old), 0, "opens new backups");
+    assert!(findings(&plane).contains("does not open the newest backup"));
+    let for_old = backup(&plane, "for-old");
+    assert_says(&plane.cli(&["recovery-key", "create"]), 1, "--replace");
+    let new = plane.cli_ok(&["recovery-key", "create", "--replace"]);
+    until("the new key to be unconfirmed", STARTING, || async {
+        let status = plane.get("backups").await.unwrap();
+        if status["needs_key"] == true && status["recovery_key"]["confirmed"] == false {
+            Ok(())
+        } else {
+            Err(status)
+        }
+    })
+    .await;
+    assert_says(&confirm(&old), 1, "another recovery key");
+    assert_says(&confirm(&new[..60]), 1, "mistyped or incomplete");
+
+    let verify =
+        |file: &str, key: &str| typed(&plane, &["backup", "--verify", file, "--recovery-key", "-"], key);
+    assert_says(&verify(&for_old, &old), 0, "the recovery key opens it");
+    assert_says(&verify(&for_old, &new), 1, "encrypted for another key");
+    assert_says(&verify(&without_key, &old), 1, "made without a recovery key");
+    assert_says(&verify("-", &old), 2, "the backup or the key");
+    assert_says(
+        &plane.cli(&["backup", "--verify", &for_old, "--recovery-key", old.trim()]),
+        2,
+        "name a file",
+    );
+    let keyring = plane.peers[0].data.join("keyring");
+    assert_says(
+        &plane.cli(&["backup", "--verify", &for_old, "--keyring", keyring.to_str().unwrap()]),
+        0,
+        "the keyring opens it",
+    );
+}
