@@ -31,6 +31,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a part may take, or the service may be silent.
 const READ_TIMEOUT: Duration = Duration::from_secs(300);
 const TRIES: u32 = 4;
+const HEADERS_MAX: usize = 1_000;
 /// The largest answer, other than a backup.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 /// Each page has up to 1,000 names.
@@ -83,6 +84,11 @@ impl Bucket {
             .tls_backend_preconfigured(rscaler_trust::named(ca).map_err(|why| anyhow!("`ca`: {why}"))?)
             // S3 redirects to another region, for which the signature is not valid.
             .redirect(redirect::Policy::none())
+            // Gateways in front of a store send sloppy headers. A backup is read back, so they can hide no damage.
+            .http1_allow_obsolete_multiline_headers_in_responses(true)
+            .http1_allow_spaces_after_header_name_in_responses(true)
+            .http1_ignore_invalid_headers_in_responses(true)
+            .http1_max_headers(HEADERS_MAX)
             .connect_timeout(CONNECT_TIMEOUT)
             .read_timeout(READ_TIMEOUT)
             .build()?;
@@ -363,6 +369,32 @@ mod tests {
             assert_eq!(elements(answer, "UploadId"), ["a&b"], "{answer}");
         }
         assert!(elements("<html><p>Sign in</html>", "UploadId").is_empty());
+    }
+
+    #[tokio::test]
+    async fn an_answer_with_sloppy_headers_is_read() {
+        use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let place = BackupBucket {
+            name: "ours".to_string(),
+            prefix: String::new(),
+            region: "auto".to_string(),
+            endpoint_url: Some(format!("http://{}", listener.local_addr().unwrap())),
+            credentials: None,
+            ca: None,
+        };
+        let bucket = Bucket::reached_with(&place, None, None).unwrap();
+        *bucket.keys.lock().await = Some((Credentials::new("a", "b"), Instant::now()));
+        tokio::spawn(async move {
+            let mut stream = BufReader::new(listener.accept().await.unwrap().0);
+            let mut request = String::new();
+            while stream.read_line(&mut request).await.unwrap() > 2 {}
+            let sloppy = "X-Folded: a\r\n b\r\nno colon\r\n".to_string() + &"X-Many: a\r\n".repeat(200);
+            let answer = format!("HTTP/1.1 200 OK\r\nETag : \"1\"\r\n{sloppy}Content-Length: 0\r\n\r\n");
+            stream.write_all(answer.as_bytes()).await.unwrap();
+        });
+        assert_eq!(bucket.upload_part("key", "id", 1, Bytes::new()).await.unwrap(), "\"1\"");
     }
 
     #[test]
