@@ -20,7 +20,9 @@ export function Actions({ incident, trigger }: { incident: Incident; trigger: Tr
   const { id, node, cluster, selector } = incident;
   const may = useRights();
   const host = useQuery({ ...oneNode(node ?? ""), enabled: Boolean(node) }).data;
-  const hasRepair = trigger && repairsOf(trigger).length > 0 && (!node || host);
+  const hasRepair = trigger && repairsOf(trigger).length > 0;
+  const canLookAgain = isOpen(incident) && trigger?.steps?.some(({ evidence }) => evidence);
+  const canRun = trigger && (hasRepair || canLookAgain) && (!node || host);
   return (
     <>
       <AcknowledgeIncident incident={incident} isMain />
@@ -36,8 +38,8 @@ export function Actions({ incident, trigger }: { incident: Incident; trigger: Tr
           act={(note) => changeIncident(id, "close", note)}
         />
       )}
-      {hasRepair && may("operator", placesOfTrigger(trigger)) && (
-        <Execute trigger={trigger} node={node} verb="Run the repair" />
+      {canRun && may("operator", placesOfTrigger(trigger)) && (
+        <Execute trigger={trigger} node={node} verb={hasRepair ? "Run the repair" : "Look again"} />
       )}
       {host?.ssh_profile && may("terminals", { node }) && (
         <Button component={Link} to={terminalPath(host.name)} leftSection={<Icon name="terminal" size={14} />}>

@@ -28,6 +28,7 @@ export function Execute({ trigger, verb, node: first = null }: Props) {
   const steps = useSteps(trigger);
   const needsNode = steps.some(
     (step) =>
+      step.evidence ||
       step.target === "firing-node" ||
       step.target === "node" ||
       (Boolean(trigger.job) && step.target === "other-nodes"),
