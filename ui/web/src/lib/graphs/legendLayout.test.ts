@@ -9,7 +9,7 @@ it("keeps a line of the legend below a short graph", () => {
 
 it("gives a legend more lines in a higher panel", () => {
   const heights = [146, 222, 500].map((height) => legendLayout({ width: 400, height }, entries(40), false).height);
-  expect(heights).toEqual([48, 72, 168]);
+  expect(heights).toEqual([24, 72, 168]);
 });
 
 it("puts a legend beside the plot if more of its entries show there", () => {

@@ -14,6 +14,8 @@ export interface LegendLayout {
 /** As in Graph.css. */
 const LINE = 24;
 const PLOT_MIN: Room = { width: 280, height: 80 };
+/** A legend gets more than one line only below a plot of this height. */
+const PLOT_READABLE = 104;
 /** From this width on, statistics stand beside the plot, so that both have the whole height. */
 const WIDE = 900;
 
@@ -40,7 +42,8 @@ function countInLines(widths: readonly number[], lines: number, width: number): 
 export function legendLayout(room: Room, widths: readonly number[], isTable: boolean): LegendLayout {
   const countInColumn = (lines: number) => Math.min(widths.length, Math.max(0, lines - Number(isTable)));
   const wanted = Math.round(((isTable ? 0.42 : 0.33) * room.height) / LINE);
-  const linesBelow = Math.min(wanted, Math.floor((room.height - PLOT_MIN.height) / LINE));
+  const linesUnder = (plot: number) => Math.floor((room.height - plot) / LINE);
+  const linesBelow = Math.min(wanted, linesUnder(PLOT_MIN.height), Math.max(1, linesUnder(PLOT_READABLE)));
   const linesBeside = Math.floor(room.height / LINE);
   const below = isTable ? countInColumn(linesBelow) : countInLines(widths, linesBelow, room.width);
   const widest = Math.max(...widths);

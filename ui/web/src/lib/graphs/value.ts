@@ -102,12 +102,12 @@ function scaled(value: number, unit: string, largest = value): [number, string] 
   return [value / by, PLAIN.includes(unit) ? prefix : `${prefix || " "}${unit}`];
 }
 
-/** Four digits, or all before the decimal point. More if the value would look like a round number that it is not: 99.996. */
+/** Four digits, three below 1, or all before the decimal point. More if the value would look like a round number that it is not: 99.996. */
 function digits(value: number): string {
   if (Math.abs(value) >= 1000) {
     return String(Math.round(value));
   }
-  const rounded = [4, 5, 6, 7].map((count) => Number(value.toPrecision(count)));
+  const rounded = [...(Math.abs(value) < 1 ? [3] : []), 4, 5, 6, 7].map((count) => Number(value.toPrecision(count)));
   return String(rounded.find((one) => one === value || !isRound(one)) ?? rounded[0]);
 }
 
