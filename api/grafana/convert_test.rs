@@ -441,3 +441,23 @@ fn a_gauge_of_grafana_6_keeps_its_unit_limits_and_calculation() {
     );
     assert_eq!(gauge["thresholds"][1], json!({"from": 90.0, "color": "red"}));
 }
+
+#[test]
+fn a_column_of_bars_keeps_them_or_the_loss_is_named() {
+    let column = |unit: &str| {
+        let properties = json!([
+            {"id": "unit", "value": unit},
+            {"id": "custom.cellOptions", "value": {"type": "gauge"}},
+            {"id": "color", "value": {"mode": "continuous-GrYlRd"}},
+        ]);
+        let overrides = json!([{"matcher": {"id": "byName", "options": "Value"}, "properties": properties}]);
+        let targets = json!([{"refId": "A", "expr": "up", "format": "table", "instant": true}]);
+        let (table, notes) =
+            panel(json!({"type": "table", "targets": targets, "fieldConfig": {"overrides": overrides}}));
+        (table["columns"][0]["thresholds"].clone(), notes)
+    };
+    let steps =
+        json!([{"color": "green"}, {"from": 40.0, "color": "yellow"}, {"from": 75.0, "color": "red"}]);
+    assert_eq!(column("percent"), (steps, String::new()));
+    assert!(column("bytes").1.contains("the bars of a column"));
+}

@@ -62,10 +62,29 @@ pub(crate) fn own_unit(fields: &Value, notes: &mut Notes) -> String {
     if unit.is_empty() && !given.is_empty() { "short".to_string() } else { unit }
 }
 
+/// How the cells of a table are drawn. Empty if the fields don't say it.
+pub(crate) fn cell_mode(fields: &Value) -> &str {
+    let custom = &fields["custom"];
+    text(custom["cellOptions"].get("type").unwrap_or(&custom["displayMode"]))
+}
+
+/// The colours of a bar that is full at `whole`. A continuous scale becomes three steps.
+pub(crate) fn colors_of_bar(fields: &Value, whole: f64, notes: &mut Notes) -> Vec<PanelThreshold> {
+    let colors: &[&str] = match text(&fields["color"]["mode"]) {
+        "" | "thresholds" if !list(&fields["thresholds"]["steps"]).is_empty() => {
+            return thresholds(fields, notes);
+        }
+        "continuous-GrYlRd" => &["green", "yellow", "red"],
+        "continuous-RdYlGr" => &["red", "yellow", "green"],
+        _ => &["blue"],
+    };
+    let starts = [None, Some(whole * 0.4), Some(whole * 0.75)];
+    colors.iter().zip(starts).map(|(color, from)| PanelThreshold { from, color: (*color).into() }).collect()
+}
+
 /// Whether the cells of a table are coloured.
 pub(crate) fn colors_cells(fields: &Value) -> bool {
-    let custom = &fields["custom"];
-    let mode = text(custom["cellOptions"].get("type").unwrap_or(&custom["displayMode"]));
+    let mode = cell_mode(fields);
     let follows_thresholds = matches!(text(&fields["color"]["mode"]), "" | "thresholds");
     follows_thresholds && (mode.contains("color") || mode.contains("gauge"))
 }

@@ -390,12 +390,17 @@ fn finished(column: Column, defaults: &Value, notes: &mut Notes) -> TableColumn 
         .collect();
     let has_colors =
         fields::colors_cells(&own) || fields::colors_cells(defaults) && own["thresholds"].is_object();
-    TableColumn {
-        unit: fields::own_unit(&own, notes),
-        decimals: fields::decimals(&own),
-        thresholds: if has_colors { fields::thresholds(&merged.into(), notes) } else { Vec::new() },
-        ..named
-    }
+    let merged = Value::from(merged);
+    let mode = [&own, defaults].map(fields::cell_mode).into_iter().find(|mode| !mode.is_empty());
+    let is_bar = mode.is_some_and(|mode| mode.contains("gauge") || mode == "basic");
+    let whole = crate::units::whole(text(&merged["unit"])).filter(|_| is_bar);
+    notes.add_if(is_bar && whole.is_none(), "the bars of a column whose values are no percentages");
+    let thresholds = match whole {
+        Some(whole) => fields::colors_of_bar(&merged, whole, notes),
+        None if has_colors => fields::thresholds(&merged, notes),
+        None => Vec::new(),
+    };
+    TableColumn { unit: fields::own_unit(&own, notes), decimals: fields::decimals(&own), thresholds, ..named }
 }
 
 /// `None` if the fields don't say it.

@@ -4,11 +4,14 @@ import type { Panel, TableColumn } from "../../../lib/dashboards/types";
 import { countText } from "../../../lib/graphs/value";
 import { sorted } from "../../../lib/sort";
 import type { Zone } from "../../../lib/time";
+import { Meter } from "../../parts";
 import { type Column, Table } from "../../Table";
 import { HostLink, tint } from "./figures";
 import type { ReadingsProps } from "./props";
 
 const ROWS_MAX = 200;
+/** A coloured column in one of these units has a bar, which is full at this value. */
+const WHOLES: Partial<Record<string, number>> = { "%": 100, ratio: 1 };
 
 /** A column for each label, and one for the values of each query. */
 export function ValueTable({ panel, readings, zone }: ReadingsProps) {
@@ -59,9 +62,11 @@ function ofValues(column: TableColumn, panel: Panel, zone: Zone): Omit<Column<Ta
     cell: ({ cells }) => {
       const { value = null, color, format: ofSeries = panel } = cells[query] ?? {};
       const format = formatWith(ofSeries, column);
+      const whole = column.thresholds && WHOLES[format.unit ?? ""];
       return (
         <span className="board-value" style={tint(hasColors ? readingColor(value, format) : color)}>
           {readingText(value, format, zone)}
+          {whole && value !== null && <Meter label={column.name ?? ""} part={value / whole} />}
         </span>
       );
     },
