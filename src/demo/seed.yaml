@@ -119,6 +119,7 @@ name: release
 description: Releases a version host by host, and takes it back if requests fail. Version 1.1 has a bug
 cluster: web
 parameters: [{name: version, default: "1.2"}]
+release: true
 batch: 1
 steps:
   - script: |

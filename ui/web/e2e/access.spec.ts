@@ -196,7 +196,7 @@ test("a code works only once, with its state, and in the browser that began the 
   await expect(other.getByRole("alert")).toContainText("invalid_grant");
 
   await page.goto(callback);
-  await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Fleet" })).toBeVisible();
   await other.context().addCookies(begun);
   await other.goto(callback);
   await expect(other.getByRole("alert")).toContainText("invalid_grant");
@@ -259,10 +259,12 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await page.getByRole("dialog").getByRole("button", { name: "Unmute" }).click();
   await expect(page.getByRole("button", { name: "Mute…" })).toBeVisible();
   await expect(page.getByRole("link", { name: "Edit" })).toHaveCount(0);
+  await visit(page, "/admin/counters");
+  await expect(page.getByRole("link", { name: "Last readings" })).toBeVisible();
   await expect(page.getByRole("link", { name: "Access" })).toHaveCount(0);
   await visit(page, "/hosts");
-  await expect(page.getByRole("table")).toContainText("web00");
-  await expect(page.getByRole("table")).not.toContainText("db00");
+  await expect(page.getByRole("table", { name: "Hosts" })).toContainText("web00");
+  await expect(page.getByRole("table", { name: "Hosts" })).not.toContainText("db00");
   await page.getByRole("link", { name: "web00", exact: true }).click();
   await expect(page.getByRole("link", { name: "Terminal" })).toBeVisible();
   await page.getByRole("button", { name: "Menu of web00" }).click();

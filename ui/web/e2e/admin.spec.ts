@@ -253,7 +253,7 @@ test("an action asks for its parameters, and the step of a schedule waits for ap
   await expect(page.getByRole("table", { name: "Runs of often" })).toContainText("needs approval");
   await page.getByRole("button", { name: "Disable" }).click();
   await expect(page.locator("h1").getByText("disabled")).toBeVisible();
-  await page.getByRole("link", { name: "Home", exact: true }).click();
+  await page.getByRole("link", { name: "Fleet", exact: true }).click();
   await page.getByRole("listitem").filter({ hasText: "would run greet" }).getByRole("link", { name: "Review" }).click();
   await expect(page.getByRole("region", { name: "Approval" })).toContainText("greet on hosts named web00");
   await accessible(page);

@@ -138,7 +138,7 @@ test("a host without a recorded key is new, and its failed run can be dismissed"
   await expect(dismiss).toBeVisible();
 });
 
-test("from Home to a cluster that scales it takes at most 10 clicks and 8 fields", async ({ page }) => {
+test("from Fleet to a cluster that scales it takes at most 10 clicks and 8 fields", async ({ page }) => {
   test.slow();
   // The only machine becomes the standby host.
   for (const node of await names("nodes")) {
@@ -147,7 +147,7 @@ test("from Home to a cluster that scales it takes at most 10 clicks and 8 fields
   const effort = await counted(page);
   await logIn(page, "admin");
   Object.assign(effort, { click: 0, input: 0 });
-  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Scaling" }).click();
+  await page.getByRole("navigation", { name: "Related pages" }).getByRole("link", { name: "Scaling" }).click();
   await page.getByRole("link", { name: "Set up scaling" }).click();
   await page.getByRole("textbox", { name: "Standby hosts" }).fill(`${host.hostname}:${host.port}`);
   await page.getByRole("button", { name: /record first keys/ }).click();

@@ -14,7 +14,8 @@ const field = (within: Page | Locator, pointer: string) => within.locator(`input
 
 test("a counter keeps its script, is tried before it is saved, and leads on", async ({ page }) => {
   await logIn(page, "ada");
-  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Counters" }).click();
+  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Settings" }).click();
+  await page.getByRole("link", { name: "Counters" }).click();
   await page.getByRole("link", { name: "New counter" }).click();
   const script = page.locator("textarea[aria-label=Script]");
   await script.fill("echo no number");
@@ -140,9 +141,9 @@ test("the menu fits 900 pixels, and on a phone a row takes two lines until it is
   await logIn(page, "ada", 0, "/outputs");
   const menu = page.getByRole("navigation", { name: "Main" });
   expect(await menu.evaluate((one) => one.scrollHeight)).toBeLessThanOrEqual(900);
-  await expect(menu.locator("[aria-current=page]")).toHaveText("Counters");
+  await expect(menu.locator("[aria-current=page]")).toHaveText("Settings");
   const tabs = page.getByRole("navigation", { name: "Related pages" }).getByRole("link");
-  await expect(tabs).toHaveText(["Counters", "Last readings"]);
+  await expect(tabs.and(page.locator("[aria-current=page]"))).toHaveText("Last readings");
   await page.setViewportSize({ width: 390, height: 800 });
   const rows = page.getByRole("table", { name: "Last readings" }).locator("tbody tr");
   const opener = rows.first().getByRole("button", { name: "Whole row" });
@@ -157,7 +158,7 @@ test("the first load is below 300 kB", async ({ browser }) => {
   // A tab of its own has an empty cache.
   const page = await browser.newPage();
   await logInByForm(page, "ada");
-  await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Fleet" })).toBeVisible();
   await expect(page.locator(".wait")).toHaveCount(0);
   const sizes = await page.evaluate(async () => {
     await document.fonts.ready;
@@ -171,7 +172,7 @@ test("the first load is below 300 kB", async ({ browser }) => {
   await page.close();
 });
 
-test("Home leads to a backup plan, and tells of its backups and failures", async ({ page }) => {
+test("Fleet leads to a backup plan, and tells of its backups and failures", async ({ page }) => {
   await logIn(page, "ada");
   await page.getByRole("link", { name: "Last good backup" }).click();
   await page.getByRole("link", { name: "New backup plan" }).first().click();

@@ -97,14 +97,13 @@ test("what cannot be read says why, and the rest is there all the same", async (
   await shot(page, "jvm-wrong");
 });
 
-test("from Home to the graphs and triggers of a JVM it takes at most 6 clicks", async ({ page }) => {
+test("from Fleet to the graphs and triggers of a JVM it takes at most 6 clicks", async ({ page }) => {
   const portOf = async (profile: string) =>
     /:(\d+)\//.exec((await (await ask("GET", `jvm-profiles/${profile}`)).json()).url)?.[1] ?? "";
   const effort = await counted(page);
   await logIn(page, "ada");
   await expect(page.getByText(/^does not answer on web00/)).toHaveCount(1);
   effort.click = 0;
-  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Hosts" }).click();
   await page.getByRole("link", { name: "Add a JVM" }).click();
   const tryIt = page.getByRole("button", { name: "Test on 3 hosts" });
   await page.getByRole("textbox", { name: "Port" }).fill(await portOf("gone"));

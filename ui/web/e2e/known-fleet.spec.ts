@@ -81,7 +81,7 @@ async function loadPage() {
     ...(await import("../src/lib/dashboards/builtIn/largest")),
     ...(await import("../src/lib/dashboards/expand")),
     ...(await import("../src/lib/dashboards/variables")),
-    ...(await import("../src/lib/fleet/usage")),
+    ...(await import("../src/lib/promql/measures")),
     ...(await import("../src/lib/promql/lines")),
     ...(await import("../src/lib/promql/names")),
   };
@@ -189,7 +189,7 @@ async function figuresOf(name: BuiltInName, chosen: Record<string, string>, only
 /** The column CPU in the list of hosts. */
 async function listedCpu() {
   const range = { from: String(end - RANGE_MS), to: String(end) };
-  const { series } = await page.client.fetchQuery(page.instantQuery(page.cpuNow('cluster=~"zoo.*"'), { range }));
+  const { series } = await page.client.fetchQuery(page.instantQuery(page.CPU.expression('cluster=~"zoo.*"'), { range }));
   return Object.fromEntries(series.map(({ labels, points }) => [labels["node"], Number(points[0]?.[1]?.toFixed(2))]));
 }
 

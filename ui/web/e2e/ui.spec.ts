@@ -15,10 +15,9 @@ import {
 } from "./fixture";
 
 const PAGES: [string, string, string | RegExp][] = [
-  ["home", "/", "Home"],
+  ["fleet", "/", "Fleet"],
   ["monitoring", "/monitor?cluster=web&from=-15m", "Explore"],
   ["counter", "/monitor?cluster=web&counter=load&from=-5m", "Explore"],
-  ["hosts", "/hosts", "Hosts"],
   ["host", "/hosts/web00", "web00"],
   ["cluster", "/clusters/web", "web"],
   ["scaling", "/clusters/web?view=scaling", "web"],
@@ -68,7 +67,7 @@ test("the first token opens the page where there are no users", async ({ page })
   await page.getByRole("button", { name: "With a token" }).click();
   await page.getByLabel("Token").first().fill(plan.token);
   await page.getByRole("button", { name: "Log in" }).click();
-  await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Fleet" })).toBeVisible();
 });
 
 test("the page of a host asks only about that host", async ({ page }) => {
@@ -181,7 +180,7 @@ test("a graph is zoomed, panned, reset and isolated, and all of that is in the a
 test("why there is no data stands in words, and what a host printed is only text", async ({ page }) => {
   await logIn(page, "vera", 0, "/monitor?cluster=web&counter=broken");
   await expect(page.getByText("the script failed").first()).toBeVisible();
-  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Counters" }).click();
+  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Settings" }).click();
   await page.getByRole("link", { name: "Last readings" }).click();
   await page.getByLabel("Search in outputs").fill("onerror");
   await expect(page.locator("pre mark").first()).toHaveText("onerror");
@@ -236,11 +235,11 @@ test("a host is found by its words, and shows its health, graphs, runs, outputs 
   page,
 }) => {
   await logIn(page, "ada", 0, "/admin/nodes");
-  await expect(page).toHaveURL(/\/hosts$/);
+  await expect(page).toHaveURL(`${peer(0)}/`);
   const hosts = page.getByRole("table", { name: "Hosts" });
-  await expect(hosts.locator("tbody tr")).toHaveCount(3);
+  await expect(hosts.locator("tr.closed")).toHaveCount(3);
   await page.getByLabel("Filter").fill("web01 127.0");
-  await expect(hosts.locator("tbody tr")).toHaveCount(1);
+  await expect(hosts.locator("tr.closed")).toHaveCount(1);
   await hosts.getByRole("link", { name: "web01" }).click();
   await expect(page.getByRole("heading", { name: "web01" })).toBeVisible();
   await expect(page.getByText("are not collected yet")).toBeVisible();
@@ -319,12 +318,12 @@ test("a form offers all there is, names all it lacks below its lists, and is not
   await page.getByRole("button", { name: "Save" }).click();
   await expect(page.getByText("This field is required.")).toBeVisible();
   await expect(others).toHaveCount(0);
-  await page.getByRole("link", { name: "Home", exact: true }).click();
+  await page.getByRole("link", { name: "Fleet", exact: true }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Keep editing" }).click();
   await expect(cluster).toHaveValue("");
-  await page.getByRole("link", { name: "Home", exact: true }).click();
+  await page.getByRole("link", { name: "Fleet", exact: true }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Discard changes" }).click();
-  await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Fleet" })).toBeVisible();
 });
 
 test("two people change the same object, and each sees what the other did", async ({ page }) => {
@@ -405,7 +404,7 @@ test("what one may not do is not offered, and is refused all the same", async ({
 
 test("keys go places, and the search finds nodes", async ({ page }) => {
   await logIn(page, "otto");
-  await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Fleet" })).toBeVisible();
   await page.keyboard.press("g");
   await page.keyboard.press("t");
   await expect(page.getByRole("heading", { name: "Rules" })).toBeVisible();
@@ -424,7 +423,7 @@ test("keys go places, and the search finds nodes", async ({ page }) => {
 
 test("what is typed right after a key goes into the page that it opens", async ({ page }) => {
   await logIn(page, "otto");
-  await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Fleet" })).toBeVisible();
   await page.keyboard.press("Control+k");
   const finder = page.getByRole("combobox", { name: "Search everything" });
   await expect(finder).toBeVisible();

@@ -50,7 +50,7 @@ function Broken() {
       <p className="row">
         <Button onClick={() => location.reload()}>Load the page again</Button>
         <a className="link" href={`${BASE_PATH}/`}>
-          Home
+          Fleet
         </a>
       </p>
     </main>
@@ -63,7 +63,7 @@ function Nowhere() {
       <Head title="There is no such page" />
       <Empty title="It may have been deleted.">
         <Link to="/" className="link">
-          Home
+          Fleet
         </Link>
       </Empty>
     </>

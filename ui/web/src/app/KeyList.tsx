@@ -15,7 +15,7 @@ export function KeyList({ open, onClose }: { open: boolean; onClose: () => void 
         ))}
         {MENU.filter((entry) => entry.key).map((entry) => (
           <Key key={entry.to} what={entry.text}>
-            <kbd>g</kbd> <kbd>{entry.key}</kbd>
+            <kbd>g</kbd> <kbd>{entry.key?.[0]}</kbd>
           </Key>
         ))}
       </dl>

@@ -3,7 +3,7 @@ import { useRights } from "../api/rights";
 import { Brand } from "../components/Brand";
 import { Icon } from "../components/Icon";
 import { TabLinks } from "../components/Tabs";
-import { grouped, placeOf, tabsAt } from "../lib/navigation/menu";
+import { placeOf, tabsAt } from "../lib/navigation/menu";
 import { runFrom } from "../lib/runs/target";
 import { MENU } from "../pages";
 import { Connection } from "./Connection";
@@ -16,16 +16,16 @@ const LINES = MENU.filter((entry): entry is Line => !entry.tabOf);
 /** The pages that share their line of the menu with the present one. */
 export function MenuTabs() {
   const may = useRights();
-  const links = tabsAt(MENU, useLocation().pathname)
+  const { pathname } = useLocation();
+  const links = tabsAt(MENU, pathname)
     .filter(({ needs }) => !needs || may(...needs))
     .map(({ to, text, tab }) => ({ to, text: tab ?? text }));
-  return links.length > 1 && <TabLinks label="Related pages" links={links} />;
+  return links.length > 1 && <TabLinks label="Related pages" links={links} current={placeOf(MENU, pathname)?.to} />;
 }
 
 /** The menu, with the present page marked. */
 export function Navigation({ open, onGo, onFind }: { open: boolean; onGo: () => void; onFind: () => void }) {
   const may = useRights();
-  const groups = grouped(LINES.filter(({ needs }) => !needs || may(...needs)));
   const { pathname, search } = useLocation();
   const place = placeOf(MENU, pathname);
   const here = place?.tabOf ?? place?.to;
@@ -46,43 +46,17 @@ export function Navigation({ open, onGo, onFind }: { open: boolean; onGo: () => 
           <kbd>c</kbd>
         </Link>
       )}
-      {groups.map(([name, entries]) => (
-        <Group key={name} name={name} entries={entries} here={here} onGo={onGo} />
+      <hr />
+      {LINES.map(({ to, icon, text }) => (
+        <Link key={to} to={to} className="item" onClick={onGo} aria-current={to === here ? "page" : undefined}>
+          <Icon name={icon} />
+          {text}
+        </Link>
       ))}
       <div className="foot">
         <Connection />
         <UserMenu />
       </div>
     </nav>
-  );
-}
-
-function Group({
-  name,
-  entries,
-  here,
-  onGo,
-}: {
-  name: string;
-  entries: Line[];
-  here: string | undefined;
-  onGo: () => void;
-}) {
-  return (
-    <>
-      {name && <h2>{name}</h2>}
-      {entries.map((entry) => (
-        <Link
-          key={entry.to}
-          to={entry.to}
-          className="item"
-          onClick={onGo}
-          aria-current={entry.to === here ? "page" : undefined}
-        >
-          <Icon name={entry.icon} />
-          {entry.text}
-        </Link>
-      ))}
-    </>
   );
 }

@@ -55,7 +55,7 @@ export function useKeys(find: () => void, help: () => void): void {
         return;
       }
       if (Date.now() - chord.current < CHORD_MS) {
-        const place = MENU.find((one) => one.key === event.key);
+        const place = MENU.find((one) => [...(one.key ?? "")].includes(event.key));
         chord.current = 0;
         if (place) {
           event.preventDefault();

@@ -22,8 +22,6 @@ export type Entry = Line | Tab;
 /** A line of the menu. */
 export interface Line extends Place {
   icon: IconName;
-  /** The heading above it; empty for entries without a heading. */
-  group: string;
   /** The text of its own tab, if that is not `text`. */
   tab?: string;
   tabOf?: never;
@@ -41,7 +39,7 @@ interface Place {
   text: string;
   /** Other paths at which this entry is marked as the present one. */
   under?: string[];
-  /** The key that opens it after `g`. */
+  /** The keys that open it after `g`, a letter each. The first is listed. */
   key?: string;
   /** Other words by which the search finds it. */
   more?: string;

@@ -1,13 +1,13 @@
 import { Link } from "react-router";
 import type { Schemas } from "../api/client";
-import { eventTone, type News } from "../lib/plane/events";
+import { eventTone } from "../lib/plane/events";
 import { personOf } from "../lib/plane/rights";
 import { eventText } from "../lib/plane/wording";
 import { Empty, When, Words } from "./parts";
 import "./Feed.css";
 
 /** Events, the newest first. */
-export function Feed({ items }: { items: (Schemas["Event"] & Partial<News>)[] }) {
+export function Feed({ items }: { items: Schemas["Event"][] }) {
   if (items.length === 0) {
     return <Empty title="Nothing has happened yet." />;
   }
@@ -25,8 +25,6 @@ export function Feed({ items }: { items: (Schemas["Event"] & Partial<News>)[] })
             ) : (
               <Words text={eventText(event)} />
             )}
-            {(event.times ?? 1) > 1 && <span className="quiet"> · changed {event.times} times</span>}
-            {event.others && <span className="quiet"> · and {event.others} other hosts</span>}
             {/^(user|token|oidc)\//.test(event.actor) && <span className="quiet"> · {personOf(event.actor)}</span>}
           </p>
         </li>

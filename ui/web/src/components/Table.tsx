@@ -37,6 +37,8 @@ interface Props<T> {
   /** For a page that keeps the order itself, for example in its address. */
   order?: Order | null;
   onOrder?: (order: Order) => void;
+  /** Drawn in place of the `items`, each below its head. */
+  sections?: { key: string; head: ReactNode; items: readonly T[] }[];
   /** The ids of the ticked rows. The box in the head ticks all items, also those that are not drawn. */
   selected?: ReadonlySet<string>;
   onSelect?: (ids: Set<string>) => void;
@@ -44,7 +46,7 @@ interface Props<T> {
 
 /** A table. On narrow screens a row takes at most two lines, and can be opened to show all its cells. */
 export function Table<T>(props: Props<T>) {
-  const { items, columns, id, label, limit, selected, onSelect } = props;
+  const { items, columns, id, label, limit, sections, selected, onSelect } = props;
   const [ownOrder, setOrder] = useState<Order | null>(null);
   const { order = ownOrder, onOrder = setOrder } = props;
   const [drawn, setDrawn] = useState(ROWS_AT_ONCE);
@@ -54,6 +56,20 @@ export function Table<T>(props: Props<T>) {
   const tick = (name: string, some: readonly T[]) =>
     selected &&
     onSelect && <Tick name={name} ids={some.map((one) => String(id(one)))} selected={selected} onSelect={onSelect} />;
+  const rowOf = (item: T) => (
+    <Row key={id(item)} canOpen={isNarrow}>
+      {selected && <td className="tick">{tick(String(id(item)), [item])}</td>}
+      {columns.map((column, index) => (
+        <td
+          key={column.title}
+          data-label={index === 0 ? undefined : column.title}
+          className={`${column.number ? "n" : ""}${column.tight ? " tight" : ""}${column.minor ? " minor" : ""}`}
+        >
+          <div className="cell">{column.cell(item)}</div>
+        </td>
+      ))}
+    </Row>
+  );
   return (
     <div className="card scroll">
       <table className="t compact" aria-label={label}>
@@ -70,22 +86,16 @@ export function Table<T>(props: Props<T>) {
             {isNarrow && <th scope="col">Details</th>}
           </tr>
         </thead>
-        <tbody>
-          {rows.map((item) => (
-            <Row key={id(item)} canOpen={isNarrow}>
-              {selected && <td className="tick">{tick(String(id(item)), [item])}</td>}
-              {columns.map((column, index) => (
-                <td
-                  key={column.title}
-                  data-label={index === 0 ? undefined : column.title}
-                  className={`${column.number ? "n" : ""}${column.tight ? " tight" : ""}${column.minor ? " minor" : ""}`}
-                >
-                  <div className="cell">{column.cell(item)}</div>
-                </td>
-              ))}
-            </Row>
-          ))}
-        </tbody>
+        {sections?.map(({ key, head, items }) => (
+          <tbody key={key}>
+            <tr className="section">
+              <th scope="rowgroup" colSpan={columns.length + Number(Boolean(selected)) + Number(isNarrow)}>
+                {head}
+              </th>
+            </tr>
+            {items.map(rowOf)}
+          </tbody>
+        )) ?? <tbody>{rows.map(rowOf)}</tbody>}
       </table>
       {limit === undefined && items.length > drawn && (
         <p className="pad small quiet">

@@ -1,4 +1,4 @@
-import { NavLink } from "react-router";
+import { Link } from "react-router";
 import "./Tabs.css";
 
 export interface Tab {
@@ -32,14 +32,15 @@ export function Tabs({
   );
 }
 
-/** Pages that belong together, shown as tabs. */
-export function TabLinks({ label, links }: { label: string; links: { to: string; text: string }[] }) {
+/** Pages that belong together, shown as tabs. `current` is the `to` of the one that is open. */
+export function TabLinks(props: { label: string; links: { to: string; text: string }[]; current: string | undefined }) {
+  const { label, links, current } = props;
   return (
     <nav className="tabs" aria-label={label}>
       {links.map(({ to, text }) => (
-        <NavLink key={to} to={to}>
+        <Link key={to} to={to} aria-current={to === current ? "page" : undefined}>
           {text}
-        </NavLink>
+        </Link>
       ))}
     </nav>
   );

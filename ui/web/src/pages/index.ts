@@ -4,7 +4,7 @@ import { page as clusters } from "./clusters/page";
 import { page as control } from "./control/page";
 import { page as dashboards } from "./dashboards/page";
 import { page as events } from "./events/page";
-import { page as home } from "./home/page";
+import { page as fleet } from "./fleet/page";
 import { page as hosts } from "./hosts/page";
 import { page as incidents } from "./incidents/page";
 import { page as jmx } from "./jmx/page";
@@ -23,28 +23,28 @@ import { page as triggers } from "./triggers/page";
 
 /** All pages, in the order of the menu. To add one, create a folder with a `page.ts` and add it here. */
 export const PAGES = [
-  home,
-  dashboards,
-  monitor,
+  fleet,
+  hosts,
+  clusters,
+  scaling,
+  setup,
+  jmx,
   incidents,
   triggers,
   notifications,
-  control,
-  terminals,
+  dashboards,
+  monitor,
   jobs,
   actions,
   schedules,
   projects,
-  hosts,
-  clusters,
-  setup,
-  scaling,
-  jmx,
-  settings,
+  control,
+  terminals,
   peers,
+  settings,
   events,
-  admin,
   outputs,
+  admin,
 ];
 
 export const MENU = PAGES.flatMap((page) => page.menu ?? []);

@@ -40,7 +40,7 @@ export function HostCauses({ cluster, node = null }: { cluster: string | null; n
       ))}
       {causes.length > shown && (
         <p>
-          <Link to={`/hosts?state=unreachable${cluster ? `&cluster=${encodeURIComponent(cluster)}` : ""}`}>
+          <Link to={`/?state=unreachable${cluster ? `&cluster=${encodeURIComponent(cluster)}` : ""}`}>
             and {plural(causes.length - shown, "more host")}
           </Link>
         </p>

@@ -29,7 +29,7 @@ export function HostSquares({ cluster, hosts }: { cluster: string; hosts: Host[]
         </span>
       ))}
       {squares.length > shown.length && (
-        <Link className="quiet small" to={`/hosts?cluster=${encodeURIComponent(cluster)}`}>
+        <Link className="quiet small" to={`/?cluster=${encodeURIComponent(cluster)}`}>
           and {countText(squares.length - shown.length)} more{trouble ? `; in all ${trouble}` : isAllOk && ", all ok"}
         </Link>
       )}

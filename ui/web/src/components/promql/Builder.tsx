@@ -15,6 +15,7 @@ import { isPlain } from "../../lib/fleet/fleet";
 import type { Range } from "../../lib/graphs/range";
 import { countText } from "../../lib/graphs/value";
 import { BLANK, type Built, builtFrom, type Filter, queryOf, selectorOf, WINDOW } from "../../lib/promql/builder";
+import { MEASURES } from "../../lib/promql/measures";
 import { selector } from "../../lib/promql/quote";
 import { Icon } from "../Icon";
 import { Trouble } from "../parts";
@@ -50,6 +51,9 @@ function including(names: readonly string[] | undefined, ...chosen: string[]): s
   return [...new Set([...(names ?? []), ...chosen.filter(Boolean)])];
 }
 
+/** The value of a measure among those of the metrics. No metric's name begins so. */
+const MEASURE = "\x01";
+
 const SHOWN = { "": "Value", rate: "Rate per second", min_over_time: "Lowest value", max_over_time: "Highest value" };
 const COMBINED = { "": "Each series", sum: "Sum", avg: "Average", min: "Min", max: "Max", count: "Count" };
 const KEPT = { "": "All", topk: "Top five", bottomk: "Bottom five" };
@@ -59,7 +63,7 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
   // The expression can't hold a filter that has no values yet.
   const [own, setOwn] = useState(BLANK);
   const built = queryOf(own) === expr ? own : (builtFrom(expr) ?? BLANK);
-  const { metric, hosts, filters, show, combine, by, keep } = built;
+  const { measure, metric, hosts, filters, show, combine, by, keep } = built;
   const set = (changes: Partial<Built>) => {
     setOwn({ ...built, ...changes });
     onChange(queryOf({ ...built, ...changes }));
@@ -73,6 +77,10 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
   // A total only ever grows, so its rate is what people want to see.
   const showFor = (name: string) =>
     described?.[name]?.[0]?.type === "counter" || name.endsWith("_total") ? "rate" : "";
+  const choose = (name: string) => {
+    const chosen = MEASURES.find(({ title }) => MEASURE + title === name);
+    set(chosen ? { ...BLANK, measure: chosen, hosts } : { measure: undefined, metric: name, show: showFor(name) });
+  };
   return (
     <div className="builder">
       {metrics.error && <Trouble error={metrics.error} again={() => void metrics.refetch()} />}
@@ -82,15 +90,18 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
           className="metric"
           label="Counter or metric"
           placeholder="Search, such as cpu or memory"
-          data={including(
-            counters.map(({ name }) => name),
-            ...(metrics.data ?? []),
-            metric,
-          )}
-          value={metric || null}
+          data={[
+            ...MEASURES.map(({ title }) => ({ value: MEASURE + title, label: title })),
+            ...including(
+              counters.map(({ name }) => name),
+              ...(metrics.data ?? []),
+              metric,
+            ),
+          ]}
+          value={measure ? MEASURE + measure.title : metric || null}
           nothingFoundMessage={metrics.isPending ? "Loading…" : "No such metric in this range"}
           onFocus={(event) => event.currentTarget.select()}
-          onChange={(name) => name && name !== metric && set({ metric: name, show: showFor(name) })}
+          onChange={(name) => name && name !== metric && choose(name)}
         />
         <Values
           of="node"
@@ -101,27 +112,31 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
           value={hosts}
           onChange={(next) => set({ hosts: next })}
         />
-        <Choice label="Show" texts={SHOWN} value={show} onChange={(next) => set({ show: next, window: WINDOW })} />
-        <Choice label="Combine" texts={COMBINED} value={combine} onChange={(next) => set({ combine: next })} />
-        {combine && (
-          <MultiSelect
-            {...SEARCHED}
-            className="values"
-            label="By"
-            placeholder={by.length > 0 ? "" : "All in one line"}
-            data={optionsOf(including(labels, ...by))}
-            value={by}
-            onChange={(next) => set({ by: next })}
-          />
+        {!measure && (
+          <>
+            <Choice label="Show" texts={SHOWN} value={show} onChange={(next) => set({ show: next, window: WINDOW })} />
+            <Choice label="Combine" texts={COMBINED} value={combine} onChange={(next) => set({ combine: next })} />
+            {combine && (
+              <MultiSelect
+                {...SEARCHED}
+                className="values"
+                label="By"
+                placeholder={by.length > 0 ? "" : "All in one line"}
+                data={optionsOf(including(labels, ...by))}
+                value={by}
+                onChange={(next) => set({ by: next })}
+              />
+            )}
+            <Choice label="Keep" texts={KEPT} value={keep} onChange={(next) => set({ keep: next })} />
+            <Button
+              disabled={!metric}
+              leftSection={<Icon name="plus" size={14} />}
+              onClick={() => set({ filters: [...filters, { label: "", op: "=", values: [] }] })}
+            >
+              Filter
+            </Button>
+          </>
         )}
-        <Choice label="Keep" texts={KEPT} value={keep} onChange={(next) => set({ keep: next })} />
-        <Button
-          disabled={!metric}
-          leftSection={<Icon name="plus" size={14} />}
-          onClick={() => set({ filters: [...filters, { label: "", op: "=", values: [] }] })}
-        >
-          Filter
-        </Button>
       </div>
       {filters.map((filter, at) => (
         <FilterRow

@@ -244,11 +244,12 @@ export function sparkline(
   [from, to]: [number, number],
   width: number,
   height: number,
+  max = Number.NEGATIVE_INFINITY,
 ): string {
   const pauses = points.slice(1).map((point, at) => point[0] - (points[at]?.[0] ?? 0));
   const usual = pauses.sort((a, b) => a - b)[Math.floor(pauses.length / 2)] ?? 0;
   let low = Math.min(0, ...points.map((point) => point[1]));
-  const high = Math.max(...points.map((point) => point[1]));
+  const high = Math.max(max, ...points.map((point) => point[1]));
   if (high === low) {
     low -= 1;
   }

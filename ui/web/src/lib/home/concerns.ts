@@ -1,4 +1,4 @@
-/** Joins all that Home lists, so that each cause has one row. */
+/** Joins all that Fleet lists, so that each cause has one row. */
 
 import type { Schemas } from "../../api/client";
 import type { Scaling } from "../fleet/scaling";

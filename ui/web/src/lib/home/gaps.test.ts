@@ -33,7 +33,7 @@ const UNHEARD = aTrouble({ check: "receivers", trigger: null, message: "nobody h
 it.each([
   [{}, false],
   [{ steps: [{ action: "restart" }] }, true],
-])("shows that a trigger with %j tells nobody, and whether Home may still be quiet", (more, isMinor) => {
+])("shows that a trigger with %j tells nobody, and whether Fleet may still be quiet", (more, isMinor) => {
   const advice = [UNHEARD, { ...UNHEARD, object: "action/chat" }];
   const fleet = { nodes: [], stands: [], counters: [], triggers: [{ name: "busy", ...more }], advice };
   expect(gapsOf(fleet as never)).toMatchObject([{ text: "Nobody hears of busy.", isMinor }]);

@@ -13,7 +13,7 @@ export interface Gap {
   text: string;
   /** The next step, for admins. */
   act?: { text: string; to: string };
-  /** It hides no trouble from Home, so Home may still say that all is quiet. */
+  /** It hides no trouble from Fleet, so Fleet may still say that all is quiet. */
   isMinor?: boolean;
 }
 

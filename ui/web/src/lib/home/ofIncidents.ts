@@ -1,4 +1,4 @@
-/** What Home lists about open incidents. */
+/** What Fleet lists about open incidents. */
 
 import { plural } from "../graphs/value";
 import { type Incident, repairText, whatText } from "../incidents/incidents";

@@ -1,4 +1,4 @@
-/** What Home lists about the peers. It is known at once, and even if there is no leader. */
+/** What Fleet lists about the peers. It is known at once, and even if there is no leader. */
 
 import type { Schemas } from "../../api/client";
 import type { Concern } from "./concern";

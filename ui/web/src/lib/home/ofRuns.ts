@@ -1,4 +1,4 @@
-/** What Home lists about runs: those that wait for a person, and those that failed. */
+/** What Fleet lists about runs: those that wait for a person, and those that failed. */
 
 import type { Schemas } from "../../api/client";
 import { listText, plural } from "../graphs/value";

@@ -1,4 +1,4 @@
-/** What Home lists about triggers that have no incident yet: they are pending, or have no data. */
+/** What Fleet lists about triggers that have no incident yet: they are pending, or have no data. */
 
 import type { Schemas } from "../../api/client";
 import { listText, valueText } from "../graphs/value";

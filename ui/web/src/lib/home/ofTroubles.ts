@@ -1,4 +1,4 @@
-/** What Home lists of the control plane's own list of problems. */
+/** What Fleet lists of the control plane's own list of problems. */
 
 import type { Schemas } from "../../api/client";
 import { silentJvms } from "../fleet/silentJvms";
@@ -71,7 +71,7 @@ function ofCause(troubles: [Trouble, ...Trouble[]]): Row {
     return { ...row, cause: onHosts, ...(hosts.length > 1 && READINGS) };
   }
   return hosts.length > 1
-    ? { ...row, what: plural(hosts.length, "host"), cause: onHosts, to: "/hosts?state=unreachable", act: "See hosts" }
+    ? { ...row, what: plural(hosts.length, "host"), cause: onHosts, to: "/?state=unreachable", act: "See hosts" }
     : { ...row, what: node, cause: words, act: cause === "host-key" ? "See its key" : "Open" };
 }
 

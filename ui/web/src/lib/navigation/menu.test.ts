@@ -1,12 +1,12 @@
 import { expect, it } from "vitest";
-import { grouped, placeOf, tabsAt } from "./menu";
+import { placeOf, tabsAt } from "./menu";
 
 const PLACES = [
-  { to: "/", group: "" },
-  { to: "/hosts", under: ["/nodes"], group: "Fleet" },
-  { to: "/admin", group: "Settings" },
-  { to: "/admin/users", under: ["/admin/tokens"], group: "Settings" },
-  { to: "/outputs", group: "Fleet" },
+  { to: "/" },
+  { to: "/hosts", under: ["/nodes"] },
+  { to: "/admin" },
+  { to: "/admin/users", under: ["/admin/tokens"] },
+  { to: "/outputs" },
 ];
 
 it("marks the entry that a page lies under, and no other", () => {
@@ -21,14 +21,6 @@ it("marks the entry that a page lies under, and no other", () => {
     "/admin/users",
     "/admin/users",
     "/admin",
-  ]);
-});
-
-it("keeps entries of one heading together, whichever pages they come from", () => {
-  expect(grouped(PLACES).map(([group, places]) => [group, places.map((place) => place.to)])).toEqual([
-    ["", ["/"]],
-    ["Fleet", ["/hosts", "/outputs"]],
-    ["Settings", ["/admin", "/admin/users"]],
   ]);
 });
 

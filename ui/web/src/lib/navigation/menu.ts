@@ -18,18 +18,9 @@ export function placeOf<P extends Place>(places: readonly P[], path: string): P 
   return best?.place;
 }
 
-/** The entries in groups by their headings, in the order of their first entries. */
-export function grouped<P extends { group: string }>(places: readonly P[]): [string, P[]][] {
-  const groups = new Map<string, P[]>();
-  for (const place of places) {
-    groups.set(place.group, [...(groups.get(place.group) ?? []), place]);
-  }
-  return [...groups];
-}
-
-/** An entry and its tabs, if the path is that of one of them. Pages further down have none. */
+/** An entry and its tabs, if the path is that of one of them, or of a list of objects under it. Pages further down have none. */
 export function tabsAt<P extends Place & { tabOf?: string }>(places: readonly P[], path: string): P[] {
-  const here = places.find(({ to }) => to === path);
+  const here = places.find(({ to, under }) => to === path || (path.startsWith("/admin/") && under?.includes(path)));
   const first = here && (here.tabOf ?? here.to);
   return first ? [...places.filter(({ to }) => to === first), ...places.filter(({ tabOf }) => tabOf === first)] : [];
 }

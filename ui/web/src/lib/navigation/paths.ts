@@ -6,6 +6,12 @@ export function incidentPath(id: number): string {
   return `/incidents/${id}`;
 }
 
+/** The first page, with its hosts narrowed by these filters. */
+export function fleetPath(filter: { cluster?: string | undefined; state?: string }): string {
+  const given = Object.entries(filter).filter((entry): entry is [string, string] => Boolean(entry[1]));
+  return `/?${new URLSearchParams(given)}`;
+}
+
 export function hostPath(node: string): string {
   return `/hosts/${name(node)}`;
 }

@@ -66,53 +66,6 @@ export function valueText(value: unknown): string | null {
   return typeof value === "string" || line.length <= 40 ? line : JSON.stringify(value, null, 2);
 }
 
-/** Whether an event is about hosts and runs, not about the control plane, or people who log in or are refused. */
-export function isNews({ type }: Event): boolean {
-  return !/^(peer|clock|keys|join|backup|terminal)-|^log(ged|in)-|^(refused|counter-tried)$/.test(type);
-}
-
-/** An event, how often the same has happened within the list, and to how many other hosts right before it. */
-export type News = Event & { times: number; others?: number };
-
-/** If more hosts than this in a row become reachable, or unreachable, they share a row. */
-const SINGLE_HOSTS_MAX = 3;
-
-/** Lists a host that becomes reachable and unreachable again and again only once, with its last event. The newest come first. */
-export function withoutRepeats(events: readonly Event[]): News[] {
-  const news: News[] = [];
-  const known = new Map<string, News>();
-  for (const event of events) {
-    const host = event.type === "node-reachability" ? event.name : null;
-    const later = host ? known.get(host) : undefined;
-    if (later) {
-      later.times += 1;
-      continue;
-    }
-    const one = { ...event, times: 1 };
-    news.push(one);
-    if (host) {
-      known.set(host, one);
-    }
-  }
-  return withoutBursts(news);
-}
-
-function withoutBursts(news: readonly News[]): News[] {
-  const bursts: [News, ...News[]][] = [];
-  for (const one of news) {
-    const burst = bursts.at(-1);
-    const isOfHosts = burst?.[0].type === "node-reachability" && one.type === "node-reachability";
-    if (isOfHosts && eventTone(burst[0]) === eventTone(one)) {
-      burst.push(one);
-    } else {
-      bursts.push([one]);
-    }
-  }
-  return bursts.flatMap((all) =>
-    all.length > SINGLE_HOSTS_MAX ? { ...all[0], times: 1, others: all.length - 1 } : all,
-  );
-}
-
 export function eventTone(event: Event): string {
   if (["trigger-fired", "task-lost", "peer-removed", "peer-lost", "notification-dropped"].includes(event.type)) {
     return "firing";

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { BLANK, type Built, builtFrom, likelyUnit, queryOf } from "./builder";
+import { BLANK, type Built, builtFrom, likelyTitle, likelyUnit, queryOf } from "./builder";
+import { MEASURES } from "./measures";
 
 it.each<[Partial<Built>, string]>([
   [{}, ""],
@@ -35,4 +36,14 @@ it("guesses a unit only if it is certain for all queries", () => {
     "",
     "",
   ]);
+});
+
+it("knows each measure again, with its hosts, unit and title", () => {
+  for (const measure of MEASURES) {
+    for (const hosts of [[], ["web01"], ["db.a", "db.b"]]) {
+      const expr = queryOf({ ...BLANK, measure, hosts });
+      expect(builtFrom(expr)).toEqual({ ...BLANK, measure, hosts });
+      expect([likelyUnit([expr], {}), likelyTitle([expr])]).toEqual([measure.unit, measure.title]);
+    }
+  }
 });

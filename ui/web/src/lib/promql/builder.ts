@@ -1,5 +1,6 @@
 /** Queries that are put together from choices. The address keeps only their PromQL, so the choices are read back from it. */
 
+import { ALL_HOSTS, MEASURES, type Measure } from "./measures";
 import { labelName, matcher, selector } from "./quote";
 
 export interface Filter {
@@ -9,6 +10,8 @@ export interface Filter {
 }
 
 export interface Built {
+  /** It takes the place of all choices but the hosts. */
+  measure?: Measure | undefined;
   metric: string;
   hosts: string[];
   filters: Filter[];
@@ -45,7 +48,10 @@ export function selectorOf({ metric, hosts, filters }: Built): string {
 }
 
 export function queryOf(built: Built): string {
-  const { metric, show, window, combine, by, keep } = built;
+  const { measure, metric, hosts, show, window, combine, by, keep } = built;
+  if (measure) {
+    return measure.expression(hosts.length > 0 ? matcher("node", hosts) : ALL_HOSTS);
+  }
   if (!metric) {
     return "";
   }
@@ -64,9 +70,10 @@ const TOKEN = /"(?:[^"\\]|\\.)*"|[\w:$]+|[=!]~|!=|\S/g;
 export function builtFrom(expr: string): Built | null {
   const tokens = expr.match(TOKEN) ?? [];
   try {
-    const built = guess([...tokens]);
+    const { hosts } = guess(`any${/\{node=~?"(?:[^"\\]|\\.)*"/.exec(expr)?.[0] ?? ""}`.match(TOKEN) ?? []);
+    const guesses = [...MEASURES.map((measure) => ({ ...BLANK, measure, hosts })), guess([...tokens])];
     // Only an exact match counts, so the builder never changes the meaning of what somebody wrote.
-    return (queryOf(built).match(TOKEN) ?? []).join(" ") === tokens.join(" ") ? built : null;
+    return guesses.find((built) => (queryOf(built).match(TOKEN) ?? []).join(" ") === tokens.join(" ")) ?? null;
   } catch {
     // A string has an escape that JSON lacks.
     return null;
@@ -117,18 +124,24 @@ export function likelyUnit(exprs: readonly string[], counterUnits: Record<string
   const units = exprs
     .filter((expr) => expr.trim())
     .map((expr) => {
-      const { metric, show, combine } = builtFrom(expr) ?? BLANK;
+      const { measure, metric, show, combine } = builtFrom(expr) ?? BLANK;
       const named = ENDINGS.find(([ending]) => ending.test(metric))?.[1] ?? "";
-      const unit = (Object.hasOwn(counterUnits, metric) && counterUnits[metric]) || named;
+      const unit = measure?.unit || (Object.hasOwn(counterUnits, metric) && counterUnits[metric]) || named;
       // Seconds per second are a share of the time.
       return combine === "count" ? "" : show !== "rate" ? unit : unit === "s" ? "ratio" : `${unit}/s`;
     });
   return new Set(units).size === 1 ? (units[0] ?? "") : "";
 }
 
+/** The measure or the metric of an expression, if the builder could have written it. */
+export function subjectOf(expr: string): string | undefined {
+  const built = builtFrom(expr);
+  return built?.measure?.title ?? built?.metric;
+}
+
 /** A title for a graph of these expressions: their metrics, if the builder could have written them. */
 export function likelyTitle(exprs: readonly string[]): string {
-  const names = exprs.filter((expr) => expr.trim()).map((expr) => builtFrom(expr)?.metric ?? expr);
+  const names = exprs.filter((expr) => expr.trim()).map((expr) => subjectOf(expr) ?? expr);
   return [...new Set(names)].join(", ").slice(0, 80);
 }
 

@@ -6,7 +6,7 @@ import { align, type Point } from "../graphs/series";
 import { spanText } from "../time";
 import type { Query } from "./address";
 import type { Result } from "./answer";
-import { builtFrom } from "./builder";
+import { subjectOf } from "./builder";
 import { distinct, fullName, letterOf, plainNames } from "./names";
 
 export type { SeriesStyle };
@@ -61,14 +61,14 @@ function paired(queries: readonly Query[], { present, past, ago }: Outcomes) {
       ]),
     );
   const written = queries.filter((one) => one.expr.trim());
-  const metrics = new Set(written.flatMap(({ expr }) => builtFrom(expr)?.metric ?? []));
+  const metrics = new Set(written.flatMap(({ expr }) => subjectOf(expr) ?? []));
   return queries.flatMap((query, index) => {
     const [now, before] = [pointsOf(present[index], 0), pointsOf(past[index], ago)];
     const both = [present[index], past[index]].flatMap((one) => one?.series ?? []);
     const all = [...new Map(both.map(({ labels }) => [fullName(labels), labels]))];
     const names = plainNames(all.map(([, labels]) => ({ ...query, labels })));
     // A dashboard shows no letters, so the metric is better if each query has its own.
-    const metric = metrics.size === written.length ? builtFrom(query.expr)?.metric : undefined;
+    const metric = metrics.size === written.length ? subjectOf(query.expr) : undefined;
     const prefixed = (name: string) =>
       written.length < 2 || query.legend || (metric && [metric, query.expr].includes(name))
         ? name

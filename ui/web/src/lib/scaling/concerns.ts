@@ -1,4 +1,4 @@
-/** What Home lists about clusters that scale, besides their troubles. */
+/** What Fleet lists about clusters that scale, besides their troubles. */
 
 import { renewalText, type Scaling } from "../fleet/scaling";
 import type { Concern } from "../home/concern";

@@ -51,6 +51,7 @@ function ObjectList({ kind }: { kind: Kind }) {
       {kinds && (
         <TabLinks
           label="Kinds"
+          current={`/admin/${path}`}
           links={kinds.map((one) => ({ to: `/admin/${KINDS[one].path}`, text: KINDS[one].title }))}
         />
       )}

@@ -16,9 +16,8 @@ export const page: Page = {
     {
       to: "/admin/counters",
       text: "Counters",
-      icon: "counter",
-      group: "Watch",
-      more: "metrics scripts exporters scrape collect",
+      tabOf: "/peers",
+      more: "data sources metrics scripts exporters scrape collect",
     },
     { to: "/admin", text: "All configuration", tabOf: "/peers", more: "administration apply YAML" },
   ],

@@ -95,7 +95,7 @@ function Hosts({ cluster }: { cluster: string }) {
   const hosts = useHosts(nodes);
   return (
     <div className="row wide">
-      <Link className="link" to={`/hosts?cluster=${encodeURIComponent(cluster)}`}>
+      <Link className="link" to={`/?cluster=${encodeURIComponent(cluster)}`}>
         {plural(hosts.length, "host")}
       </Link>
       <HostSquares cluster={cluster} hosts={hosts} />

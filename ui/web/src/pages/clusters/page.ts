@@ -18,7 +18,7 @@ export const page: Page = {
     {
       to: "/admin/clusters",
       text: "Clusters",
-      tabOf: "/hosts",
+      tabOf: "/",
       key: "c",
       under: ["/clusters"],
     },

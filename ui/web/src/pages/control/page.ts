@@ -15,7 +15,6 @@ export const page: Page = {
       to: "/runs",
       text: "Runs",
       icon: "runs",
-      group: "Automate",
       key: "r",
       more: "activity commands executions",
       under: ["/run", "/tasks"],

@@ -23,7 +23,7 @@ export const page: Page = {
     { path: "/admin/dashboards", Content: moved("/dashboards") },
     { path: "/admin/dashboards/:name", Content: later(all, (m) => m.FromAdmin) },
   ],
-  menu: [{ to: "/dashboards", text: "Dashboards", icon: "dashboard", group: "Watch", key: "d", more: "panels" }],
+  menu: [{ to: "/dashboards", text: "Dashboards", icon: "dashboard", key: "d", more: "panels" }],
   found: [
     { to: IMPORT_DASHBOARD, text: "Import from Grafana", what: "page", needs: ["admin", "somewhere"] },
     ...Object.entries(BUILT_IN_TITLES).map(([name, title]) => ({

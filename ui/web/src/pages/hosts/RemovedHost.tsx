@@ -11,7 +11,7 @@ import { LastRuns } from "../../components/runs/LastRuns";
 import { absolute, searchOf } from "../../lib/graphs/range";
 import { clusterPath } from "../../lib/navigation/paths";
 
-export const CRUMBS = [{ to: "/hosts", text: "Hosts" }];
+export const CRUMBS = [{ to: "/", text: "Fleet" }];
 
 const HOUR = 3_600_000;
 
@@ -38,7 +38,7 @@ export function RemovedHost({ name }: { name: string }) {
             <Past host={last} />
           ) : (
             <Empty title="There is no such host, and no samples of it are kept.">
-              <Link to="/hosts">All hosts</Link>
+              <Link to="/">All hosts</Link>
             </Empty>
           )
         }

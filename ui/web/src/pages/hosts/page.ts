@@ -1,27 +1,19 @@
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
-import { later, moved, type Page, things } from "../../app/page";
+import { later, type Page, things } from "../../app/page";
 import { mbeansPath } from "../../lib/navigation/paths";
 import type { Need } from "../../lib/plane/rights";
 
-const all = () => import(".");
 const name = encodeURIComponent;
 
 export const page: Page = {
   routes: [
-    { path: "/hosts", Content: later(all, (m) => m.Hosts) },
-    { path: "/hosts/:name", Content: later(all, (m) => m.HostPage) },
-    { path: "/admin/nodes", Content: moved("/hosts") },
-  ],
-  menu: [
     {
-      to: "/hosts",
-      text: "Hosts",
-      icon: "node",
-      group: "Manage hosts",
-      key: "n",
-      more: "nodes",
-      under: ["/nodes", "/admin/nodes"],
+      path: "/hosts/:name",
+      Content: later(
+        () => import("./HostPage"),
+        (m) => m.HostPage,
+      ),
     },
   ],
   things: [

@@ -25,7 +25,6 @@ export const page: Page = {
       text: "Alerts",
       tab: "Incidents",
       icon: "bell",
-      group: "Watch",
       key: "l",
       under: ["/incidents"],
       more: "incidents firing paged acknowledge",

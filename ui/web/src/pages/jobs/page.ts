@@ -22,7 +22,6 @@ export const page: Page = {
       to: "/jobs",
       text: "Jobs",
       icon: "job",
-      group: "Automate",
       more: "releases pipelines webhooks",
       under: ["/admin/jobs"],
     },

@@ -62,7 +62,7 @@ function NoClusters() {
   return (
     <Empty title="There is nothing to see yet.">
       Samples come from counters, which are read on the hosts of clusters.{" "}
-      {mayConfigure && <Link to="/hosts">Add hosts</Link>}
+      {mayConfigure && <Link to="/">Add hosts</Link>}
     </Empty>
   );
 }

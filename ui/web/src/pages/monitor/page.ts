@@ -18,8 +18,7 @@ export const page: Page = {
     {
       to: "/monitor",
       text: "Explore",
-      icon: "monitor",
-      group: "Watch",
+      tabOf: "/dashboards",
       key: "m",
       more: "monitoring graphs counters samples metrics promql query compare",
     },

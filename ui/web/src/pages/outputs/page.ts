@@ -14,7 +14,7 @@ export const page: Page = {
     {
       to: "/outputs",
       text: "Last readings",
-      tabOf: "/admin/counters",
+      tabOf: "/peers",
       key: "k",
       more: "checks outputs scripts last output failing",
     },

@@ -15,11 +15,11 @@ export const page: Page = {
   menu: [
     {
       to: "/peers",
-      text: "Control plane",
+      text: "Settings",
+      tab: "Control plane",
       icon: "peers",
-      group: "Administer",
       key: "p",
-      more: "peers leader backup",
+      more: "control plane peers leader backup",
       under: ["/admin/settings"],
     },
   ],

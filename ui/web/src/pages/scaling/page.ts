@@ -14,8 +14,7 @@ export const page: Page = {
     {
       to: SCALING,
       text: "Scaling",
-      icon: "scaling",
-      group: "Manage hosts",
+      tabOf: "/",
       more: "autoscaling policies machines",
       under: ["/admin/scaling-policies"],
     },

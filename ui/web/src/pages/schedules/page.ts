@@ -21,8 +21,7 @@ export const page: Page = {
     {
       to: "/schedules",
       text: "Schedules",
-      icon: "schedule",
-      group: "Automate",
+      tabOf: "/jobs",
       more: "cron times",
       under: ["/admin/schedules"],
     },

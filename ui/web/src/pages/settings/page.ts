@@ -14,8 +14,7 @@ export const page: Page = {
     {
       to: "/admin/ssh-profiles",
       text: "Connections and secrets",
-      icon: "key",
-      group: "Administer",
+      tabOf: "/peers",
       key: "s",
       more: "SSH profiles JVM profiles EC2 profiles machine profiles pools remote stores backup plans files keys passwords",
       under: [
@@ -31,8 +30,7 @@ export const page: Page = {
     {
       to: "/admin/users",
       text: "Access",
-      icon: "people",
-      group: "Administer",
+      tabOf: "/peers",
       key: "u",
       more: "users tokens groups roles identity providers OpenID Connect",
       under: ["/admin/tokens", "/admin/groups", "/admin/identity-providers"],

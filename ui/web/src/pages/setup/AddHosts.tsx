@@ -29,7 +29,7 @@ export function AddHosts() {
   const profiles = useQuery({ ...objects("ssh-profile"), enabled: may });
   return (
     <>
-      <Head title="Add hosts" crumbs={[{ to: "/hosts", text: "Hosts" }]} />
+      <Head title="Add hosts" crumbs={[{ to: "/", text: "Fleet" }]} />
       {may ? (
         <Loaded query={profiles}>{(all) => <Guide profiles={all} />}</Loaded>
       ) : (

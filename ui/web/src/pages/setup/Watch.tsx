@@ -25,7 +25,7 @@ export function Watch() {
     (one) => one.cluster === cluster && one.name === (node ?? one.name),
   );
   if (!clusters.isFetching && clusters.data?.every(({ name }) => name !== cluster)) {
-    return <Navigate to="/hosts" replace />;
+    return <Navigate to="/" replace />;
   }
   const actions = (
     <>
@@ -44,11 +44,7 @@ export function Watch() {
   );
   return (
     <>
-      <Head
-        title={`Watch ${node ?? `cluster ${cluster}`}`}
-        crumbs={[{ to: "/hosts", text: "Hosts" }]}
-        actions={actions}
-      />
+      <Head title={`Watch ${node ?? `cluster ${cluster}`}`} crumbs={[{ to: "/", text: "Fleet" }]} actions={actions} />
       <Steps at={2} />
       <Loaded query={clusters}>
         {() => (

@@ -7,7 +7,7 @@ import { ADD_HOSTS } from "../../lib/setup/paths";
 import { FirstUser } from "./FirstUser";
 import { Steps } from "./Steps";
 
-/** What Home shows to an admin while there are no hosts. */
+/** What Fleet shows to an admin while there are no hosts. */
 export default function Welcome() {
   const { data, isPending } = useQuery(loginProviders);
   if (isPending) {

@@ -19,7 +19,7 @@ export function TerminalPage() {
       <Head
         title="Terminal"
         crumbs={[
-          { to: "/hosts", text: "Hosts" },
+          { to: "/", text: "Fleet" },
           { to: `/hosts/${encodeURIComponent(name)}`, text: name },
         ]}
         actions={

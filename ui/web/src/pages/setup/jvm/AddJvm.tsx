@@ -23,7 +23,7 @@ export function AddJvm() {
   const profiles = useQuery({ ...objects("jvm-profile"), enabled: may });
   return (
     <>
-      <Head title="Add a JVM" crumbs={[{ to: "/hosts", text: "Hosts" }]} />
+      <Head title="Add a JVM" crumbs={[{ to: "/", text: "Fleet" }]} />
       {!may ? (
         <Empty title="Only admins of everything can test and add JVMs." />
       ) : nodes.data?.length === 0 ? (

@@ -19,13 +19,13 @@ export function WatchJvm() {
   const cluster = host.data?.cluster ?? "";
   const may = useMay("admin", { cluster });
   if (host.isSuccess && !host.isFetching && !host.data?.jvms?.includes(jvm)) {
-    return <Navigate to="/hosts" replace />;
+    return <Navigate to="/" replace />;
   }
   return (
     <>
       <Head
         title={`Watch ${jvm} on ${node}`}
-        crumbs={[{ to: "/hosts", text: "Hosts" }]}
+        crumbs={[{ to: "/", text: "Fleet" }]}
         actions={
           <Button component={Link} to={jvmPath({ node, jvm })}>
             Open the JVM

@@ -2,7 +2,7 @@ import { useLocalStorage } from "@mantine/hooks";
 import { currentSession } from "../../api/session";
 import type { Concern } from "../../lib/home/concern";
 
-/** More than the failed runs that Home reads. */
+/** More than the failed runs that Fleet reads. */
 const KEPT_MAX = 2000;
 
 /** The past failures that this person has dismissed in this browser. A further failure brings its row back. */

@@ -17,7 +17,7 @@ import { isOpen } from "../../lib/incidents/incidents";
 import { isAdvice } from "../../lib/incidents/troubles";
 import { isTerminal } from "../../lib/runs/runs";
 
-/** The open incidents and those of the last day. Of more than these, Home lists only the worst. */
+/** The open incidents and those of the last day. Of more than these, Fleet lists only the worst. */
 export const RECENT_INCIDENTS = incidents({ from: "-24h" }, 300);
 
 /** All that needs attention. Until it `isComplete`, neither its count nor its absence means anything. */
@@ -86,7 +86,6 @@ export function useConcerns() {
     isComplete: sources.every(([, { isPending }]) => !isPending),
     gaps,
     advice: advice.filter((one) => !isGap(one)),
-    ended: recent.filter((one) => !isOpen(one)),
     failing,
     unseen,
   };

@@ -9,6 +9,14 @@ import { addressText } from "../../lib/setup/address";
 import { covering, type Window } from "../../lib/triggers/maintenance";
 import "./usage.css";
 
+/** For a list that is not grouped by cluster. */
+export const CLUSTER_COLUMN: Column<Host> = {
+  title: "Cluster",
+  minor: true,
+  sort: ({ node }) => node.cluster,
+  cell: ({ node }) => <Link to={clusterPath(node.cluster)}>{node.cluster}</Link>,
+};
+
 /** The columns of the list of hosts. A click on a label shows all hosts with that label. `windows` are those in force. */
 export function hostColumns(
   onLabel: (label: string) => void,
@@ -32,19 +40,6 @@ export function hostColumns(
       cell: (host) => <State host={host} muted={covering(windows, host.node.cluster, [host.node])[0]} />,
     },
     ...usage,
-    {
-      title: "Last contact",
-      minor: true,
-      tight: true,
-      sort: ({ stand }) => stand?.last_contact,
-      cell: ({ stand }) => <When at={stand?.last_contact} />,
-    },
-    {
-      title: "Cluster",
-      minor: true,
-      sort: ({ node }) => node.cluster,
-      cell: ({ node }) => <Link to={clusterPath(node.cluster)}>{node.cluster}</Link>,
-    },
     {
       title: "Address",
       minor: true,
@@ -76,6 +71,11 @@ function State({ host: { stand, health }, muted }: { host: Host; muted: Window |
       {stand?.releases && (
         <div className="desc">
           <HostReleases releases={stand.releases} />
+        </div>
+      )}
+      {stand?.state === "unreachable" && stand.last_contact && (
+        <div className="desc">
+          Last contact <When at={stand.last_contact} />
         </div>
       )}
       {stand?.failure && (

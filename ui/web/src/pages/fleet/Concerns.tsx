@@ -9,7 +9,6 @@ import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, When, Words } from "../../components/parts";
 import { listText, plural } from "../../lib/graphs/value";
 import type { Concern } from "../../lib/home/concern";
-import { ALERTS } from "../../lib/navigation/paths";
 import { scopeText } from "../../lib/triggers/maintenance";
 import { Advice } from "./Advice";
 import { useConcerns } from "./useConcerns";
@@ -20,7 +19,7 @@ const SHOWN_MAX = 12;
 
 /** All that needs attention, one row each, below a sentence that sums it up. */
 export function Concerns({ clusters, nodes }: { clusters: number; nodes: number }) {
-  const { concerns: all, isComplete, gaps, advice, ended, failing, unseen } = useConcerns();
+  const { concerns: all, isComplete, gaps, advice, failing, unseen } = useConcerns();
   const [showsAll, setShowsAll] = useState(false);
   const mayConfigure = useMay("admin");
   const dismissed = useDismissed();
@@ -54,18 +53,6 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
           </Button>
         </p>
       )}
-      {gaps
-        .filter((gap) => gap !== main)
-        .map(({ text, act }) => (
-          <p key={text}>
-            {text}{" "}
-            {mayConfigure && act && (
-              <Link className="link" to={act.to}>
-                {act.text}
-              </Link>
-            )}
-          </p>
-        ))}
       {concerns.length > 0 && (
         <ul className="card concerns" aria-label="Needs attention">
           {concerns.slice(0, showsAll ? concerns.length : SHOWN_MAX).map((one) => (
@@ -80,14 +67,18 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
           )}
         </ul>
       )}
-      {ended.length > 0 && (
-        <p>
-          <Link className="link" to={`${ALERTS}?from=-24h`}>
-            {plural(ended.length, "incident")}
-          </Link>{" "}
-          ended in the last 24 hours.
-        </p>
-      )}
+      {gaps
+        .filter((gap) => gap !== main)
+        .map(({ text, act }) => (
+          <p key={text}>
+            {text}{" "}
+            {mayConfigure && act && (
+              <Link className="link" to={act.to}>
+                {act.text}
+              </Link>
+            )}
+          </p>
+        ))}
       {nodes > 0 && <Advice advice={advice} />}
       {all.length > concerns.length && (
         <p className="quiet small">

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
 import { cluster } from "../dashboards/builtIn/cluster";
-import { cpuNow } from "./usage";
+import { CPU } from "./measures";
 
 const panels = (cluster.rows ?? []).flatMap((row) => row.panels ?? []);
 const exprs = panels.flatMap(({ queries }) => queries ?? []).map(({ expr }) => expr);
-const busy = [cpuNow('cluster="web"'), ...exprs.filter((expr) => expr.includes("irate"))];
+const busy = [CPU.expression('cluster="web"'), ...exprs.filter((expr) => expr.includes("irate"))];
 
 it("counts the CPU only of hosts that are still read", () => {
   expect(busy).toHaveLength(5);

@@ -1,0 +1,89 @@
+import { Button } from "@mantine/core";
+import { useState } from "react";
+import type { Schemas } from "../../api/client";
+import { useMay } from "../../api/rights";
+import { useFilter } from "../../components/hooks/useQueryString";
+import { useWindows } from "../../components/mutes/useWindows";
+import { Empty } from "../../components/parts";
+import { Table } from "../../components/Table";
+import { byCluster } from "../../lib/fleet/groups";
+import type { Host } from "../../lib/fleet/nodes";
+import { countText } from "../../lib/graphs/value";
+import { sorted } from "../../lib/sort";
+import { ClusterHead } from "./ClusterHead";
+import { CLUSTER_COLUMN, hostColumns } from "./columns";
+import { Ticked } from "./Ticked";
+import { useDetailColumns, useUsageColumns } from "./usage";
+
+const ROWS = 60;
+
+interface Props {
+  all: Host[];
+  /** Those that fit the filters. */
+  shown: Host[];
+  clusters: Schemas["Cluster"][];
+}
+
+/**
+ * The hosts by cluster, or in one list if a column sorts them. Ticks outlast a change of the filters, so that hosts can be gathered by
+ * several searches.
+ */
+export function HostTable({ all, shown, clusters }: Props) {
+  const { filter, set } = useFilter(["cluster", "sort"], true);
+  const { cluster, sort } = filter;
+  const usage = useUsageColumns(cluster);
+  const windows = useWindows();
+  const mayAct = useMay("operator", "somewhere");
+  const [limit, setLimit] = useState(ROWS);
+  const [selected, onSelect] = useState(new Set<string>());
+  const tickedOf = (hosts: Host[]) => hosts.map(({ node }) => node.name).filter((name) => selected.has(name));
+  const ticked = tickedOf(all);
+  const order = sort ? { title: sort.replace(/^-/, ""), isDown: sort.startsWith("-") } : null;
+  const columns = [...hostColumns((label) => set("filter", label), windows, usage.columns), CLUSTER_COLUMN];
+  const by = columns.find(({ title }) => title === order?.title)?.sort;
+  const groups = byCluster(clusters, shown, limit);
+  const drawn = by ? sorted(shown, by, order?.isDown ?? false).slice(0, limit) : groups.flatMap(({ hosts }) => hosts);
+  const { trend, busiest } = useDetailColumns(drawn);
+  const [cpu, ...others] = usage.columns;
+  const middle = [...(cpu ? [cpu] : []), trend, ...others, busiest];
+  const sections = groups.map(({ cluster, hosts, more }) => {
+    const size = all.filter(({ node }) => node.cluster === cluster.name).length;
+    return { key: cluster.name, head: <ClusterHead cluster={cluster} size={size} more={more} />, items: hosts };
+  });
+  return (
+    <>
+      {usage.error && <p className="quiet">CPU, memory or disk cannot be shown: {usage.error.message}</p>}
+      {clusters.length === 0 ? (
+        <Empty title="No host matches." />
+      ) : (
+        <Table
+          label="Hosts"
+          items={shown}
+          id={({ node }) => node.name}
+          columns={[...hostColumns((label) => set("filter", label), windows, middle), ...(by ? [CLUSTER_COLUMN] : [])]}
+          limit={limit}
+          order={order}
+          onOrder={({ title, isDown }) => set("sort", isDown ? `-${title}` : title)}
+          {...(by ? {} : { sections })}
+          {...(mayAct ? { selected, onSelect } : {})}
+        />
+      )}
+      {(by || shown.length > drawn.length) && (
+        <p className="row">
+          {by && <Button onClick={() => set("sort", null)}>Group by cluster</Button>}
+          {shown.length > drawn.length && (
+            <>
+              <Button onClick={() => setLimit(limit + 3 * ROWS)}>Show more</Button>
+              <span className="quiet small">
+                {countText(drawn.length)} of {countText(shown.length)}
+              </span>
+            </>
+          )}
+        </p>
+      )}
+      {ticked.length > 0 && (
+        <Ticked hosts={ticked} hidden={ticked.length - tickedOf(shown).length} onClear={() => onSelect(new Set())} />
+      )}
+    </>
+  );
+}

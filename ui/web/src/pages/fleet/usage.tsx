@@ -1,0 +1,80 @@
+import { useQueries, useQuery } from "@tanstack/react-query";
+import { instantQuery, rangeQuery } from "../../api/promql";
+import { Meter } from "../../components/parts";
+import type { Column } from "../../components/Table";
+import type { Host } from "../../lib/fleet/nodes";
+import type { Point } from "../../lib/graphs/series";
+import { ALL_HOSTS, CPU, DISK, MEMORY } from "../../lib/promql/measures";
+import { matcher } from "../../lib/promql/quote";
+import { LAST_HOUR, Trend } from "./Trend";
+import "./usage.css";
+
+const USAGES = [CPU, MEMORY, DISK];
+const REFRESH_MS = 15_000;
+/** Only the first hosts of a longer list get their details. */
+const DETAILED_MAX = 200;
+
+/** The columns CPU, Memory and Disk (the fullest one), with one query for each however many hosts there are. */
+export function useUsageColumns(cluster: string | undefined) {
+  const hosts = cluster ? matcher("cluster", [cluster]) : ALL_HOSTS;
+  const results = useQueries({
+    queries: USAGES.map(({ expression }) => instantQuery(expression(hosts), { refresh: REFRESH_MS })),
+  });
+  const columns = USAGES.map(({ title }, at): Column<Host> => {
+    const { data, isError, isPending } = results[at] ?? {};
+    const values = new Map(data?.series.map(({ labels, points }) => [labels["node"], points.at(-1)?.[1]]));
+    const percentOf = ({ node, stand }: Host) => {
+      // An old value would pass for a present one.
+      const value = isError || stand?.state === "unreachable" ? undefined : values.get(node.name);
+      return Number.isFinite(value) ? (value ?? undefined) : undefined;
+    };
+    const cell = (host: Host) => {
+      const percent = percentOf(host);
+      return percent === undefined ? (
+        <span className="quiet">{isPending ? "…" : "–"}</span>
+      ) : (
+        <span className="usage">
+          <span>{Math.round(percent)} %</span>
+          <Meter
+            label={title}
+            part={percent / 100}
+            tone={percent >= 90 ? "firing" : percent >= 80 ? "pending" : "idle"}
+          />
+        </span>
+      );
+    };
+    return { title, number: true, tight: true, downFirst: true, sort: percentOf, cell };
+  });
+  return { columns, error: results.find(({ error }) => error)?.error };
+}
+
+/** The columns with the CPU of the last hour and the busiest program. They cost more, so only the hosts that are `drawn` are asked about. */
+export function useDetailColumns(drawn: readonly Host[]) {
+  const names = drawn.slice(0, DETAILED_MAX).map(({ node }) => node.name);
+  const hosts = matcher("node", names.toSorted());
+  const enabled = names.length > 0;
+  const hour = useQuery({
+    ...rangeQuery(CPU.expression(hosts), { range: LAST_HOUR, step: 60_000, refresh: 60_000 }),
+    enabled,
+  });
+  const largest = `topk by (node) (1, node_program_cpu_cores{${hosts}})`;
+  const programs = useQuery({ ...instantQuery(largest, { refresh: REFRESH_MS }), enabled });
+  const seriesOf = ({ data, isError }: typeof hour, { node }: Host) =>
+    isError ? undefined : data?.series.find(({ labels }) => labels["node"] === node.name);
+  const trend: Column<Host> = {
+    title: "Last hour",
+    minor: true,
+    tight: true,
+    cell: (host) => {
+      const points = seriesOf(hour, host)?.points as Point[] | undefined;
+      return points && <Trend title="CPU" points={points} to={hour.data?.to ?? 0} max={100} />;
+    },
+  };
+  const busiest: Column<Host> = {
+    title: "Busiest program",
+    minor: true,
+    tight: true,
+    cell: (host) => host.stand?.state !== "unreachable" && seriesOf(programs, host)?.labels["program"],
+  };
+  return { trend, busiest };
+}
