@@ -180,9 +180,9 @@ fn peers_are_never_refused_and_what_they_asked_last_stays_known() {
 
 #[test]
 fn a_checkpoint_of_an_unknown_table_is_refused() {
-    let rows = [(vec![b'~', 1], vec![0])];
+    let rows = [(vec![0x7f, 1], vec![0])];
     let error = State::load(rows, [], 1).err().unwrap();
-    assert!(error.to_string().contains("table `~`"), "{error}");
+    assert!(error.to_string().contains(r"table `\x7f`"), "{error}");
 }
 
 /// Something that may happen to the control plane. Numbers choose among the objects, tasks and peers that exist.

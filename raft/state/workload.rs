@@ -594,8 +594,23 @@ impl Workload<'_> {
         self.counters(|name| put(name, Self::trigger_with(name, threshold, enabled)))
     }
 
+    /// All nodes come back with their samples.
+    fn undo_deletion_of_nodes(&mut self) {
+        let changes = self.nodes(|node_name| put(node_name, node("web")));
+        let uid = |number| Some(self.driver.state.object(Kind::Node, &name(&self.node(number)))?.meta.uid);
+        let uids = (0..changes.len()).map(uid).collect();
+        self.configure(
+            "all nodes are deleted by mistake",
+            self.nodes(|node_name| delete(Kind::Node, node_name)),
+        );
+        self.apply("that is undone", Command::Undo { changes, uids }).unwrap();
+        assert!(self.driver.state.has_returning_samples());
+        self.settle("that is undone");
+    }
+
     fn delete_all(&mut self) {
         self.configure("all triggers are deleted", self.counters(|name| delete(Kind::Trigger, name)));
+        self.undo_deletion_of_nodes();
         let half = self.fleet.counters / 2;
         let mut counters = self.counters(|name| delete(Kind::Counter, name));
         let rest = counters.split_off(half);

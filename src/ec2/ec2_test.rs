@@ -72,6 +72,26 @@ pub(super) async fn template(
 
 #[tokio::test]
 #[ignore = "needs moto"]
+async fn a_restored_control_plane_sees_the_instances_of_each_of_its_owners() {
+    let cloud = Cloud::start().await;
+    let profile = profile(&cloud.url);
+    let mut ec2 = connect(&profile).await;
+    let mut owned = async |owners: &[&str], new: &str| {
+        ec2.owners = owners.iter().map(|owner| owner.to_string()).collect();
+        launch(&ec2, new).await;
+        let all = ec2.own_instances().await.unwrap();
+        BTreeSet::from_iter(all.iter().map(|it| format!("{} of {}", it.node, it.tags[CONTROL_PLANE])))
+    };
+    owned(&["old"], "web-1").await;
+    assert_eq!(Vec::from_iter(owned(&["new"], "web-2").await), ["web-2 of new"]);
+    assert_eq!(
+        Vec::from_iter(owned(&["old", "new"], "web-3").await),
+        ["web-1 of old", "web-2 of new", "web-3 of old"]
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs moto"]
 async fn an_instance_is_as_its_profile_says_until_its_end() {
     let cloud = Cloud::start().await;
     let profile = full_profile(&cloud).await;

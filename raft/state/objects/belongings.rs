@@ -13,7 +13,7 @@ use super::config::Preview;
 use crate::limits::BELONGINGS_BYTES;
 use crate::runs::deliveries::Taken;
 use crate::scaling::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
-use crate::triggers::cooldowns::Brakes;
+use crate::triggers::cooldowns::{BRAKE_ROWS_MAX, Brakes};
 use crate::{BackupProgress, Notice, State};
 use rscaler_model::{
     DAY, Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Sealed, Spec,
@@ -141,6 +141,7 @@ impl State {
         }
         let now = self.globals.clock;
         let until = now.elapsed + KEPT_FOR;
+        let mut brake_rows = BRAKE_ROWS_MAX;
         for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
             let name = &changed.name;
             let Some(object) = before else { continue };
@@ -153,7 +154,7 @@ impl State {
                 continue;
             }
             let mut belongings = match after {
-                None => self.belongings_of(changed.kind, name),
+                None => self.belongings_of(changed.kind, name, &mut brake_rows),
                 Some(_) => Belongings::default(),
             };
             if changed.kind == Kind::Node {
@@ -179,7 +180,7 @@ impl State {
     }
 
     /// What an object loses only if it is deleted.
-    fn belongings_of(&self, kind: Kind, name: &Name) -> Belongings {
+    fn belongings_of(&self, kind: Kind, name: &Name, brake_rows: &mut usize) -> Belongings {
         let mut all = Belongings::default();
         match kind {
             Kind::Cluster => all.of_cluster = Some(Box::new(self.belongings_of_cluster(name))),
@@ -187,7 +188,7 @@ impl State {
             Kind::MachineProfile => all.of_profile = Some(Box::new(self.belongings_of_profile(name))),
             Kind::Job => all.deliveries = self.runs.deliveries_of(name),
             Kind::Project => all.versions = self.project_history(name).cloned(),
-            Kind::Trigger => all.brakes = Some(Box::new(self.brakes_of(name))),
+            Kind::Trigger => all.brakes = Some(Box::new(self.brakes_of(name, brake_rows))),
             Kind::Schedule => all.last_run = self.schedule_progress(name).and_then(|progress| progress.run),
             Kind::BackupPlan => all.backups = self.backups.progress_of(name),
             _ => {}
@@ -263,12 +264,26 @@ impl State {
         self.spec(kept.object.spec.kind(), &kept.name) == Some(&kept.object.spec)
     }
 
+    /// The row of the last object with this name, if that was deleted. The older rows were marked when it was created.
+    fn last_deletion(&self, kind: Kind, name: &Name) -> Option<u64> {
+        let (number, kept) = self.kept_under(kind, name).find(|(_, kept)| kept.is_deleted)?;
+        (!kept.was_name_taken).then_some(number)
+    }
+
+    /// Whether the series of a deleted cluster stay for now. They are stored under its name, so they go once another one has that.
+    pub(crate) fn keeps_series_of_cluster(&self, cluster: &Name) -> bool {
+        self.last_deletion(Kind::Cluster, cluster).is_some()
+    }
+
     /// Called when an object is created.
     pub(super) fn note_name_taken(&mut self, kind: Kind, name: &Name) {
-        // The older rows were marked when the object of the last deletion was created.
-        let last = self.kept_under(kind, name).find(|(_, kept)| kept.is_deleted).map(|(number, _)| number);
-        if let Some(kept) = last.and_then(|number| self.objects.kept.get_mut(&number)) {
-            kept.was_name_taken = true;
+        let Some(kept) = self.last_deletion(kind, name).and_then(|number| self.objects.kept.get_mut(&number))
+        else {
+            return;
+        };
+        kept.was_name_taken = true;
+        if kind == Kind::Cluster {
+            self.forget_cluster_readings(name);
         }
     }
 
@@ -285,7 +300,11 @@ impl State {
             if !is_full && (until > now || expired >= EXPIRED_MAX) {
                 break;
             }
-            self.remove_kept(number);
+            if let Some(kept) = self.remove_kept(number).filter(|it| it.is_deleted && !it.was_name_taken)
+                && kept.object.spec.kind() == Kind::Cluster
+            {
+                self.forget_cluster_readings(&kept.name);
+            }
             over = over.max(until);
             expired += 1;
         }

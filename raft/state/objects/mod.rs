@@ -14,6 +14,8 @@ mod tables;
 pub(super) mod validate;
 
 #[cfg(test)]
+mod belongings_test;
+#[cfg(test)]
 mod config_test;
 #[cfg(test)]
 mod host_keys_test;

@@ -63,8 +63,10 @@ impl State {
 
     /// Deletes the series and the failures of a deleted cluster, so that a new one of its name does not inherit them.
     pub(crate) fn forget_cluster_readings(&mut self, cluster: &Name) {
-        let series = self.series.remove_some_of_node(&cluster_place(cluster.as_str()), usize::MAX);
-        self.forget_readers(&series);
+        if !self.keeps_series_of_cluster(cluster) {
+            let series = self.series.remove_some_of_node(&cluster_place(cluster.as_str()), usize::MAX);
+            self.forget_readers(&series);
+        }
         let own = self.samples.failing_readings.iter().map(|(key, _)| key).filter(|(_, on)| on == cluster);
         for key in own.cloned().collect::<Vec<_>>() {
             self.samples.failing_readings.remove(&key);

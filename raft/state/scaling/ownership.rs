@@ -195,3 +195,105 @@ impl State {
             .map_or(known, |release| release.number)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use crate::scaling::application_test::{cluster_of, only, start_release, work};
+    use crate::scaling::scaling_test::{nodes, open, set_desired};
+    use crate::testing::*;
+    use rscaler_command::{Command, EndingResult, RenewalChange};
+    use rscaler_model::Kind;
+
+    /// What a restore does to the machines of the control plane with this id.
+    fn restore(driver: &mut Driver, original: &str) {
+        driver.change_outside_log(|state| {
+            state.remember_original(original);
+            state.disown_machines();
+        });
+    }
+
+    fn reclaim(driver: &mut Driver, forget: bool) {
+        driver.apply(Command::ReclaimMachines { forget }).unwrap();
+    }
+
+    fn disowned(driver: &Driver) -> Vec<String> {
+        driver.state.disowned_machines().map(|(node, _)| node.to_string()).collect()
+    }
+
+    #[test]
+    fn a_restored_cluster_shrinks_only_once_a_person_has_reclaimed_its_machines() {
+        let mut driver = cluster_of(2, |_| ());
+        start_release(&mut driver, "1");
+        work(&mut driver, "nothing");
+        restore(&mut driver, "old");
+        start_release(&mut driver, "2");
+        set_desired(&mut driver, 1);
+        assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0]);
+        assert_eq!(disowned(&driver), ["web-1", "web-2"]);
+        assert_eq!(driver.state.machine_owners("new"), ["new"]);
+        let renew = Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 1 } };
+        for replace in [renew, Command::ReplaceNode(name("web-1"))] {
+            assert!(driver.apply(replace).unwrap_err().message.contains("rscaler machines reclaim"));
+        }
+
+        reclaim(&mut driver, false);
+        let done = work(&mut driver, "nothing");
+        assert_eq!(only(&done, "delete"), ["web-1: delete the node and its machine"]);
+        assert_eq!(only(&done, "install"), [""; 0], "they have got the last release meanwhile");
+        assert_eq!((nodes(&driver), disowned(&driver)), (vec!["web-2".to_string()], Vec::new()));
+        assert_eq!(driver.state.machine_owners("new"), ["old"]);
+    }
+
+    #[test]
+    fn machines_of_several_restores_keep_their_owners() {
+        let mut driver = cluster_of(1, |_| ());
+        for (original, machines) in [("first", 2), ("second", 3)] {
+            restore(&mut driver, original);
+            set_desired(&mut driver, machines);
+            work(&mut driver, "nothing");
+        }
+        reclaim(&mut driver, false);
+        assert_eq!(driver.state.machines().count(), 3);
+        assert_eq!(driver.state.machine_owners("third"), ["second", "first", "third"]);
+
+        restore(&mut driver, "third");
+        assert_eq!(driver.state.machine_owners("copy"), ["copy"], "a copy inherits no claim");
+        reclaim(&mut driver, true);
+        reclaim(&mut driver, false);
+        assert_eq!(
+            (driver.state.machines().count(), nodes(&driver).len(), disowned(&driver).len()),
+            (0, 3, 0)
+        );
+        assert_eq!(driver.state.machine_owners("copy"), ["copy"]);
+    }
+
+    #[test]
+    fn a_new_node_with_an_old_name_gets_no_machine() {
+        let mut driver = cluster_of(2, |_| ());
+        restore(&mut driver, "old");
+        driver.try_delete(Kind::Node, "web-1").unwrap();
+        driver.put("web-1", node("web"));
+        reclaim(&mut driver, false);
+        assert_eq!(Vec::from_iter(driver.state.machines().map(|(node, _)| node.as_str())), ["web-2"]);
+    }
+
+    #[test]
+    fn a_machine_that_was_being_set_up_stays_until_another_one_serves() {
+        let mut driver = cluster_of(0, |_| ());
+        start_release(&mut driver, "1");
+        set_desired(&mut driver, 1);
+        work(&mut driver, "install");
+        restore(&mut driver, "old");
+        for run in driver.state.runs.open().clone() {
+            driver.apply(Command::CancelRun(run)).unwrap();
+        }
+        for (task, ..) in open(&driver) {
+            driver.finish(task, EndingResult::Cancelled);
+        }
+        reclaim(&mut driver, false);
+        let done = work(&mut driver, "nothing");
+        let position = |words: &str| done.iter().position(|line| line.contains(words)).unwrap();
+        assert!(position("web-2: put the node into service") < position("web-1: delete"), "{done:?}");
+    }
+}

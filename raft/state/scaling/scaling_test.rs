@@ -581,19 +581,6 @@ fn a_dry_run_records_a_decision_once() {
 }
 
 #[test]
-fn the_nodes_of_machines_stay_in_a_restored_control_plane_which_never_deletes_the_machines() {
-    let mut driver = driver();
-    driver.put("web", policy(|policy| policy.min = 2));
-    driver.pass(1_000);
-    work(&mut driver);
-    driver.state.disown_machines();
-    assert_eq!((driver.state.machines().count(), nodes(&driver).len()), (0, 2));
-    driver.put("web", policy(|policy| policy.min = 0));
-    load(&mut driver, 300, 0.0);
-    assert!(open(&driver).is_empty());
-}
-
-#[test]
 fn the_size_and_the_load_of_a_cluster_are_known_after_its_nodes_are_gone() {
     let mut driver = driver();
     driver.put("web", policy(|_| ()));

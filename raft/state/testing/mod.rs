@@ -94,6 +94,13 @@ impl Driver {
         self.apply(Command::UseLevel(FEATURE_LEVEL)).unwrap();
     }
 
+    /// Changes the state as a restore does, before the first entry of its log.
+    #[cfg(test)]
+    pub fn change_outside_log(&mut self, change: impl Fn(&mut State)) {
+        change(&mut self.state);
+        self.other.iter_mut().for_each(change);
+    }
+
     pub fn admit(&mut self, peer: u64) {
         let token = (peer > 1).then_some([peer as u8; 32]);
         if let Some(hash) = token {

@@ -6,8 +6,8 @@ use super::forget::AlarmsLeft;
 use crate::State;
 use rscaler_model::{Alarm, Elapsed, Name, Timestamp, stored};
 
-/// The most rows of each table that are looked at for one trigger.
-const ROWS_MAX: usize = 4_096;
+/// The most rows that one entry looks at for all the triggers that it deletes.
+pub(crate) const BRAKE_ROWS_MAX: usize = if cfg!(test) { 512 } else { 50_000 };
 
 /// Each list has the trigger as a whole, or some of its nodes.
 #[stored(fields = 2)]
@@ -20,19 +20,22 @@ pub(crate) struct Brakes {
 }
 
 impl State {
-    pub(crate) fn brakes_of(&self, trigger: &Name) -> Brakes {
-        let cooldown = self.trigger(trigger).map(|it| it.cooldown).unwrap_or_default();
-        let is_recent = |fired: &Timestamp| self.globals.clock.wall.since(*fired) < cooldown;
-        let alarms = self.triggers.alarms.range((trigger.clone(), None)..);
-        let alarms = alarms.take_while(|((of, _), _)| of == trigger).take(ROWS_MAX);
+    /// Subtracts the rows that it looks at from `left`, and stops when that is used up.
+    pub(crate) fn brakes_of(&self, trigger: &Name, left: &mut usize) -> Brakes {
         let repairs = self.triggers.repairs.range((trigger.clone(), None)..);
-        let repairs = repairs.take_while(|((of, _), _)| of == trigger).take(ROWS_MAX);
-        Brakes {
-            fired: alarms
-                .filter_map(|((_, node), alarm)| Some((node.clone(), alarm.fired.filter(is_recent)?)))
-                .collect(),
-            repairs: repairs.map(|((_, node), times)| (node.clone(), times.to_vec())).collect(),
+        let repairs = repairs.take_while(|((of, _), _)| of == trigger).take(*left);
+        let repairs: Vec<_> = repairs.map(|((_, node), times)| (node.clone(), times.to_vec())).collect();
+        *left -= repairs.len();
+        let mut fired = Vec::new();
+        if let Some(cooldown) = self.trigger(trigger).map(|it| it.cooldown).filter(|it| !it.is_zero()) {
+            let is_recent = |at: &Timestamp| self.globals.clock.wall.since(*at) < cooldown;
+            let alarms = self.triggers.alarms.range((trigger.clone(), None)..);
+            for ((_, node), alarm) in alarms.take_while(|((of, _), _)| of == trigger).take(*left) {
+                *left -= 1;
+                fired.extend(alarm.fired.filter(is_recent).map(|at| (node.clone(), at)));
+            }
         }
+        Brakes { fired, repairs }
     }
 
     pub(crate) fn put_brakes(&mut self, trigger: &Name, brakes: &Brakes) {

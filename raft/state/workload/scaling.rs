@@ -81,22 +81,6 @@ impl Workload<'_> {
         self.apply("a cluster that follows nothing has no report", note).unwrap_err();
         self.apply("there is no machine to reclaim", Command::ReclaimMachines { forget: false }).unwrap();
         self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
-        self.undo_deletion_of_nodes();
-    }
-
-    /// All nodes come back with their samples.
-    fn undo_deletion_of_nodes(&mut self) {
-        let all = self.driver.state.objects_of(Kind::Node).take(10_000);
-        let all: Vec<_> =
-            all.map(|(node, object)| (node.to_string(), std::sync::Arc::clone(object))).collect();
-        self.configure(
-            "nodes are deleted by mistake",
-            all.iter().map(|(node, _)| delete(Kind::Node, node)).collect(),
-        );
-        let changes = all.iter().map(|(node, object)| put(node, object.spec.clone())).collect();
-        let uids = all.iter().map(|(_, object)| Some(object.meta.uid)).collect();
-        self.apply("that is undone", Command::Undo { changes, uids }).unwrap();
-        self.settle("that is undone");
     }
 
     /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.

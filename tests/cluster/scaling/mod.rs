@@ -4,6 +4,7 @@
 pub(super) mod aws;
 pub(super) mod machine_life;
 pub(super) mod profiles;
+mod restored;
 mod service;
 pub(super) mod spot;
 mod story;

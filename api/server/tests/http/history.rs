@@ -78,6 +78,11 @@ async fn a_prune_with_the_wrong_file_is_undone_with_the_samples_of_its_counters(
         "deleted"
     );
     assert_eq!(documents(&fixture).await, before);
+    assert_eq!(
+        fixture.handle.read(|state| state.former_node_count()),
+        0,
+        "the hosts have their samples again"
+    );
     assert_eq!(fixture.get(count).await.json()["data"]["result"][0]["value"][1], "1");
 }
 
@@ -125,9 +130,10 @@ async fn a_large_file_gets_its_content_back_and_never_its_summary() {
     undo(&fixture, json!({"kind": "file", "name": "large"})).await;
     assert_eq!(fixture.get("/api/v1/files/large/content").await.text(), large);
     fixture.request(Method::DELETE, "/api/v1/files/large", ADMIN).send().await.unwrap();
-    assert!(
-        why_unchanged(&undo(&fixture, json!({"kind": "file", "name": "large"})).await).contains("too large")
-    );
+    undo(&fixture, json!({"kind": "file", "name": "large"})).await;
+    assert_eq!(fixture.get("/api/v1/files/large/content").await.text(), large);
+    let first = json!({"kind": "file", "name": "large", "version": 1});
+    assert!(why_unchanged(&undo(&fixture, first).await).contains("too large"));
 }
 
 #[tokio::test]
@@ -253,6 +259,10 @@ async fn an_undo_names_the_object_that_is_refused_and_what_does_not_come_back() 
     fixture
         .apply("{kind: cluster, name: db}\n---\n{kind: node, name: db01, cluster: db, hostname: 10.0.1.1}")
         .await;
+    fixture.put("/api/v1/counters/rows", json!({"type": "push", "clusters": ["*"]})).await;
+    let pushed =
+        fixture.post("/api/v1/samples", json!({"samples": [{"counter": "rows", "node": "db01", "v": 3}]}));
+    assert_eq!(pushed.await.json()["accepted"], 1);
     fixture.request(Method::DELETE, "/api/v1/nodes/db01", ADMIN).send().await.unwrap();
     let change = last_change(&fixture).await;
     fixture.request(Method::DELETE, "/api/v1/clusters/db", ADMIN).send().await.unwrap();
@@ -262,5 +272,41 @@ async fn an_undo_names_the_object_that_is_refused_and_what_does_not_come_back() 
         "{refused}"
     );
     fixture.put("/api/v1/clusters/db", json!({})).await;
-    assert!(undo(&fixture, json!({"change": change})).await.text().contains("without their host keys"));
+    assert!(undo(&fixture, json!({"change": change})).await.text().contains("without its earlier samples"));
+}
+
+#[tokio::test]
+async fn an_undo_says_what_is_lost_if_the_deletion_has_kept_nothing() {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.apply("{kind: node, name: web03, cluster: web, hostname: 10.0.0.13}").await;
+    fixture.request(Method::DELETE, "/api/v1/nodes/web03", ADMIN).send().await.unwrap();
+    fixture.handle.submit(Actor::System, Command::UseLevel(FEATURE_LEVEL)).await.unwrap();
+    let said = undo(&fixture, json!({"kind": "node", "name": "web03"})).await.text();
+    assert!(said.contains("node `web03` comes back without its host keys"), "{said}");
+    fixture.request(Method::DELETE, "/api/v1/nodes/web03", ADMIN).send().await.unwrap();
+    let said = undo(&fixture, json!({"kind": "node", "name": "web03"})).await.text();
+    assert!(said.contains("created") && !said.contains("without"), "{said}");
+}
+
+#[tokio::test]
+async fn an_operator_undoes_the_deletion_of_a_mute_and_nothing_that_needs_an_admin() {
+    let fixture = seeded().await;
+    let weekly = json!({"cluster": "web", "cron": "0 2 * * 0", "for": "2h"});
+    assert_eq!(fixture.put("/api/v1/maintenance-windows/weekly", weekly).await.status, 201);
+    patch(&fixture, "nodes/web01", json!({"hostname": "10.0.0.2"})).await;
+    let of_admin = json!({"change": last_change(&fixture).await});
+    let grants =
+        [json!({"role": "operator"}), json!({"grants": [{"role": "operator", "clusters": ["web"]}]})];
+    for (name, rights) in ["everywhere", "web"].into_iter().zip(grants) {
+        let token = fixture.token(name, rights).await;
+        let deleted =
+            fixture.request(Method::DELETE, "/api/v1/maintenance-windows/weekly", &token).send().await;
+        assert_eq!(deleted.unwrap().status(), 204);
+        let own = fixture.client(&token).history(None, None, true, 1).await.unwrap();
+        let undone = fixture.send_as(&token, Method::POST, "undo", json!({"change": own[0].change})).await;
+        assert_eq!(undone.status, 200, "{}", undone.text());
+        assert_eq!(fixture.get("/api/v1/maintenance-windows/weekly").await.json()["cron"], "0 2 * * 0");
+        assert_eq!(fixture.send_as(&token, Method::POST, "undo", of_admin.clone()).await.status, 403);
+    }
 }

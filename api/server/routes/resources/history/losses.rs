@@ -55,7 +55,7 @@ fn too_late(state: &State, name: &Name, spec: &Spec) -> Option<String> {
         }
         Spec::Node(_) if state.node(name).is_some() => "its earlier samples",
         Spec::Node(_) => "its host keys and its earlier samples",
-        Spec::Cluster(_) => "any releases that it had",
+        Spec::Cluster(_) => "its releases and its own series",
         Spec::Project(_) => "its files, until you push or sync it",
         Spec::Trigger(_) => "its cooldowns",
         _ => return None,

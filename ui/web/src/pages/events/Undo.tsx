@@ -21,7 +21,7 @@ async function planOf(body: Schemas["Undo"]) {
 
 /** Undoes the change that an event tells of, or brings back its version. It first shows what that would change. */
 export function Undo({ event, onDone }: { event: Event; onDone: () => void }) {
-  const mayChange = useMay("admin", "somewhere");
+  const mayChange = useMay(event.object === "maintenance-window" ? "operator" : "admin", "somewhere");
   const isChange = ["created", "updated", "deleted"].includes(event.type);
   const isOffered = mayChange && isChange && !ACCESS_KINDS.includes(event.object ?? "");
   const version = useEarlierVersion(event, isOffered);
