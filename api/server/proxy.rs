@@ -6,10 +6,17 @@ use std::sync::Arc;
 
 use ipnet::IpNet;
 use rscaler_types::Problem;
-use warp::http::{HeaderMap, HeaderValue, Uri, header};
+use warp::http::uri::Authority;
+use warp::http::{HeaderMap, HeaderValue, Request, Uri, Version, header};
 
 const FORWARDED_FOR: &str = "x-forwarded-for";
-const FORWARDED_PREFIX: &str = "x-forwarded-prefix";
+const FORWARDED_HOST: &str = "x-forwarded-host";
+pub(crate) const FORWARDED_PREFIX: &str = "x-forwarded-prefix";
+/// Only proxies send these.
+const PROXY_HEADERS: [&str; 6] =
+    [FORWARDED_FOR, FORWARDED_HOST, "x-forwarded-proto", "x-real-ip", "forwarded", "via"];
+/// If the sub-path began with one of these, requests without it could not be told from those with it.
+const OWN_FOLDERS: [&str; 3] = ["api", "assets", "prometheus"];
 const PREFIX_BYTES_MAX: usize = 200;
 
 /// The proxies whose header `X-Forwarded-For` is believed.
@@ -76,20 +83,55 @@ pub(crate) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
             "X-Forwarded-Prefix came twice: let one proxy name the whole sub-path",
         ));
     }
-    let is_segment = |segment: &str| {
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._~".contains(c);
-        !["", ".", ".."].contains(&segment) && segment.chars().all(is_plain)
-    };
-    let is_path = |path: &&str| {
-        let mut segments = path.split('/');
-        path.len() <= PREFIX_BYTES_MAX && segments.next() == Some("") && segments.all(is_segment)
-    };
-    let path = value.to_str().ok().map(|path| path.strip_suffix('/').unwrap_or(path));
-    path.filter(is_path).ok_or_else(|| {
+    value.to_str().ok().and_then(plain_path).ok_or_else(|| {
         Problem::malformed(
             "X-Forwarded-Prefix must be a path such as /rscaler, made of letters, digits and - . _ ~",
         )
     })
+}
+
+/// The path without a last slash, if it is one that a base path may be.
+fn plain_path(path: &str) -> Option<&str> {
+    let is_segment = |segment: &str| {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._~".contains(c);
+        !["", ".", ".."].contains(&segment) && segment.chars().all(is_plain)
+    };
+    let path = path.strip_suffix('/').unwrap_or(path);
+    let mut segments = path.split('/');
+    (path.len() <= PREFIX_BYTES_MAX && segments.next() == Some("") && segments.all(is_segment))
+        .then_some(path)
+}
+
+/// The header `X-Forwarded-Prefix` that a proxy has forgotten: the path of the setting `public_url`. `None` for a request that has
+/// not come through that proxy. `own_url` is the address of this peer.
+pub(crate) fn forgotten_prefix<B>(
+    request: &Request<B>,
+    public_url: &str,
+    own_url: &str,
+) -> Option<HeaderValue> {
+    let public: Uri = public_url.parse().ok()?;
+    let base = plain_path(public.path())?;
+    base.split('/').nth(1).filter(|first| !OWN_FOLDERS.contains(first))?;
+    let headers = request.headers();
+    let host = headers.get(FORWARDED_HOST).or(headers.get(header::HOST));
+    let host = host.and_then(|host| host.to_str().ok()?.split(',').next()?.trim().parse::<Authority>().ok());
+    let host = host.or_else(|| request.uri().authority().cloned());
+    let is_public = host.is_some_and(|host| {
+        // The `$host` of nginx has no port.
+        let is_same_port = host.port_u16().is_none_or(|port| port == port_of(&public));
+        let is_own =
+            own_url.parse::<Uri>().is_ok_and(|own| own.authority() == Some(&host) && own.path() == "/");
+        public.host().is_some_and(|name| name.eq_ignore_ascii_case(host.host())) && is_same_port && !is_own
+    });
+    // Unless it is told otherwise, nginx sends none of these headers, but speaks HTTP/1.0.
+    let is_forwarded =
+        request.version() == Version::HTTP_10 || PROXY_HEADERS.iter().any(|name| headers.contains_key(*name));
+    let has_base = strip_base_path(request.uri(), base).is_some();
+    HeaderValue::from_str(base).ok().filter(|_| is_public || is_forwarded && has_base)
+}
+
+fn port_of(url: &Uri) -> u16 {
+    url.port_u16().unwrap_or(if url.scheme_str() == Some("http") { 80 } else { 443 })
 }
 
 /// The address without the base path. `None` if it has none, because the proxy has removed it.
@@ -153,6 +195,31 @@ mod tests {
         assert!(checked_base_path(&headers(FORWARDED_PREFIX, &["/ops", "/rscaler"])).is_err());
         for wrong in ["rscaler", "//example.org", "/a/../b", "/a\"b", "/a;b", "https://example.org/a"] {
             assert_eq!(read(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn the_path_of_the_public_url_holds_only_for_requests_through_its_proxy() {
+        let public = "https://ops.example.org:8443/rscaler/";
+        let own = "https://ops.example.org:7700";
+        for (public, path, lines, expected) in [
+            (public, "/", "host=Ops.example.org:8443", true),
+            (public, "/rscaler/hosts", "host=ops.example.org", true),
+            (public, "/", "host=10.0.0.1:7700 x-forwarded-host=ops.example.org:8443", true),
+            (public, "/rscaler/", "host=10.0.0.1:7700 x-forwarded-for=192.0.2.7", true),
+            (public, "/", "host=ops.example.org:7700", false),
+            (public, "/rscaler/", "host=10.0.0.1:7700", false),
+            (public, "/", "host=other.example.org x-forwarded-for=192.0.2.7", false),
+            ("https://ops.example.org:7700/rscaler", "/", "host=ops.example.org:7700", false),
+            ("https://ops.example.org/", "/", "host=ops.example.org", false),
+            ("https://ops.example.org/api", "/api/v1/nodes", "host=ops.example.org", false),
+            ("https://ops.example.org/a%22b", "/", "host=ops.example.org", false),
+        ] {
+            let lines = lines.split(' ').map(|line| line.split_once('=').unwrap());
+            let request =
+                lines.fold(Request::get(path), |request, (name, value)| request.header(name, value));
+            let found = forgotten_prefix(&request.body(()).unwrap(), public, own);
+            assert_eq!(found, expected.then(|| HeaderValue::from_static("/rscaler")), "{public} {path}");
         }
     }
 

@@ -171,12 +171,30 @@ fn too_many_connections() -> Response {
     response
 }
 
+/// Adds the sub-path of the proxy, if that has not named it.
+fn name_base_path(ctx: &Context, request: &mut Request<Incoming>) {
+    // Whether a peer is alive must not depend on the lock of its state.
+    if request.headers().contains_key(proxy::FORWARDED_PREFIX) || request.uri().path() == "/healthz" {
+        return;
+    }
+    let handle = ctx.handle();
+    let prefix = handle.read(|state| {
+        let public_url = state.settings().public_url.as_deref()?;
+        let own_url = state.peer(handle.local()).map_or("", |peer| peer.api_url.as_str());
+        proxy::forgotten_prefix(request, public_url, own_url)
+    });
+    if let Some(prefix) = prefix {
+        request.headers_mut().insert(proxy::FORWARDED_PREFIX, prefix);
+    }
+}
+
 /// Gives the request an id, lets the routes answer it, and records the result in logs and metrics.
 async fn answer<S>(ctx: &Context, service: S, address: SocketAddr, mut request: Request<Incoming>) -> Response
 where
     S: Service<Request<Upload>, Response = Response, Error = Infallible>,
 {
     let begun = Instant::now();
+    name_base_path(ctx, &mut request);
     let base = match proxy::checked_base_path(request.headers()) {
         Ok(base) => base.to_string(),
         Err(problem) => return problem.to_http().into_response(),

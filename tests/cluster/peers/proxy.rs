@@ -17,6 +17,11 @@ pub(crate) struct Nginx {
 impl Nginx {
     /// Without TLS, which peers on a loopback address don't have.
     pub(crate) async fn before(plane: &Plane) -> Nginx {
+        Nginx::without(plane, &[]).await
+    }
+
+    /// Leaves out the lines that contain one of these texts.
+    async fn without(plane: &Plane, forgotten: &[&str]) -> Nginx {
         let manual = include_str!("../../../docs/configuration.md");
         let example = manual.split("```nginx").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
         let address = free_address();
@@ -27,6 +32,7 @@ impl Nginx {
         }
         let mut lines: Vec<String> =
             example.lines().filter(|it| !it.contains("ssl_")).map(Into::into).collect();
+        lines.retain(|line| !forgotten.iter().any(|text| line.contains(text)));
         lines.extend(
             ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|it| format!("{it}_temp_path {it};")),
         );
@@ -76,4 +82,21 @@ async fn clients_keep_their_addresses_and_push_large_projects() {
     let mut push = plane.cli_command(&["projects", "push", "shop", project.to_str().unwrap()]);
     let pushed = push.env("RSCALER_API", &nginx.url).output().unwrap();
     assert!(pushed.status.success(), "{}", String::from_utf8_lossy(&pushed.stderr));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs nginx"]
+async fn the_public_url_names_the_sub_path_that_a_proxy_has_forgotten() {
+    let plane = Plane::start(1).await;
+    let nginx = Nginx::without(&plane, &["X-Forwarded-Prefix"]).await;
+    plane.cli_ok(&["settings", "set", &format!("public_url={}", nginx.url)]);
+    let client = http_client().build().unwrap();
+    let direct = format!("http://{}", plane.peers[0].api);
+    for (url, is_rebased) in [(&nginx.url, true), (&direct, false)] {
+        let page = client.get(format!("{url}/")).header("accept", "text/html").send().await.unwrap();
+        let page = page.error_for_status().unwrap().text().await.unwrap();
+        assert_eq!(page.contains("=\"/rscaler/"), is_rebased, "{page}");
+        let peers = client.get(format!("{url}/api/v1/peers")).bearer_auth(&plane.token).send().await.unwrap();
+        assert_eq!(peers.status(), 200);
+    }
 }
