@@ -160,7 +160,7 @@ impl Gateway {
             find,
             passwords: Default::default(),
             nodes: Default::default(),
-            silences: Default::default(),
+            logins: Default::default(),
             control: send,
             places: Arc::new(Semaphore::new(CHANNELS_MAX)),
             channels,
@@ -195,7 +195,12 @@ impl Gateway {
 
     /// The error of the connection, if the program has asked for this node and the node has never answered.
     pub fn why_unreached(&self, node: &str) -> Option<String> {
-        self.shared.silences.lock().get(node).cloned().flatten()
+        self.shared.logins.lock().get(node).filter(|logins| !logins.has_answered)?.last_error.clone()
+    }
+
+    /// Why the program's last login to this node has failed, if it has.
+    pub fn last_login_error(&self, node: &str) -> Option<String> {
+        self.shared.logins.lock().get(node)?.last_error.clone()
     }
 
     /// Shuts out all clients, and ends the programs that they run at the nodes, with all their processes. `sudo_password` gets the

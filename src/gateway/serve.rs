@@ -44,13 +44,22 @@ pub(super) struct Shared {
     pub(super) passwords: OnceLock<Box<FindPassword>>,
     /// Those that clients are logged in to, with their names. A node is there twice if its settings have changed meanwhile.
     pub(super) nodes: Mutex<Vec<(String, Weak<Node>)>>,
-    /// Each node that a client has asked for, with the last error if it has never answered.
-    pub(super) silences: Mutex<BTreeMap<String, Option<String>>>,
+    /// By the name of each node that a client has asked for.
+    pub(super) logins: Mutex<BTreeMap<String, Logins>>,
     pub(super) control: mpsc::Sender<Control>,
     pub(super) places: Arc<Semaphore>,
     pub(super) channels: Arc<Channels>,
     pub(super) futures: TaskTracker,
     pub(super) closing: CancellationToken,
+}
+
+/// How the logins to a node have gone.
+#[derive(Default)]
+pub(super) struct Logins {
+    /// A node that refuses a login has answered, too.
+    pub(super) has_answered: bool,
+    /// `None` if the last login has succeeded.
+    pub(super) last_error: Option<String>,
 }
 
 impl Shared {
@@ -147,11 +156,10 @@ impl Shared {
             })
         };
         let connected = node.connect().await;
-        let silence = connected.as_ref().err().filter(|error| matches!(error, Error::Unreachable { .. }));
-        let mut silences = self.silences.lock();
-        if silences.get(name) != Some(&None) {
-            silences.insert(name.to_owned(), silence.map(Error::to_string));
-        }
+        let mut logins = self.logins.lock();
+        let logins = logins.entry(name.to_owned()).or_default();
+        logins.has_answered |= !matches!(connected, Err(Error::Unreachable { .. }));
+        logins.last_error = connected.as_ref().err().map(Error::to_string);
         connected.map_err(|error| error.to_string())?;
         Ok(node)
     }

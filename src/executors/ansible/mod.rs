@@ -35,6 +35,7 @@ use self::environments::{ANSIBLE, RUNNER};
 use self::failures::failed_nodes;
 use self::job::Job;
 use self::requirements::{Installed, Installer};
+use super::control::missed_hosts::{Logins, Purpose, end_success, with_missed};
 use super::control::{close_gateway, forget_failed_nodes, open_gateway, report_failed_nodes, talk};
 use super::kept_files::keep_files;
 use super::preparation::{Reasons, Unfinished, while_wanted};
@@ -105,8 +106,12 @@ impl AnsibleExecutor {
         let tree = files.copy(TREE, playbook.process.user).await?;
         let job = Job { action, work, tree: &tree, installed: &installed, ssh_config: &ssh_config };
         let job = job.describe(&self.handle, &targets)?;
+        let purpose = self.handle.read(|state| Purpose::of(state, &work.task));
+        let own = self.handle.read(|state| state.nodes_of_task(&work.task)).unwrap_or_default();
+        let mut logins = Logins::to(&own);
         let mut failures = None;
         let take = |result: serde_json::Value| {
+            logins.note(&result);
             failures = failed_nodes(&result).or(failures.take());
             report(&work.output, &result);
         };
@@ -117,6 +122,8 @@ impl AnsibleExecutor {
             ended = talk(&gateway, &job, work, take) => ended,
             () = playbook.ended() => None,
         };
+        let missed = logins.missed(&own, &gateway);
+        let failures = failures.map(|failed| with_missed(failed, purpose, &missed, &gateway));
         // First of all, this ends what the playbook does at the nodes.
         close_gateway(gateway, &targets, result.as_mut()).await;
         let exceeded = playbook.end().await;
@@ -131,7 +138,13 @@ impl AnsibleExecutor {
             report_failed_nodes(work, failures).await;
         }
         let reason = exceeded.unwrap_or("Ansible's process ended without a result");
-        Ok(result.unwrap_or_else(|| ending(EndingResult::Failed, None, reason)))
+        Ok(match result {
+            Some(ended) if ended.result == EndingResult::Succeeded => {
+                end_success(work, purpose, missed, ended).await
+            }
+            Some(ended) => ended,
+            None => ending(EndingResult::Failed, None, reason),
+        })
     }
 
     async fn prepare(&self, action: &AnsibleAction, work: &Work) -> Result<Prepared, String> {

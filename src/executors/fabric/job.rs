@@ -14,10 +14,10 @@ use tokio::task::JoinSet;
 use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 
-use super::missed_hosts::{Logins, end_failure, end_success};
 use super::pipes::Pipes;
 use super::script::Script;
 use super::step::Step;
+use crate::control::missed_hosts::{Logins, end_failure, end_success};
 use crate::control::{close_gateway, open_gateway, talk};
 use crate::{Work, ending};
 use rscaler_gateway::Gateway;

@@ -15,7 +15,6 @@ mod environments;
 mod idle;
 mod job;
 mod listing;
-mod missed_hosts;
 mod package;
 mod pipes;
 mod script;

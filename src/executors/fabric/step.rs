@@ -8,19 +8,10 @@ use rscaler_state::State;
 use serde::Serialize;
 
 use crate::Work;
+use crate::control::missed_hosts::Purpose;
 
 /// How many retries of retries still know the nodes of the first run.
 const RETRIES_FOLLOWED: usize = 32;
-
-/// Decides what follows if a script succeeds without one of its nodes.
-#[derive(Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Purpose {
-    Release,
-    /// A single node gets a release that its cluster has already.
-    CatchUp,
-    #[default]
-    Other,
-}
 
 #[derive(Serialize, Default)]
 pub(super) struct Step {
@@ -66,11 +57,7 @@ impl Step {
         let spread = &work.action.spread;
         let Some(mut run) = state.run(task.run).map(|run| &**run) else { return Ok(Step::default()) };
         let Some(mut step) = run.steps.get(task.step as usize) else { return Ok(Step::default()) };
-        let purpose = match () {
-            () if state.is_of_release(task) => Purpose::Release,
-            () if state.is_of_catch_up(task) => Purpose::CatchUp,
-            () => Purpose::Other,
-        };
+        let purpose = Purpose::of(state, task);
         let dead = run.left_out.iter().filter(|it| match it.reason {
             Some(LeftOutFor::Unreachable) => true,
             Some(LeftOutFor::Cordoned) => purpose == Purpose::Release,

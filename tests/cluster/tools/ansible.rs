@@ -223,3 +223,40 @@ steps: [{{action: launch, target: {{node: web00}}}}, {{action: add, target: clus
     assert_eq!(tasks["items"][1]["added_node"], "web-1");
     assert_eq!(plane.get("nodes/web-1").await.unwrap()["labels"]["role"], "front");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
+async fn a_host_that_a_playbook_goes_on_without_has_not_got_the_release() {
+    let hosts = [Host::start(), Host::start()];
+    let plane = Plane::start(1).await;
+    plane.apply(&nodes(&hosts));
+    let dead = "cluster: web, hostname: 127.0.0.1, port: 1, ssh_profile: ops";
+    plane.apply(&format!("{{kind: node, name: dead, {dead}}}\n---\n{{kind: node, name: gone, {dead}}}"));
+    let stranger = Host::start();
+    let address = stranger.address();
+    let port = stranger.port();
+    plane.apply(&format!(
+        "{{kind: ssh-profile, name: unknown, user: nobody-of-that-name, key: {{secret: key}}, host_key: accept-new}}\n---\n\
+         {{kind: node, name: refusing, cluster: web, hostname: {address}, port: {port}, ssh_profile: unknown}}"
+    ));
+    let ignoring = json!([{"hosts": "all", "gather_facts": false, "ignore_unreachable": true,
+                           "tasks": [{"raw": "true"}, {"debug": {"msg": "it needs no connection"}}]}]);
+    let partly = json!([
+        {"hosts": "all:!gone", "gather_facts": false, "ignore_unreachable": true, "tasks": [{"raw": "true"}]},
+        {"hosts": "gone:web00", "gather_facts": false, "tasks": [{"raw": "true"}]},
+    ]);
+    let having = async |name: &str, playbook: Value| {
+        let action = json!({"kind": "action", "name": name, "type": "ansible", "playbook": playbook.to_string(), "timeout": "10m"});
+        let job = json!({"kind": "job", "name": name, "cluster": "web", "release": true, "steps": [{"action": name, "target": "cluster"}]});
+        plane.apply(&format!("{action}\n---\n{job}"));
+        let succeeded = plane.cli(&["jobs", "run", name]).status.success();
+        let states = plane.get("node-states").await.unwrap();
+        let has_it =
+            |state: &&Value| state["releases"].as_array().into_iter().flatten().any(|it| it["job"] == name);
+        let states = states["items"].as_array().unwrap().iter().filter(has_it);
+        (succeeded, states.map(|it| it["node"].as_str().unwrap()).collect::<Vec<_>>().join(" "))
+    };
+    assert_eq!(having("ignoring", ignoring).await, (true, "web00 web01".into()));
+    plane.cli_ok(&["delete", "node/refusing", "--yes"]);
+    assert_eq!(having("partly", partly).await, (false, "web00 web01".into()));
+}

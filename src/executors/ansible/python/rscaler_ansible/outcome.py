@@ -1,4 +1,4 @@
-"""Finds out on which nodes a playbook has failed, and whether it has run to its end on all others."""
+"""Finds out on which nodes a playbook has failed or left out a task, and whether it has run to its end on all others."""
 
 from collections.abc import Callable
 from typing import Any
@@ -11,6 +11,7 @@ from .nodes import Nodes
 NO_CONNECTION = ": unreachable: "
 # In characters. The stage of a task has no room for more.
 NAMES_MAX = 4096
+ERROR_MAX = 500
 
 
 class Outcome(CallbackBase):  # type: ignore[misc]
@@ -48,6 +49,13 @@ class Outcome(CallbackBase):  # type: ignore[misc]
         messages = [it.get("msg") for it in result.result.get("results") or [result.result] if not it.get("skipped")]
         if result.task.delegate_to or not all(NO_CONNECTION in str(message) for message in messages):
             self.touched.add(result.host.name)
+        node = self.nodes.of_host.get(result.host.name)
+        errors = [line for line in "\n".join(map(str, messages)).splitlines() if NO_CONNECTION in line]
+        # The node lacks this task even if it answers again. A broken connection is no such proof: the task may be a reboot.
+        if node and errors and not result.task.delegate_to:
+            error = errors[0].rpartition("rscaler: ")[2][:ERROR_MAX]
+            self.send({"result": {"login": {"node": node.name, "error": error}}})
+            self.send({"result": {"given_up": {"node": node.name}}})
 
     def v2_playbook_on_stats(self, stats: Any) -> None:
         """Ansible does not get here after an error of its own."""

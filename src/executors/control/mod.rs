@@ -3,6 +3,8 @@
 //!
 //! Each message is a line of JSON on the control stream of the task's gateway; `src/gateway/python` is the other side.
 
+pub(super) mod missed_hosts;
+
 use std::io;
 use std::path::Path;
 use std::pin::pin;
