@@ -37,7 +37,7 @@ impl Shell {
         symlink(&program, bin.path().join("sh")).unwrap();
         if name == "busybox" {
             for applet in
-                "awk busybox cat date env grep gzip head sleep sort stat tail timeout tr uname".split(' ')
+                "awk busybox cat date env grep gzip head sleep sort stat tail timeout tr uname xz".split(' ')
             {
                 symlink(&program, bin.path().join(applet)).unwrap();
             }

@@ -8,12 +8,20 @@
 newline='
 '
 
+# Whether the file $1 is compressed. Sets `unpacker` to the program that reads it.
+is_compressed() {
+    case $1 in
+    *.gz) unpacker=gzip ;;
+    *.xz) unpacker=xz ;;
+    *.zst) unpacker=zstd ;;
+    *.bz2) unpacker=bzip2 ;;
+    *) return 1 ;;
+    esac
+}
+
 # Prints the file $1 from the byte $2 on.
 bytes_of() {
-    case $1 in
-    *.gz) timeout 2 gzip -dc <"$1" | tail -c "+$2" ;;
-    *) tail -c "+$2" <"$1" ;;
-    esac
+    if is_compressed "$1"; then timeout 2 $unpacker -dc <"$1" | tail -c "+$2"; else tail -c "+$2" <"$1"; fi
 }
 
 # Reads at most `room` bytes of the file $1 from the offset $2 on, if the checksum there is $3 or that is empty. A last line
@@ -79,12 +87,12 @@ list_files() {
     set +f --
     stem=$file
     case ${file##*/} in ?*.*) stem=${file%.*} ;; esac
-    for name in "$file" "$file"[._-][0-9]* "$stem"[._-][0-9]*"${file#"$stem"}" "$stem"[._-][0-9]*"${file#"$stem"}".gz; do
-        case $name in
-        *"$newline"* | *.xz | *.bz2 | *.zst) continue ;;
-        # It is still being compressed.
-        *.gz) [ ! -e "${name%.gz}" ] || continue ;;
-        esac
+    for name in "$file" "$file"[._-][0-9]* "$stem"[._-][0-9]*"${file#"$stem"}" "$stem"[._-][0-9]*"${file#"$stem"}".[gxzb][zs]*; do
+        case $name in *"$newline"*) continue ;; esac
+        # While the plain file is there, it is still being compressed.
+        if is_compressed "$name"; then
+            if [ -e "${name%.*}" ] || ! command -v $unpacker >/dev/null; then continue; fi
+        fi
         [ -f "$name" ] && [ -r "$name" ] && set -- "$@" "$name"
     done
     set -f
@@ -101,7 +109,7 @@ list_files() {
         fi
         names=$names$node$name
         newest=$time
-        case $name in *.gz) last_plain= ;; "$file"*) last_plain=$entry ;; esac
+        if is_compressed "$name"; then last_plain=; else case $name in "$file"*) last_plain=$entry ;; esac; fi
         [ "$time" -gt "$mark" ] || continue
         rotated=$rotated$entry$newline
         case $name in "$file"*) largest=$((size > largest ? size : largest)) ;; esac
@@ -152,7 +160,7 @@ follow_rotation() {
             case $name in "$file"*) ;; *) case $holder in "$file"*) continue ;; esac ;; esac
             scan_here 0 0
             # A program may write to a renamed file until it has begun the new one.
-            [ "$taken" != 0 ] || [ "${holder%.gz}" != "$holder" ] || continue
+            [ "$taken" != 0 ] || is_compressed "$holder" || continue
             mark=$holder_time
             [ "$name" = "$file" ] || [ "$time" -gt "$mark" ] || mark=$((time - 1))
             advance 0

@@ -16,7 +16,7 @@ tick() { touch now; until [ "$(touch next; find next -newer now)" ]; do :; done;
 tick"#;
 
 /// What happens between two readings, and how many matches the second must add.
-const STORY: [(&str, f64); 19] = [
+const STORY: [(&str, f64); 21] = [
     ("w 5", 0.0),
     ("w 2; printf 'half ERR' >>a.log", 2.0),
     ("printf 'OR \\000 \\377\\n' >>a.log", 1.0),
@@ -34,6 +34,8 @@ const STORY: [(&str, f64); 19] = [
     ("w 1", 1.0),
     ("w 1; mv a.log a.log-20270103; tick; w 2; mv a.log a.log-20270104; tick; w 4", 7.0),
     ("w 1; printf error >>a.log; mv a.log a-2027.log; tick; w 1", 3.0),
+    ("w 2; mv a.log a.log-20270105; xz a.log-20270105; tick; w 1", 3.0),
+    ("w 1; mv a.log a-2028.log; xz a-2028.log; tick; w 1", 2.0),
     // Another program's log has a similar name.
     ("w 9 a-2.log; w 1", 1.0),
     ("rm a*", 0.0),

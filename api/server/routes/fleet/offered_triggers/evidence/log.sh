@@ -18,6 +18,9 @@ else
     case $rotated in
     '') ;;
     *.gz) timeout 5 gzip -dc <"$rotated" | tail -c 8388608 ;;
+    *.xz) timeout 5 xz -dc <"$rotated" | tail -c 8388608 ;;
+    *.zst) timeout 5 zstd -dc <"$rotated" | tail -c 8388608 ;;
+    *.bz2) timeout 5 bzip2 -dc <"$rotated" | tail -c 8388608 ;;
     *) tail -c 8388608 <"$rotated" || true ;;
     esac
     if [ -f "$file" ]; then tail -c 8388608 <"$file"; else echo "$file is not a regular file." >&2; fi
