@@ -529,7 +529,7 @@ impl State {
     fn alerts_now(&self, name: &Name, notify: &Notify, is_settling: bool) -> Vec<Seen> {
         let clock = self.globals.clock;
         let around = Around::new(self);
-        let causes = self.causes(&notify.depends_on);
+        let causes = self.causes(name, notify);
         let exists = self.trigger(name).is_some();
         let seen = |(key, row): (&AlarmKey, &Arc<AlertRow>)| {
             let mut row = AlertRow::clone(row);

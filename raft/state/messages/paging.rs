@@ -218,7 +218,7 @@ impl State {
                 if lasting.all(|it| it.is_silenced && it.paging.is_none()) {
                     self.note_in_incident(
                         id,
-                        "nobody is told while it is muted, or while a trigger in `depends_on` fires",
+                        "nobody is told while it is muted, or while a pack or a trigger in `depends_on` reports its cause",
                     );
                 }
                 continue;

@@ -102,6 +102,29 @@ fn a_cause_without_a_node_explains_no_node() {
 }
 
 #[test]
+fn a_server_that_a_pack_reports_as_down_is_not_told_again_as_a_failed_unit() {
+    let told = |pack_tells: &str| {
+        let mut driver = driver(1);
+        driver.use_level();
+        for (trigger, label, receiver) in [("failed", "suggestion", "tell"), ("down", "pack", pack_tells)] {
+            let mut change = put(trigger, expression(|it| it.notify = to(&[receiver])));
+            let rscaler_command::Change::Put { labels, .. } = &mut change else { panic!("it puts") };
+            labels.insert(label.into(), "it".into());
+            driver.configure(vec![change]).unwrap();
+        }
+        driver.evaluate("down", &[("node=web01 name=redis", 0.0)]);
+        assert_eq!(driver.told(3).len(), 1);
+        let units =
+            [("node=web01 name=redis", 1.0), ("node=web01 name=shop", 2.0), ("node=web02 name=redis", 3.0)];
+        driver.evaluate("failed", &units);
+        driver.told(3).join(" ")
+    };
+    let same = told("tell");
+    assert!(!same.contains("is 1") && same.contains("is 2") && same.contains("is 3"), "{same}");
+    assert!(told("page").contains("is 1"));
+}
+
+#[test]
 fn a_receiver_with_a_route_hears_only_of_its_alerts_and_of_their_end() {
     let mut driver = with_trigger(expression(|it| it.notify = to(&["tell", "page"])));
     driver
