@@ -6,7 +6,7 @@ use crate::triggers::firing::DETAIL_BYTES_MAX;
 use rscaler_model::level::EVIDENCE;
 use rscaler_model::{
     ActionKind, Alert, CommandAction, EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState,
-    Stream, Task, Value, misleads,
+    Task, Value, misleads,
 };
 
 /// How much an incident keeps of the output of one step. The run has all of it, for as long as it is in the history.
@@ -85,12 +85,8 @@ impl State {
         self.incident(incident).is_some_and(|it| it.entries_of(EntryKind::Evidence).any(is_awaited))
     }
 
-    /// Secrets were masked before the output was stored.
     fn first_lines_of(&self, task: &Task) -> String {
-        let chunks = self.output(task.id, 0).map(|(_, chunk)| chunk);
-        let chunks = chunks
-            .filter(|it| it.attempt == task.attempt && matches!(it.stream, Stream::Stdout | Stream::Stderr));
-        let bytes: Vec<u8> = chunks.flat_map(|it| it.bytes.iter()).take(BYTES_KEPT + 1).copied().collect();
+        let bytes: Vec<u8> = self.printed_by(task).flatten().take(BYTES_KEPT + 1).copied().collect();
         let plain = |line: &str| line.trim_end().replace('\t', "    ").replace(misleads, " ");
         let printed = String::from_utf8_lossy(&bytes);
         let mut text = Vec::from_iter(printed.trim_matches(['\n', '\r']).lines().map(plain)).join("\n");

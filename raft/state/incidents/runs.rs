@@ -105,14 +105,20 @@ impl State {
         printed.chain(reason).filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n")
     }
 
-    /// What a task has printed last. Secrets were masked before its output was stored.
-    pub fn last_lines_of(&self, task: &Task, lines_max: usize, bytes_max: usize) -> String {
+    /// What the present attempt of a task has printed, in its chunks. Secrets were masked before it was stored.
+    pub(super) fn printed_by(&self, task: &Task) -> impl Iterator<Item = &[u8]> {
+        let attempt = task.attempt;
         let chunks = self.output(task.id, 0).map(|(_, chunk)| chunk);
-        let chunks: Vec<_> = chunks
-            .filter(|it| it.attempt == task.attempt && matches!(it.stream, Stream::Stdout | Stream::Stderr))
-            .collect();
+        chunks
+            .filter(move |it| it.attempt == attempt && matches!(it.stream, Stream::Stdout | Stream::Stderr))
+            .map(|it| &it.bytes[..])
+    }
+
+    /// What a task has printed last.
+    pub fn last_lines_of(&self, task: &Task, lines_max: usize, bytes_max: usize) -> String {
+        let chunks: Vec<_> = self.printed_by(task).collect();
         let mut end: Vec<u8> =
-            chunks.iter().rev().flat_map(|chunk| chunk.bytes.iter().rev()).take(bytes_max).copied().collect();
+            chunks.iter().rev().flat_map(|chunk| chunk.iter().rev()).take(bytes_max).copied().collect();
         end.reverse();
         let text = String::from_utf8_lossy(&end);
         let lines: Vec<&str> =
