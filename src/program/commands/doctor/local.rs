@@ -43,6 +43,9 @@ pub(super) async fn check(given: Option<&Path>) -> Vec<Finding> {
     } else {
         let message = format!("{} has no data of a peer", config.data_dir.display());
         let advice = match given {
+            _ if config.peers.is_some() => {
+                "start it and all others of `peers`: its log says what it waits for"
+            }
             Some(_) => "correct `data_dir`. A new peer needs `bootstrap` or `join`",
             None if Path::new(MARK_FILE).exists() => DATA_LOST,
             None => "run `sudo rscaler init` on the first machine, `sudo rscaler join` on others",
