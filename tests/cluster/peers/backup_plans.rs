@@ -154,7 +154,7 @@ async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
     let url = format!("http://{address}");
     let document = |every: &str| {
         let document = json!({
-            "kind": "backup-plan", "name": "s3", "every": every, "keep": 1, "bucket": "safe", "prefix": "of us/",
+            "kind": "backup-plan", "name": "s3", "every": every, "keep": 1, "bucket": "safe", "prefix": "ours/",
             "endpoint_url": url, "credentials": r#"{"access_key_id": "ada", "secret_access_key": "hunter2"}"#,
         });
         document.to_string()
@@ -165,7 +165,7 @@ async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
     plane.apply(&document("366d"));
     let ended = plan(&plane, "the last one to end", |plan| plan["running"] == false).await;
     let location = ended["last"]["location"].as_str().unwrap();
-    assert_eq!(files(&bucket.join("of us")), [location.rsplit('/').next().unwrap().to_string()].into());
+    assert_eq!(files(&bucket.join("ours")), [location.rsplit('/').next().unwrap().to_string()].into());
 
     let mut verify =
         plane.cli_command(&["backup", "--verify", location, "--recovery-key", key.to_str().unwrap()]);

@@ -2,9 +2,10 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+
+use tokio::process::Command;
+use tokio::time::timeout;
 
 use rscaler_test_support::plane::{Plane, STARTING, binary};
 use rscaler_test_support::wait::eventually;
@@ -66,16 +67,8 @@ async fn root_leaves_only_files_of_the_owner() {
     let program = plane.path("rscaler");
     fs::hard_link(binary(), &program).or_else(|_| fs::copy(binary(), &program).map(drop)).unwrap();
     let mut server = Command::new(program);
-    server.args([
-        "server",
-        "--data-dir",
-        dir,
-        "--api",
-        "127.0.0.1:0",
-        "--peer",
-        "127.0.0.1:0",
-        "--exit-on-stdin-eof",
-    ]);
-    let refused = server.uid(SERVICE).gid(SERVICE).current_dir("/").output().unwrap();
+    server.args(["server", "--data-dir", dir, "--api", "127.0.0.1:0", "--peer", "127.0.0.1:0"]);
+    server.uid(SERVICE).gid(SERVICE).current_dir("/").kill_on_drop(true);
+    let refused = timeout(STARTING, server.output()).await.unwrap().unwrap();
     assert!(String::from_utf8_lossy(&refused.stderr).contains("sudo chown -R 65534"), "{refused:?}");
 }
