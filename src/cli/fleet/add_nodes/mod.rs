@@ -247,7 +247,7 @@ async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]
     }
     if documents.iter().any(is_trigger) && notify.is_empty() {
         eprintln!(
-            "The triggers notify only the default receivers, if there are any: see Notifications on the web page."
+            "The triggers notify only the default receivers, if there are any: see Alerts, Receivers on the web page."
         );
     }
     if !documents.iter().any(is_trigger) && !notify.is_empty() {
