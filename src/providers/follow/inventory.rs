@@ -12,6 +12,7 @@ use tokio::time::timeout;
 
 use super::Round;
 use super::compare::{Fleet, Plan, compare};
+use crate::profile::Runner;
 
 /// Without it, `ansible-inventory` only warns of a source that has failed, prints the others, and exits with 0.
 const STRICT_ANSIBLE: &str = "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED";
@@ -111,8 +112,13 @@ impl Reader<'_> {
         for (name, value) in env {
             request.env.push((name.clone(), self.text(value)?));
         }
-        let printed = self.round.providers.runner().execute(request, node, false, &mut self.secrets).await;
-        printed.map_err(|failure| failure.why)
+        let (code, stdout, stderr) = self.round.providers.runner().execute(request, node, false).await?;
+        if code == 0 {
+            return Ok(stdout);
+        }
+        // Every viewer reads the reason, and standard output may have an inventory with its passwords.
+        let said = self.secrets.clean_text(&String::from_utf8_lossy(&stderr));
+        Err(reason_of_ansible(&said).unwrap_or_else(|| Runner::reason(code, &said)))
     }
 
     fn text(&mut self, value: &Value) -> Result<String, String> {
@@ -133,6 +139,14 @@ impl Reader<'_> {
         self.secrets.add(text.as_bytes());
         Ok(Some(text))
     }
+}
+
+/// Ansible tries all its plugins on a source. So its last words are those of one that was never meant, and the cause comes first.
+fn reason_of_ansible(said: &str) -> Option<String> {
+    let warnings = said.split("[WARNING]:").skip(1).filter_map(|warning| warning.split("\n\n").next());
+    let failures = warnings.filter(|warning| warning.contains("Failed to parse"));
+    let words: Vec<&str> = failures.flat_map(str::split_whitespace).collect();
+    (!words.is_empty()).then(|| words.join(" "))
 }
 
 /// A secret that was read from a file mostly ends with a line break.

@@ -55,7 +55,8 @@ pub(super) async fn run(handle: &Handle, providers: &Providers) {
         }
         let is_leader = handle.leadership().borrow().is_local();
         let wanted = if is_leader { handle.read(followers) } else { BTreeMap::new() };
-        following.retain(|name, one| wanted.get(name).is_some_and(|now| follows_alike(&one.object, now)));
+        // After any edit of a cluster, its inventory is read at once.
+        following.retain(|name, one| wanted.get(name) == Some(&one.object));
         for (name, object) in wanted {
             following.entry(name).or_insert_with(|| Following::new(object, start));
         }
@@ -79,12 +80,6 @@ fn followers(state: &State) -> BTreeMap<Name, Arc<Object>> {
     let clusters = state.objects_of(Kind::Cluster);
     let followers = clusters.filter(|(_, object)| object.spec.get().is_some_and(Cluster::follows));
     followers.map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
-}
-
-/// Whether two versions of a cluster follow the same.
-fn follows_alike(one: &Object, other: &Object) -> bool {
-    let both = one.spec.get::<Cluster>().zip(other.spec.get::<Cluster>());
-    one.meta.uid == other.meta.uid && both.is_some_and(|(one, other)| one.follows_like(other))
 }
 
 /// When a cluster is read next. Dropping it ends the reading that is under way.
@@ -160,18 +155,17 @@ impl Round<'_> {
         }
     }
 
-    /// The cluster's uid and version. `None` if it follows something else by now, or this peer no longer leads.
-    fn version(&self) -> Option<(u64, u64)> {
-        let now = self.handle.read(|state| state.object(Kind::Cluster, self.name).cloned())?;
-        let is_leader = self.handle.leadership().borrow().is_local();
-        (is_leader && follows_alike(self.object, &now)).then_some((now.meta.uid, now.meta.version))
+    /// Whether the cluster is still as it was, and this peer still leads.
+    fn is_current(&self) -> bool {
+        let now = self.handle.read(|state| state.object(Kind::Cluster, self.name).cloned());
+        now.as_deref() == Some(self.object) && self.handle.leadership().borrow().is_local()
     }
 
     /// Makes all changes that are possible, and returns why the others are not.
     async fn change(&self, changes: &[Change]) -> Vec<String> {
         let mut refused = Vec::new();
         let mut batches: Vec<&[Change]> = changes.chunks(BATCH_MAX).rev().collect();
-        while let Some(batch) = batches.pop().filter(|_| self.version().is_some()) {
+        while let Some(batch) = batches.pop().filter(|_| self.is_current()) {
             // A change that is refused in every round must not fill the log.
             let done = match self.handle.read(|state| state.preview(batch).map(drop)) {
                 Ok(()) => {
@@ -203,7 +197,10 @@ impl Round<'_> {
             warn!(%cluster, error, "its hosts can't follow");
         }
         let is_known = self.handle.read(|state| state.check_level(level::INVENTORIES).is_ok());
-        let Some(version) = self.version().filter(|_| is_known) else { return };
+        if !is_known || !self.is_current() {
+            return;
+        }
+        let version = (self.object.meta.uid, self.object.meta.version);
         let note = Command::NoteFollow { cluster, version, report: Box::new(report) };
         if let Err(error) = self.handle.submit(Actor::System, note).await {
             debug!(%error, "what a cluster follows could not be noted");

@@ -45,10 +45,10 @@ pub(super) struct Call<'a> {
 }
 
 /// Why a script has not succeeded.
-pub(crate) struct Failure {
+pub(super) struct Failure {
     /// `None` if nobody knows how far it has come.
     pub(super) code: Option<i32>,
-    pub(crate) why: String,
+    pub(super) why: String,
 }
 
 /// The exit code of a script with its standard output and error, or why it has none.
@@ -85,34 +85,30 @@ impl Runner {
         request.timeout = profile.timeout;
         request.fence =
             call.once.map(|token| Fence { token: format!("machines/{token}"), epoch: 1, known: None });
-        let printed = self.execute(request, profile.node.as_ref(), profile.sudo, &mut secrets).await;
-        printed.map_err(|failure| Failure { code: failure.code, ..unknown(failure.why) })
-    }
-
-    /// Runs any script, and returns what it has printed. `secrets` are masked in the reason of a failure.
-    pub(crate) async fn execute(
-        &self,
-        mut request: Request,
-        node: Option<&Name>,
-        sudo: bool,
-        secrets: &mut Secrets,
-    ) -> Result<Vec<u8>, Failure> {
-        request.output_bytes_max = OUTPUT_BYTES_MAX as u64;
-        let ended = match node {
-            Some(node) => self.on_node(node, sudo, request).await,
-            None => confined(&request).await,
-        };
-        let (code, stdout, stderr) = ended.map_err(|why| Failure { code: None, why })?;
+        let (code, stdout, stderr) =
+            self.execute(request, profile.node.as_ref(), profile.sudo).await.map_err(unknown)?;
         if code == 0 {
             return Ok(stdout);
         }
         let said =
             secrets.clean_text(&String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr }));
+        Err(Failure { code: Some(code), ..unknown(Runner::reason(code, &said)) })
+    }
+
+    /// Runs any script.
+    pub(crate) async fn execute(&self, mut request: Request, node: Option<&Name>, sudo: bool) -> Ended {
+        request.output_bytes_max = OUTPUT_BYTES_MAX as u64;
+        match node {
+            Some(node) => self.on_node(node, sudo, request).await,
+            None => confined(&request).await,
+        }
+    }
+
+    /// An exit code with the end of what the script has said, on one line.
+    pub(crate) fn reason(code: i32, said: &str) -> String {
         let said: Vec<char> = said.split_whitespace().collect::<Vec<_>>().join(" ").chars().collect();
         let end: String = said[said.len().saturating_sub(REASON_CHARS_MAX)..].iter().collect();
-        let why =
-            if end.is_empty() { format!("exit code {code}") } else { format!("exit code {code}: {end}") };
-        Err(Failure { code: Some(code), why })
+        if end.is_empty() { format!("exit code {code}") } else { format!("exit code {code}: {end}") }
     }
 
     /// Tells the machines of this profile from those of others, and from those of other control planes. There are several only after

@@ -1,6 +1,6 @@
 //! `import ssh-config`, `import ansible-inventory` and `import hosts`. Each module tests one format; this file tests what they share.
 
-mod ansible;
+pub(super) mod ansible;
 mod lists;
 mod ssh_config;
 

@@ -4,6 +4,7 @@ pub(super) mod add_nodes;
 pub(super) mod audit;
 pub(super) mod documents;
 pub(super) mod errors;
+pub(super) mod follow;
 pub(super) mod grammar;
 pub(super) mod import;
 pub(super) mod import_hosts;

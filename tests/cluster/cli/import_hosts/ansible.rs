@@ -73,7 +73,7 @@ other:
 "#;
 
 /// The environment with Ansible. A peer installs it for its first playbook.
-async fn ansible_environment() -> PathBuf {
+pub(crate) async fn ansible_environment() -> PathBuf {
     let find = || {
         let environments =
             std::fs::read_dir(python::home().unwrap()).ok()?.map(|entry| entry.unwrap().path());
