@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use reqwest::Method;
 use serde_json::json;
 
 use rscaler_test_support::plane::{Plane, STARTING, http_client};
@@ -72,6 +73,25 @@ async fn the_founder_loses_its_disk_while_the_others_are_away_and_takes_its_plac
     plane.voters(3).await;
     assert_eq!(plane.id(0).await, 4, "a number is never used again");
     assert_eq!(plane.get("peers").await.unwrap()["items"].as_array().unwrap().len(), 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn two_peers_that_have_lost_their_disks_join_the_recovered_third() {
+    let mut plane = declare(&[("ADMIN_TOKEN_FILE", TOKEN)]);
+    plane.token = TOKEN.to_string();
+    plane.peers.iter_mut().for_each(|peer| peer.restart());
+    all_ready(&mut plane).await;
+    plane.post("clusters", json!({"name": "kept"})).await.unwrap();
+    plane.ask(2, Method::GET, "clusters/kept?consistency=linearizable", None).await.unwrap();
+
+    plane.peers.iter_mut().for_each(|peer| peer.kill());
+    plane.peers[..2].iter().for_each(|peer| fs::remove_dir_all(&peer.data).unwrap());
+    plane.cli_ok(&["recover", "--data-dir", plane.peers[2].data.to_str().unwrap(), "--yes"]);
+    plane.peers.iter_mut().for_each(|peer| peer.restart());
+    all_ready(&mut plane).await;
+    plane.voters(3).await;
+    plane.get("clusters/kept?consistency=linearizable").await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

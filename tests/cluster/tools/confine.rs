@@ -196,6 +196,16 @@ async fn fabric(plane: &Plane, line: &str) -> (Value, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, clients, sudo"]
+async fn a_script_runs_on_a_peer_that_has_no_temporary_directory() {
+    let hosts = [Host::start()];
+    let plane = Plane::start_with(1, &[("TMPDIR", "/nonexistent")]).await;
+    plane.apply(&nodes(&hosts));
+    let (task, output) = fabric(&plane, "run('echo $((6 * 7))')").await;
+    assert!(output.contains("42"), "{task} {output}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs venv, clients, sudo"]
 async fn a_peer_says_what_it_cannot_confine_and_runs_nothing_unconfined_unless_allowed() {
     if !rustix::process::geteuid().is_root() {
         return println!("skipped: it takes root");
