@@ -1,6 +1,6 @@
 //! rscaler: a Raft-replicated control plane that monitors a fleet, decides, and acts.
 //!
-//! This crate is the program. It puts the others together, and `docs/architecture.md` has a map of them. Its own modules:
+//! This crate is the program. It puts the others together, and `docs/internals/architecture.md` has a map of them. Its own modules:
 //!
 //! - `commands`: the command line, and the commands that work on this machine.
 //! - `server`: one peer as a process, and its session.

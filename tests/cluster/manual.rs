@@ -10,12 +10,17 @@ mod reference;
 use page::Page;
 
 const README_WORDS_MAX: usize = 900;
+const GUIDE_WORDS_MAX: usize = 750;
 const PAGE_WORDS_MAX: usize = 2500;
 
 #[test]
 fn pages_stay_short() {
     let too_long = Page::written().into_iter().filter_map(|page| {
-        let max = if page.path == "README.md" { README_WORDS_MAX } else { PAGE_WORDS_MAX };
+        let max = match page.path.as_str() {
+            "README.md" => README_WORDS_MAX,
+            path if path.starts_with("docs/guides/") => GUIDE_WORDS_MAX,
+            _ => PAGE_WORDS_MAX,
+        };
         let words = page.text.split_whitespace().count();
         (words > max).then(|| format!("{}: {words} words; at most {max}", page.path))
     });

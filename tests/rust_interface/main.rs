@@ -109,7 +109,7 @@ fn todays_rust_items_are_what_each_release_offered() {
             needless.push(exception);
         }
     }
-    assert!(lost.is_empty(), "a release offered these; see docs/compatibility.md: {lost:#?}");
+    assert!(lost.is_empty(), "a release offered these; see docs/internals/compatibility.md: {lost:#?}");
     assert!(needless.is_empty(), "needless exceptions: {needless:#?}");
 }
 
@@ -126,7 +126,7 @@ fn no_released_enum_has_got_another_variant() {
     added.retain(|line| {
         variant.captures(line).is_some_and(|it| enums.contains(&it[1])) && !offered.contains(&**line)
     });
-    assert!(added.is_empty(), "see docs/compatibility.md: {added:#?}");
+    assert!(added.is_empty(), "see docs/internals/compatibility.md: {added:#?}");
 }
 
 #[test]

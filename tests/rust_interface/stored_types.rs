@@ -98,7 +98,7 @@ fn each_tagged_field_has_golden_bytes() {
     let mut tags: Vec<_> = tagged.map(|it| format!("+{}", it.place)).collect();
     assert!(!tags.is_empty(), "no tagged field was found");
     tags.retain(|tag| !golden.contains(&format!("ff{:02x}{}", tag.len(), hex::encode(tag))));
-    assert!(tags.is_empty(), "no golden line has {tags:?}; see docs/compatibility.md");
+    assert!(tags.is_empty(), "no golden line has {tags:?}; see docs/internals/compatibility.md");
 }
 
 /// A peer stops if it gets something new under a level that it has reported to know.

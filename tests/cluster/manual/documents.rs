@@ -14,7 +14,7 @@ use super::page::Page;
 use rscaler_test_support::plane::{Plane, binary};
 
 /// The page on whose objects all others build.
-const FIRST_FLEET: &str = "docs/first-fleet.md";
+const FLEET: &str = "docs/guides/keep-the-configuration-in-git.md";
 /// The first line of an example of a peer's settings.
 const SETTINGS: &str = "# /etc/rscaler/rscaler.yaml\n";
 /// The first lines of examples for other programs.
@@ -96,7 +96,7 @@ async fn a_peer_takes_every_yaml_example_and_no_wrong_one() {
     let plane = Plane::start(1).await;
     store_by_hand(&plane);
     let mut fleet = Objects::new();
-    assert_none(refused(&plane, &mut fleet, &Page::read(FIRST_FLEET)));
+    assert_none(refused(&plane, &mut fleet, &Page::read(FLEET)));
     assert_none(Page::written().iter().flat_map(|page| refused(&plane, &mut fleet.clone(), page)));
 
     for (wrong, named) in [

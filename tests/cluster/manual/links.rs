@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::assert_none;
-use super::page::{Page, REFERENCE, in_repository};
+use super::page::{GENERATED, INDEX, Page, in_repository};
 
 /// The links of a page that lead nowhere.
 fn broken(page: &Page) -> Vec<String> {
@@ -28,16 +28,16 @@ fn follow(from: &Page, link: &str) -> Result<(), String> {
 
 #[test]
 fn every_link_leads_to_a_file_and_a_heading() {
-    let pages = Page::written().into_iter().chain(Page::in_folder(REFERENCE)).chain(Page::in_folder("raft"));
+    let pages = Page::written().into_iter().chain(GENERATED.map(Page::read)).chain(Page::below("raft"));
     assert_none(pages.flat_map(|page| broken(&page)));
 }
 
 #[test]
-fn the_readme_links_to_every_page() {
-    let readme = Page::read("README.md");
-    let pages = Page::in_folder("docs").into_iter().chain(Page::in_folder(REFERENCE));
-    let unlisted = pages.filter(|page| !readme.links.iter().any(|link| link.text == page.path));
-    assert_none(unlisted.map(|page| format!("{} is missing in the README's table", page.path)));
+fn the_index_links_to_every_page() {
+    let mut listed = vec![INDEX.to_string()];
+    listed.extend(Page::read(INDEX).links.iter().map(|link| format!("docs/{}", link.text)));
+    let unlisted = Page::below("docs").into_iter().filter(|page| !listed.contains(&page.path));
+    assert_none(unlisted.map(|page| format!("{} is missing in {INDEX}", page.path)));
 }
 
 #[test]

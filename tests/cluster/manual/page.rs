@@ -4,8 +4,16 @@ use std::path::{Path, PathBuf};
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
-/// The folder of the generated pages.
-pub(super) const REFERENCE: &str = "docs/reference";
+/// The page that lists all others.
+pub(super) const INDEX: &str = "docs/README.md";
+
+/// The pages that a test writes.
+pub(super) const GENERATED: [&str; 4] = [
+    "docs/reference/api.md",
+    "docs/reference/commands.md",
+    "docs/reference/kinds.md",
+    "docs/reference/settings.md",
+];
 
 /// The path of a file of the repository.
 pub(super) fn in_repository(path: impl AsRef<Path>) -> PathBuf {
@@ -38,17 +46,26 @@ impl Page {
     /// All pages but the generated ones.
     pub(super) fn written() -> Vec<Page> {
         let mut pages = vec![Page::read("README.md"), Page::read("CONTRIBUTING.md")];
-        pages.extend(Page::in_folder("docs"));
+        pages.extend(Page::below("docs"));
+        pages.retain(|page| !GENERATED.contains(&page.path.as_str()));
         pages
     }
 
-    pub(super) fn in_folder(folder: &str) -> Vec<Page> {
+    /// The pages of a folder and of its subfolders.
+    pub(super) fn below(folder: &str) -> Vec<Page> {
         let entries = std::fs::read_dir(in_repository(folder)).unwrap();
-        let mut names: Vec<String> =
-            entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
-        names.retain(|name| name.ends_with(".md"));
-        names.sort();
-        names.iter().map(|name| Page::read(&format!("{folder}/{name}"))).collect()
+        let mut paths: Vec<String> =
+            entries.map(|entry| format!("{folder}/{}", entry.unwrap().file_name().display())).collect();
+        paths.sort();
+        let mut pages = Vec::new();
+        for path in paths {
+            if in_repository(&path).is_dir() {
+                pages.extend(Page::below(&path));
+            } else if path.ends_with(".md") {
+                pages.push(Page::read(&path));
+            }
+        }
+        pages
     }
 
     pub(super) fn read(path: &str) -> Page {

@@ -1,5 +1,5 @@
-//! Runs the jobs of docs/job-recipes.md on real hosts. Each has its own `/opt`, `/run` and boot id, and stand-ins for the programs
-//! that the jobs call. These write to one log.
+//! Runs the jobs of docs/guides/automate-routine-work.md on real hosts. Each has its own `/opt`, `/run` and boot id,
+//! and stand-ins for the programs that the jobs call. These write to one log.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -74,7 +74,7 @@ async fn each_recipe_is_one_short_document_and_does_what_the_page_says() {
         hosts[2].port()
     );
     plane.apply(&(nodes(&hosts[..2]) + &counter("http_errors_total", "echo 7") + &database));
-    let page = Page::read("docs/job-recipes.md");
+    let page = Page::read("docs/guides/automate-routine-work.md");
     assert_eq!(page.blocks_in("yaml").count(), 5);
     for recipe in page.blocks_in("yaml") {
         assert!(recipe.text.lines().count() <= 15 && !recipe.text.contains("---"), "{}", recipe.place);

@@ -22,7 +22,7 @@ impl Nginx {
 
     /// Leaves out the lines that contain one of these texts.
     async fn without(plane: &Plane, forgotten: &[&str]) -> Nginx {
-        let manual = include_str!("../../../docs/configuration.md");
+        let manual = include_str!("../../../docs/operate/configuration.md");
         let example = manual.split("```nginx").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
         let address = free_address();
         let mut example = example.replace("443 ssl", &address).replace("https://", "http://");

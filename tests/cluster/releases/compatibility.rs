@@ -94,9 +94,9 @@ fn releases() -> Vec<PathBuf> {
 #[test]
 fn the_version_is_above_that_of_every_release_and_the_manual_lists_them() {
     let numbers = |version: &str| version.split('.').map(|it| it.parse().unwrap()).collect::<Vec<u32>>();
-    let manual = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/upgrade.md")).unwrap();
+    let manual = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/operate/upgrade.md")).unwrap();
     let today = env!("CARGO_PKG_VERSION");
-    assert!(manual.contains(&format!("| {today} |")), "docs/upgrade.md lacks {today}");
+    assert!(manual.contains(&format!("| {today} |")), "docs/operate/upgrade.md lacks {today}");
     for release in releases() {
         let openapi = Interface::read(&release).openapi;
         let version = openapi["info"]["version"].as_str().unwrap();
@@ -104,7 +104,10 @@ fn the_version_is_above_that_of_every_release_and_the_manual_lists_them() {
         let version = version.split('+').next().unwrap();
         let commit = release.file_name().unwrap().display();
         assert!(numbers(today) > numbers(version), "raise the version in Cargo.toml: {commit} was {version}");
-        assert!(manual.contains(&format!("| {version} | `{commit}` |")), "docs/upgrade.md lacks {commit}");
+        assert!(
+            manual.contains(&format!("| {version} | `{commit}` |")),
+            "docs/operate/upgrade.md lacks {commit}"
+        );
     }
 }
 

@@ -1,4 +1,4 @@
-//! The example of docs/scaling-example.md, with real Puppet, Fabric, Tomcat and HAProxy. Its script makes all checks.
+//! The example of docs/start/tomcat-example.md, with real Puppet, Fabric, Tomcat and HAProxy. Its script makes all checks.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! Generates `docs/reference` from the program's own descriptions of its API, its commands and its settings.
+//! Generates four pages of `docs/reference` from the program's own descriptions of its API, its commands and its settings.
 
 mod api;
 mod commands;
@@ -7,7 +7,7 @@ mod kinds;
 mod settings;
 
 use super::assert_none;
-use super::page::{Page, REFERENCE, in_repository};
+use super::page::{GENERATED, in_repository};
 
 /// The start of a page.
 fn title(title: &str, source: &str) -> String {
@@ -33,13 +33,8 @@ fn one_line(text: &str) -> String {
 #[test]
 fn the_reference_is_up_to_date() {
     let api = serde_json::to_value(rscaler_server::openapi::describe()).unwrap();
-    let pages = [
-        ("api.md", api::page(&api)),
-        ("commands.md", commands::page()),
-        ("kinds.md", kinds::page(&api)),
-        ("settings.md", settings::page(&api)),
-    ]
-    .map(|(name, text)| (format!("{REFERENCE}/{name}"), text));
+    let texts = [api::page(&api), commands::page(), kinds::page(&api), settings::page(&api)];
+    let pages: Vec<(&str, String)> = GENERATED.into_iter().zip(texts).collect();
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         pages.iter().for_each(|(path, text)| std::fs::write(in_repository(path), text).unwrap());
     }
@@ -47,5 +42,4 @@ fn the_reference_is_up_to_date() {
         .iter()
         .filter(|(path, text)| std::fs::read_to_string(in_repository(path)).ok().as_ref() != Some(text));
     assert_none(stale.map(|(path, _)| format!("{path} is stale: run this test with UPDATE_GOLDEN=1")));
-    assert_eq!(Page::in_folder(REFERENCE).len(), pages.len(), "{REFERENCE} is only for generated pages");
 }
