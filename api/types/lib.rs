@@ -96,7 +96,8 @@ pub use objects::trigger::conditions::{Aggregate, Condition, Match, NoData, Oper
 pub use objects::trigger::{Escalation, GiveUp, Trigger};
 pub use objects::user::User;
 pub use plane::backups::{
-    BackupPlanState, BackupStatus, MadeBackup, NewRecoveryKey, RecoveryKeyState, SavedKeyring, SavedRecoveryKey,
+    BackupPlanState, BackupStatus, MadeBackup, NewRecoveryKey, RecoveryKeyState, SavedKeyring,
+    SavedRecoveryKey,
 };
 pub use plane::event::{AuditLink, Event, EventType, Evidence};
 pub use plane::history::{HistoryEntry, Undo};
