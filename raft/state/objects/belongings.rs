@@ -13,7 +13,7 @@ use super::config::Preview;
 use crate::limits::BELONGINGS_BYTES;
 use crate::runs::deliveries::Taken;
 use crate::scaling::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
-use crate::triggers::cooldowns::{BRAKE_ROWS_MAX, Brakes};
+use crate::triggers::cooldowns::{BRAKE_ROWS_MAX, KeptBrakes};
 use crate::{BackupProgress, Notice, State};
 use rscaler_model::{
     DAY, Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Sealed, Spec,
@@ -55,7 +55,7 @@ pub(crate) struct Belongings {
     pub(crate) of_profile: Option<Box<OfProfile>>,
     pub(crate) deliveries: Option<Arc<Vec<Taken>>>,
     pub(crate) versions: Option<Arc<ProjectHistory>>,
-    pub(crate) brakes: Option<Box<Brakes>>,
+    pub(crate) brakes: Option<Box<KeptBrakes>>,
     /// The last run of a schedule.
     pub(crate) last_run: Option<RunId>,
     pub(crate) backups: Option<Arc<BackupProgress>>,

@@ -11,7 +11,7 @@ use super::service::turns::Stranding;
 use crate::golden::row;
 use crate::objects::belongings::{Belongings, Kept};
 use crate::runs::deliveries::Taken;
-use crate::triggers::cooldowns::Brakes;
+use crate::triggers::cooldowns::KeptBrakes;
 use crate::{BackupProgress, prefix};
 use rscaler_codec::golden::Entry;
 use rscaler_model::testing::name;
@@ -78,7 +78,8 @@ fn belongings(has: HostRelease) -> Belongings {
         retired_tokens: Some(Arc::new([("t".to_string(), name("web-1"))].into())),
     };
     let taken = Taken { ids: vec![300], run: RunId(7), at: Elapsed(1), until: Elapsed(2) };
-    let brakes = Brakes { fired: vec![(None, at)], repairs: vec![(Some(name("web01")), vec![Elapsed(1)])] };
+    let brakes =
+        KeptBrakes { fired: vec![(None, at)], repairs: vec![(Some(name("web01")), vec![Elapsed(1)])] };
     Belongings {
         host_keys: Some(keys),
         departures: vec![17],

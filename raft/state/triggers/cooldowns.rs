@@ -12,7 +12,7 @@ pub(crate) const BRAKE_ROWS_MAX: usize = if cfg!(test) { 512 } else { 50_000 };
 /// Each list has the trigger as a whole, or some of its nodes.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Brakes {
+pub(crate) struct KeptBrakes {
     /// When the cooldowns began that have not ended.
     pub(crate) fired: Vec<(Option<Name>, Timestamp)>,
     /// When the runs began that count for `give_up`.
@@ -21,7 +21,7 @@ pub(crate) struct Brakes {
 
 impl State {
     /// Subtracts the rows that it looks at from `left`, and stops when that is used up.
-    pub(crate) fn brakes_of(&self, trigger: &Name, left: &mut usize) -> Brakes {
+    pub(crate) fn brakes_of(&self, trigger: &Name, left: &mut usize) -> KeptBrakes {
         let repairs = self.triggers.repairs.range((trigger.clone(), None)..);
         let repairs = repairs.take_while(|((of, _), _)| of == trigger).take(*left);
         let repairs: Vec<_> = repairs.map(|((_, node), times)| (node.clone(), times.to_vec())).collect();
@@ -35,10 +35,10 @@ impl State {
                 fired.extend(alarm.fired.filter(is_recent).map(|at| (node.clone(), at)));
             }
         }
-        Brakes { fired, repairs }
+        KeptBrakes { fired, repairs }
     }
 
-    pub(crate) fn put_brakes(&mut self, trigger: &Name, brakes: &Brakes) {
+    pub(crate) fn put_brakes(&mut self, trigger: &Name, brakes: &KeptBrakes) {
         if self.trigger(trigger).is_none_or(|it| !it.enabled) {
             return;
         }
