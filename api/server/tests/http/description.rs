@@ -81,6 +81,7 @@ async fn answers_are_as_the_description_says() {
     fixture.handle.submit(Actor::System, Command::UseLevel(FEATURE_LEVEL)).await.unwrap();
     let at = fixture.handle.read(|state| state.clock().wall.0);
     fixture.apply("{kind: trigger, name: waiting, cluster: web, for: 0s, when: [{counter: queue, op: '>', threshold: 1}]}").await;
+    fixture.apply("{kind: cluster, name: zones, follow: {url: 'http://127.0.0.1:1/hosts'}}").await;
     let pushed = json!({"samples": [{"counter": "queue", "node": "web01", "t": at + 1000, "v": 1.5}]});
     assert_eq!(fixture.post("/api/v1/samples", pushed).await.status, 200);
     assert_eq!(fixture.post("/api/v1/nodes/web01/run", json!({"action": "tidy"})).await.status, 202);
@@ -111,6 +112,7 @@ async fn answers_are_as_the_description_says() {
         };
         let path = path
             .replace("{name}", named.as_str().unwrap_or_default())
+            .replace("web/follow", "zones/follow")
             .replace("{id}", "1")
             .replace("{counter}", "queue")
             .replace("selected-nodes", "selected-nodes?cluster=web")
