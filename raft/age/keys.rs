@@ -11,6 +11,8 @@ use crate::{Error, random};
 
 const SECRET_PREFIX: &str = "age-secret-key-";
 const PUBLIC_PREFIX: &str = "age";
+/// The length of a secret key's text.
+const SECRET_CHARS: usize = 74;
 
 /// Why a text is not a key. No message repeats the text.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -25,7 +27,7 @@ pub enum KeyError {
     #[error("it has several keys: give one at a time")]
     Several,
     /// Its checksum is wrong.
-    #[error("the key is mistyped or incomplete: it has 74 characters, and its checksum is wrong")]
+    #[error("the key is mistyped or incomplete: its checksum is wrong. A whole key has 74 characters")]
     Mistyped,
     /// It is no usable public key.
     #[error("a public key begins with `age1`, and has 62 characters")]
@@ -66,21 +68,24 @@ impl Identity {
     }
 }
 
-/// Takes a key as people keep it: in either case, in quotes, with blanks and line ends anywhere, and with the comments of
-/// `age-keygen`.
+/// Takes a key as people keep it: in either case, with blanks and line ends anywhere, with the dashes of a word processor, in
+/// UTF-16, and amid other text. Lines that `age-keygen` would take for comments don't count.
 impl FromStr for Identity {
     type Err = KeyError;
 
     fn from_str(text: &str) -> Result<Identity, KeyError> {
-        let is_filling = |c: char| c.is_whitespace() || "\"'`\u{feff}\u{200b}".contains(c);
+        let is_filling = |c: char| c.is_whitespace() || "\0\"'`\u{feff}\u{200b}".contains(c);
         let lines = text.split(['\n', '\r']).map(|line| line.replace(is_filling, ""));
         let text = lines.filter(|line| !line.starts_with('#')).collect::<String>().to_ascii_lowercase();
-        if text.matches(SECRET_PREFIX).count() > 1 {
+        let text = text.replace(|c: char| ('\u{2010}'..='\u{2015}').contains(&c), "-");
+        let beginning = format!("{SECRET_PREFIX}1");
+        if text.matches(&beginning).count() > 1 {
             Err(KeyError::Several)
+        } else if let Some(start) = text.find(&beginning) {
+            let key = text.get(start..start + SECRET_CHARS);
+            key.and_then(|key| decode(SECRET_PREFIX, key)).map(Identity).ok_or(KeyError::Mistyped)
         } else if text.starts_with("age1") {
             Err(KeyError::PublicHalf)
-        } else if text.strip_prefix(SECRET_PREFIX).is_some_and(|rest| rest.starts_with('1')) {
-            decode(SECRET_PREFIX, &text).map(Identity).ok_or(KeyError::Mistyped)
         } else {
             Err(KeyError::NoSecretKey)
         }
@@ -135,6 +140,10 @@ mod tests {
             format!("{start}\u{a0}{}", end.to_lowercase()),
             format!("\"{text}\""),
             format!("# public key: {}\n{text}\n", key.recipient()),
+            format!("  Recovery key  {text}\n                opens the backups (shown only now)"),
+            format!(r#"{{"public_key": "{}", "recovery_key": "{text}"}}"#, key.recipient()),
+            format!("\u{201c}{}\u{201d}.", text.replace('-', "\u{2011}")),
+            text.chars().flat_map(|c| [c, '\0']).collect(),
         ] {
             assert_eq!(kept.parse(), Ok(key.clone()), "{kept:?}");
         }
@@ -152,7 +161,7 @@ mod tests {
             (format!("{text}\n{text}"), KeyError::Several),
             (text[..73].to_string(), KeyError::Mistyped),
             (text.replacen('Q', "P", 1), KeyError::Mistyped),
-            (format!("{text}é"), KeyError::Mistyped),
+            (format!("{}é", &text[..73]), KeyError::Mistyped),
         ] {
             assert_eq!(wrong.parse::<Identity>(), Err(expected), "{wrong:?}");
         }

@@ -99,7 +99,7 @@ async fn a_key_that_does_not_open_a_backup_is_told_why() {
     let without_key = backup(&plane, "without-key");
     let old = plane.cli_ok(&["recovery-key", "create"]);
     let confirm = |key: &str| typed(&plane, &["recovery-key", "confirm"], key);
-    assert_says(&confirm(&old), 0, "opens new backups");
+    assert_says(&confirm(&format!("Recovery key  {old}for production")), 0, "opens new backups");
     assert!(findings(&plane).contains("does not open the newest backup"));
     let for_old = backup(&plane, "for-old");
     assert_says(&plane.cli(&["recovery-key", "create"]), 1, "--replace");
