@@ -3,6 +3,7 @@
 //! A peer that runs does this itself, because only it has its own user and its own sandbox. If none answers, the command line
 //! does it. Nothing is changed, and no other machine is contacted.
 
+mod declared;
 mod disk_trend;
 mod memory;
 mod own_report;
@@ -35,6 +36,8 @@ pub(crate) struct Machine {
     java: JavaChoice,
     python: PythonChoice,
     allow_unconfined: bool,
+    /// The addresses in the setting `peers`.
+    declared: Vec<String>,
     /// A peer looks for Java and Python only when it starts.
     had_java: bool,
     had_python: bool,
@@ -50,6 +53,7 @@ impl Machine {
             java: config.java.clone(),
             python: config.python.clone(),
             allow_unconfined: config.allow_unconfined,
+            declared: config.peers.iter().flat_map(|peers| peers.addrs.clone()).collect(),
             had_java: rscaler_jvm::libjvm(&config.java).is_some(),
             had_python: python::find(&config.python).is_some(),
             trend: DiskTrend::default(),

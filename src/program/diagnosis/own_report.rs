@@ -22,6 +22,7 @@ pub(crate) async fn report_own_machine(
 ) {
     loop {
         sleep(EVERY).await;
+        let of_list = handle.read(|state| machine.check_declared(state)).filter(|_| is_first(&handle));
         let machine = machine.clone();
         let of_files = tokio::task::spawn_blocking(move || {
             let mut findings = storage::check(&machine.data_dir, &machine.trend);
@@ -31,17 +32,22 @@ pub(crate) async fn report_own_machine(
         });
         if let Ok(mut findings) = of_files.await {
             findings.extend(forwarder.findings());
+            findings.extend(of_list);
             findings.extend(unsteadiness(&handle, &observer).await);
             rscaler_server::report_findings(&handle, findings).await;
         }
     }
 }
 
-/// All peers know of it, so only the first that works says so. The leader may be another one each time.
+/// What all peers know of, only the first that works reports. The leader may be another one each time.
+fn is_first(handle: &Handle) -> bool {
+    handle.read(|state| state.sessions().next().map(|(peer, _)| peer)) == Some(handle.local())
+}
+
 async fn unsteadiness(handle: &Handle, observer: &Observer) -> Option<DiagnosisFinding> {
-    handle
-        .read(|state| state.sessions().next().map(|(peer, _)| peer))
-        .filter(|first| *first == handle.local())?;
+    if !is_first(handle) {
+        return None;
+    }
     let steadiness = Some(observer.judge().await).filter(|it| it.unsteady)?;
     let cause = steadiness.causes.first()?;
     let message =

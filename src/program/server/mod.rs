@@ -153,8 +153,7 @@ pub(crate) struct Failure(pub String);
 ///
 /// # Errors
 /// [`Failure`], after everything was shut down as far as possible.
-pub(crate) async fn run(parts: Parts, options: Options) -> Result<(), Failure> {
-    let mut signals = shutdown::Signals::new().map_err(|error| Failure(format!("signals: {error}")))?;
+async fn run(parts: Parts, options: Options, mut signals: shutdown::Signals) -> Result<(), Failure> {
     let first = signals.next();
     rscaler_executors::delete_abandoned();
     let peer = Running::start(parts, options);

@@ -19,6 +19,7 @@ use tracing::{info, warn};
 use super::api::Bound;
 use super::reload::Reloader;
 use super::room::{self, Room};
+use super::shutdown::Signals;
 use super::{ControlPlane, Parts, admin_token, first_admin, systemd};
 use crate::config::{Config, Peers, Start};
 use crate::diagnosis::DiskTrend;
@@ -52,7 +53,8 @@ struct DiskFull(String);
 
 async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::Result<()> {
     let mut api = Bound::bind(&config).await?;
-    if config.start == Start::Open
+    // A declared peer that could not save its place would be replaced at each start, and the keys with it.
+    if matches!(config.start, Start::Open | Start::Declared)
         && room::wait(&config.data_dir, Some(&api), resumes).await? == Room::Stopped
     {
         return Ok(());
@@ -63,7 +65,13 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
         ..PeerConfig::new(&config.data_dir, &config.name, &config.peer, api.url())
     };
     let status = watch::Sender::new(OPENING.to_string());
-    let mut peer = visibly(api.listener(), api.tls(), &status, begin(&config, peer_config, &status)).await?;
+    // A declared peer may wait for ever, and the first process of a container gets only the signals that it listens for.
+    let mut signals = config.peers.as_ref().map(|_| Signals::new()).transpose()?;
+    let mut peer = tokio::select! {
+        biased;
+        () = asked_to_stop(signals.as_mut()) => return Ok(()),
+        peer = visibly(api.listener(), api.tls(), &status, begin(&config, peer_config, &status)) => peer?,
+    };
     let handle = peer.handle(Arc::new(peer.blocks().clone()));
     let certificate = api.certify(&config, &handle.keyring())?;
     if let Some(contact) = &config.contact {
@@ -75,6 +83,10 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
             biased;
             () = visibly(api.listener(), api.tls(), &status, waiting) => {}
             why = peer.failed() => anyhow::bail!(why),
+            () = asked_to_stop(signals.as_mut()) => {
+                peer.shutdown(Duration::ZERO).await;
+                return Ok(());
+            }
         }
     } else if peer.identity().origin == Origin::Bootstrap && first_admin::is_missing(&handle) {
         first_admin::create(&handle, &config).await?;
@@ -110,11 +122,17 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
         observer,
         loops,
     };
-    let ended = super::run(parts, options).await;
+    let ended = super::run(parts, options, signals.map_or_else(Signals::new, Ok)?).await;
     match &*stopped.borrow() {
         Some(Stopped::DiskFull(why)) if ended.is_err() => Err(DiskFull(why.clone()).into()),
         _ => Ok(ended?),
     }
+}
+
+async fn asked_to_stop(signals: Option<&mut Signals>) {
+    let Some(signals) = signals else { return std::future::pending().await };
+    let signal = signals.next().await;
+    info!(signal, "asked to stop before it was ready");
 }
 
 async fn begin(config: &Config, own: PeerConfig, status: &watch::Sender<String>) -> anyhow::Result<Peer> {
@@ -171,7 +189,9 @@ impl ControlPlane for Peer {
         };
         match why {
             Some(Stopped::Removed(why)) => {
-                format!("{why}. To join again, use an empty data directory and a new join token")
+                format!(
+                    "{why}. To join again, use an empty data directory and a new join token. A declared peer needs no token"
+                )
             }
             Some(Stopped::Forgot(why) | Stopped::Failed(why) | Stopped::DiskFull(why)) => why,
             None => "the replicated part ended".to_string(),

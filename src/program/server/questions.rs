@@ -207,8 +207,9 @@ impl Inner {
                 serde_json::to_vec(&self.trials.run(question).await?)
             }
             Subject::Diagnosis => {
-                let mut diagnosis =
-                    self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await;
+                let machine = self.machine.as_ref().ok_or("this peer has no settings")?;
+                let mut diagnosis = machine.diagnose().await;
+                diagnosis.findings.extend(self.handle.read(|state| machine.check_declared(state)));
                 diagnosis.findings.push(self.handle.read(MemoryDemand::of).check());
                 diagnosis.findings.extend(self.forwarder.findings());
                 serde_json::to_vec(&diagnosis)

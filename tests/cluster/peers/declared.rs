@@ -5,8 +5,9 @@ use std::fs;
 use reqwest::Method;
 use serde_json::json;
 
+use super::disk::SmallDisk;
 use rscaler_test_support::plane::{Plane, STARTING, http_client};
-use rscaler_test_support::wait::until;
+use rscaler_test_support::wait::{eventually, until};
 
 const TOKEN: &str = "a-token-that-the-operator-has-chosen";
 const PASSWORD: &str = "correct horse";
@@ -117,4 +118,64 @@ async fn a_peer_with_a_short_or_another_secret_gets_no_place() {
     all_ready(&mut plane).await;
     plane.token = plane.peers[0].admin_token().unwrap();
     plane.voters(3).await;
+}
+
+/// As the first process of a container, it would ignore the signal if it did not end by itself.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_peer_that_waits_for_the_others_stops_on_request() {
+    let mut plane = declare(&[]);
+    plane.peers[0].restart();
+    waits(&plane, 0, "waits for the others").await;
+    assert_eq!(plane.peers[0].stop(), Some(0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_peer_that_is_restored_beside_a_new_control_plane_names_the_peers_that_must_join_it() {
+    let mut plane = declare(&[("ADMIN_TOKEN_FILE", TOKEN)]);
+    plane.token = TOKEN.to_string();
+    plane.peers.iter_mut().for_each(|peer| peer.restart());
+    all_ready(&mut plane).await;
+    plane.post("clusters", json!({"name": "kept"})).await.unwrap();
+    let key = plane.path("key").display().to_string();
+    let backup = plane.path("backup").display().to_string();
+    fs::write(&key, plane.cli_ok(&["recovery-key", "create"])).unwrap();
+    plane.cli_ok(&["backup", &backup]);
+
+    plane.peers[0].kill();
+    let peer = &plane.peers[0];
+    fs::remove_dir_all(&peer.data).unwrap();
+    let data = peer.data.to_str().unwrap();
+    let own = ["--data-dir", data, "--peer", &peer.peer_addr, "--name", &peer.name];
+    plane.cli_ok(&[&["restore", &backup, "--recovery-key", &key][..], &own].concat());
+    plane.peers[0].restart();
+    plane.ready(0).await;
+    let doctor = |plane: &Plane| {
+        let output = plane.cli(&["--api", &plane.peers[0].url(), "doctor", "-o", "json"]);
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    let missing = format!("`peers` lists {}, {}, where", plane.peers[2].peer_addr, plane.peers[1].peer_addr);
+    eventually("the doctor to name the others", STARTING, || doctor(&plane).contains(&missing)).await;
+
+    plane.peers[1..].iter_mut().for_each(|peer| peer.kill());
+    plane.peers[1..].iter().for_each(|peer| fs::remove_dir_all(&peer.data).unwrap());
+    plane.peers[1..].iter_mut().for_each(|peer| peer.restart());
+    all_ready(&mut plane).await;
+    plane.voters(3).await;
+    plane.ask(2, Method::GET, "clusters/kept?consistency=linearizable", None).await.unwrap();
+    assert!(!doctor(&plane).contains("`peers` lists"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_peer_without_data_takes_no_place_while_its_disk_is_full() {
+    let mut plane = declare(&[]);
+    fs::create_dir_all(&plane.peers[2].data).unwrap();
+    let Some(disk) = SmallDisk::in_place_of(&plane.peers[2].data) else { return };
+    disk.fill_to(0);
+    plane.peers.iter_mut().for_each(|peer| peer.restart());
+    waits(&plane, 2, "the disk is full").await;
+    disk.empty();
+    all_ready(&mut plane).await;
 }

@@ -16,13 +16,13 @@ use rscaler_test_support::wait::until;
 const MIB: u64 = 1 << 20;
 
 /// A file system in memory that is mounted on a directory.
-struct SmallDisk {
+pub(super) struct SmallDisk {
     at: PathBuf,
 }
 
 impl SmallDisk {
     /// Mounts the file system on `at` and moves the files of the directory into it. `None` if this user can't mount.
-    fn in_place_of(at: &Path) -> Option<SmallDisk> {
+    pub(super) fn in_place_of(at: &Path) -> Option<SmallDisk> {
         let aside = at.with_extension("aside");
         std::fs::rename(at, &aside).unwrap();
         std::fs::create_dir(at).unwrap();
@@ -48,7 +48,7 @@ impl SmallDisk {
     }
 
     /// Fills the disk until only this many bytes are free.
-    fn fill_to(&self, left: u64) {
+    pub(super) fn fill_to(&self, left: u64) {
         let mut filler = File::options().create(true).append(true).open(self.filler()).unwrap();
         while self.free() > left {
             let piece = vec![1; usize::try_from((self.free() - left).min(MIB)).unwrap()];
@@ -59,7 +59,7 @@ impl SmallDisk {
     }
 
     /// Frees the space again.
-    fn empty(&self) {
+    pub(super) fn empty(&self) {
         std::fs::remove_file(self.filler()).unwrap();
     }
 }

@@ -155,8 +155,9 @@ fn check_member(peer: &Peer, runs: bool, readiness: Readiness, has_leader: bool)
     } else if !peer.alive && has_leader && readiness == Readiness::Ready {
         // Only a leader makes a peer ready, and ours does not hear from it.
         let advice = format!(
-            "unless it is just starting, it has lost its data and was started with `bootstrap`: stop it, run \
-             `rscaler peers remove {name}`, and let it join with an empty data directory"
+            "if a backup was restored there, keep its data: the other peers must join it. Otherwise, unless it is just starting, \
+             it has lost its data and was started with `bootstrap`: stop it, run `rscaler peers remove {name}`, and let it join \
+             with an empty data directory"
         );
         findings.push(Finding::failed(CHECK, "answers as a peer of another control plane", advice));
     } else if !peer.alive && has_leader {
