@@ -189,7 +189,9 @@ async function figuresOf(name: BuiltInName, chosen: Record<string, string>, only
 /** The column CPU in the list of hosts. */
 async function listedCpu() {
   const range = { from: String(end - RANGE_MS), to: String(end) };
-  const { series } = await page.client.fetchQuery(page.instantQuery(page.CPU.expression('cluster=~"zoo.*"'), { range }));
+  const { series } = await page.client.fetchQuery(
+    page.instantQuery(page.CPU.expression('cluster=~"zoo.*"'), { range }),
+  );
   return Object.fromEntries(series.map(({ labels, points }) => [labels["node"], Number(points[0]?.[1]?.toFixed(2))]));
 }
 
